@@ -2,7 +2,7 @@ import type {
   ClusterApi,
   ReceivedServiceProblemReport,
   ReceivedSilentNodeReport,
-  WatchedResourceSelection,
+  KubernetesResourcesToWatch,
 } from "../config/cluster-api.ts"
 import type {
   ConfigurationFacts,
@@ -34,7 +34,7 @@ export type KubernetesWatchMessage =
 /** The resources to watch, and the actor that receives them. */
 export interface KubernetesWatchActorConfig {
   readonly api: ClusterApi
-  readonly watched: WatchedResourceSelection
+  readonly watched: KubernetesResourcesToWatch
   readonly subscriber: ActorRef<KubernetesWatchMessage>
 }
 

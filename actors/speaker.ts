@@ -25,7 +25,7 @@ import { kubernetesWatchActor } from "./api.ts"
 import type { BfdCommand } from "./bfd/messages.ts"
 import type {
   BgpOrBfdThreadName,
-  BgpThreadsNeededMessage,
+  BgpAndBfdUsageMessage,
   BgpPeerManagerCommand,
   BgpPeeringStatus,
 } from "./peers/messages.ts"
@@ -33,13 +33,13 @@ import { bgpPeerManagerActor } from "./peers/peers.ts"
 import { nodeWatchActor, type NodeWatchMessage, type NodeProbeTcpPorts } from "./node-watch/node-watch.ts"
 import type { ProbeThreadRequest, RunProbesCommand } from "./probe/messages.ts"
 import { probeActor } from "./probe/probe.ts"
-import type { BgpPasswordSecretHandling } from "./peers/sessions.ts"
+import type { BgpPasswordSecretReader } from "./peers/sessions.ts"
 import { speakerStatusReporterActor } from "./reports/reports.ts"
 import type {
   BgpCommand,
   DesiredPeersWithoutRoutes,
   DesiredPeersUpdate,
-  RoutesForPrefix,
+  AdvertisedRoutesForPrefix,
   AdvertisedRoutesReport,
 } from "./session/messages.ts"
 
@@ -62,7 +62,7 @@ export interface SpeakerConfig
     readonly observer?: ThreadEntryPoint<ProbeThreadRequest>
   }
   /** The FRR backend. Absent for native BGP. */
-  readonly frr?: { readonly mode: "frr" | "frr-k8s"; readonly secrets: BgpPasswordSecretHandling }
+  readonly frr?: { readonly mode: "frr" | "frr-k8s"; readonly secrets: BgpPasswordSecretReader }
   /** The external store that detects split brains, and what to do about one. Absent if no witness is configured. */
   readonly witness?: { readonly store: SplitBrainWitnessStore; readonly onSplit: SplitBrainAction }
   /** The TCP ports on which this speaker checks that other nodes are alive. Requires gossip. Absent if nodes are not checked. */
@@ -93,7 +93,7 @@ type Message =
   | SpeakerMessage
   | { readonly kind: "thread-started"; readonly thread: "gossip" | "layer2" | "witness" }
   | { readonly kind: "bgp-thread-started"; readonly thread: BgpOrBfdThreadName }
-  | BgpThreadsNeededMessage
+  | BgpAndBfdUsageMessage
   /** The BGP or BFD thread has been unused for `unneededMs`. */
   | { readonly kind: "unneeded"; readonly thread: BgpOrBfdThreadName }
   | { readonly kind: "announcer-started" | "peers-started" | "api-started" }
@@ -121,7 +121,7 @@ interface SpeakerState {
   /** A copy of the layer 2 thread's address table. The announcer gets it back after a restart. */
   readonly lastTable: DesiredStateReplica<GlobalLayer2Settings, Ip, Layer2AddressRole>
   /** A copy of the desired BGP peers and routes. The `peers` actor gets it back after a restart. */
-  readonly lastPeers: DesiredStateReplica<DesiredPeersWithoutRoutes, string, RoutesForPrefix>
+  readonly lastPeers: DesiredStateReplica<DesiredPeersWithoutRoutes, string, AdvertisedRoutesForPrefix>
   /** The gossip encryption keys, which are sent to the gossip thread after each restart. Absent before the first rotation. */
   readonly keyring?: GossipKeyring
   /** True if `troupe drain` drained this node. It is sent again to a restarted announcer. */
@@ -353,7 +353,7 @@ const unneededMs = 60_000
 /** Starts and stops the BGP and BFD threads on demand, because each thread uses about 14 MB of memory. */
 function onThreadDemand(
   state: SpeakerState,
-  { hasPeers, usesBfd }: BgpThreadsNeededMessage,
+  { hasPeers, usesBfd }: BgpAndBfdUsageMessage,
   context: Context<Message>,
 ): SpeakerState {
   let next = state

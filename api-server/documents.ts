@@ -5,11 +5,11 @@ import { buildOpenApiV2 } from "./openapi-v2.ts"
 import { buildOpenApiDocument, buildOpenApiIndex } from "./openapi.ts"
 import type { ResourceKindRegistry } from "./registry.ts"
 import { sendResponseBody, respondJson, respondText } from "./respond.ts"
-import { PageNotFoundError } from "./routes.ts"
+import { UnknownUrlPathError } from "./routes.ts"
 
 /**
  * Serves health, version, discovery and OpenAPI paths. Returns true if it handled the request.
- * @throws {PageNotFoundError} for an unknown discovery or OpenAPI path.
+ * @throws {UnknownUrlPathError} for an unknown discovery or OpenAPI path.
  */
 export function serveNonResourcePath(
   registry: ResourceKindRegistry,
@@ -41,7 +41,7 @@ export function serveNonResourcePath(
   }
   if (path.startsWith("/openapi/v3/")) {
     const document = buildOpenApiDocument(registry, parts.slice(2))
-    if (document === undefined) throw new PageNotFoundError()
+    if (document === undefined) throw new UnknownUrlPathError()
     response.setHeader("cache-control", query.has("hash") ? "public, immutable" : "no-cache, private")
     respondJson(response, 200, document)
     return true
@@ -58,7 +58,7 @@ export function serveNonResourcePath(
     }
   }
   const document = buildLegacyDiscoveryDocument(registry, parts)
-  if (document === undefined) throw new PageNotFoundError()
+  if (document === undefined) throw new UnknownUrlPathError()
   respondJson(response, 200, document)
   return true
 }

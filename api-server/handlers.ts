@@ -3,7 +3,7 @@ import { parseObjectBody, parsePatch, parseServerSideApplyBody } from "./body.ts
 import type { DeleteOptions } from "./deletion.ts"
 import { listObjects, buildListResponseBody } from "./list.ts"
 import type { ResponseFormat } from "./negotiate.ts"
-import { getAtPath, isObject, type JsonObject, type KubeObject, getStringAt } from "./object.ts"
+import { getValueAt, isObject, type JsonObject, type KubeObject, getStringAt } from "./object.ts"
 import { applyJsonPatch } from "./patch/json.ts"
 import { applyMergePatch } from "./patch/merge.ts"
 import { applyStrategicMergePatch } from "./patch/strategic.ts"
@@ -13,7 +13,7 @@ import {
   type ApiRequestTarget,
   type ObjectWriteResult,
 } from "./resources.ts"
-import { answerAuthReviewAsAllowed } from "./reviews.ts"
+import { buildAllowAllAuthReview } from "./reviews.ts"
 import {
   badRequestError,
   forbiddenFieldError,
@@ -105,7 +105,7 @@ export class ApiResourceHandlers {
     const { kind } = call.target
     const body = parseObjectBody(call.body, call.mediaType, kind.kind, kind.isCustom)
     if (kind.verbs.length === 1) {
-      const review = answerAuthReviewAsAllowed(
+      const review = buildAllowAllAuthReview(
         kind.resource,
         typeof body === "object" && body !== null ? (body as JsonObject) : {},
       )
@@ -245,7 +245,7 @@ function parseDeleteOptions(call: ApiResourceRequest): DeleteOptions & { readonl
   const body = parseObjectBody(call.body, call.mediaType, "DeleteOptions", false)
   const uid = getStringAt(body, "preconditions", "uid")
   const resourceVersion = getStringAt(body, "preconditions", "resourceVersion")
-  const dryRun = getAtPath(body, "dryRun")
+  const dryRun = getValueAt(body, "dryRun")
   return omitUndefined({
     uid: uid || undefined,
     resourceVersion: resourceVersion || undefined,

@@ -11,7 +11,7 @@ import { negotiateResponseFormat } from "./negotiate.ts"
 import type { JsonObject } from "./object.ts"
 import type { ResourceKindRegistry } from "./registry.ts"
 import { respondJson, respondText, addWarningHeaders } from "./respond.ts"
-import { PageNotFoundError, resolveResourcePath } from "./routes.ts"
+import { UnknownUrlPathError, resolveResourcePath } from "./routes.ts"
 import {
   ApiError,
   badRequestError,
@@ -72,7 +72,7 @@ export class ApiHttpListener {
     } catch (error) {
       if (response.headersSent || response.destroyed || error instanceof ClientDisconnectedError) {
         response.destroy()
-      } else if (error instanceof PageNotFoundError) {
+      } else if (error instanceof UnknownUrlPathError) {
         respondText(response, 404, "404 page not found\n")
       } else if (error instanceof ApiError) {
         for (const [name, value] of Object.entries(error.headers)) response.setHeader(name, value)
@@ -98,7 +98,7 @@ export class ApiHttpListener {
     if (failure === "too-many-requests") throw tooManyRequestsError()
     if (failure === "internal-error") throw new ApiError(500, "InternalError", "Internal error occurred: injected")
     if (serveNonResourcePath(this.#options.registry, request, response, path, parts, query)) return
-    if (parts[0] !== "api" && parts[0] !== "apis") throw new PageNotFoundError()
+    if (parts[0] !== "api" && parts[0] !== "apis") throw new UnknownUrlPathError()
     await this.#serveResource(request, response, method, parts, query, failure === "lost-response")
   }
 
@@ -133,7 +133,7 @@ export class ApiHttpListener {
       format,
     }
     if (isWatchRequest) {
-      if (!kind.verbs.includes("watch")) throw new PageNotFoundError()
+      if (!kind.verbs.includes("watch")) throw new UnknownUrlPathError()
       addWarningHeaders(response, warnings)
       this.#watch(call, response)
       return

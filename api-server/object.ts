@@ -82,7 +82,7 @@ export function isJsonEqual(a: unknown, b: unknown): boolean {
 }
 
 /** Returns the value at a path, or undefined if the path does not exist. */
-export function getAtPath(value: unknown, ...path: readonly (string | number)[]): unknown {
+export function getValueAt(value: unknown, ...path: readonly (string | number)[]): unknown {
   let current = value
   for (const step of path) {
     if (Array.isArray(current)) current = current[Number(step)]
@@ -94,13 +94,13 @@ export function getAtPath(value: unknown, ...path: readonly (string | number)[])
 
 /** Returns the string at a path, or `""` if there is none. */
 export function getStringAt(value: unknown, ...path: readonly (string | number)[]): string {
-  const found = getAtPath(value, ...path)
+  const found = getValueAt(value, ...path)
   return typeof found === "string" ? found : ""
 }
 
 /** Returns the array at a path, or `[]` if there is none. */
 export function getArrayAt(value: unknown, ...path: readonly (string | number)[]): unknown[] {
-  const found = getAtPath(value, ...path)
+  const found = getValueAt(value, ...path)
   return Array.isArray(found) ? found : []
 }
 

@@ -14,7 +14,7 @@ import { getApiVersion, type ServedResourceKind } from "./kinds/kind.ts"
 import { copyImmutableMetadata } from "./metadata.ts"
 import { appendRandomNameSuffix } from "./names.ts"
 import {
-  getAtPath,
+  getValueAt,
   cloneJson,
   type ObjectStorageKey,
   type KubeObject,
@@ -117,7 +117,7 @@ export class ValidatingObjectStore {
       throw invalidOptionsError("PatchOptions", [requiredFieldError("fieldManager", "is required for apply patch")])
     }
     const decoded = decodeRequestObject(kind, body)
-    if (getAtPath(decoded, "metadata", "managedFields") !== undefined)
+    if (getValueAt(decoded, "metadata", "managedFields") !== undefined)
       throw badRequestError("metadata.managedFields must be nil")
     const checked = pruneAndDefaultObject(kind, decoded, { shouldApplyDefaults: false })
     const applied = checked.object

@@ -1,7 +1,7 @@
-import { getAtPath, isObject, type JsonObject } from "./object.ts"
+import { getValueAt, isObject, type JsonObject } from "./object.ts"
 
 /** Responds to authentication and authorization reviews. Every action is allowed. Returns undefined for other resources. */
-export function answerAuthReviewAsAllowed(resource: string, body: JsonObject): JsonObject | undefined {
+export function buildAllowAllAuthReview(resource: string, body: JsonObject): JsonObject | undefined {
   const metadata = isObject(body["metadata"]) ? body["metadata"] : {}
   const respond = (status: JsonObject) => ({ ...body, metadata: { creationTimestamp: null, ...metadata }, status })
   switch (resource) {
@@ -18,7 +18,7 @@ export function answerAuthReviewAsAllowed(resource: string, body: JsonObject): J
     case "selfsubjectreviews":
       return respond({ userInfo: user })
     case "tokenreviews": {
-      const token = getAtPath(body, "spec", "token")
+      const token = getValueAt(body, "spec", "token")
       return respond(
         typeof token === "string" && token !== "" ? { authenticated: true, user } : { authenticated: false },
       )

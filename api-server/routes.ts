@@ -3,7 +3,7 @@ import type { ResourceKindRegistry } from "./registry.ts"
 import { ApiError, methodNotAllowedError } from "./status.ts"
 import { servedSubresources } from "./subresources.ts"
 
-export interface ResourcePath {
+export interface ParsedResourceUrlPath {
   readonly kind: ServedResourceKind
   readonly namespace: string
   /** The object's name. Empty for a request on the collection. */
@@ -12,14 +12,14 @@ export interface ResourcePath {
 }
 
 /** An unknown path. The response is plain text, as from kube-apiserver. */
-export class PageNotFoundError extends Error {}
+export class UnknownUrlPathError extends Error {}
 
 /**
  * Resolves an `/api/…` or `/apis/…` path.
- * @throws {PageNotFoundError} for an unknown path.
+ * @throws {UnknownUrlPathError} for an unknown path.
  * @throws {ApiError} for an unknown or unsupported resource of a known group.
  */
-export function resolveResourcePath(registry: ResourceKindRegistry, path: readonly string[]): ResourcePath {
+export function resolveResourcePath(registry: ResourceKindRegistry, path: readonly string[]): ParsedResourceUrlPath {
   const isCore = path[0] === "api"
   const [group, version, rest] = isCore
     ? ["", path[1] ?? "", path.slice(2)]
@@ -38,10 +38,10 @@ export function resolveResourcePath(registry: ResourceKindRegistry, path: readon
   const isMisplaced = kind !== undefined && (more.length > 0 || (!kind.isNamespaced && namespace !== ""))
   if (kind === undefined || isMisplaced) {
     const isBuiltinGroup = registry.kinds.some((known) => known.group === group && !known.isCustom)
-    if (!isBuiltinGroup || resource === "") throw new PageNotFoundError()
+    if (!isBuiltinGroup || resource === "") throw new UnknownUrlPathError()
     throw new ApiError(404, "NotFound", "the server could not find the requested resource", {})
   }
-  if (kind.isNamespaced && namespace === "" && name !== "") throw new PageNotFoundError()
+  if (kind.isNamespaced && namespace === "" && name !== "") throw new UnknownUrlPathError()
   if (subresource !== "" && !(servedSubresources.has(subresource) && kind.subresources.includes(subresource))) {
     if (kind.subresources.includes(subresource)) throw methodNotAllowedError()
     throw new ApiError(404, "NotFound", "the server could not find the requested resource", {})

@@ -1,5 +1,5 @@
 import { applyMergePatch } from "./patch/merge.ts"
-import { getAtPath, isObject, type JsonObject, type KubeObject, formatTimestamp } from "./object.ts"
+import { getValueAt, isObject, type JsonObject, type KubeObject, formatTimestamp } from "./object.ts"
 import { badRequestError } from "./status.ts"
 
 /** The implemented subresources. Others, such as `exec`, appear in discovery and get 405. */
@@ -8,14 +8,14 @@ export const servedSubresources: ReadonlySet<string> = new Set(["status", "scale
 /** Returns the Scale subresource of a workload. */
 export function toScaleSubresource(object: KubeObject): JsonObject {
   const { name, namespace, uid, resourceVersion, creationTimestamp } = object.metadata
-  const labels = getAtPath(object, "spec", "selector", "matchLabels")
+  const labels = getValueAt(object, "spec", "selector", "matchLabels")
   const selector = isObject(labels) ? Object.entries(labels).map(([key, value]) => `${key}=${String(value)}`) : []
   return {
     apiVersion: "autoscaling/v1",
     kind: "Scale",
     metadata: { name, namespace, uid, resourceVersion, creationTimestamp },
-    spec: { replicas: getAtPath(object, "spec", "replicas") ?? 1 },
-    status: { replicas: getAtPath(object, "status", "replicas") ?? 0, selector: selector.join(",") },
+    spec: { replicas: getValueAt(object, "spec", "replicas") ?? 1 },
+    status: { replicas: getValueAt(object, "status", "replicas") ?? 0, selector: selector.join(",") },
   }
 }
 
@@ -25,9 +25,9 @@ export function toScaleSubresource(object: KubeObject): JsonObject {
  */
 export function applyScaleSubresource(object: KubeObject, scalePatch: unknown): KubeObject {
   const wanted = isObject(scalePatch) ? applyMergePatch(toScaleSubresource(object), scalePatch) : undefined
-  const replicas = getAtPath(wanted, "spec", "replicas")
+  const replicas = getValueAt(wanted, "spec", "replicas")
   if (typeof replicas !== "number" || replicas < 0) throw badRequestError("spec.replicas must be a number of 0 or more")
-  const resourceVersion = getAtPath(scalePatch, "metadata", "resourceVersion")
+  const resourceVersion = getValueAt(scalePatch, "metadata", "resourceVersion")
   return {
     ...object,
     metadata: typeof resourceVersion === "string" ? { ...object.metadata, resourceVersion } : object.metadata,
@@ -40,7 +40,7 @@ const defaultTokenSeconds = 3600
 
 /** Responds to a TokenRequest with a dummy token. This server has no users. */
 export function issueDummyServiceAccountToken(account: KubeObject, request: JsonObject, nowMs: number): JsonObject {
-  const seconds = getAtPath(request, "spec", "expirationSeconds")
+  const seconds = getValueAt(request, "spec", "expirationSeconds")
   const expirationSeconds = typeof seconds === "number" && seconds > 0 ? seconds : defaultTokenSeconds
   const { namespace, name, uid } = account.metadata
   return {

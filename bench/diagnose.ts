@@ -3,11 +3,11 @@
 import os from "node:os"
 import { setTimeout } from "node:timers/promises"
 import { fileURLToPath } from "node:url"
-import { runIpBatch, runProgram } from "../lab/run.ts"
+import { runIpCommandsInNamespace, runProgram } from "../lab/run.ts"
 import { checkLabPrerequisites } from "../lab/lock.ts"
 import { type Lab, startLab } from "../lab/lab.ts"
 import { createLabLayout } from "../lab/layout.ts"
-import { buildLayer2Pool, buildLabServiceManifest } from "../lab/objects.ts"
+import { buildPoolWithL2Advertisement, buildLabServiceManifest } from "../lab/objects.ts"
 import { getServiceIps } from "../lab/observe.ts"
 import { pollUntil } from "../lab/wait.ts"
 import { parseBenchOptions } from "./support/arguments.ts"
@@ -19,8 +19,11 @@ const entry = fileURLToPath(new URL("../bin/troupe.mjs", import.meta.url))
 
 async function fill(lab: Lab): Promise<void> {
   for (const [i, { namespace }] of lab.layout.nodes.entries())
-    await runIpBatch(namespace, [`route add local ${range} dev lo`, `addr add 10.20.255.${i + 1}/16 dev eth0`])
-  for (const object of buildLayer2Pool("many", [range])) await lab.kube.apply(object)
+    await runIpCommandsInNamespace(namespace, [
+      `route add local ${range} dev lo`,
+      `addr add 10.20.255.${i + 1}/16 dev eth0`,
+    ])
+  for (const object of buildPoolWithL2Advertisement("many", [range])) await lab.kube.apply(object)
   for (let i = 0; i < values.services; i++) await lab.kube.apply(buildLabServiceManifest(`many-${i}`))
   await pollUntil("an address for every Service", 120_000, async () => {
     const services = await lab.kube.list("/api/v1/namespaces/default/services")

@@ -7,7 +7,7 @@ import { type ChildProcess, spawn } from "node:child_process"
 import fs from "node:fs"
 import os from "node:os"
 import { setTimeout } from "node:timers/promises"
-import { createLabService, applyLabPoolsAndPeer } from "../lab/actions.ts"
+import { createLabService, applyLabMetalLbResources } from "../lab/actions.ts"
 import { debugStatus } from "../test/support/lab/speaker-status.ts"
 import { checkLabPrerequisites } from "../lab/lock.ts"
 import { type Lab, startLab } from "../lab/lab.ts"
@@ -106,7 +106,7 @@ async function withLab(
 ): Promise<void> {
   const lab = await startLab(createLabLayout(values.name, nodes), { report: () => undefined }, { speakerFlags })
   try {
-    await applyLabPoolsAndPeer(lab)
+    await applyLabMetalLbResources(lab)
     const prober = probe(lab, await createLabService(lab, "web"))
     try {
       await work(lab, prober)

@@ -5,7 +5,7 @@ import { setTimeout } from "node:timers/promises"
 import { requestDrain } from "../admin/connect/debug-client.ts"
 import {
   createLabService,
-  applyLabPoolsAndPeer,
+  applyLabMetalLbResources,
   waitForArpReply,
   waitForBgpRoute,
   waitForGossipConvergence,
@@ -106,7 +106,7 @@ function row(description: string, runs: readonly Outcome[]): string {
 await checkLabPrerequisites()
 const lab = await startLab(createLabLayout(values.name, values.nodes), { report: () => undefined })
 try {
-  await applyLabPoolsAndPeer(lab)
+  await applyLabMetalLbResources(lab)
   const [ip, routed] = [await createLabService(lab, "web"), await createLabService(lab, "routed", "routed")]
   await waitForGossipConvergence(lab)
   const leader = await waitForArpReply(lab, ip)

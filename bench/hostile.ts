@@ -87,7 +87,7 @@ async function speakerUnderAttack(key: "with" | "without"): Promise<void> {
   const speakerFlags = key === "with" ? [`--ml-secret-key-path=${secret}`] : []
   const lab = await startLab(createLabLayout(`hostile${process.pid}`, 2), { report: console.error }, { speakerFlags })
   try {
-    await actions.applyLabPoolsAndPeer(lab)
+    await actions.applyLabMetalLbResources(lab)
     await actions.waitForGossipConvergence(lab)
     const { ipv4, ipv6 } = await actions.createDualStackLabService(lab, "web")
     const leader = await actions.waitForArpReply(lab, ipv4)

@@ -4,7 +4,7 @@ import fs from "node:fs"
 import os from "node:os"
 import path from "node:path"
 import { curlFromLabClient } from "../lab/client.ts"
-import { readServiceAddress, applyLabPoolsAndPeer } from "../lab/actions.ts"
+import { readServiceAddress, applyLabMetalLbResources } from "../lab/actions.ts"
 import { checkLabPrerequisites } from "../lab/lock.ts"
 import { startLab } from "../lab/lab.ts"
 import { getKubeconfigPath, createLabLayout } from "../lab/layout.ts"
@@ -19,7 +19,7 @@ await checkLabPrerequisites()
 const lab = await startLab(createLabLayout("bench", 3), { report: () => undefined })
 const directory = fs.mkdtempSync(path.join(os.tmpdir(), "troupe-bench-"))
 try {
-  await applyLabPoolsAndPeer(lab)
+  await applyLabMetalLbResources(lab)
   const rows: { apply: number; address: number; curl: number }[] = []
   // The first run is a warm-up and is not counted.
   for (let i = 0; i <= runs; i++) {

@@ -6,7 +6,12 @@
 // `scale.ts --only memory --metallb DIRECTORY` compares the working set with MetalLB's.
 import { setTimeout } from "node:timers/promises"
 import type { LabKubernetesObject } from "../lab/kube.ts"
-import { buildLabConfiguration, buildLayer2Pool, buildLabServiceManifest, labInstallNamespace } from "../lab/objects.ts"
+import {
+  buildLabConfiguration,
+  buildPoolWithL2Advertisement,
+  buildLabServiceManifest,
+  labInstallNamespace,
+} from "../lab/objects.ts"
 import { getServiceIps } from "../lab/observe.ts"
 import { pollUntil } from "../lab/wait.ts"
 import type { DevCluster } from "../dev-cluster/cluster.ts"
@@ -56,7 +61,7 @@ async function measure(cluster: DevCluster, ip: string): Promise<void> {
 
 /** Adds Services with addresses from the range for benchmarks (RFC 2544), because the lab's own pool is small. */
 async function addManyServices(cluster: DevCluster, count: number): Promise<void> {
-  await cluster.apply(buildLayer2Pool("many", ["198.18.0.0/16"]))
+  await cluster.apply(buildPoolWithL2Advertisement("many", ["198.18.0.0/16"]))
   const more = Array.from({ length: count }, (_, i) => buildLabServiceManifest(`more-${i}`, "many"))
   for (let i = 0; i < more.length; i += 100) await cluster.apply(more.slice(i, i + 100))
   await pollUntil("addresses for all", 300_000, async () => {

@@ -6,7 +6,7 @@ import { setTimeout } from "node:timers/promises"
 import { checkLabPrerequisites } from "../lab/lock.ts"
 import { type Lab, startLab } from "../lab/lab.ts"
 import { createLabLayout } from "../lab/layout.ts"
-import { buildLayer2Pool, buildLabServiceManifest } from "../lab/objects.ts"
+import { buildPoolWithL2Advertisement, buildLabServiceManifest } from "../lab/objects.ts"
 import { getServiceIps } from "../lab/observe.ts"
 import { pollUntil } from "../lab/wait.ts"
 import { debugStatus } from "../test/support/lab/speaker-status.ts"
@@ -16,7 +16,7 @@ import { readThreadCpuTimes } from "./support/threads.ts"
 const values = parseBenchOptions({ nodes: 3, services: 200, seconds: 60, rounds: 3, liveness: "both", name: "rest" })
 
 /** 200 addresses of a documentation range that no host of the lab has. */
-const pool = buildLayer2Pool("rest", ["198.51.100.0/24"])
+const pool = buildPoolWithL2Advertisement("rest", ["198.51.100.0/24"])
 
 async function fill(lab: Lab, liveness: boolean): Promise<void> {
   for (const object of pool) await lab.kube.apply(object)

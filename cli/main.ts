@@ -12,8 +12,8 @@ let running: TroupeCommand | undefined
 /** Runs the command that the arguments name, and returns its exit code. */
 async function main(args: readonly string[]): Promise<number> {
   // The daemons take MetalLB's flags, in Go's syntax, so they have their own parser.
-  if (args[0] === "controller") return (await import("../daemon/programs/controller.ts")).start(args.slice(1))
-  if (args[0] === "speaker") return (await import("../daemon/programs/speaker.ts")).start(args.slice(1))
+  if (args[0] === "controller") return (await import("../daemon/programs/controller.ts")).main(args.slice(1))
+  if (args[0] === "speaker") return (await import("../daemon/programs/speaker.ts")).main(args.slice(1))
 
   exitOnStdoutError()
   let code: number = exitCode.ok

@@ -29,7 +29,7 @@ export function createAbortSignalForShutdown(): AbortSignal {
 }
 
 /** Runs `check` once or, with --wait, until it succeeds or the time is up. Returns the last result. */
-export async function repeatUntilOk<T>(
+export async function repeatCheckUntilOk<T>(
   waitOptions: WaitFlagOptions,
   check: () => Promise<T>,
   isOk: (answer: T) => boolean,

@@ -11,7 +11,7 @@ import {
   resolveGossipConfig,
 } from "./gossip-config.ts"
 import {
-  formatNodeAddress,
+  formatGossipNodeAddress,
   type SwimEffect,
   type GossipEndpoint,
   type SwimEvent,
@@ -32,7 +32,7 @@ import { openGossipSockets } from "./sockets.ts"
 import { encodeNodeMeta } from "./node-meta.ts"
 import { GossipPeerEncryptionKeys } from "./peer-keys.ts"
 import { GossipStreams } from "./streams.ts"
-import { ErrorCounter } from "./error-counter.ts"
+import { GossipErrorCounter } from "./error-counter.ts"
 
 /** The messages that the gossip actor receives from its own sockets and timers. */
 type Internal =
@@ -57,7 +57,7 @@ interface GossipState {
   readonly streams: GossipStreams
   readonly ring: KnownGossipMemberAddresses
   readonly peerKeys: GossipPeerEncryptionKeys
-  readonly errorCounter: ErrorCounter
+  readonly errorCounter: GossipErrorCounter
   /** How many datagrams have arrived, and how many have been handled. Changed in place. */
   readonly datagrams: { received: number; read: number }
   readonly secrets: readonly Uint8Array[]
@@ -156,7 +156,7 @@ async function initialize(config: ResolvedGossipConfig, context: Gossip): Promis
   const dispatch = (event: SwimEvent) => context.send(self, { kind: "machine", event })
   const ring = new KnownGossipMemberAddresses()
   const peerKeys = new GossipPeerEncryptionKeys(keys)
-  const errorCounter = new ErrorCounter(log)
+  const errorCounter = new GossipErrorCounter(log)
   const datagrams = { received: 0, read: 0 }
   const streams = new GossipStreams({
     network: environment.network,
@@ -342,7 +342,7 @@ function logMemberEvent(
   { event, node }: Extract<SwimEffect, { kind: "member-event" }>,
   context: Gossip,
 ): void {
-  const address = formatNodeAddress(node.addr)
+  const address = formatGossipNodeAddress(node.addr)
   if (event === "conflict")
     return recordError(
       state,

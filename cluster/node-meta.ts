@@ -92,7 +92,7 @@ function decodeNodeMetaSections(bytes: Uint8Array): Sections | undefined {
   return sections
 }
 
-function decodeDownLinks(bytes: Uint8Array): DownInterfaceSummary | undefined {
+function decodeDownLinks(bytes: Uint8Array): DownInterfacesAndSubnets | undefined {
   const [length = 0] = bytes
   const subnets = decodeSubnets(bytes.subarray(1 + 2 * length))?.list
   const interfaces = Array.from({ length }, (_, i) => ((bytes[1 + 2 * i] ?? 0) << 8) | (bytes[2 + 2 * i] ?? 0))
@@ -184,7 +184,7 @@ export interface NodeMeta {
   /** The MAC addresses of the interfaces that can answer ARP or NDP, in the form `52:54:00:12:34:56`. */
   readonly macs: readonly string[]
   /** The subnets of the interfaces that can announce. Absent until they are known. */
-  readonly subnets?: NodeMetaSubnets
+  readonly subnets?: NodeInterfaceSubnets
   /** The addresses that this node holds under the `sticky` election policy. If absent, the node's previous list still applies. */
   readonly claims?: readonly StickyAddressClaim[]
   /** True if the node is drained: it hands over its addresses and takes none over. */
@@ -192,11 +192,11 @@ export interface NodeMeta {
   /** True if the node does not take part in layer 2 failure detection. */
   readonly isLivenessOff?: true
   /** The node's links that are down. Absent if all links that affect an election are up. */
-  readonly downLinks?: DownInterfaceSummary
+  readonly downLinks?: DownInterfacesAndSubnets
 }
 
 /** The links of a node that are administratively down or have no carrier. */
-export interface DownInterfaceSummary {
+export interface DownInterfacesAndSubnets {
   /**
    * The interfaces that are down and are listed in an L2Advertisement. Each is given as the hash of its name
    * (`hashInterfaceName`).
@@ -207,7 +207,7 @@ export interface DownInterfaceSummary {
 }
 
 /** The subnets of a node's interfaces. */
-export interface NodeMetaSubnets {
+export interface NodeInterfaceSubnets {
   readonly list: readonly NodeMetaSubnet[]
   /** False if the list of subnets was truncated. */
   readonly complete: boolean
@@ -227,7 +227,7 @@ export interface StickyAddressClaim {
 }
 
 /** The lowest version of the gossip node metadata which shows that a speaker supports election policies. */
-export const minMetaVersionForElectionPolicy = 2
+export const minNodeMetaVersionForElectionPolicy = 2
 /** The lowest version of the gossip node metadata which shows that a speaker supports node drains. */
 export const minNodeMetaVersionForDrain = 2
 /** The version of node metadata that this speaker publishes. */

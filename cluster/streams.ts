@@ -5,10 +5,10 @@ import type { GossipPushPullMessage, GossipTcpMessage } from "../protocols/membe
 import type { GossipDecryptionOptions } from "../protocols/memberlist/packet.ts"
 import {
   formatGossipErrorReply,
-  encodeAndCompressGossipStream,
+  encodeAndCompressGossipTcpMessage,
   GossipStreamDecoder,
   type GossipStreamDirection,
-  encryptAndLabelGossipStream,
+  encryptAndLabelGossipTcpMessage,
 } from "../protocols/memberlist/stream.ts"
 import type { SocketApi, TcpConnection, TcpHandlers, TcpConnectOptions } from "../supervision/environment.ts"
 import {
@@ -241,7 +241,7 @@ export class GossipStreams {
 
   #encode(message: GossipTcpMessage, direction: GossipStreamDirection, to: string): Uint8Array {
     const { security, createEncryption, peerKeys } = this.#options
-    return encryptAndLabelGossipStream(this.#pack(message), {
+    return encryptAndLabelGossipTcpMessage(this.#pack(message), {
       direction,
       label: security.label,
       encryption: createEncryption(peerKeys.getKey(to)),
@@ -254,9 +254,9 @@ export class GossipStreams {
    */
   #pack(message: GossipTcpMessage): Uint8Array {
     const { shouldCompress } = this.#options
-    if (message.kind !== "push-pull") return encodeAndCompressGossipStream(message, shouldCompress)
+    if (message.kind !== "push-pull") return encodeAndCompressGossipTcpMessage(message, shouldCompress)
     if (this.#table === undefined || !isSameTable(this.#table.message, message))
-      this.#table = { message, packed: encodeAndCompressGossipStream(message, shouldCompress) }
+      this.#table = { message, packed: encodeAndCompressGossipTcpMessage(message, shouldCompress) }
     return this.#table.packed
   }
 

@@ -3,11 +3,11 @@ import type { ValidationErrorCallback } from "./validation-error.ts"
 import { quoteGoString, formatGoLabelSelector } from "./go-text.ts"
 import type { ParsedPool } from "./pools.ts"
 import {
-  canonicalizeSelector,
+  formatCanonicalLabelSelector,
   findDuplicate,
   matchesAnySelector,
   findDuplicateSelector,
-  validateSelector,
+  validateLabelSelector,
   matchesAnySelectorOrIsEmpty,
 } from "./selector.ts"
 
@@ -61,12 +61,12 @@ export function parseServiceSelectors(
 ): readonly LabelSelector[] {
   const selectors = spec.serviceSelectors ?? []
   for (const selector of selectors) {
-    const error = validateSelector(selector)
+    const error = validateLabelSelector(selector)
     if (error === undefined) continue
     const inner = `invalid service selector ${formatGoLabelSelector(selector)}: ${error}`
     addError("serviceSelectors", `${inner}\nfailed to parse service selector for ${name}`)
   }
-  return selectors.toSorted((a, b) => (canonicalizeSelector(a) < canonicalizeSelector(b) ? -1 : 1))
+  return selectors.toSorted((a, b) => (formatCanonicalLabelSelector(a) < formatCanonicalLabelSelector(b) ? -1 : 1))
 }
 
 /**
@@ -91,6 +91,6 @@ export function selectAdvertisementPools(
 
 /** Returns MetalLB's error message for an invalid selector, or undefined if it is valid. */
 export const describeInvalidSelector = (selector: LabelSelector): string | undefined => {
-  const error = validateSelector(selector)
+  const error = validateLabelSelector(selector)
   return error === undefined ? undefined : `${error}\ninvalid label selector ${formatGoLabelSelector(selector)}`
 }

@@ -14,7 +14,7 @@ import type {
  */
 export interface ClusterApi {
   /** Calls the handlers until stopped. `synced` is called once, after the initial list. */
-  watch(selection: WatchedResourceSelection, handlers: ClusterWatchHandlers): { stop(): void }
+  watch(selection: KubernetesResourcesToWatch, handlers: ClusterWatchHandlers): { stop(): void }
   /** Writes status and annotations in one request, conditional on `resourceVersion`. */
   writeServiceStatus(write: ServiceStatusUpdateRequest): Promise<ServiceStatusWriteResult>
   /** Records an Event on a Service. Repeated Events are aggregated. Never fails, but counts dropped Events. */
@@ -54,7 +54,7 @@ export interface ClusterApi {
 }
 
 /** Selects the resources to watch. */
-export interface WatchedResourceSelection {
+export interface KubernetesResourcesToWatch {
   readonly services?: boolean
   readonly endpoints?: boolean
   /** Watches the custom resources in Troupe's namespace, and all Nodes and Namespaces. */

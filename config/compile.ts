@@ -7,15 +7,15 @@ import { parseCommunityAliases } from "./communities.ts"
 import type { BFDProfileSpec, ConfigurationFacts, LabelSelector, ResourceFacts } from "./facts.ts"
 import type { ValidationError, ConfigurationKind } from "./validation-error.ts"
 import { parseL2Advertisements } from "./l2-advertisements.ts"
-import { toFrrPeer } from "./frr-mode.ts"
+import { toFrrPeerSettings } from "./frr-mode.ts"
 import { type BgpMode, validateForBgpMode } from "./modes.ts"
-import { validateBfdEchoMode, validateBgpPeerReferences, type PeerSecretsAndBfdProfiles } from "./peer-references.ts"
+import { validateBfdEchoMode, validateBgpPeerReferences, type BgpPeerReferenceTargets } from "./peer-references.ts"
 import { parseBgpPeers } from "./peers.ts"
 import { parseIpAddressPools } from "./pools.ts"
 import { validateSchemaTypes } from "./resources/check.ts"
 import type { TypedSchema } from "./resources/schema.ts"
 import { specSchemasByKind } from "./resources/specs.ts"
-import { matchesAnySelector, validateSelector } from "./selector.ts"
+import { matchesAnySelector, validateLabelSelector } from "./selector.ts"
 import type { ConfigurationSnapshot } from "./snapshot.ts"
 
 export interface CompileConfigurationOptions {
@@ -75,13 +75,13 @@ export function compileConfiguration(
     pools: new Map(finished.map((pool) => [pool.name, pool])),
     peers: peers.map((peer) => {
       const spec = specs.get(peer.name)
-      return spec === undefined ? peer : { ...peer, frr: toFrrPeer(spec, profiles) }
+      return spec === undefined ? peer : { ...peer, frr: toFrrPeerSettings(spec, profiles) }
     }),
   })
 }
 
 /** Removes the resources that address allocation does not need, so that errors in them do not block the controller. */
-export const selectResourcesForAllocation = (facts: ConfigurationFacts): ConfigurationFacts => {
+export const omitAnnouncementResources = (facts: ConfigurationFacts): ConfigurationFacts => {
   const { passwordSecrets: _, bfdProfiles: __, ...rest } = facts
   return { ...rest, l2Advertisements: [], bgpAdvertisements: [], peers: [] }
 }
@@ -95,7 +95,7 @@ const appliesToNode = (
   labels: Readonly<Record<string, string>> | undefined,
 ): boolean =>
   selectors.length === 0 ||
-  selectors.some((selector) => validateSelector(selector) !== undefined) ||
+  selectors.some((selector) => validateLabelSelector(selector) !== undefined) ||
   (labels !== undefined && matchesAnySelector(selectors, labels))
 
 /**
@@ -130,7 +130,7 @@ function readPeersAndReferences(
 ) {
   const found: ValidationError[] = []
   const read = parseBgpPeers(peers, namespace, found, profiles, passwordSecrets)
-  const targets: PeerSecretsAndBfdProfiles = omitUndefined({
+  const targets: BgpPeerReferenceTargets = omitUndefined({
     namespace,
     secrets: passwordSecrets,
     profiles: bfdProfiles && new Set(bfdProfiles.map(({ name }) => name)),

@@ -84,7 +84,7 @@ function haveCommonNode(p: PeerFacts, q: PeerFacts, nodes: readonly NodeFacts[])
 }
 
 /** Returns a peer's FRR settings. A missing timer is derived from the other one, as in MetalLB. */
-export function toFrrPeer(spec: BGPPeerSpec, profiles: ReadonlyMap<string, BFDProfileSpec>): FrrPeerSettings {
+export function toFrrPeerSettings(spec: BGPPeerSpec, profiles: ReadonlyMap<string, BFDProfileSpec>): FrrPeerSettings {
   const { myASN, holdTime, keepaliveTime, passwordSecret: secret } = spec
   const configuredKeepaliveMs = keepaliveTime === undefined ? undefined : parseDurationMs(keepaliveTime)
   const holdMs =

@@ -15,7 +15,7 @@ import {
 } from "./validation-error.ts"
 import { formatGoLabelSelector } from "./go-text.ts"
 import type { ParsedPool } from "./pools.ts"
-import { canonicalizeSelector, matchesSelector, validateSelector } from "./selector.ts"
+import { formatCanonicalLabelSelector, matchesLabelSelector, validateLabelSelector } from "./selector.ts"
 import type { L2Advertisement } from "./snapshot.ts"
 import { getIpFamily, type Ip, ipToNumber } from "../protocols/ip.ts"
 import { getPrefixBounds } from "../protocols/ip-range.ts"
@@ -95,13 +95,13 @@ function readScores(
 ) {
   const scores = new Map<string, number>()
   for (const { weight, preference } of spec.preferredNodeSelectors ?? []) {
-    const error = validateSelector(preference)
+    const error = validateLabelSelector(preference)
     if (error !== undefined) {
       const inner = `${error}\ninvalid preferred node selector ${formatGoLabelSelector(preference)}`
       addError("preferredNodeSelectors", `${inner}\nfailed to parse preferred node selectors for ${name}`)
     }
     for (const node of nodes)
-      if (weight !== 0 && matchesSelector(preference, node.labels))
+      if (weight !== 0 && matchesLabelSelector(preference, node.labels))
         scores.set(node.name, (scores.get(node.name) ?? 0) + weight)
   }
   return scores
@@ -118,6 +118,7 @@ function isEquivalent(a: L2Advertisement, b: L2Advertisement): boolean {
     (a.interfaces === "all" || b.interfaces === "all"
       ? a.interfaces === b.interfaces
       : new Set(a.interfaces).symmetricDifference(new Set(b.interfaces)).size === 0) &&
-    a.serviceSelectors.map(canonicalizeSelector).join("\n") === b.serviceSelectors.map(canonicalizeSelector).join("\n")
+    a.serviceSelectors.map(formatCanonicalLabelSelector).join("\n") ===
+      b.serviceSelectors.map(formatCanonicalLabelSelector).join("\n")
   )
 }

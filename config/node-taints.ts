@@ -4,8 +4,9 @@ import type { NodeFacts } from "./facts.ts"
 const notReadyTaints = new Set(["node.kubernetes.io/not-ready", "node.kubernetes.io/unreachable"])
 
 /** Returns true if Kubernetes has tainted the node as not ready or unreachable. */
-export const isNotReady = ({ taints = [] }: NodeFacts): boolean => taints.some(({ key }) => notReadyTaints.has(key))
+export const hasNotReadyTaint = ({ taints = [] }: NodeFacts): boolean =>
+  taints.some(({ key }) => notReadyTaints.has(key))
 
 /** Returns true if the node has the taint that `kubectl cordon` causes. */
-export const isCordoned = ({ taints = [] }: NodeFacts): boolean =>
+export const isNodeCordoned = ({ taints = [] }: NodeFacts): boolean =>
   taints.some(({ key }) => key === "node.kubernetes.io/unschedulable")

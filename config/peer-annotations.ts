@@ -1,5 +1,5 @@
 import { apiGroup } from "../common/api-group.ts"
-import { parsePrefixRange } from "../protocols/bgp/import-filter.ts"
+import { parsePrefixFilter } from "../protocols/bgp/import-filter.ts"
 import { omitUndefined } from "../common/omit-undefined.ts"
 import { parsePrefix } from "../protocols/prefix.ts"
 import { readIntegerAnnotation } from "./annotations.ts"
@@ -153,7 +153,7 @@ function readImport(
     addError(field, `invalid ${apiGroup}/import-prefixes ${quoteGoString(text)}: must be 1 to ${maxPrefixes} prefixes`)
   }
   for (const prefix of prefixes) {
-    const parsed = parsePrefixRange(prefix)
+    const parsed = parsePrefixFilter(prefix)
     if (!parsed.ok) addError(field, `invalid ${apiGroup}/import-prefixes: ${parsed.error}`)
   }
   return omitUndefined({

@@ -8,7 +8,7 @@ import { quoteGoString } from "./go-text.ts"
 type PeerFacts = ResourceFacts<BGPPeerSpec>
 
 /** The objects that a BGPPeer can refer to. */
-export interface PeerSecretsAndBfdProfiles {
+export interface BgpPeerReferenceTargets {
   readonly namespace: string
   /** The Secrets of the namespace. If the list is absent, references to Secrets are not checked. */
   readonly secrets?: readonly SecretFacts[]
@@ -20,7 +20,7 @@ export interface PeerSecretsAndBfdProfiles {
 type SecretError = Pick<ValidationError, "text" | "isTransient">
 
 /** Validates a peer's references to Secrets and to its BFD profile. MetalLB checks these last. */
-export function validateBgpPeerReferences(peer: PeerFacts, targets: PeerSecretsAndBfdProfiles): ValidationError[] {
+export function validateBgpPeerReferences(peer: PeerFacts, targets: BgpPeerReferenceTargets): ValidationError[] {
   const object = { kind: "BGPPeer", name: peer.name } as const
   const errors: ValidationError[] = []
   const secret = validatePasswordSecret(peer, targets)
@@ -44,7 +44,7 @@ export function validateBgpPeerReferences(peer: PeerFacts, targets: PeerSecretsA
 /** Validates the Secret with the TCP-AO key. */
 function validateKeySecret(
   { annotations }: PeerFacts,
-  { namespace, secrets }: PeerSecretsAndBfdProfiles,
+  { namespace, secrets }: BgpPeerReferenceTargets,
 ): SecretError | undefined {
   const secretName = annotations?.[`${apiGroup}/tcp-ao-secret`] ?? ""
   if (secretName === "" || secrets === undefined) return undefined
@@ -60,7 +60,7 @@ function validateKeySecret(
 
 function validatePasswordSecret(
   { name, spec }: PeerFacts,
-  { namespace, secrets }: PeerSecretsAndBfdProfiles,
+  { namespace, secrets }: BgpPeerReferenceTargets,
 ): SecretError | undefined {
   const secretName = spec.passwordSecret?.name ?? ""
   // Skip the check if `password` is set too, because a separate error reports that combination.

@@ -10,7 +10,7 @@ import {
   type ValidationError,
 } from "./validation-error.ts"
 import { quoteGoString, formatGoLabelSelector } from "./go-text.ts"
-import { findDuplicate, matchesAnySelector, findDuplicateSelector, validateSelector } from "./selector.ts"
+import { findDuplicate, matchesAnySelector, findDuplicateSelector, validateLabelSelector } from "./selector.ts"
 import type { Pool, PoolServiceAllocation } from "./snapshot.ts"
 import { apiGroup } from "../common/api-group.ts"
 
@@ -137,7 +137,7 @@ function readAllocation(
     const duplicate = findDuplicateSelector(selectors, name)
     if (duplicate !== undefined) addError(toFieldPath(name), duplicate)
     for (const selector of selectors) {
-      const error = validateSelector(selector)
+      const error = validateLabelSelector(selector)
       if (error === undefined) continue
       addError(
         toFieldPath(name),

@@ -11,7 +11,7 @@ type Labels = Readonly<Record<string, string>>
 type Expression = NonNullable<LabelSelector["matchExpressions"]>[number]
 
 /** Returns true if the labels satisfy all terms of the selector. */
-export function matchesSelector(selector: LabelSelector, labels: Labels): boolean {
+export function matchesLabelSelector(selector: LabelSelector, labels: Labels): boolean {
   for (const [key, value] of Object.entries(selector.matchLabels ?? {}))
     if (getLabel(labels, key) !== value) return false
   return (selector.matchExpressions ?? []).every((expression) => matchesExpression(expression, labels))
@@ -19,7 +19,7 @@ export function matchesSelector(selector: LabelSelector, labels: Labels): boolea
 
 /** Returns true if any selector matches. An empty list matches nothing. */
 export const matchesAnySelector = (selectors: readonly LabelSelector[], labels: Labels): boolean =>
-  selectors.some((selector) => matchesSelector(selector, labels))
+  selectors.some((selector) => matchesLabelSelector(selector, labels))
 
 function matchesExpression({ key, operator, values = [] }: Expression, labels: Labels): boolean {
   const value = getLabel(labels, key)
@@ -33,7 +33,7 @@ function matchesExpression({ key, operator, values = [] }: Expression, labels: L
     case "DoesNotExist":
       return value === undefined
     default:
-      return false // `validateSelector` reports the invalid operator.
+      return false // `validateLabelSelector` reports the invalid operator.
   }
 }
 
@@ -52,7 +52,7 @@ const getLabel = (labels: Labels, key: string): string | undefined =>
   Object.hasOwn(labels, key) ? labels[key] : undefined
 
 /** Returns Kubernetes' error message for an invalid selector, or undefined if it is valid. */
-export function validateSelector(selector: LabelSelector): string | undefined {
+export function validateLabelSelector(selector: LabelSelector): string | undefined {
   for (const [key, value] of Object.entries(selector.matchLabels ?? {}).sort(compareKeys)) {
     const error = validateRequirement(key, "=", [value])
     if (error !== undefined) return error
@@ -118,7 +118,7 @@ const withSortedValues = (selector: LabelSelector): LabelSelector => ({
 })
 
 /** Formats a selector in Kubernetes' canonical form, for comparison: `a=b,c in (d,e),!f`. */
-export function canonicalizeSelector(selector: LabelSelector): string {
+export function formatCanonicalLabelSelector(selector: LabelSelector): string {
   const requirements: [string, string][] = Object.entries(selector.matchLabels ?? {}).map(([k, v]) => [k, `${k}=${v}`])
   for (const { key, operator, values = [] } of selector.matchExpressions ?? []) {
     const set = `(${[...values].sort().join(",")})`

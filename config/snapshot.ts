@@ -156,7 +156,7 @@ interface PeerTcpAoSettings {
 
 /** The route import settings of a peer. */
 export interface PeerRouteImportSettings {
-  /** The prefix ranges that may be imported. Each is valid input for `parsePrefixRange`. */
+  /** The prefix ranges that may be imported. Each is valid input for `parsePrefixFilter`. */
   readonly prefixes: readonly string[]
   /** The maximum number of prefixes to import from the peer, for IPv4 and IPv6 together. */
   readonly maximum: number

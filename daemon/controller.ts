@@ -17,17 +17,17 @@ import { omitUndefined } from "../common/omit-undefined.ts"
 import { UserError } from "../common/user-error.ts"
 import type { DaemonContext } from "./context.ts"
 import {
-  type ActiveControllerMetrics,
+  type LeaderControllerMetrics,
   exportControllerK8sClientMetrics,
-  exportControllerMetrics,
+  exportAllocatorMetrics,
   listControllerQueueMetrics,
-  exportLeaderMetrics,
+  exportLeaderElectionMetrics,
 } from "./metrics/controller.ts"
 import { startEventHistory } from "./history.ts"
 import { ensureGossipKeySecret } from "./gossip-key.ts"
 import { exportDeadNodeMetrics, parseDeadNodeFlags } from "./dead-nodes.ts"
 import { restrictWritesToLeader, createControllerLeadership } from "./leadership.ts"
-import { exportCommonDaemonMetrics, exportKubernetesEventMetrics, scrapeMetrics } from "./metrics/metrics.ts"
+import { exportCommonDaemonMetrics, exportKubernetesEventMetrics, collectPrometheusMetrics } from "./metrics/metrics.ts"
 import { runDaemonUntilStopped, connectToCluster } from "./run.ts"
 import { jsonResponse } from "./http/serve.ts"
 import { startWebhooks, readWebhookMode } from "./webhooks.ts"
@@ -132,7 +132,7 @@ export async function runController(context: DaemonContext): Promise<number> {
   const requestMetrics = <Reply>(replyTo: ActorRef<Reply>) => ({ kind: "metrics", replyTo }) as const
   const readAllocatorMetrics = async () =>
     isAllocator ? queryActor(system, allocator, requestMetrics<AllocatorMetrics>) : undefined
-  const readLeaderMetrics = async (): Promise<ActiveControllerMetrics | undefined> => {
+  const readLeaderMetrics = async (): Promise<LeaderControllerMetrics | undefined> => {
     const allocatorMetrics = await readAllocatorMetrics()
     const writerMetrics =
       allocatorMetrics && (await queryActor(system, writer, requestMetrics<ServiceStatusWriterMetrics>))
@@ -162,13 +162,13 @@ export async function runController(context: DaemonContext): Promise<number> {
       },
       getReadyText: () => (isAllocator && leadership.role() === "standby" ? "standby" : "ok"),
       metrics: () =>
-        scrapeMetrics(async (to) => {
+        collectPrometheusMetrics(async (to) => {
           exportCommonDaemonMetrics(to, system, cluster)
           context.ports.exportMetrics(to)
           await history.exportMetrics(to)
           const leaderState = await readLeaderMetrics()
           exportControllerK8sClientMetrics(to, leaderState)
-          if (leaderState) exportControllerMetrics(to, leaderState.allocator)
+          if (leaderState) exportAllocatorMetrics(to, leaderState.allocator)
           const writes = api.writeCounts()
           exportWorkQueueMetrics(to, [
             ...(leaderState ? listControllerQueueMetrics(leaderState) : []),
@@ -177,7 +177,7 @@ export async function runController(context: DaemonContext): Promise<number> {
             ...(webhooks?.listWorkQueues() ?? []),
           ])
           exportKubernetesEventMetrics(to, api.eventCounts())
-          if (isAllocator) exportLeaderMetrics(to, leadership)
+          if (isAllocator) exportLeaderElectionMetrics(to, leadership)
           exportDeadNodeMetrics(to, await readDeadNodes())
           webhooks?.exportMetrics(to)
         }),

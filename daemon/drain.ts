@@ -1,7 +1,7 @@
 import type { DrainStatus } from "../actors/announcer/drain-messages.ts"
 import { type HttpHandlerResponse, type HttpHandler, jsonResponse, textResponse } from "./http/serve.ts"
 
-export interface SpeakerDrainControl {
+export interface NodeDrainApi {
   /** Returns the drain status of this node, or undefined if the speaker does not reply in time. */
   readonly status: () => Promise<DrainStatus | undefined>
   readonly drain: (isDrained: boolean) => void
@@ -12,7 +12,7 @@ export interface SpeakerDrainControl {
  * Every method returns the drain status. POST fails if an address would be left unannounced, unless `force=true`.
  */
 export const createDrainHandler =
-  ({ status, drain }: SpeakerDrainControl): HttpHandler =>
+  ({ status, drain }: NodeDrainApi): HttpHandler =>
   async ({ method, path, query }) => {
     if (path !== "/debug/drain") return undefined
     if (method !== "GET" && method !== "POST" && method !== "DELETE")
@@ -30,7 +30,7 @@ export const createDrainHandler =
 
 /** Serves `GET /debug/drain`, which reports whether this node is drained of its Service addresses. */
 export const createDrainStatusHandler =
-  (status: SpeakerDrainControl["status"]): HttpHandler =>
+  (status: NodeDrainApi["status"]): HttpHandler =>
   async ({ method, path }) => {
     if (path !== "/debug/drain" || method !== "GET") return undefined
     const current = await status()

@@ -1,6 +1,6 @@
 import fs from "node:fs"
 import { parse } from "yaml"
-import { compileInterfacePattern } from "../actors/layer2/selection.ts"
+import { compileInterfaceNamePattern } from "../actors/layer2/selection.ts"
 import type { SwimSettings } from "../cluster/swim/settings.ts"
 import { UserError } from "../common/user-error.ts"
 import { memberlistConfigPath, parseMemberlistSettings } from "./memberlist-file.ts"
@@ -28,7 +28,7 @@ export function readExcludedInterfaces(file = excludedInterfacesFile): string | 
   if (!Array.isArray(list) || !list.every((pattern) => typeof pattern === "string"))
     throw createError("not a list of strings")
   const pattern = list.length === 0 ? undefined : list.map((pattern) => `(${pattern})`).join("|")
-  const compiled = compileInterfacePattern("excludeInterfaces", pattern)
+  const compiled = compileInterfaceNamePattern("excludeInterfaces", pattern)
   if (!compiled.ok) throw createError(compiled.error.message)
   return pattern
 }

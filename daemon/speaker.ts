@@ -1,5 +1,5 @@
 import { minArpNdpRateLimit } from "../actors/layer2/node-resources.ts"
-import { compileInterfacePattern, type InterfacePatternField } from "../actors/layer2/selection.ts"
+import { compileInterfaceNamePattern, type InterfaceNamePatternField } from "../actors/layer2/selection.ts"
 import type { DrainStatus } from "../actors/announcer/drain-messages.ts"
 import type { SpeakerMetrics, SpeakerStatus, SpeakerStatusQuery } from "../actors/announcer/messages.ts"
 import type { RunProbesReply } from "../actors/probe/messages.ts"
@@ -9,7 +9,7 @@ import type { GossipCounters } from "../cluster/messages.ts"
 import { resolveGossipConfig } from "../cluster/gossip-config.ts"
 import { nodeMetaVersion } from "../cluster/node-meta.ts"
 import { createFileDescriptorTable } from "../io/descriptors.ts"
-import { disableParallelGc } from "../io/priority.ts"
+import { disableParallelGarbageCollection } from "../io/priority.ts"
 import { createTokenAuthorizer } from "../kubernetes/client/access.ts"
 import { createClusterApi } from "../kubernetes/client/cluster-api.ts"
 import { omitUndefined } from "../common/omit-undefined.ts"
@@ -32,13 +32,13 @@ import type { LogLevel } from "./logging.ts"
 import type { DaemonContext } from "./context.ts"
 import { selectBgpBackend, connectFrrSidecar, createFrrActorEntryPoint } from "./bgp-backend.ts"
 import { getLowMemoryLimitWarning } from "./memory-limit.ts"
-import { exportCommonDaemonMetrics, exportKubernetesEventMetrics, scrapeMetrics } from "./metrics/metrics.ts"
+import { exportCommonDaemonMetrics, exportKubernetesEventMetrics, collectPrometheusMetrics } from "./metrics/metrics.ts"
 import { createDrainHandler, createDrainStatusHandler } from "./drain.ts"
 import { DiagnosticProbeHandler } from "./probe.ts"
-import { openSplitBrainWitness } from "./witness/open.ts"
+import { createSplitBrainWitnessClient } from "./witness/open.ts"
 import { runDaemonUntilStopped, connectToCluster } from "./run.ts"
 import { jsonResponse, textResponse } from "./http/serve.ts"
-import { requireDebugToken } from "./http/debug-access.ts"
+import { createDebugTokenAuthHandler } from "./http/debug-access.ts"
 import { createPacketCaptureHandler } from "./capture.ts"
 import { startEventHistory } from "./history.ts"
 import { loadGossipSecret } from "./gossip-secret.ts"
@@ -75,7 +75,7 @@ export async function runSpeaker(context: DaemonContext): Promise<number> {
   const memoryWarning = getLowMemoryLimitWarning(process.constrainedMemory())
   if (memoryWarning !== undefined) log.error(memoryWarning, { op: "startup" })
   const backend = selectBgpBackend(process.env["METALLB_BGP_TYPE"], flags, namespace)
-  disableParallelGc()
+  disableParallelGarbageCollection()
   const threads = configureThreads(flags, context.logLevel)
   const gossip = configureGossip(flags, nodeName, context.logLevel)
   if (!gossip) {
@@ -83,7 +83,7 @@ export async function runSpeaker(context: DaemonContext): Promise<number> {
     log.info("when memberlist is disabled, the speaker pods must run on all nodes")
   }
   const cluster = await connectToCluster(context)
-  const witness = openSplitBrainWitness(flags, process.env)
+  const witness = createSplitBrainWitnessClient(flags, process.env)
   // The gossip key may not be available yet. Only the gossip thread waits for it; the rest of the speaker starts now.
   const secret = gossip && loadGossipSecret(cluster, context)
   const gossipWithKey = secret === undefined ? gossip : secret.key.then((secretKey) => ({ ...gossip, secretKey }))
@@ -178,7 +178,7 @@ export async function runSpeaker(context: DaemonContext): Promise<number> {
         return secret?.getWaitReason() ?? (current && frrReadiness?.getWaitReason(current.sessions))
       },
       metrics: () =>
-        scrapeMetrics(async (to) => {
+        collectPrometheusMetrics(async (to) => {
           exportCommonDaemonMetrics(to, system, cluster)
           context.ports.exportMetrics(to)
           probeEndpoint.metrics(to)
@@ -205,7 +205,7 @@ export async function runSpeaker(context: DaemonContext): Promise<number> {
           exportKubernetesEventMetrics(to, api.eventCounts())
         }),
       access: createTokenAuthorizer({ cluster, nonResourceURL: "/metrics" }),
-      guards: [requireDebugToken(cluster, namespace)],
+      guards: [createDebugTokenAuthHandler(cluster, namespace)],
       handlers: [
         async ({ path, query }) =>
           path === "/debug/status" ? jsonResponse((await queryStatus(parseStatusQuery(query))) ?? null) : undefined,
@@ -313,9 +313,9 @@ function configureThreads(
 }
 
 /** Reads and validates a flag that holds a regular expression for interface names. An empty value matches no interface. */
-function readInterfacePattern(flags: FlagValues, flag: string, field: InterfacePatternField): string {
+function readInterfacePattern(flags: FlagValues, flag: string, field: InterfaceNamePatternField): string {
   const pattern = flags.text(flag)
-  const compiled = compileInterfacePattern(field, pattern)
+  const compiled = compileInterfaceNamePattern(field, pattern)
   if (!compiled.ok) throw new UserError(`${flag}: ${compiled.error.message}`)
   return pattern
 }

@@ -1,11 +1,11 @@
-import type { NodeProbeFindings } from "../cluster/node-watch/watch.ts"
+import type { UnresponsiveNodeFindings } from "../cluster/node-watch/watch.ts"
 import type { Verdict } from "./verdict.ts"
 
 /** Everything that the controller considers when it decides whether to declare a node dead. */
 export interface DeadNodeEvidence {
   readonly node: string
   /** The speakers' current reports of responsive and unresponsive nodes, by the name of the reporting node. */
-  readonly reports: ReadonlyMap<string, NodeProbeFindings>
+  readonly reports: ReadonlyMap<string, UnresponsiveNodeFindings>
   /** The speakers whose report about the node reached the controller late, and that have not sent a newer report yet. */
   readonly late: ReadonlySet<string>
   readonly nodes: ReadonlyMap<string, KubernetesNodeStatus>

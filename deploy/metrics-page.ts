@@ -7,7 +7,7 @@ import {
   exportWebhookOutcomeMetrics,
   exportGossipMetrics,
 } from "../daemon/metrics/components.ts"
-import { exportControllerMetrics, exportLeaderMetrics } from "../daemon/metrics/controller.ts"
+import { exportAllocatorMetrics, exportLeaderElectionMetrics } from "../daemon/metrics/controller.ts"
 import type { MetricsExporter } from "../daemon/metrics/exporter.ts"
 import {
   exportK8sClientMetrics,
@@ -44,8 +44,8 @@ function exportShared(to: MetricsExporter): void {
 
 function exportController(to: MetricsExporter): void {
   for (const exportTo of [
-    exportControllerMetrics,
-    exportLeaderMetrics,
+    exportAllocatorMetrics,
+    exportLeaderElectionMetrics,
     exportDeadNodeMetrics,
     exportWebhookOutcomeMetrics,
   ])

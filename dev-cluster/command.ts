@@ -2,7 +2,7 @@ import path from "node:path"
 import { Command } from "commander"
 import { UserError } from "../common/user-error.ts"
 import { waitForArpReply, type DualStackAddresses } from "../lab/actions.ts"
-import { runNonInteractiveLabScenario } from "../lab/command.ts"
+import { runScriptedLabScenario } from "../lab/command.ts"
 import { isLabName } from "../admin/connect/local-labs.ts"
 import { labInstallNamespace } from "../lab/objects.ts"
 import { awaitUnlessAborted } from "../lab/wait.ts"
@@ -61,7 +61,7 @@ async function runClusterCommand({ name, nodes, stacked = false, script, troupe 
         await provision(cluster, report)
         await runClusterDemo(cluster, console.log)
       }
-      return await runNonInteractiveLabScenario(scenario, console.log, cluster.layout.directory, stopped.signal)
+      return await runScriptedLabScenario(scenario, console.log, cluster.layout.directory, stopped.signal)
     } finally {
       report("stopping the cluster …")
       await cluster.stop()

@@ -1,5 +1,5 @@
 import { connectLabHosts, setSysctls } from "../lab/network.ts"
-import { runIpBatch } from "../lab/run.ts"
+import { runIpCommandsInNamespace } from "../lab/run.ts"
 import { type DevClusterLayout, listClusterHosts } from "./layout.ts"
 
 /** Builds the lab's network, and adds routes to each node's Pod CIDRs as a CNI plugin would. */
@@ -7,7 +7,7 @@ export async function buildClusterNetwork(cluster: DevClusterLayout): Promise<vo
   await connectLabHosts(cluster, listClusterHosts(cluster))
   for (const host of [cluster.controlPlane, ...cluster.nodes]) {
     const others = cluster.nodes.filter((node) => node !== host)
-    await runIpBatch(host.namespace, [
+    await runIpCommandsInNamespace(host.namespace, [
       // The kernel looks up a route before kube-proxy's DNAT applies, so ClusterIPs are unreachable without a default route.
       `route add default via ${cluster.router.address}`,
       `route add default via ${cluster.router.address6}`,

@@ -60,7 +60,7 @@ export function startHttpPollingClient(namespace: string, ip: string): HttpPolli
  * Returns true if an earlier request from the same TCP source port failed. The conntrack entry of that request sends the new
  * request to the same Pod.
  */
-export const hasSourcePortOfFailedRequest = (
+export const reusesPortOfFailedRequest = (
   { sourcePort, atMs }: HttpPollResult,
   failed: readonly HttpPollResult[],
 ): boolean => sourcePort !== undefined && failed.some((other) => other.sourcePort === sourcePort && other.atMs < atMs)

@@ -1,4 +1,4 @@
-import { formatElapsed } from "../common/elapsed.ts"
+import { formatElapsedTime } from "../common/elapsed.ts"
 import { quoteUntrustedText } from "../common/plain-text.ts"
 import type { DiagnosisFinding, ServiceDiagnosticCheck } from "./diagnosis.ts"
 import type { ServiceDisruption, DiagnosisInput } from "./input.ts"
@@ -38,7 +38,9 @@ const describeFieldManager = (manager: string): string =>
 
 function describe({ kind, by, reason, count, agoMs }: Series): string {
   const when =
-    count === 1 ? `${formatElapsed(agoMs)} ago` : `${pluralize(count, "time")}, last ${formatElapsed(agoMs)} ago`
+    count === 1
+      ? `${formatElapsedTime(agoMs)} ago`
+      : `${pluralize(count, "time")}, last ${formatElapsedTime(agoMs)} ago`
   const description = {
     overwritten: `${describeFieldManager(by)} overwrote the address`,
     withdrawn: `${by} stopped announcing the address`,

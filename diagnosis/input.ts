@@ -13,7 +13,7 @@ export interface DiagnosisInput {
   readonly pods: ReadonlyMap<string, string>
   readonly installNamespace: string
   readonly allocation: AllocationPreview
-  readonly announced: ServiceAnnouncers
+  readonly announced: ServiceAnnouncingNodes
   /** The pool of the Service's addresses, if any. */
   readonly pool?: Pool
   /** The BGP sessions of the announcing nodes. Absent if their state is unknown. */
@@ -58,7 +58,7 @@ export type AllocationPreview =
   | { readonly kind: "no-valid-pools"; readonly errors: readonly string[] }
 
 /** The nodes that announce one Service, and their decisions. */
-export interface ServiceAnnouncers {
+export interface ServiceAnnouncingNodes {
   /** The node that answers ARP and NDP. */
   readonly layer2?: { readonly node: string; readonly interfaces: "all" | readonly string[] }
   /** The advertised routes, sorted by node. */

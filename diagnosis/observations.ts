@@ -62,7 +62,7 @@ export interface ProbeObservationsByName {
   /** The ARP and NDP request counters of the announcing node. */
   readonly receivedRequests: readonly NeighborRequestCounters[]
   /** The hosts that recently resolved the Service's addresses. Only the announcing node records them. */
-  readonly clients: readonly ObservedClient[]
+  readonly clients: readonly ObservedArpNdpClient[]
   /** The results of probing the Service's ports through each MAC address that answers ARP or NDP for the Service. */
   readonly ingress: readonly PortProbeResult[]
   /** The results of probing the Service's ports directly on one node that announces the Service by BGP. */
@@ -82,7 +82,7 @@ export interface InterfacesObservation {
   /** The interfaces that can announce, that the request names, or that are in the subnet of a Service address. */
   readonly interfaces: readonly ObservedInterface[]
   /** The neighbor entries on these interfaces. At most 1,000 are listed. */
-  readonly neighbors: readonly ObservedNeighbor[]
+  readonly neighbors: readonly ObservedNeighborCacheEntry[]
 }
 
 /** The state and settings of one network interface of a node. */
@@ -111,7 +111,7 @@ export interface ObservedInterface {
 }
 
 /** An entry of the kernel's ARP or NDP cache. */
-export interface ObservedNeighbor {
+export interface ObservedNeighborCacheEntry {
   readonly address: string
   readonly interface: string
   /** The neighbor's MAC. It is empty if the entry is unresolved. */
@@ -175,7 +175,7 @@ interface ReceivedNeighborProbeCounters {
 }
 
 /** A host that sent an ARP or NDP request for a Service address. It may be a router. */
-export interface ObservedClient {
+export interface ObservedArpNdpClient {
   /** The Service address. */
   readonly address: string
   readonly client: string
@@ -183,7 +183,7 @@ export interface ObservedClient {
 }
 
 /** The result of one connection attempt. */
-export interface ConnectionAttempt {
+export interface ConnectionProbeResult {
   readonly outcome:
     | "accepted"
     | "refused"
@@ -198,7 +198,7 @@ export interface ConnectionAttempt {
 }
 
 /** The result of probing one Service port with a SYN or an empty UDP datagram. No TCP connection is completed. */
-export interface PortProbeResult extends Omit<ConnectionAttempt, "outcome">, ServicePort {
+export interface PortProbeResult extends Omit<ConnectionProbeResult, "outcome">, ServicePort {
   readonly address: string
   readonly source?: string
   readonly interface: string
@@ -207,7 +207,7 @@ export interface PortProbeResult extends Omit<ConnectionAttempt, "outcome">, Ser
    * The result of the probe. `looped-back` means that the packet was routed to the probing node, which cannot answer
    * itself. `no-source` means that nothing was sent, because the interface has no address of that family.
    */
-  readonly outcome: ConnectionAttempt["outcome"] | "looped-back" | "no-source"
+  readonly outcome: ConnectionProbeResult["outcome"] | "looped-back" | "no-source"
 }
 
 /** A port probe that was sent through a router that has a BGP session with this node. */
@@ -256,7 +256,7 @@ export interface EndpointsObservation {
 }
 
 /** The result of connecting to one TCP port of an endpoint. */
-export interface EndpointConnectionResult extends ConnectionAttempt {
+export interface EndpointConnectionResult extends ConnectionProbeResult {
   readonly address: string
   readonly port: number
   readonly node?: string
@@ -292,12 +292,12 @@ export interface ObservedBgpSession {
 /** Half-open test connections to a BGP peer, without TCP MD5 or TCP-AO. Its BGP process does not see them. */
 export interface BgpConnectionAttempts {
   /** The result of connecting from the node's address to the peer's BGP port, without TCP MD5 or TCP-AO. */
-  readonly unsigned: ProbeResult<ConnectionAttempt>
+  readonly unsigned: ProbeResult<ConnectionProbeResult>
   /**
    * The result of connecting to the peer's BGP port from a source address that is not configured as a BGP neighbor on the peer.
    * The source is a second address of this node, or its link-local address.
    */
-  readonly fromOtherAddress: ProbeResult<ConnectionAttempt & { readonly from: string }>
+  readonly fromOtherAddress: ProbeResult<ConnectionProbeResult & { readonly from: string }>
   /** The result of connecting to a closed port of the peer. It shows whether the peer is reachable at all. */
-  readonly toClosedPort: ProbeResult<ConnectionAttempt & { readonly port: number }>
+  readonly toClosedPort: ProbeResult<ConnectionProbeResult & { readonly port: number }>
 }

@@ -13,7 +13,7 @@ export const listServiceAddresses = ({ service }: Pick<DiagnosisInput, "service"
   service.ingress.flatMap(({ ip }) => (ip === "" ? [] : [ip]))
 
 /** Returns true unless the Service has addresses from two pools and the pool of `address` uses only the other protocol. */
-export function isAddressAnnouncedBy(
+export function doesAddressUseProtocol(
   { pool }: { readonly pool?: ServicePool },
   address: string,
   protocol: "layer2" | "bgp",

@@ -1,9 +1,9 @@
 import fs from "node:fs"
-import { closeDescriptor } from "./system-calls.ts"
+import { closeFileDescriptor } from "./system-calls.ts"
 
 /**
  * Tracks a worker's file descriptors in shared memory. The kernel does not close descriptors when a thread ends, so the
- * next worker closes them with `closeLeakedDescriptors`.
+ * next worker closes them with `closeLeakedFileDescriptors`.
  *
  * A slot holds the descriptor plus one, or 0. A worker that is terminated between opening and recording a descriptor
  * leaks it.
@@ -22,7 +22,7 @@ export class FileDescriptorTable {
 
   /** Removes a file descriptor from the table and only then closes it, because the kernel may reuse the number at once. */
   close(fd: number): void {
-    if (this.#replace(fd + 1, 0)) closeDescriptor(fd)
+    if (this.#replace(fd + 1, 0)) closeFileDescriptor(fd)
   }
 
   /** Closes on libuv's thread pool. Closing a packet socket waits for an RCU grace period, which takes tens of milliseconds. */
@@ -42,13 +42,13 @@ export function createFileDescriptorTable(capacity = 8192): SharedArrayBuffer {
 }
 
 /** Closes the descriptors of an exited thread and returns their number. Call it only after the `exit` event. */
-export function closeLeakedDescriptors(descriptorTable: SharedArrayBuffer): number {
+export function closeLeakedFileDescriptors(descriptorTable: SharedArrayBuffer): number {
   const slots = new Int32Array(descriptorTable)
   let closed = 0
   for (let slot = 0; slot < slots.length; slot++) {
     const fd = Atomics.exchange(slots, slot, 0) - 1
     if (fd < 0) continue
-    closeDescriptor(fd)
+    closeFileDescriptor(fd)
     closed++
   }
   return closed

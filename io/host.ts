@@ -1,10 +1,10 @@
 import { readFileSync } from "node:fs"
 import { errno, addressFamily, netlinkMessageType } from "./linux.ts"
-import { listNeighbors, type KernelNeighbor } from "./neighbors.ts"
+import { listKernelNeighbors, type KernelNeighbor } from "./neighbors.ts"
 import { queryNetlink, dumpNetlink, enableNetlinkStrictChecking, withNetlinkSocket } from "./netlink-socket.ts"
 import {
   encodeInboundPacketRouteLookup,
-  decodeUnicastRoute,
+  decodeNetlinkUnicastRoute,
   encodeRouteDumpRequest,
   type UnicastRoute,
 } from "./netlink-routes.ts"
@@ -49,7 +49,7 @@ export const hostNetworkReader: HostNetworkReader = {
       return { ok: false, error: { code, message } }
     }
   },
-  neighbors: (limit) => listNeighbors(undefined, limit),
+  neighbors: (limit) => listKernelNeighbors(undefined, limit),
   /** Lists IPv4 unicast routes of all tables. */
   listRoutes: (limit) =>
     withNetlinkSocket((fd) => {
@@ -58,7 +58,7 @@ export const hostNetworkReader: HostNetworkReader = {
         fd,
         encodeRouteDumpRequest(addressFamily.ipv4, anyProtocol),
         netlinkMessageType.newRoute,
-        decodeUnicastRoute,
+        decodeNetlinkUnicastRoute,
         "routes",
         limit,
       )

@@ -5,7 +5,7 @@ import {
   decodeNetlinkAddress,
   decodeNetlinkLink,
   encodeNetlinkDumpRequest,
-  encodeSingleLinkRequest,
+  encodeNetlinkRequestForInterface,
   type LinkAddress,
   type NetlinkLink,
 } from "./netlink.ts"
@@ -14,7 +14,7 @@ import { toSyscallFailure, type SyscallResult } from "./outcome.ts"
 import { openSocket } from "./socket.ts"
 
 /** A network interface with its IP addresses. */
-export interface NetworkInterface extends NetlinkLink {
+export interface NetlinkInterfaceWithAddresses extends NetlinkLink {
   readonly addresses: readonly LinkAddress[]
 }
 
@@ -25,7 +25,7 @@ export interface NetworkInterface extends NetlinkLink {
 export function listInterfaces(
   descriptors: FileDescriptorTable,
   index?: number,
-): SyscallResult<readonly NetworkInterface[]> {
+): SyscallResult<readonly NetlinkInterfaceWithAddresses[]> {
   const opened = openSocket(
     descriptors,
     addressFamily.netlink,
@@ -39,7 +39,7 @@ export function listInterfaces(
     if (bound < 0) return toSyscallFailure("binding a netlink socket", bound)
     enableNetlinkStrictChecking(fd)
     const encodeRequest = (type: Parameters<typeof encodeNetlinkDumpRequest>[0]): Uint8Array =>
-      index === undefined ? encodeNetlinkDumpRequest(type) : encodeSingleLinkRequest(type, index)
+      index === undefined ? encodeNetlinkDumpRequest(type) : encodeNetlinkRequestForInterface(type, index)
     const links = dumpNetlink(
       fd,
       encodeRequest(netlinkMessageType.getLink),
@@ -75,7 +75,7 @@ const maxAgeMs = 60_000
 export class InterfaceCache {
   readonly #descriptors: FileDescriptorTable
   readonly #stale = new Set<number>()
-  #links = new Map<number, NetworkInterface>()
+  #links = new Map<number, NetlinkInterfaceWithAddresses>()
   #expiresMs = 0
 
   constructor(descriptors: FileDescriptorTable) {
@@ -88,7 +88,7 @@ export class InterfaceCache {
     else this.#stale.add(index)
   }
 
-  list(): SyscallResult<readonly NetworkInterface[]> {
+  list(): SyscallResult<readonly NetlinkInterfaceWithAddresses[]> {
     const stale = takeAllFromSet(this.#stale)
     if (performance.now() < this.#expiresMs && stale.every((index) => this.#read(index)))
       return { ok: true, value: [...this.#links.values()] }

@@ -10,7 +10,7 @@ import {
   socketType,
 } from "./linux.ts"
 import { syscallSuccess, type SyscallResult, toSyscallFailureWithoutErrnoName } from "./outcome.ts"
-import { bind, closeDescriptor, getInterfaceIndexByName, socket, sendToSocketAddress } from "./system-calls.ts"
+import { bind, closeFileDescriptor, getInterfaceIndexByName, socket, sendToSocketAddress } from "./system-calls.ts"
 import { toMissingDeviceFailure, setIntegerSocketOption, setTcpOptions } from "./tcp-options.ts"
 
 /**
@@ -78,7 +78,7 @@ export function withIcmpv6Socket(
       },
     })
   } finally {
-    closeDescriptor(fd)
+    closeFileDescriptor(fd)
   }
 }
 

@@ -8,7 +8,7 @@ import {
   socketType,
 } from "./linux.ts"
 import { bindNetlink } from "./netlink-socket.ts"
-import { readDeletedLinkIndex, readLinkIndex, splitNetlinkMessages } from "./netlink.ts"
+import { readDeletedLinkIndex, readNetlinkInterfaceIndex, splitNetlinkMessages } from "./netlink.ts"
 import { toSyscallFailure, type SyscallResult } from "./outcome.ts"
 import type { CancelFunction, PollLoop } from "./poll-loop.ts"
 import { openSocket } from "./socket.ts"
@@ -33,7 +33,7 @@ const maxDatagramsPerRead = 64
 const groups = netlinkGroup.link | netlinkGroup.ipv4Address | netlinkGroup.ipv6Address
 
 /** Subscribes to link and address events of this network namespace. */
-export function monitorLinks(loop: PollLoop, handlers: LinkEventHandlers): SyscallResult<CancelFunction> {
+export function watchInterfaceChanges(loop: PollLoop, handlers: LinkEventHandlers): SyscallResult<CancelFunction> {
   const type = socketType.raw | socketType.nonBlocking | socketType.closeOnExec
   const opened = openSocket(loop.descriptors, addressFamily.netlink, type, netlinkRouteProtocol)
   if (!opened.ok) return opened
@@ -68,7 +68,7 @@ function drain(fd: number, buffer: Uint8Array, handlers: LinkEventHandlers): num
       continue
     }
     for (const { type, body } of splitNetlinkMessages(buffer.subarray(0, length))) {
-      handlers.touched(readLinkIndex(body))
+      handlers.touched(readNetlinkInterfaceIndex(body))
       const index = type === netlinkMessageType.delLink ? readDeletedLinkIndex(body) : undefined
       if (index !== undefined) removed.push(index)
     }

@@ -1,5 +1,5 @@
 import { withIcmpv6Socket } from "./link-messages.ts"
-import { listNeighbors } from "./neighbors.ts"
+import { listKernelNeighbors } from "./neighbors.ts"
 import type { SyscallResult } from "./outcome.ts"
 import { getInterfaceIndexByName } from "./system-calls.ts"
 import { toMissingDeviceFailure } from "./tcp-options.ts"
@@ -12,7 +12,7 @@ export function findRouterLinkLocalAddress(device: string): SyscallResult<string
   const index = getInterfaceIndexByName(device)
   if (index <= 0) return toMissingDeviceFailure(device)
   const solicited = solicit(device, index)
-  const found = listNeighbors("ipv6")
+  const found = listKernelNeighbors("ipv6")
   if (!found.ok) return found
   const [router] = found.value
     .filter(({ interfaceIndex, isRouter }) => interfaceIndex === index && isRouter)

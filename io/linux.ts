@@ -33,7 +33,7 @@ export const socketProtocol = { icmpv6: 58 } as const
 export const etherType = { all: 0x0003, ipv4: 0x0800, arp: 0x0806, ipv6: 0x86dd, heartbeat: 0x88b5 } as const
 export const schedulingPolicy = { ordinary: 0, roundRobin: 2 } as const
 /** The resource number of RLIMIT_RTTIME, which limits the CPU time of a real-time thread. See getrlimit(2). */
-export const realTimeCpuLimitResource = 15
+export const rlimitRtTime = 15
 export const pollEvent = { in: 1 } as const
 
 /** Negated error numbers, as the functions of `system-calls.ts` return them. */

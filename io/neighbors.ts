@@ -27,7 +27,7 @@ const headerLength = 16
 const neighborLength = 12
 
 /** Lists neighbor entries of one address family, or of both. */
-export function listNeighbors(
+export function listKernelNeighbors(
   family: "ipv4" | "ipv6" | undefined,
   limit?: number,
 ): SyscallResult<readonly KernelNeighbor[]> {

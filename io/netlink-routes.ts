@@ -46,7 +46,7 @@ const hopLength = 8
 const compatibleTable = 256
 
 /** Encodes a replacing RTM_NEWROUTE or an RTM_DELROUTE, without NLM_F_ACK. Returns undefined if the route is invalid. */
-export function encodeRouteRequest(
+export function encodeNetlinkRouteChange(
   action: "set" | "remove",
   { table, prefix, metric, nextHops }: KernelRoute,
   protocol: number,
@@ -100,7 +100,7 @@ function encodeGateway({ gateway }: KernelNextHop, routeFamily: number): Buffer 
 }
 
 /** Encodes RTM_NEWRULE or RTM_DELRULE. Returns undefined if the prefix is invalid. */
-export function encodeRoutingRuleRequest(
+export function encodeNetlinkRoutingRuleChange(
   action: "set" | "remove",
   { from, table, priority, suppressPrefixLength }: KernelRoutingRule,
   protocol: number,
@@ -142,7 +142,7 @@ export function encodeRoutingRuleDumpRequest(family: number): Uint8Array {
 }
 
 /** Encodes a route lookup. Returns undefined if the address is invalid. */
-export function encodeRouteLookup(address: string, interfaceIndex: number | undefined): Uint8Array | undefined {
+export function encodeNetlinkRouteLookup(address: string, interfaceIndex: number | undefined): Uint8Array | undefined {
   const bytes = parseIpAddressBytes(address)
   if (bytes === undefined) return undefined
   const body = Buffer.alloc(bodyLength)
@@ -184,8 +184,8 @@ export interface UnicastRoute {
 }
 
 /** Decodes a unicast route. Returns undefined for other types, such as local routes. */
-export function decodeUnicastRoute(body: DataView): UnicastRoute | undefined {
-  const route = decodeRoute(body)
+export function decodeNetlinkUnicastRoute(body: DataView): UnicastRoute | undefined {
+  const route = decodeNetlinkRoute(body)
   if (route?.type !== routeType.unicast) return undefined
   const [hop] = route.nextHops
   const interfaceIndex = hop?.interfaceIndex ?? readRouteOutputInterface(body)
@@ -199,7 +199,7 @@ export interface DecodedKernelRoute extends KernelRoute {
 }
 
 /** Decodes an rtmsg, without next hops that lack a gateway. Returns undefined if it is truncated or not an IP route. */
-export function decodeRoute(body: DataView): DecodedKernelRoute | undefined {
+export function decodeNetlinkRoute(body: DataView): DecodedKernelRoute | undefined {
   if (body.byteLength < bodyLength) return undefined
   const family = body.getUint8(0)
   if (family !== addressFamily.ipv4 && family !== addressFamily.ipv6) return undefined
@@ -247,7 +247,9 @@ function decodeGateway(attributes: ReadonlyMap<number, Uint8Array>): string | un
 }
 
 /** Decodes a fib_rule_hdr. Returns undefined unless the rule selects a table. */
-export function decodeRoutingRule(body: DataView): (KernelRoutingRule & { readonly protocol: number }) | undefined {
+export function decodeNetlinkRoutingRule(
+  body: DataView,
+): (KernelRoutingRule & { readonly protocol: number }) | undefined {
   if (body.byteLength < bodyLength || body.getUint8(7) !== routingRuleAction.toTable) return undefined
   const attributes = decodeNetlinkAttributes(body, bodyLength)
   const from = formatPrefix(body.getUint8(0), body.getUint8(2), attributes.get(routingRuleAttribute.source))

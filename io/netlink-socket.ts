@@ -11,7 +11,7 @@ import {
 } from "./linux.ts"
 import { readNetlinkError, splitNetlinkMessages, type NetlinkMessage } from "./netlink.ts"
 import { type SyscallResult, toSyscallFailureWithoutErrnoName } from "./outcome.ts"
-import { bind, closeDescriptor, receiveFromSocket, setsockopt, socket, sendOnSocket } from "./system-calls.ts"
+import { bind, closeFileDescriptor, receiveFromSocket, setsockopt, socket, sendOnSocket } from "./system-calls.ts"
 
 /** The size of the receive buffer. It is large enough for any datagram of a netlink dump. */
 export const netlinkBufferBytes = 65_536
@@ -27,7 +27,7 @@ export function withNetlinkSocket<T>(use: (fd: number) => SyscallResult<T>): Sys
     const bound = bindNetlink(fd, 0)
     return bound < 0 ? toSyscallFailureWithoutErrnoName("binding a netlink socket", bound) : use(fd)
   } finally {
-    closeDescriptor(fd)
+    closeFileDescriptor(fd)
   }
 }
 

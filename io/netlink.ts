@@ -36,7 +36,7 @@ export function encodeNetlinkDumpRequest(
 }
 
 /** Requests one link, or the addresses of one link. Kernels before 4.20 return the addresses of all links. */
-export function encodeSingleLinkRequest(
+export function encodeNetlinkRequestForInterface(
   type: Parameters<typeof encodeNetlinkDumpRequest>[0],
   index: number,
 ): Uint8Array {
@@ -47,7 +47,7 @@ export function encodeSingleLinkRequest(
 }
 
 /** Returns the interface index of an ifinfomsg or ifaddrmsg. */
-export const readLinkIndex = (body: DataView): number | undefined =>
+export const readNetlinkInterfaceIndex = (body: DataView): number | undefined =>
   body.byteLength < addressLength ? undefined : body.getInt32(4, true)
 
 /** Splits a datagram into messages. Stops at the first invalid length. */

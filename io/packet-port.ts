@@ -1,27 +1,27 @@
 import type { CaptureFilter } from "./capture-filter.ts"
-import { InterfaceCache, listInterfaces, type NetworkInterface } from "./interfaces.ts"
-import { monitorLinks } from "./link-monitor.ts"
+import { InterfaceCache, listInterfaces, type NetlinkInterfaceWithAddresses } from "./interfaces.ts"
+import { watchInterfaceChanges } from "./link-monitor.ts"
 import { syscallSuccess, type SyscallResult } from "./outcome.ts"
 import {
   openPacketSocket,
   type PacketSocketFilter,
   type PacketSocketHandlers,
-  type PacketSocket,
+  type AfPacketSocket,
 } from "./packet-socket.ts"
 import type { CancelFunction, PollLoop } from "./poll-loop.ts"
 
 /** The API for packet sockets. Its methods are documented at `ActorEnvironment.packets` in `supervision/environment.ts`. */
 export interface PacketSocketApi {
-  interfaces(source?: "cached"): SyscallResult<readonly NetworkInterface[]>
+  interfaces(source?: "cached"): SyscallResult<readonly NetlinkInterfaceWithAddresses[]>
   watchInterfaces(changed: () => void): SyscallResult<CancelFunction>
-  open(filter: PacketSocketFilter, handlers: PacketSocketHandlers): SyscallResult<PacketSocket>
-  capture(filter: CaptureFilter, handlers: PacketSocketHandlers): SyscallResult<PacketSocket>
+  open(filter: PacketSocketFilter, handlers: PacketSocketHandlers): SyscallResult<AfPacketSocket>
+  capture(filter: CaptureFilter, handlers: PacketSocketHandlers): SyscallResult<AfPacketSocket>
 }
 
 /** Creates the API that opens packet sockets and lists interfaces on the thread that runs `loop`. */
 export function createPacketSocketApi(loop: PollLoop): PacketSocketApi {
   const watchers = new Set<() => void>()
-  const sockets = new Set<PacketSocket>()
+  const sockets = new Set<AfPacketSocket>()
   const cache = new InterfaceCache(loop.descriptors)
   let stopMonitor: CancelFunction | undefined
 
@@ -31,7 +31,7 @@ export function createPacketSocketApi(loop: PollLoop): PacketSocketApi {
    */
   const ensureMonitor = (): SyscallResult<void> => {
     if (stopMonitor !== undefined) return syscallSuccess
-    const monitor = monitorLinks(loop, {
+    const monitor = watchInterfaceChanges(loop, {
       changed: () => {
         for (const changed of watchers) changed()
       },
@@ -54,7 +54,7 @@ export function createPacketSocketApi(loop: PollLoop): PacketSocketApi {
   const open = (
     filter: PacketSocketFilter | CaptureFilter,
     handlers: PacketSocketHandlers,
-  ): SyscallResult<PacketSocket> => {
+  ): SyscallResult<AfPacketSocket> => {
     const monitor = ensureMonitor()
     if (!monitor.ok) return monitor
     const opened = openPacketSocket(loop, filter, handlers, (socket) => {

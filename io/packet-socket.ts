@@ -21,7 +21,7 @@ import {
 import { buildBpfFilterProgram, type PacketFilterKind } from "./packet-filters.ts"
 import type { PollLoop } from "./poll-loop.ts"
 import { openSocket } from "./socket.ts"
-import { getBufferAddress, bind, receiveFromSocket, setsockopt, sendOnSocket } from "./system-calls.ts"
+import { getBufferMemoryAddress, bind, receiveFromSocket, setsockopt, sendOnSocket } from "./system-calls.ts"
 
 /** Selects the interface and the frames that a packet socket receives. */
 export interface PacketSocketFilter {
@@ -45,14 +45,14 @@ const maxFrameBytes = 2048
 const maxFramesPerRead = 256
 
 /** An AF_PACKET socket that sends and receives Ethernet frames of one kind on one interface. */
-export class PacketSocket {
+export class AfPacketSocket {
   readonly interfaceIndex: number
   readonly #fd: number
   readonly #loop: PollLoop
   readonly #handlers: PacketSocketHandlers
   readonly #memberships: MulticastMemberships
   readonly #unwatch: () => void
-  readonly #onClosed: (socket: PacketSocket) => void
+  readonly #onClosed: (socket: AfPacketSocket) => void
   readonly #in = new Uint8Array(maxFrameBytes)
   readonly #out = new Uint8Array(maxFrameBytes)
   #isOpen = true
@@ -63,7 +63,7 @@ export class PacketSocket {
     interfaceIndex: number,
     loop: PollLoop,
     handlers: PacketSocketHandlers,
-    onClosed: (socket: PacketSocket) => void,
+    onClosed: (socket: AfPacketSocket) => void,
   ) {
     this.#fd = fd
     this.interfaceIndex = interfaceIndex
@@ -134,8 +134,8 @@ export function openPacketSocket(
   loop: PollLoop,
   filter: PacketSocketFilter | CaptureFilter,
   handlers: PacketSocketHandlers,
-  onClosed: (socket: PacketSocket) => void,
-): SyscallResult<PacketSocket> {
+  onClosed: (socket: AfPacketSocket) => void,
+): SyscallResult<AfPacketSocket> {
   const type = socketType.raw | socketType.nonBlocking | socketType.closeOnExec
   const opened = openSocket(loop.descriptors, addressFamily.packet, type, 0)
   if (!opened.ok) return opened
@@ -149,7 +149,7 @@ export function openPacketSocket(
         bindTo(fd, filter.interfaceIndex, etherTypeByFrames[filter.frames]))
       : (attachFilter(fd, compileCaptureFilter(filter)) ?? bindTo(fd, filter.interfaceIndex, etherType.all))
   if (failed === undefined)
-    return { ok: true, value: new PacketSocket(fd, filter.interfaceIndex, loop, handlers, onClosed) }
+    return { ok: true, value: new AfPacketSocket(fd, filter.interfaceIndex, loop, handlers, onClosed) }
   loop.descriptors.close(fd)
   return failed
 }
@@ -158,7 +158,7 @@ function attachFilter(fd: number, program: Buffer | undefined): SyscallFailure |
   if (program === undefined) return toSyscallFailure("attaching the BPF filter to a packet socket", errno.invalid)
   const descriptor = Buffer.alloc(16)
   descriptor.writeUInt16LE(program.length / 8, 0)
-  descriptor.writeBigUInt64LE(getBufferAddress(program), 8)
+  descriptor.writeBigUInt64LE(getBufferMemoryAddress(program), 8)
   const result = setsockopt(fd, socketLevel.socket, socketOption.attachFilter, descriptor, descriptor.length)
   return result < 0 ? toSyscallFailure("attaching the BPF filter to a packet socket", result) : undefined
 }

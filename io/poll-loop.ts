@@ -1,8 +1,8 @@
-import { FileDescriptorTable, createFileDescriptorTable, closeLeakedDescriptors } from "./descriptors.ts"
+import { FileDescriptorTable, createFileDescriptorTable, closeLeakedFileDescriptors } from "./descriptors.ts"
 import { errno, pollEvent } from "./linux.ts"
 import { toSystemError } from "./outcome.ts"
 import { EpollSet } from "./poll-set.ts"
-import { getEventLoopDescriptor, poll } from "./system-calls.ts"
+import { getEventLoopFileDescriptor, poll } from "./system-calls.ts"
 
 /** Cancels a timer or a subscription. */
 export type CancelFunction = () => void
@@ -41,7 +41,7 @@ export class PollLoop {
   readonly #timeout = new Uint8Array(16)
   /** The timeout of `ppoll`, viewed as a struct timespec. */
   readonly #timespec = new Uint32Array(this.#timeout.buffer)
-  readonly #wake = getEventLoopDescriptor()
+  readonly #wake = getEventLoopFileDescriptor()
   readonly #timers: Timer[] = []
   #immediates: { run: (() => void) | undefined }[] = []
   #overflow: EpollSet | undefined
@@ -187,7 +187,7 @@ export class PollLoop {
  * left open. Without a shared table, a terminated thread leaks its sockets.
  */
 export function createPollLoop(descriptors: SharedArrayBuffer = createFileDescriptorTable()): PollLoop {
-  closeLeakedDescriptors(descriptors)
+  closeLeakedFileDescriptors(descriptors)
   const loop = new PollLoop(new FileDescriptorTable(descriptors))
   loop.start()
   return loop

@@ -1,6 +1,6 @@
 import type { FileDescriptorTable } from "./descriptors.ts"
 import { pollEvent, socketType } from "./linux.ts"
-import { closeDescriptor, epollControl, epollCreate, epollWait } from "./system-calls.ts"
+import { closeFileDescriptor, epollControl, epollCreate, epollWait } from "./system-calls.ts"
 
 /** The size of struct epoll_event and the offset of its data, in 32-bit words. The struct is packed on x86-64 only. */
 const [eventWords, dataWord] = process.arch === "x64" ? [3, 1] : [4, 2]
@@ -25,7 +25,7 @@ export class EpollSet {
     const fd = epollCreate(socketType.closeOnExec)
     if (fd < 0) return undefined
     if (descriptors.keep(fd)) return new EpollSet(fd)
-    closeDescriptor(fd)
+    closeFileDescriptor(fd)
     return undefined
   }
 

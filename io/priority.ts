@@ -1,5 +1,5 @@
 import v8 from "node:v8"
-import { realTimeCpuLimitResource, schedulingPolicy } from "./linux.ts"
+import { rlimitRtTime, schedulingPolicy } from "./linux.ts"
 import { syscallSuccess, toSyscallFailure, type SyscallResult } from "./outcome.ts"
 import type { CancelFunction, PollLoop } from "./poll-loop.ts"
 import { setResourceLimit, setScheduler } from "./system-calls.ts"
@@ -28,7 +28,7 @@ export interface ThreadPriorityChange {
  * A busy real-time thread could starve the node. Its CPU use is checked every second, and it is demoted temporarily if
  * that is too high.
  */
-export class ThreadPriority {
+export class RealTimePriorityController {
   readonly #timers: PollLoop["timers"]
   readonly #onChange: (change: ThreadPriorityChange) => void
   #cancelCheck: CancelFunction | undefined
@@ -65,7 +65,7 @@ export class ThreadPriority {
   #setPolicy(isRealTime: boolean): SyscallResult<void> {
     if (isRealTime) {
       const seconds = new BigUint64Array(2).fill(BigInt(maxRunSeconds) * 1_000_000n)
-      const limited = setResourceLimit(realTimeCpuLimitResource, new Uint8Array(seconds.buffer))
+      const limited = setResourceLimit(rlimitRtTime, new Uint8Array(seconds.buffer))
       if (limited < 0) return toSyscallFailure("setting the CPU time limit for real-time threads", limited)
     }
     const [policy, priority] = isRealTime ? [schedulingPolicy.roundRobin, 1] : [schedulingPolicy.ordinary, 0]
@@ -106,7 +106,7 @@ function readCpuTimeMs(): number {
  * Disables V8's helper threads for garbage collection. They have ordinary priority, so a real-time thread that waits
  * for them on a busy node would suffer priority inversion. Call it before starting real-time threads.
  */
-export function disableParallelGc(): void {
+export function disableParallelGarbageCollection(): void {
   // Disable the helper threads for garbage collection of the young generation.
   v8.setFlagsFromString("--no-parallel-scavenge")
   // Disable the helper threads that sweep Node's native objects. When set at run time, this flag has no other effect.

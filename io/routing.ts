@@ -1,18 +1,18 @@
 import { errno, addressFamily, socketMessageFlag, netlinkMessageType, routeType } from "./linux.ts"
 import { readNetlinkError, splitNetlinkMessages } from "./netlink.ts"
 import {
-  decodeRoute,
-  decodeRoutingRule,
+  decodeNetlinkRoute,
+  decodeNetlinkRoutingRule,
   type KernelRoute,
   type KernelRoutingRule,
   readNetlinkErrorSequenceNumber,
-  encodeRouteLookup,
+  encodeNetlinkRouteLookup,
   setNetlinkSequenceNumber,
   readRouteOutputInterface,
   encodeRouteDumpRequest,
-  encodeRouteRequest,
+  encodeNetlinkRouteChange,
   encodeRoutingRuleDumpRequest,
-  encodeRoutingRuleRequest,
+  encodeNetlinkRoutingRuleChange,
 } from "./netlink-routes.ts"
 import {
   queryNetlink,
@@ -69,14 +69,14 @@ function listOwned(protocol: number): ReturnType<KernelRoutingApi["listOwned"]> 
         fd,
         encodeRouteDumpRequest(family, protocol),
         netlinkMessageType.newRoute,
-        decodeRoute,
+        decodeNetlinkRoute,
       )
       if (!familyRoutes.ok) return familyRoutes
       const familyRules = dumpNetlink(
         fd,
         encodeRoutingRuleDumpRequest(family),
         netlinkMessageType.newRule,
-        decodeRoutingRule,
+        decodeNetlinkRoutingRule,
       )
       if (!familyRules.ok) return familyRules
       for (const { protocol: owner, type: _, ...route } of familyRoutes.value)
@@ -141,13 +141,13 @@ function readFailures(fd: number): SyscallResult<ReadonlyMap<number, number>> {
 function encodeChange(change: RoutingChange, protocol: number): Uint8Array | undefined {
   switch (change.kind) {
     case "set-route":
-      return encodeRouteRequest("set", change.route, protocol)
+      return encodeNetlinkRouteChange("set", change.route, protocol)
     case "remove-route":
-      return encodeRouteRequest("remove", change.route, protocol)
+      return encodeNetlinkRouteChange("remove", change.route, protocol)
     case "set-rule":
-      return encodeRoutingRuleRequest("set", change.rule, protocol)
+      return encodeNetlinkRoutingRuleChange("set", change.rule, protocol)
     case "remove-rule":
-      return encodeRoutingRuleRequest("remove", change.rule, protocol)
+      return encodeNetlinkRoutingRuleChange("remove", change.rule, protocol)
   }
 }
 
@@ -163,7 +163,7 @@ function reach(address: string, device?: string): SyscallResult<RouteLookupResul
   const operation = `looking up the route to ${address}`
   if (index !== undefined && index <= 0)
     return toSyscallFailureWithoutErrnoName(`${operation} by "${device}"`, errno.noDevice)
-  const request = encodeRouteLookup(address, index)
+  const request = encodeNetlinkRouteLookup(address, index)
   if (request === undefined) return toSyscallFailureWithoutErrnoName(operation, errno.invalid)
   return withNetlinkSocket((fd) => {
     const answer = queryNetlink(fd, request, netlinkMessageType.newRoute, operation)
@@ -172,7 +172,7 @@ function reach(address: string, device?: string): SyscallResult<RouteLookupResul
 }
 
 function decodeLookupResult(body: DataView, address: string): SyscallResult<RouteLookupResult> {
-  const route = decodeRoute(body)
+  const route = decodeNetlinkRoute(body)
   const [hop] = route?.nextHops ?? []
   const out = readRouteOutputInterface(body)
   if (route?.type === routeType.local) {

@@ -1,7 +1,7 @@
 import type { FileDescriptorTable } from "./descriptors.ts"
 import { errno } from "./linux.ts"
 import { toSyscallFailure, type SyscallResult } from "./outcome.ts"
-import { closeDescriptor, socket } from "./system-calls.ts"
+import { closeFileDescriptor, socket } from "./system-calls.ts"
 
 /** Opens a socket and records its descriptor for cleanup after the thread ends. Close it with `descriptors.close`. */
 export function openSocket(
@@ -13,6 +13,6 @@ export function openSocket(
   const fd = socket(family, type, protocol)
   if (fd < 0) return toSyscallFailure("opening a socket", fd)
   if (descriptors.keep(fd)) return { ok: true, value: fd }
-  closeDescriptor(fd)
+  closeFileDescriptor(fd)
   return toSyscallFailure("opening a socket beyond this thread's socket limit", errno.tooManyFiles)
 }

@@ -46,7 +46,7 @@ export const receiveMessage = bindFunction<[fd: number, message: Uint8Array, fla
 )
 /** Returns the index of an interface, or 0 if it does not exist. */
 export const getInterfaceIndexByName = bindFunction<[name: string]>("unsigned int if_nametoindex(const char *name)")
-export const closeDescriptor = bindFunction<[fd: number]>("int close(int fd)")
+export const closeFileDescriptor = bindFunction<[fd: number]>("int close(int fd)")
 /** sched_setscheduler(2). Thread 0 is the calling thread. */
 export const setScheduler = bindFunction<[thread: number, policy: number, parameters: Uint8Array]>(
   "int sched_setscheduler(int thread, int policy, const void *parameters)",
@@ -85,13 +85,13 @@ export const poll = bindFunction<[entries: Uint8Array, count: number, timeout: U
 )
 
 /** Returns the memory address of a buffer. The caller must keep the buffer alive while the kernel uses the address. */
-export const getBufferAddress = (bytes: Uint8Array): bigint => koffi.address(bytes)
+export const getBufferMemoryAddress = (bytes: Uint8Array): bigint => koffi.address(bytes)
 
 /**
  * Returns libuv's backend descriptor, which is readable when this thread's event loop has work.
  * @throws {Error} if the thread has no event loop.
  */
-export function getEventLoopDescriptor(): number {
+export function getEventLoopFileDescriptor(): number {
   const loop: unknown[] = [null]
   const environment = (koffi as unknown as { node: { env: unknown } }).node.env
   const find = self.func("int napi_get_uv_event_loop(void *env, _Out_ void **loop)") as Call<[unknown, unknown[]]>

@@ -45,7 +45,7 @@ const meanings = {
  * Explains a connection timeout from the socket's options and the change of the counters. Segments with a wrong or
  * missing signature are dropped silently (RFC 2385 §2, RFC 5925 §7.3). Returns undefined if no security option is set.
  */
-export function explainConnectTimeout(
+export function explainTcpConnectTimeout(
   { signed, minimumTtl }: SecurityOptions,
   countersBefore: KernelTcpCounters,
   countersNow: KernelTcpCounters,

@@ -2,8 +2,8 @@ import net from "node:net"
 import { findRouterLinkLocalAddress } from "./link-routers.ts"
 import { errno, addressFamily, ipv6Option, socketLevel, socketOption, socketType } from "./linux.ts"
 import { syscallSuccess, type SyscallResult, toSyscallFailureWithoutErrnoName } from "./outcome.ts"
-import { closeDescriptor, getInterfaceIndexByName, listen, socket } from "./system-calls.ts"
-import { explainConnectTimeout, readKernelTcpCounters } from "./tcp-counters.ts"
+import { closeFileDescriptor, getInterfaceIndexByName, listen, socket } from "./system-calls.ts"
+import { explainTcpConnectTimeout, readKernelTcpCounters } from "./tcp-counters.ts"
 import {
   bindSocket,
   createTcpAuthKeySetter,
@@ -13,7 +13,7 @@ import {
 } from "./tcp-options.ts"
 
 /** The remote end and the options of an outbound TCP connection. */
-export interface TcpTarget extends TcpOptions {
+export interface TcpDestinationAndOptions extends TcpOptions {
   readonly address: string
   readonly port: number
   readonly sourceAddress?: string
@@ -22,7 +22,7 @@ export interface TcpTarget extends TcpOptions {
 }
 
 /** A TCP socket whose options are set, ready to connect. */
-export interface PreparedTcpSocket {
+export interface TcpSocketReadyToConnect {
   /** The unconnected socket. Node owns and closes its descriptor. */
   readonly socket: net.Socket
   /** The address to connect to, with its zone where it needs one. */
@@ -32,7 +32,7 @@ export interface PreparedTcpSocket {
 }
 
 /** Creates a TCP socket with the options that must be set before connecting. Node's own event loop then handles the socket. */
-export function prepareTcpSocket(target: TcpTarget): SyscallResult<PreparedTcpSocket> {
+export function createUnconnectedTcpSocket(target: TcpDestinationAndOptions): SyscallResult<TcpSocketReadyToConnect> {
   const host = resolveHost(target)
   if (!host.ok) return host
   const zoned = withZone(host.value, target.device)
@@ -44,7 +44,7 @@ export function prepareTcpSocket(target: TcpTarget): SyscallResult<PreparedTcpSo
   const bound =
     ready.ok && target.sourceAddress !== undefined ? bindSource(fd, host.value, target.sourceAddress) : ready
   if (!bound.ok) {
-    closeDescriptor(fd)
+    closeFileDescriptor(fd)
     return bound
   }
   const signed = target.md5Password !== undefined ? "md5" : target.authentication !== undefined ? "ao" : undefined
@@ -55,7 +55,7 @@ export function prepareTcpSocket(target: TcpTarget): SyscallResult<PreparedTcpSo
     value: {
       socket: new net.Socket({ fd, readable: true, writable: true, allowHalfOpen: true }),
       host: zoned.value,
-      explain: () => explainConnectTimeout(securityOptions, before, readKernelTcpCounters()),
+      explain: () => explainTcpConnectTimeout(securityOptions, before, readKernelTcpCounters()),
     },
   }
 }
@@ -70,7 +70,7 @@ function withZone(host: string, device: string | undefined): SyscallResult<strin
 }
 
 /** Returns the address to connect to. A link-local address requires a device. */
-function resolveHost({ address, device, unnumbered }: TcpTarget): SyscallResult<string> {
+function resolveHost({ address, device, unnumbered }: TcpDestinationAndOptions): SyscallResult<string> {
   if (unnumbered === true && device !== undefined) return findRouterLinkLocalAddress(device)
   if (!isLinkLocal(address) || device !== undefined) return { ok: true, value: address }
   const message = `the link-local address ${address} needs an interface`
@@ -82,7 +82,7 @@ function resolveHost({ address, device, unnumbered }: TcpTarget): SyscallResult<
  * connection that needs it fails with an error.
  */
 export const nativeTcpSocketApi = {
-  prepare: prepareTcpSocket,
+  prepare: createUnconnectedTcpSocket,
   prepareListener: listenTcpWithOptions,
   supportsTcpMd5: true,
   /** True if the kernel supports TCP-AO. */
@@ -96,13 +96,13 @@ export const nativeTcpSocketApi = {
 
 function isTcpAoSupported(): boolean {
   const key = { key: "probe", algorithm: "hmac-sha-1-96", sendId: 1, receiveId: 1 } as const
-  const probed = prepareTcpSocket({ address: "127.0.0.1", port: 1, authentication: key })
+  const probed = createUnconnectedTcpSocket({ address: "127.0.0.1", port: 1, authentication: key })
   if (probed.ok) probed.value.socket.destroy()
   return probed.ok || probed.error.code !== "ENOPROTOOPT"
 }
 
 /** A listening TCP socket with keys and TTL security for each peer. */
-export interface TcpListener {
+export interface TcpListenerWithPeerKeys {
   readonly port: number
   readonly server: net.Server
   /** Sets the TCP MD5 or TCP-AO key for future connections from `peer`. An empty object removes the key. */
@@ -118,13 +118,13 @@ interface ListenAt extends Pick<TcpOptions, "device" | "ttl" | "minimumTtl"> {
 }
 
 /** Opens a listening socket. Accepted connections inherit its options and their peer's key. */
-export function listenTcpWithOptions(options: ListenAt): Promise<SyscallResult<TcpListener>> {
+export function listenTcpWithOptions(options: ListenAt): Promise<SyscallResult<TcpListenerWithPeerKeys>> {
   const opened = openStream(options.address)
   if (!opened.ok) return Promise.resolve(opened)
   const fd = opened.value
   const ready = startListening(fd, options)
   if (!ready.ok) {
-    closeDescriptor(fd)
+    closeFileDescriptor(fd)
     return Promise.resolve(ready)
   }
   return new Promise((resolve) => {
@@ -137,7 +137,7 @@ export function listenTcpWithOptions(options: ListenAt): Promise<SyscallResult<T
       const local = server.address()
       const port = local === null || typeof local === "string" ? options.port : local.port
       const setPeerKey = createTcpAuthKeySetter(fd)
-      const setKey: TcpListener["setKey"] = (peer, key) =>
+      const setKey: TcpListenerWithPeerKeys["setKey"] = (peer, key) =>
         isOpen
           ? setPeerKey(peer, key)
           : toSyscallFailureWithoutErrnoName("setting the TCP authentication key of a peer", errno.badDescriptor)

@@ -19,7 +19,7 @@ import {
 } from "./outcome.ts"
 import type { PollLoop } from "./poll-loop.ts"
 import { openSocket } from "./socket.ts"
-import { getBufferAddress, bind, receiveMessage, setsockopt, sendToSocketAddress } from "./system-calls.ts"
+import { getBufferMemoryAddress, bind, receiveMessage, setsockopt, sendToSocketAddress } from "./system-calls.ts"
 
 export interface UdpEndpoint {
   readonly address: string
@@ -222,7 +222,7 @@ class ReceiveBuffer {
 
   constructor(version: Version) {
     this.#version = version
-    const base = getBufferAddress(this.#memory)
+    const base = getBufferMemoryAddress(this.#memory)
     this.#memory.writeBigUInt64LE(base + BigInt(dataAt), iovecAt)
     this.#memory.writeBigUInt64LE(BigInt(maxDatagramBytes), iovecAt + 8)
     this.#header.writeBigUInt64LE(base + BigInt(nameAt), 0)

@@ -12,13 +12,12 @@ import { pollUntil } from "./wait.ts"
 // timeout.
 
 /** The network of a lab or a development cluster. */
-export type LabWithOptionalNetwork = Pick<Lab, "layout" | "macs"> & Partial<Pick<Lab, "network">>
+export type LabOrDevCluster = Pick<Lab, "layout" | "macs"> & Partial<Pick<Lab, "network">>
 
-const getClient = ({ network, layout }: LabWithOptionalNetwork): LabClient =>
-  network?.client ?? createNetnsLabClient(layout)
+const getClient = ({ network, layout }: LabOrDevCluster): LabClient => network?.client ?? createNetnsLabClient(layout)
 
 /** Applies the lab's pools, advertisements and BGP peer. */
-export async function applyLabPoolsAndPeer(lab: Lab): Promise<void> {
+export async function applyLabMetalLbResources(lab: Lab): Promise<void> {
   for (const object of buildLabConfiguration(lab.layout, lab.hasRouter)) await lab.kube.apply(object)
 }
 
@@ -72,7 +71,7 @@ async function readServiceAddresses(lab: Lab, name: string): Promise<readonly st
 }
 
 /** Waits until an HTTP request from the lab's client to `ip` succeeds, and returns the response body. */
-export function waitForHttpResponse(lab: LabWithOptionalNetwork, ip: string, limitMs = 30_000): Promise<string> {
+export function waitForHttpResponse(lab: LabOrDevCluster, ip: string, limitMs = 30_000): Promise<string> {
   return pollUntil(`an answer from ${ip}`, limitMs, async () => {
     const fetched = await getClient(lab).request(ip, 0.5)
     return fetched.ok ? fetched.text : undefined
@@ -81,7 +80,7 @@ export function waitForHttpResponse(lab: LabWithOptionalNetwork, ip: string, lim
 
 /** Resolves the address by ARP or NDP until a node other than `not` replies, and returns that node. */
 export function waitForArpReply(
-  lab: LabWithOptionalNetwork,
+  lab: LabOrDevCluster,
   ip: string,
   options: { readonly not?: string; readonly limitMs?: number } = {},
 ): Promise<string> {
@@ -101,7 +100,7 @@ export function waitForArpReply(
 }
 
 /** Waits until `node` answers the ARP or NDP requests for `ip`. */
-export function waitForArpReplyFromNode(lab: LabWithOptionalNetwork, ip: string, node: string): Promise<string> {
+export function waitForArpReplyFromNode(lab: LabOrDevCluster, ip: string, node: string): Promise<string> {
   return pollUntil(`${node} to answer for ${ip}`, 15_000, async () =>
     (await waitForArpReply(lab, ip, { limitMs: 10_000 })) === node ? node : undefined,
   )
@@ -109,7 +108,7 @@ export function waitForArpReplyFromNode(lab: LabWithOptionalNetwork, ip: string,
 
 /** Waits until BIRD has exactly these nodes as next hops for the prefix. */
 export function waitForBgpRoute(
-  lab: LabWithOptionalNetwork,
+  lab: LabOrDevCluster,
   prefix: string,
   nodes: readonly string[],
   limitMs = 30_000,
@@ -122,11 +121,7 @@ export function waitForBgpRoute(
 }
 
 /** Waits until the router's kernel has an ECMP route over exactly these nodes. */
-export function waitForEcmpRoute(
-  lab: LabWithOptionalNetwork,
-  prefix: string,
-  nodes: readonly string[],
-): Promise<string> {
+export function waitForEcmpRoute(lab: LabOrDevCluster, prefix: string, nodes: readonly string[]): Promise<string> {
   const wanted = formatNextHops(lab, prefix, nodes)
   return pollUntil(
     `the router's kernel to have an ECMP route to ${prefix} via ${nodes.join(", ")}`,
@@ -135,7 +130,7 @@ export function waitForEcmpRoute(
   )
 }
 
-function formatNextHops(lab: LabWithOptionalNetwork, prefix: string, nodes: readonly string[]): string {
+function formatNextHops(lab: LabOrDevCluster, prefix: string, nodes: readonly string[]): string {
   const hosts = lab.layout.nodes.filter(({ name }) => nodes.includes(name))
   return hosts
     .map(({ address, address6 }) => (prefix.includes(":") ? address6 : address))

@@ -60,12 +60,7 @@ export async function runLabCommand(options: LabOptions): Promise<number> {
   try {
     for (const notice of notices) report(notice)
     if (options.script === "demo")
-      return await runNonInteractiveLabScenario(
-        () => runLabDemo(lab, report),
-        report,
-        lab.layout.directory,
-        stopped.signal,
-      )
+      return await runScriptedLabScenario(() => runLabDemo(lab, report), report, lab.layout.directory, stopped.signal)
     return await runWithPage(lab, (page) => {
       report(page)
       const listen = (listener: Reporter) => {
@@ -121,7 +116,7 @@ async function runWithPage<T>(lab: Lab, use: (page: string) => Promise<T>): Prom
 }
 
 /** Runs a scenario and returns the exit code. On failure, prints the end of each log in `directory`. */
-export async function runNonInteractiveLabScenario(
+export async function runScriptedLabScenario(
   scenario: () => Promise<void>,
   report: (line: string) => void,
   directory: string,

@@ -18,7 +18,7 @@ export async function runInteractiveLab(
   screen: Pick<LabTerminalUiExtension, "banner" | "listen">,
   stopped: AbortSignal,
 ): Promise<number> {
-  await actions.applyLabPoolsAndPeer(lab)
+  await actions.applyLabMetalLbResources(lab)
   await lab.kube.apply(buildLabServiceManifest("web", undefined, true))
   if (lab.hasRouter) await lab.kube.apply(buildLabServiceManifest("shop", "routed", true))
   if (process.stdout.isTTY && process.stdin.isTTY) {

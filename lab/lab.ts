@@ -173,7 +173,7 @@ function getSpeakerArguments(layout: LabLayout, host: LabHost, flags: readonly s
     `--node-name=${host.name}`,
     `--pod-name=${objects.buildSpeakerPod(host, true, 0).metadata.name}`,
     `--ml-bindaddr=${host.address}`,
-    `--ml-labels=${objects.speakerSelector}`,
+    `--ml-labels=${objects.speakerPodLabelSelector}`,
     ...flags,
     ...getCommonArguments(layout, host.name),
   ]

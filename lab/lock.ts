@@ -1,7 +1,7 @@
 import fs from "node:fs"
 import { UserError } from "../common/user-error.ts"
 import {
-  isLabRootTrusted,
+  isLabRootDirectoryTrusted,
   getLabRootDirectory,
   labRootDirectoryEnvVar,
   readLabProcessId,
@@ -44,7 +44,7 @@ export async function lockLab(lab: LabLayout): Promise<void> {
       `Cannot create ${getLabRootDirectory()}: ${describeSystemError(error)}. Set ${labRootDirectoryEnvVar} to another directory.`,
     )
   }
-  if (!isLabRootTrusted())
+  if (!isLabRootDirectoryTrusted())
     throw new UserError(
       `${getLabRootDirectory()} belongs to another user. Set ${labRootDirectoryEnvVar} to a directory of your own.`,
     )

@@ -2,7 +2,7 @@ import fs from "node:fs"
 import { UserError } from "../common/user-error.ts"
 import { type LabClient, createNetnsLabClient } from "./client.ts"
 import { gossipPort, type LabHost, listLabHosts, type LabLayout } from "./layout.ts"
-import { getFirstLine, runIpBatch, runProgram, killProcess } from "./run.ts"
+import { getFirstLine, runIpCommandsInNamespace, runProgram, killProcess } from "./run.ts"
 
 /**
  * Builds all namespaces, links, addresses and routes, without changing the machine's own network. If it fails, the caller must
@@ -12,7 +12,7 @@ export async function buildLabNetwork(lab: LabLayout): Promise<void> {
   await connectLabHosts(lab, listLabHosts(lab))
   const { wan, wan6, bgp, bgp6, layer2, layer2v6 } = lab.subnets
   for (const node of lab.nodes) {
-    await runIpBatch(node.namespace, [
+    await runIpCommandsInNamespace(node.namespace, [
       `route add ${wan.cidr} via ${lab.router.address}`,
       `route add ${wan6.cidr} via ${lab.router.address6}`,
       // The lab has no kube-proxy, so add local routes that make the node accept packets for Service addresses.
@@ -39,21 +39,28 @@ export async function connectLabHosts(lab: LabLayout, hosts: readonly LabHost[])
     if (added.code !== 0)
       throw new UserError(`cannot create the network namespace ${host.namespace}: ${getFirstLine(added.error)}`)
   }
-  await runIpBatch(lab.switch.namespace, ["link add lan type bridge stp_state 0", "link set lan up", "link set lo up"])
+  await runIpCommandsInNamespace(lab.switch.namespace, [
+    "link add lan type bridge stp_state 0",
+    "link set lan up",
+    "link set lo up",
+  ])
   for (const host of hosts) if (host !== lab.switch) await plugIn(lab, host)
   const { wan, wan6, bgp, bgp6 } = lab.subnets
-  await runIpBatch(lab.client.namespace, [
+  await runIpCommandsInNamespace(lab.client.namespace, [
     `link add wan type veth peer name wan netns ${lab.router.namespace}`,
     `addr add ${wan.client}/${wan.length} dev wan`,
     `addr add ${wan6.client}/${wan6.length} dev wan nodad`,
     "link set wan up",
   ])
-  await runIpBatch(lab.router.namespace, [
+  await runIpCommandsInNamespace(lab.router.namespace, [
     `addr add ${wan.router}/${wan.length} dev wan`,
     `addr add ${wan6.router}/${wan6.length} dev wan nodad`,
     "link set wan up",
   ])
-  await runIpBatch(lab.client.namespace, [`route add ${bgp} via ${wan.router}`, `route add ${bgp6} via ${wan6.router}`])
+  await runIpCommandsInNamespace(lab.client.namespace, [
+    `route add ${bgp} via ${wan.router}`,
+    `route add ${bgp6} via ${wan6.router}`,
+  ])
   await setSysctls(lab.router, {
     "net.ipv4.ip_forward": 1,
     "net.ipv4.conf.all.send_redirects": 0,
@@ -77,11 +84,11 @@ export async function connectLabHosts(lab: LabLayout, hosts: readonly LabHost[])
 async function plugIn(lab: LabLayout, host: LabHost): Promise<void> {
   // Skip duplicate address detection, so that link-local addresses are usable at once.
   await setSysctls(host, { "net.ipv6.conf.default.accept_dad": 0 })
-  await runIpBatch(lab.switch.namespace, [
+  await runIpCommandsInNamespace(lab.switch.namespace, [
     `link add ${host.name} type veth peer name eth0 netns ${host.namespace}`,
     `link set ${host.name} master lan up`,
   ])
-  await runIpBatch(host.namespace, [
+  await runIpCommandsInNamespace(host.namespace, [
     "link set lo up",
     `addr add ${host.address}/${lab.subnets.lan.length} dev eth0`,
     `addr add ${host.address6}/${lab.subnets.lan.length6} dev eth0 nodad`,
@@ -141,7 +148,8 @@ export async function startNetnsLabNetwork(lab: LabLayout): Promise<LabNetwork> 
     kind: "real",
     macs: await readNodeMacs(lab),
     client: createNetnsLabClient(lab),
-    cutLink: ({ name }, isCut) => runIpBatch(lab.switch.namespace, [`link set ${name} ${isCut ? "down" : "up"}`]),
+    cutLink: ({ name }, isCut) =>
+      runIpCommandsInNamespace(lab.switch.namespace, [`link set ${name} ${isCut ? "down" : "up"}`]),
     async cutGossip(node, isCut) {
       for (const { namespace } of lab.nodes)
         for (const protocol of ["udp", "tcp"]) {

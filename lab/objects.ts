@@ -6,7 +6,7 @@ import { type LabHost, type LabLayout, labNodeAsn, labRouterAsn } from "./layout
 export const labInstallNamespace = "metallb-system"
 const speakerLabels = { app: "metallb", component: "speaker" }
 /** The label selector of the speaker Pods. */
-export const speakerSelector = Object.entries(speakerLabels)
+export const speakerPodLabelSelector = Object.entries(speakerLabels)
   .map(([key, value]) => `${key}=${value}`)
   .join(",")
 
@@ -68,14 +68,14 @@ const buildCustomResource = (version: string, kind: string, name: string, spec: 
 })
 
 /** Returns a pool and an L2Advertisement for all nodes. */
-export const buildLayer2Pool = (name: string, addresses: readonly string[]): LabKubernetesObject[] => [
+export const buildPoolWithL2Advertisement = (name: string, addresses: readonly string[]): LabKubernetesObject[] => [
   buildCustomResource("v1beta1", "IPAddressPool", name, { addresses }),
   buildCustomResource("v1beta1", "L2Advertisement", name, { ipAddressPools: [name] }),
 ]
 
 /** Returns the lab's MetalLB resources: a layer 2 pool and, if the lab has a router, a BGP pool and a BGPPeer. */
 export function buildLabConfiguration(lab: LabLayout, hasRouter = true): LabKubernetesObject[] {
-  const layer2 = buildLayer2Pool("segment", ["192.0.2.200-192.0.2.219", "2001:db8:1::200-2001:db8:1::21f"])
+  const layer2 = buildPoolWithL2Advertisement("segment", ["192.0.2.200-192.0.2.219", "2001:db8:1::200-2001:db8:1::21f"])
   if (!hasRouter) return layer2
   return [
     ...layer2,

@@ -38,7 +38,7 @@ export async function isProgramInstalled(program: string): Promise<boolean> {
  * Runs commands with `ip -batch`.
  * @throws {UserError} at the first that fails.
  */
-export async function runIpBatch(namespace: string, commands: readonly string[]): Promise<void> {
+export async function runIpCommandsInNamespace(namespace: string, commands: readonly string[]): Promise<void> {
   const result = await runProgram("ip", ["-n", namespace, "-batch", "-"], { input: `${commands.join("\n")}\n` })
   if (result.code !== 0)
     throw new UserError(`cannot set up the network namespace ${namespace}: ${getFirstLine(result.error)}`)

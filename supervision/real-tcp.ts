@@ -25,7 +25,7 @@ interface UnconnectedTcpSocket {
 export type TcpSocketFactory = (to: TcpConnectOptions) => Result<UnconnectedTcpSocket, NetworkError>
 
 /** Creates a `connectTcp` that uses sockets from `prepare`, which can set options that Node lacks. */
-export const createTcpConnector =
+export const createTcpConnectFunction =
   (prepare: TcpSocketFactory): SocketApi["connectTcp"] =>
   (to, callbacks) => {
     const validationError = validateEndpoint(to.unnumbered === true ? { address: "::", port: to.port } : to)

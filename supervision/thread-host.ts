@@ -10,7 +10,7 @@ import { type ThreadControlMessage, ThreadChannelEndpoint, type InterThreadMessa
 import type { CancelFunction } from "./environment.ts"
 
 /** The data that a new worker thread receives from its parent, as Node's `workerData`. */
-export interface ThreadStartData {
+export interface WorkerThreadStartupData {
   readonly thread: string
   readonly path: string
   readonly uid: number
@@ -146,7 +146,14 @@ class ThreadHost {
     }
     // Give the worker a random range of actor `uid`s, so that two workers are unlikely to use the same `uid`.
     const uidBase = (1 + (this.#kernel.environment.random.u32() >>> 12)) * 2 ** 32
-    const startData: ThreadStartData = { thread: id, path: cell.location, uid: cell.uid, uidBase, shutdownMs, config }
+    const startData: WorkerThreadStartupData = {
+      thread: id,
+      path: cell.location,
+      uid: cell.uid,
+      uidBase,
+      shutdownMs,
+      config,
+    }
     // Turn off Node's tracking of file descriptors. It would warn when `io/` closes one that it opened by a system call.
     const worker = new Worker(new URL(url), { name: id, workerData: startData, trackUnmanagedFds: false })
     this.#worker = worker

@@ -3,7 +3,7 @@ import type { Actor, Log } from "./actor.ts"
 import { ActorInstance, type ResolvedChildActorSpec } from "./cell.ts"
 import { ChildSupervisor } from "./family.ts"
 import { ActorRuntime } from "./kernel.ts"
-import type { ThreadStartData } from "./thread-host.ts"
+import type { WorkerThreadStartupData } from "./thread-host.ts"
 import { type ThreadControlMessage, ThreadChannelEndpoint, type InterThreadMessage } from "./thread-port.ts"
 import type { ActorEnvironment } from "./environment.ts"
 
@@ -27,7 +27,7 @@ export function runActorInThisThread<Config, State, Message>(
   const port = parentPort
   if (isMainThread || port === null)
     throw new Error("runActorInThisThread must be called in a module that spawnThread starts")
-  const startData = workerData as ThreadStartData
+  const startData = workerData as WorkerThreadStartupData
   const { thread, path, uid, uidBase, shutdownMs } = startData
   const config = startData.config as Config
   const kernel = new ActorRuntime({

@@ -7,7 +7,7 @@ import { parsePrefix, prefixContains } from "../../protocols/prefix.ts"
 import type { Actor } from "../../supervision/actor.ts"
 import type { ActorEnvironment, NetworkInterface } from "../../supervision/environment.ts"
 import type { ActorRef } from "../../supervision/reference.ts"
-import { compileInterfacePattern, decideInterfaceArpNdpSupport } from "../layer2/selection.ts"
+import { compileInterfaceNamePattern, decideInterfaceArpNdpSupport } from "../layer2/selection.ts"
 
 /** The configuration of the thread that probes addresses. */
 export interface AddressConflictDetectorConfig {
@@ -45,7 +45,7 @@ async function detect(
   config: AddressConflictDetectorConfig,
   environment: ActorEnvironment,
 ): Promise<AddressProbeResult> {
-  const exclude = compileInterfacePattern("excludeInterfaces", config.excludeInterfaces)
+  const exclude = compileInterfaceNamePattern("excludeInterfaces", config.excludeInterfaces)
   const interfaces = environment.packets.interfaces()
   if (!exclude.ok || !interfaces.ok) return { kind: "failed" }
   const protocol = getIpFamily(address) === "ipv4" ? "arp" : "ndp"

@@ -8,7 +8,7 @@ import type { HistoryCommand } from "../history/messages.ts"
 import { getIngressIps } from "../../decisions/allocation/pending-write.ts"
 import type {
   PoolActorDirectory,
-  PoolMessage,
+  PoolActorMessage,
   ServiceReconcileRequest,
   ServiceReconcileResult,
   ServiceStatusWriterMessage,
@@ -37,14 +37,14 @@ export interface AllocatorConfig {
 
 interface PoolActorEntry {
   readonly pool: Pool
-  readonly ref: ActorRef<PoolMessage>
+  readonly ref: ActorRef<PoolActorMessage>
   /** The running instance of the pool actor. Undefined until its first start. */
-  incarnation: ActorRef<PoolMessage> | undefined
+  incarnation: ActorRef<PoolActorMessage> | undefined
   counters: PoolAddressCounts | undefined
 }
 
 /** The allocator's record of a Service and its actor. `last` is the result of its latest reconcile. */
-export interface ServiceActorEntry {
+export interface AllocatorServiceRecord {
   facts: ServiceFacts
   readonly ref: ActorRef<ServiceReconcileRequest>
   last: ServiceReconcileResult | undefined
@@ -72,7 +72,7 @@ export interface AllocatorState {
   arePoolsUp: boolean
   /** Names of pools whose status must be updated. */
   readonly poolStatusesDue: Set<string>
-  readonly services: Map<ServiceKey, ServiceActorEntry>
+  readonly services: Map<ServiceKey, AllocatorServiceRecord>
   /** Services to requeue when an address, port or sharing key is released. */
   readonly waitingForRelease: Set<ServiceKey>
   /** True once all Kubernetes watches have delivered their initial list of objects. */
@@ -158,7 +158,7 @@ export function createAllocatorState(config: AllocatorConfig, context: Allocator
  * Sorts Services into the order in which their existing addresses are registered with the pools: most addresses first, then by
  * key. If two Services conflict over an address, the earlier one keeps it.
  */
-export const sortServicesForAddressRestore = (
+export const sortServicesByAddressCount = (
   services: Iterable<readonly [ServiceKey, AdoptionCandidate]>,
 ): ServiceKey[] =>
   Array.from(services, ([key, { facts, last }]) => ({

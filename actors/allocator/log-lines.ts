@@ -1,7 +1,7 @@
 import type { LogSeverity } from "../../supervision/actor.ts"
 import {
   type AllocationReason,
-  describeAllocationRefusal,
+  describeAddressAllocationError,
   describeAllocationReason,
 } from "../../decisions/allocation/reasons.ts"
 import type { PendingServiceEvent } from "../../decisions/allocation/outcome.ts"
@@ -50,7 +50,7 @@ function toLogLines(reason: AllocationReason): readonly LogLine[] {
     case "service-family-unknown":
       return [buildClearLine("error", "Failed to retrieve clusterIPs family", { reason: "noclusterIPsIPFamily" })]
     case "not-kept": {
-      const fields = { error: describeAllocationRefusal(reason.refusal), ip: reason.addresses }
+      const fields = { error: describeAddressAllocationError(reason.refusal), ip: reason.addresses }
       return [buildClearLine("info", "current IP not allowed by config, clearing", fields)]
     }
     case "other-pool-requested": {
@@ -62,7 +62,7 @@ function toLogLines(reason: AllocationReason): readonly LogLine[] {
       return [buildClearLine("info", message, { reason: "differentIPRequested", ip: reason.addresses })]
     }
     case "request-invalid": {
-      const fields = { event: "loadbalancerIP", error: describeAllocationRefusal(reason.error) }
+      const fields = { event: "loadbalancerIP", error: describeAddressAllocationError(reason.error) }
       return [{ level: "error", message: "invalid requested loadbalancer IPs", fields }]
     }
     case "assigned": {
@@ -78,7 +78,7 @@ function toLogLines(reason: AllocationReason): readonly LogLine[] {
       return [additionalIpLine]
     case "not-assigned": {
       if (reason.refusal.kind === "probe-pending") return []
-      const fields = { op: "allocateIPs", error: describeAllocationRefusal(reason.refusal) }
+      const fields = { op: "allocateIPs", error: describeAddressAllocationError(reason.refusal) }
       return [{ level: "error", message: "IP allocation failed", fields }]
     }
     case "not-restored":

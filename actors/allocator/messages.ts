@@ -7,7 +7,7 @@ import type { ServiceFacts, ServiceKey } from "../../config/facts.ts"
 import type { ValidationError } from "../../config/validation-error.ts"
 import type { Pool } from "../../config/snapshot.ts"
 import type { WorkQueueCounts } from "../../common/work-meter.ts"
-import type { PoolReservations } from "../../decisions/allocation/address-candidate.ts"
+import type { ReservationsByAddress } from "../../decisions/allocation/address-candidate.ts"
 import type { Ip } from "../../protocols/ip.ts"
 import type { ActorRef } from "../../supervision/reference.ts"
 import type { KubernetesWatchMessage } from "../api.ts"
@@ -17,13 +17,13 @@ import type {
   MultiPoolAddressAssignment,
 } from "../../decisions/allocation/allocation-table.ts"
 import type { PendingStatusWrite, DesiredServiceStatus } from "../../decisions/allocation/pending-write.ts"
-import type { AllocationVerdict, AllocationOutcome } from "../../decisions/allocation/outcome.ts"
+import type { AllocationVerdict, AllocationDecision } from "../../decisions/allocation/outcome.ts"
 import type {
   AddressAssignment,
   PoolAddressCounts,
   AddressSharingConstraints,
 } from "../../decisions/allocation/pool-allocator.ts"
-import type { ExtraAllocationInputs } from "../../decisions/allocation/reservations.ts"
+import type { RetentionAndConflictInputs } from "../../decisions/allocation/reservations.ts"
 import type { ConfigMapData } from "../../config/config-map-store.ts"
 import type { Context } from "../../supervision/actor.ts"
 
@@ -38,23 +38,23 @@ import type { Context } from "../../supervision/actor.ts"
  */
 
 /** Messages to a pool actor, the only place where the pool's addresses are assigned. */
-export type PoolMessage =
+export type PoolActorMessage =
   /** Allows the pool to assign free addresses. Sent once the addresses that Services already have are registered. */
   | { readonly kind: "serve" }
   /** Tells the pool which of the listed addresses are retained for a Service, are used elsewhere, or have been probed. */
-  | { readonly kind: "reserve"; readonly reservations: PoolReservations }
+  | { readonly kind: "reserve"; readonly reservations: ReservationsByAddress }
   /** Registers addresses that a Service already has. The pool accepts this even before it is allowed to assign new addresses. */
   | {
       readonly kind: "adopt"
       readonly terms: AddressSharingConstraints
       readonly addresses: readonly Ip[]
-      readonly replyTo: ActorRef<PoolReply>
+      readonly replyTo: ActorRef<PoolActorReply>
     }
-  | { readonly kind: "request"; readonly request: PoolAllocationRequest; readonly replyTo: ActorRef<PoolReply> }
+  | { readonly kind: "request"; readonly request: PoolAllocationRequest; readonly replyTo: ActorRef<PoolActorReply> }
   | { readonly kind: "release"; readonly key: ServiceKey }
 
 /** A pool actor's reply when it is asked to register existing addresses (`adopt`) or to allocate addresses (`request`). */
-export type PoolReply =
+export type PoolActorReply =
   | { readonly kind: "response"; readonly response: PoolAllocationResponse }
   /** The pool actor has restarted and does not yet know which addresses are free. */
   | { readonly kind: "not-serving" }
@@ -66,7 +66,7 @@ export interface ServiceReconcileRequest {
   readonly mode: "adopt" | "converge"
   readonly service: ServiceFacts
   readonly pools: PoolActorDirectory
-  readonly hints: ExtraAllocationInputs
+  readonly hints: RetentionAndConflictInputs
   /** True for the Service's first reconcile, when no pool has allocated an address to it yet. */
   readonly isFirst: boolean
   readonly replyTo: ActorRef<ServiceReconcileResult>
@@ -75,7 +75,7 @@ export interface ServiceReconcileRequest {
 /** The active address pools and their actors. A new object is created when a pool changes or runs out of addresses. */
 export interface PoolActorDirectory {
   readonly definitions: ReadonlyMap<string, Pool>
-  readonly refs: ReadonlyMap<string, ActorRef<PoolMessage>>
+  readonly refs: ReadonlyMap<string, ActorRef<PoolActorMessage>>
   /** Pools that were full at the last request and have released no address since. */
   readonly exhausted: ReadonlySet<string>
 }
@@ -127,7 +127,7 @@ export type AllocatorMessage =
 
 /** Messages from the allocator's children and timers. */
 export type AllocatorInternalMessage =
-  | { readonly kind: "pool-up"; readonly pool: string; readonly incarnation: ActorRef<PoolMessage> }
+  | { readonly kind: "pool-up"; readonly pool: string; readonly incarnation: ActorRef<PoolActorMessage> }
   | { readonly kind: "pool-counters"; readonly pool: string; readonly counters: PoolAddressCounts }
   | { readonly kind: "service-up"; readonly key: ServiceKey }
   | {
@@ -155,7 +155,7 @@ export interface AllocatorMetrics {
     /** Number of Services with an address from this pool. */
     readonly services: number
   }[]
-  readonly services: Readonly<Record<AllocationOutcome["state"] | "undecided", number>>
+  readonly services: Readonly<Record<AllocationDecision["state"] | "undecided", number>>
   /** All current assignments. */
   readonly addresses: readonly { readonly service: ServiceKey; readonly ip: string }[]
   /** Number of reconciles since the allocator started. */

@@ -3,7 +3,7 @@ import type { Pool } from "../../config/snapshot.ts"
 import type { Actor, Context } from "../../supervision/actor.ts"
 import type { ActorRef } from "../../supervision/reference.ts"
 import { handlePoolAllocationRequest } from "../../decisions/allocation/allocation-table.ts"
-import type { AllocatorInternalMessage, PoolMessage } from "./messages.ts"
+import type { AllocatorInternalMessage, PoolActorMessage } from "./messages.ts"
 import { PoolAllocator, type PoolAddressCounts } from "../../decisions/allocation/pool-allocator.ts"
 
 export interface PoolActorConfig {
@@ -21,7 +21,7 @@ interface PoolState {
 }
 
 /** Owns the addresses of one IPAddressPool. */
-export const poolActor: Actor<PoolActorConfig, PoolState, PoolMessage> = {
+export const poolActor: Actor<PoolActorConfig, PoolState, PoolActorMessage> = {
   kind: "pool",
   start({ pool, allocator }, context) {
     const addresses = new PoolAllocator(pool)
@@ -59,12 +59,12 @@ export const poolActor: Actor<PoolActorConfig, PoolState, PoolMessage> = {
   },
 }
 
-function sendCountersIfChanged(state: PoolState, context: Context<PoolMessage>): PoolState {
+function sendCountersIfChanged(state: PoolState, context: Context<PoolActorMessage>): PoolState {
   const counters = state.addresses.getCounters()
   return isDeepStrictEqual(counters, state.lastSent) ? state : sendCounters({ ...state, lastSent: counters }, context)
 }
 
-function sendCounters(state: PoolState, context: Context<PoolMessage>): PoolState {
+function sendCounters(state: PoolState, context: Context<PoolActorMessage>): PoolState {
   const pool = state.addresses.pool.name
   context.send(state.allocator, { kind: "pool-counters", pool, counters: state.lastSent })
   return state

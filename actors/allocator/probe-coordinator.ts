@@ -5,7 +5,7 @@ import {
   encodeAddressProbeRequest,
   addressProbeConfigMapName,
 } from "../../config/address-probes.ts"
-import { compileConfiguration, selectResourcesForAllocation } from "../../config/compile.ts"
+import { compileConfiguration, omitAnnouncementResources } from "../../config/compile.ts"
 import type { ConfigMapData, ConfigMapStore } from "../../config/config-map-store.ts"
 import type { ConfigurationFacts, NodeFacts, ServiceKey } from "../../config/facts.ts"
 import type { AddressConflictProbeResult } from "../../decisions/allocation/address-candidate.ts"
@@ -186,7 +186,7 @@ export class ConflictProbeCoordinator {
     const facts = this.#configuration
     if (facts === undefined) return []
     const compiled = compileConfiguration({
-      ...selectResourcesForAllocation(facts),
+      ...omitAnnouncementResources(facts),
       l2Advertisements: facts.l2Advertisements,
     })
     const pool = compiled.ok ? findPoolContainingAddresses(compiled.value.pools, [address]) : undefined

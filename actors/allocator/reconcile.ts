@@ -3,8 +3,8 @@ import type { ReconcileOutcomeLabel } from "../../common/work-meter.ts"
 import {
   type AllocatorState,
   enqueueServiceForAllocation,
-  sortServicesForAddressRestore,
-  type ServiceActorEntry,
+  sortServicesByAddressCount,
+  type AllocatorServiceRecord,
 } from "./allocator-state.ts"
 import { invalidateExhaustedPoolCache, cacheExhaustedPools } from "./exhausted.ts"
 import type {
@@ -14,7 +14,7 @@ import type {
   AllocatorContext,
 } from "./messages.ts"
 import type { AllocationVerdict } from "../../decisions/allocation/outcome.ts"
-import type { ExtraAllocationInputs } from "../../decisions/allocation/reservations.ts"
+import type { RetentionAndConflictInputs } from "../../decisions/allocation/reservations.ts"
 import { findAddressAwaitingProbe } from "../../decisions/allocation/reasons.ts"
 import { parseIp } from "../../protocols/ip.ts"
 
@@ -35,7 +35,7 @@ export function startAllocatorResync(state: AllocatorState, changedPools: Readon
     if (changedPools === "everything" || state.adopting.has(key) || state.running?.key === key) return true
     return state.crashed.has(key) || state.stalled.has(key) || !isSettled(last, changedPools)
   })
-  const keys = sortServicesForAddressRestore(affected)
+  const keys = sortServicesByAddressCount(affected)
   invalidateExhaustedPoolCache(state)
   state.phase = "adopting"
   state.adopting = new Set(keys)
@@ -100,7 +100,10 @@ function sendReservations({ reservations: all, directory }: AllocatorState, cont
 }
 
 /** Marks the Service's addresses as needing no ARP or NDP conflict probe, in case the Service releases them. */
-export function exemptFromConflictProbe({ probes, directory }: AllocatorState, { last }: ServiceActorEntry): void {
+export function exemptServiceAddressesFromProbe(
+  { probes, directory }: AllocatorState,
+  { last }: AllocatorServiceRecord,
+): void {
   for (const [pool, addresses] of last?.assignment?.byPool ?? [])
     if (directory.definitions.get(pool)?.probeBeforeAssign) for (const address of addresses) probes?.exempt(address)
 }
@@ -111,13 +114,13 @@ export function exemptFromConflictProbe({ probes, directory }: AllocatorState, {
  */
 function prepareDecision(
   state: AllocatorState,
-  entry: ServiceActorEntry,
+  entry: AllocatorServiceRecord,
   context: AllocatorContext,
-): ExtraAllocationInputs {
+): RetentionAndConflictInputs {
   const { reservations, probes } = state
   const { facts } = entry
   state.deciding.begin(facts.key)
-  exemptFromConflictProbe(state, entry)
+  exemptServiceAddressesFromProbe(state, entry)
   sendReservations(state, context)
   const hints = reservations.getHints(facts)
   return probes ? { ...hints, probing: probes.takeTimeout(facts.key) ? "timed-out" : "required" } : hints
@@ -191,7 +194,7 @@ export function onServiceReconciled(
 
 function recordVerdict(
   state: AllocatorState,
-  entry: ServiceActorEntry,
+  entry: AllocatorServiceRecord,
   { decision, reasons }: AllocationVerdict,
   context: AllocatorContext,
 ): void {

@@ -4,7 +4,7 @@ import {
   parseAddressRetentionRecords,
   addressRetentionConfigMapName,
 } from "../../config/address-records.ts"
-import type { ConfigMapStore, StoredConfigMap } from "../../config/config-map-store.ts"
+import type { ConfigMapStore, VersionedConfigMapData } from "../../config/config-map-store.ts"
 import type { AddressRetentionTable } from "../../decisions/allocation/retention-table.ts"
 import type { AllocatorContext } from "./messages.ts"
 
@@ -34,7 +34,7 @@ export class RetainedAddressPersister {
   readonly #store: ConfigMapStore
   readonly #context: AllocatorContext
   readonly #watch: { stop(): Promise<void> }
-  #stored: StoredConfigMap | undefined
+  #stored: VersionedConfigMapData | undefined
   #isExpected: boolean
   #isStale = true
   #canWrite = false
@@ -116,7 +116,7 @@ export class RetainedAddressPersister {
     this.isLoaded ||= result.ok || this.#failures >= maxInitialReads
   }
 
-  #merge(stored: StoredConfigMap | undefined, nowMs: number): void {
+  #merge(stored: VersionedConfigMapData | undefined, nowMs: number): void {
     const text = stored?.data["assignments"]
     const { records, invalidLines } = parseAddressRetentionRecords(text ?? "")
     const isIntact = text !== undefined && invalidLines.length === 0

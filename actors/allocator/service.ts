@@ -19,15 +19,15 @@ import {
   type PendingStatusWrite,
   getIngressIps,
   isStatusWritePending,
-  isVersionBeforePendingWrite,
+  isOlderThanPendingStatusWrite,
   buildDesiredServiceStatus,
   applyPendingStatusWrite,
 } from "../../decisions/allocation/pending-write.ts"
 import type {
   AllocatorInternalMessage,
   PoolActorDirectory,
-  PoolMessage,
-  PoolReply,
+  PoolActorMessage,
+  PoolActorReply,
   ServiceReconcileRequest,
   ServiceReconcileResult,
   ServiceStatusWriterMessage,
@@ -143,7 +143,7 @@ async function adopt(
   const { terms } = wanted
   const adopted = new Map<string, readonly Ip[]>()
   for (const [{ name }, addresses] of byPool.value) {
-    const reply = await context.ask<PoolMessage, PoolReply>(
+    const reply = await context.ask<PoolActorMessage, PoolActorReply>(
       getPoolRef(pools, name),
       (replyTo) => ({ kind: "adopt", terms, addresses, replyTo }),
       requestTimeoutMs,
@@ -220,7 +220,7 @@ async function sendRequest(
 ): Promise<{ readonly state: ServiceState; readonly response: PoolAllocationResponse } | undefined> {
   if (request.kind === "release")
     return { state: replaceAssignment(state, undefined, pools, context), response: { ok: true, value: [] } }
-  const reply = await context.ask<PoolMessage, PoolReply>(
+  const reply = await context.ask<PoolActorMessage, PoolActorReply>(
     getPoolRef(pools, request.pool),
     (replyTo) => ({ kind: "request", request, replyTo }),
     requestTimeoutMs,
@@ -292,7 +292,7 @@ function applyVerdict(
     facts,
     effective,
     decision,
-    isVersionBeforePendingWrite(pendingWrite, facts),
+    isOlderThanPendingStatusWrite(pendingWrite, facts),
   )
   if (desired !== undefined) context.send(writer, { kind: "desire", service: facts, desired })
   else if (pendingWrite !== undefined) context.send(writer, { kind: "settled", key })

@@ -15,20 +15,20 @@ import {
   queueAllAnnouncementDecisions,
   storeAnnouncementDecision,
   queueAnnouncementDecision,
-  evaluateQueuedAnnouncements,
+  requestQueuedAnnouncementDecisions,
   refreshClusterView,
   onServiceChanged,
-  onAnnouncedServiceActorStarted,
+  onServiceAnnouncementActorStarted,
 } from "./evaluate.ts"
-import { collectAnnouncements, storeEndpoints, withNodeFacts, pruneDeletedNodesAndEndpoints } from "./facts.ts"
+import { collectAnnouncements, cacheServiceEndpoints, withNodeFacts, pruneDeletedNodesAndEndpoints } from "./facts.ts"
 import { describeGossipJoinBlocker } from "./joining.ts"
 import { recordAddressOwnershipChange, withLayer2Report } from "./layer2-table.ts"
 import {
-  receiveGossipMembers,
-  type GossipMembership,
+  storeGossipMemberList,
+  type Layer2ElectionMembership,
   useGossipMembersForElections,
   planGossipSyncOnAddressConflict,
-  withGossipMembership,
+  updateKnownGossipMembers,
 } from "./members.ts"
 import { type AnnouncerState, createAnnouncerState } from "./state.ts"
 import { collectSpeakerMetrics, buildSpeakerStatus } from "./status.ts"
@@ -40,17 +40,17 @@ import {
   publishDrainState,
   publishGossipMetadata,
   subscribeToLayer2,
-  publishLayer2NetworkState,
+  sendLayer2StateToStatusReporter,
   publishServicesToStatusReporter,
   resendAnnouncerDesiredState,
   getLayer2TableAndRouteInputs,
   resendLayer2Table,
-  publishToSplitBrainWitness,
+  sendAddressesToSplitBrainWitness,
   onSpeakerThreadStarted,
-  announcerPublishedDataSetNames,
+  announcerDesiredStateTopics,
 } from "./publish.ts"
 import type { AnnouncerConfig, AnnouncerMessage } from "./wiring.ts"
-import { withSplitBrainYields, logSplitBrainYields } from "./witness.ts"
+import { updateSplitBrainWithdrawals, logSplitBrainWithdrawals } from "./witness.ts"
 import { selectStableEndpoints } from "./stabilizing-endpoints.ts"
 
 /**
@@ -107,7 +107,7 @@ function propagateChanges(before: AnnouncerState, state: AnnouncerState, context
   if (state.drain.waitingFor?.size === 0) publishDrainState(state, context)
   else if (!hasChanged) return
   publishGossipMetadata(state, context)
-  publishLayer2NetworkState(state, context)
+  sendLayer2StateToStatusReporter(state, context)
 }
 
 const isSame = <Parts extends object>(a: Parts, b: Parts): boolean =>
@@ -135,7 +135,7 @@ function onEndpoints(
   setOrDelete(facts.stabilizing, key, stabilizing)
   if (stabilizing !== undefined)
     context.timers.set(`endpoints:${key}`, Math.ceil(stabilizing.dueMs - nowMs), { kind: "endpoints-due", key })
-  storeEndpoints(facts, key, counted)
+  cacheServiceEndpoints(facts, key, counted)
   queueAnnouncementDecision(state, key, context)
 }
 
@@ -177,7 +177,7 @@ function handle(state: AnnouncerState, message: AnnouncerMessage, context: Conte
       return
     case "members": {
       const { membership, speakerAddresses } = state.members
-      return onMembership(state, receiveGossipMembers(membership, message.members, speakerAddresses), context)
+      return onMembership(state, storeGossipMemberList(membership, message.members, speakerAddresses), context)
     }
     case "settle":
       return onMembership(state, useGossipMembersForElections(state.members.membership), context)
@@ -204,7 +204,7 @@ function handle(state: AnnouncerState, message: AnnouncerMessage, context: Conte
     case "resync":
       return resendAnnouncerDesiredState(state, message.topic, "fullUpdate", context)
     case "check-versions":
-      for (const topic of announcerPublishedDataSetNames)
+      for (const topic of announcerDesiredStateTopics)
         resendAnnouncerDesiredState(state, topic, "versionCheck", context)
       return
     case "reports-started":
@@ -220,11 +220,11 @@ function handle(state: AnnouncerState, message: AnnouncerMessage, context: Conte
       if (state.layer2.isWaiting) resendLayer2Table(state, context)
       return
     case "service-started":
-      if (onAnnouncedServiceActorStarted(state, message.key, context)) scheduleAnnouncementPublishing(state, context)
+      if (onServiceAnnouncementActorStarted(state, message.key, context)) scheduleAnnouncementPublishing(state, context)
       return
     case "evaluate-due":
       // The result of each evaluation schedules the publishing. If there is nothing to evaluate, schedule it here.
-      if (!evaluateQueuedAnnouncements(state, context)) scheduleAnnouncementPublishing(state, context)
+      if (!requestQueuedAnnouncementDecisions(state, context)) scheduleAnnouncementPublishing(state, context)
       return
     case "decided":
       storeAnnouncementDecision(state, message, context)
@@ -311,7 +311,7 @@ function onSpeakerPods(
   state.members = { ...state.members, speakerAddresses: addresses }
   const { membership } = state.members
   if (membership.received !== undefined)
-    onMembership(state, receiveGossipMembers(membership, membership.received, addresses), context)
+    onMembership(state, storeGossipMemberList(membership, membership.received, addresses), context)
 }
 
 /**
@@ -352,9 +352,13 @@ function scheduleAcceptMembers({ members }: AnnouncerState, context: Context<Ann
   if (members.joined !== undefined) context.timers.set("settle", memberListTimeoutMs, { kind: "settle" })
 }
 
-function onMembership(state: AnnouncerState, membership: GossipMembership, context: Context<AnnouncerMessage>): void {
+function onMembership(
+  state: AnnouncerState,
+  membership: Layer2ElectionMembership,
+  context: Context<AnnouncerMessage>,
+): void {
   const { members, facts, config } = state
-  state.members = withGossipMembership(members, membership, facts.nodes, config.nodeName)
+  state.members = updateKnownGossipMembers(members, membership, facts.nodes, config.nodeName)
   if (membership.isSettled) context.timers.cancel("settle")
   else if (members.membership.received === undefined) scheduleAcceptMembers(state, context)
   yieldToWitness(state, context)
@@ -366,7 +370,7 @@ function yieldToWitness(state: AnnouncerState, { environment, timers, log }: Con
   if (config.witness === undefined || witness.report === undefined) return
   const nowMs = environment.clock.monotonicMs()
   const yieldInput = { self: config.nodeName, onSplit: config.witness.onSplit, members: members.byName }
-  const { next, dueMs } = withSplitBrainYields(witness, yieldInput, nowMs)
+  const { next, dueMs } = updateSplitBrainWithdrawals(witness, yieldInput, nowMs)
   state.witness = next
   for (const text of next.yielded.symmetricDifference(witness.yielded)) {
     const ip = parseIp(text)
@@ -374,14 +378,14 @@ function yieldToWitness(state: AnnouncerState, { environment, timers, log }: Con
   }
   if (dueMs === Number.POSITIVE_INFINITY) timers.cancel("witness")
   else timers.set("witness", dueMs - nowMs, { kind: "witness-due" })
-  logSplitBrainYields(witness, next, log)
+  logSplitBrainWithdrawals(witness, next, log)
 }
 
 function onLayer2Report(state: AnnouncerState, report: Layer2Report, context: Context<AnnouncerMessage>): void {
   const known = state.layer2.report
   state.layer2 = withLayer2Report(state.layer2, report, context.environment.clock.monotonicMs())
   if (!isDeepStrictEqual(known?.liveness, report.liveness)) updateStickyElectionClaims(state, context)
-  publishToSplitBrainWitness(state, context)
+  sendAddressesToSplitBrainWitness(state, context)
 }
 
 function onLayer2Event(state: AnnouncerState, message: Layer2OwnershipEvent, context: Context<AnnouncerMessage>): void {

@@ -13,7 +13,7 @@ import {
 import { decideServiceAnnouncement, type AnnouncementDecision } from "../../decisions/announcement/service.ts"
 import type { ServiceDrainProgress, DrainStatus } from "./drain-messages.ts"
 import { findDrainedNodes, isHandingOverAddress } from "./drain.ts"
-import type { AnnouncerFacts, AnnouncerServiceRecord } from "./facts.ts"
+import type { AnnouncerResourceCache, AnnouncerServiceRecord } from "./facts.ts"
 import type { AnnouncerState } from "./state.ts"
 import { findServicePool } from "../../decisions/announcement/service-pool.ts"
 
@@ -105,7 +105,7 @@ function buildLayer2Status(
 }
 
 function buildBgpStatus(
-  { endpoints }: AnnouncerFacts,
+  { endpoints }: AnnouncerResourceCache,
   { service, announcement, now }: CurrentDecision,
   view: ClusterView,
 ): ServiceDrainProgress | undefined {

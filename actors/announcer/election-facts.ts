@@ -1,5 +1,5 @@
 import { isDeepStrictEqual } from "node:util"
-import { minMetaVersionForElectionPolicy, type NodeMeta } from "../../cluster/node-meta.ts"
+import { minNodeMetaVersionForElectionPolicy, type NodeMeta } from "../../cluster/node-meta.ts"
 import type { EndpointFacts, ServiceFacts } from "../../config/facts.ts"
 import type { ConfigurationSnapshot } from "../../config/snapshot.ts"
 import {
@@ -17,16 +17,16 @@ import { findLayer2AddressesAndPool } from "../../decisions/announcement/service
 import {
   emptySpreadPolicyAssignment,
   type SpreadPolicyAssignment,
-  type SpreadPolicyAddress,
+  type AddressWithEligibleNodes,
   spreadAddressesOverNodes,
 } from "../../decisions/announcement/spread.ts"
-import type { AnnouncerFacts } from "./facts.ts"
+import type { AnnouncerResourceCache } from "./facts.ts"
 import { type KnownGossipMembers, decideFastFailoverState, isLiveGossipMember } from "./members.ts"
 import type { AnnouncerConfig } from "./wiring.ts"
 
 /** The last input and result of the election policy `spread`, which distributes addresses evenly over the nodes. */
 export interface SpreadElectionState {
-  readonly entries: readonly SpreadPolicyAddress[]
+  readonly entries: readonly AddressWithEligibleNodes[]
   readonly spread: SpreadPolicyAssignment
 }
 
@@ -48,7 +48,10 @@ export function collectElectionPolicyInputs(
   for (const member of members.byName.values()) {
     const { name, nodeMeta } = member
     if (nodeMeta !== undefined) metas.set(name, nodeMeta)
-    if (!isLiveGossipMember(member) || (nodeMeta !== undefined && nodeMeta.version >= minMetaVersionForElectionPolicy))
+    if (
+      !isLiveGossipMember(member) ||
+      (nodeMeta !== undefined && nodeMeta.version >= minNodeMetaVersionForElectionPolicy)
+    )
       continue
     const problem = nodeMeta === undefined ? "does not run a Troupe speaker" : "does not support election policies"
     return { kind: "off", reason: `node ${name} ${problem}` }
@@ -69,7 +72,7 @@ const usesPolicy = ({ pools }: ConfigurationSnapshot, matches: (policy: string) 
  */
 export function updateSpreadElectionState(
   before: SpreadElectionState,
-  facts: AnnouncerFacts,
+  facts: AnnouncerResourceCache,
   view: ClusterView,
 ): SpreadElectionState {
   if (view.election?.kind !== "on") return before
@@ -83,8 +86,11 @@ export function updateSpreadElectionState(
  * Lists the addresses that the election policy `spread` distributes over the nodes, sorted. If Services share an address, the
  * Service with the lowest key determines its entry.
  */
-function listSpreadEntries({ records, endpoints }: AnnouncerFacts, view: ClusterView): readonly SpreadPolicyAddress[] {
-  const byIp = new Map<string, SpreadPolicyAddress>()
+function listSpreadEntries(
+  { records, endpoints }: AnnouncerResourceCache,
+  view: ClusterView,
+): readonly AddressWithEligibleNodes[] {
+  const byIp = new Map<string, AddressWithEligibleNodes>()
   for (const [key, { service, shared }] of [...records].sort(([a], [b]) => (a < b ? -1 : 1))) {
     const entry = service && buildSpreadEntry(service, endpoints.get(key), view, shared)
     if (entry !== undefined && !byIp.has(entry.ip)) byIp.set(entry.ip, entry)
@@ -98,7 +104,7 @@ function buildSpreadEntry(
   endpoints: EndpointFacts | undefined,
   view: ClusterView,
   shared: SharedAddressElection | undefined,
-): SpreadPolicyAddress | undefined {
+): AddressWithEligibleNodes | undefined {
   const { speakers } = view
   const found = findLayer2AddressesAndPool(service, view)
   if (found === undefined || speakers === "unknown") return undefined

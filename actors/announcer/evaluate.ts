@@ -25,7 +25,7 @@ import {
   updateAnnouncerServiceRecord,
 } from "./facts.ts"
 import { collectDownLinksByNode, decideFastFailoverState, isLiveGossipMember } from "./members.ts"
-import { type AnnouncementDecisionResult, announcedServiceActor } from "./service.ts"
+import { type AnnouncementDecisionResult, serviceAnnouncementActor } from "./service.ts"
 import type { AnnouncerState } from "./state.ts"
 import type { AnnouncerMessage } from "./wiring.ts"
 
@@ -184,7 +184,7 @@ function scheduleEvaluation({ facts, view, pending }: AnnouncerState, context: C
 }
 
 /** Asks the actor of each queued Service whether this node announces the Service. Returns false if no request was sent. */
-export function evaluateQueuedAnnouncements(state: AnnouncerState, context: Context<AnnouncerMessage>): boolean {
+export function requestQueuedAnnouncementDecisions(state: AnnouncerState, context: Context<AnnouncerMessage>): boolean {
   const { pending } = state
   pending.isEvaluating = false
   renewSharing(state)
@@ -256,7 +256,7 @@ export function onServiceChanged(
     if (!isManagedService(service, config.loadBalancerClass)) return
     const actor = context.spawn({
       id: key.replace("/", "~"),
-      actor: announcedServiceActor,
+      actor: serviceAnnouncementActor,
       config: { key, api: config.api, announcer: context.self },
       started: () => ({ kind: "service-started", key }),
     })
@@ -276,7 +276,7 @@ const maxBlockingStarts = 3
  * Queues a Service for evaluation after its actor has started. Returns true if the actor has crashed so often that the
  * announcer stops waiting for it and publishes the other Services.
  */
-export function onAnnouncedServiceActorStarted(
+export function onServiceAnnouncementActorStarted(
   state: AnnouncerState,
   key: ServiceKey,
   context: Context<AnnouncerMessage>,

@@ -9,10 +9,10 @@ import type { ClusterView } from "../../decisions/announcement/cluster-view.ts"
 import { hasLoadBalancerClass } from "../../decisions/announcement/service.ts"
 import type { ServiceAnnouncement } from "../../decisions/announcement/transition.ts"
 import type { AnnouncementDecisionInput, AnnouncementDecisionRequest, AnnouncementOutcome } from "./service.ts"
-import type { EndpointStabilizationState } from "./stabilizing-endpoints.ts"
+import type { NewEndpointHoldDownState } from "./stabilizing-endpoints.ts"
 
 /** The announcer's cache of Services, endpoints and Nodes. It also records whether and how this node announces each Service. */
-export interface AnnouncerFacts {
+export interface AnnouncerResourceCache {
   /** Each Service that this speaker may announce, or still announces. Mutated in place, because it may have 10,000 entries. */
   readonly records: AnnouncerServiceRecords
   /** Finds the Services in `records` by IP address. It covers the addresses in a Service's status and in its last evaluation. */
@@ -22,7 +22,7 @@ export interface AnnouncerFacts {
   /** The endpoints that elections use, by Service. Mutated in place. */
   readonly endpoints: Map<ServiceKey, EndpointFacts>
   /** The Services with new endpoints that elections do not use yet. Mutated in place. */
-  readonly stabilizing: Map<ServiceKey, EndpointStabilizationState>
+  readonly stabilizing: Map<ServiceKey, NewEndpointHoldDownState>
   /** The Services whose endpoints have arrived since the watch started. When it has synced, all other endpoints are removed. */
   readonly listedEndpoints: Set<ServiceKey>
   readonly nodes: ReadonlyMap<string, NodeFacts>
@@ -51,7 +51,7 @@ export interface AnnouncerServiceRecord {
   shared: SharedAddressElection | undefined
 }
 
-export const createAnnouncerFacts = (): AnnouncerFacts => ({
+export const createAnnouncerResourceCache = (): AnnouncerResourceCache => ({
   records: new Map(),
   byAddress: new ObjectNamesByKeyIndex(),
   byPrefix: new ObjectNamesByKeyIndex(),
@@ -69,8 +69,8 @@ export const isManagedService = (service: ServiceFacts | undefined, loadBalancer
   service !== undefined && service.type === "LoadBalancer" && hasLoadBalancerClass(service, loadBalancerClass)
 
 /** Stores the endpoints of a Service. */
-export function storeEndpoints(
-  { endpoints, listedEndpoints }: AnnouncerFacts,
+export function cacheServiceEndpoints(
+  { endpoints, listedEndpoints }: AnnouncerResourceCache,
   key: ServiceKey,
   serviceEndpoints: EndpointFacts,
 ): void {
@@ -80,7 +80,11 @@ export function storeEndpoints(
 }
 
 /** Stores or deletes a Node. Returns `facts` itself if the Node is unchanged. */
-export function withNodeFacts(facts: AnnouncerFacts, name: string, node: NodeFacts | undefined): AnnouncerFacts {
+export function withNodeFacts(
+  facts: AnnouncerResourceCache,
+  name: string,
+  node: NodeFacts | undefined,
+): AnnouncerResourceCache {
   if (isDeepStrictEqual(facts.nodes.get(name), node)) return facts
   const nodes = new Map(facts.nodes)
   setOrDelete(nodes, name, node)
@@ -89,9 +93,9 @@ export function withNodeFacts(facts: AnnouncerFacts, name: string, node: NodeFac
 
 /** Removes cached Nodes and endpoints that were missing when the watch listed all objects, and marks the cache as synced. */
 export function pruneDeletedNodesAndEndpoints(
-  facts: AnnouncerFacts,
+  facts: AnnouncerResourceCache,
   syncedMessage: KubernetesWatchMessage & { kind: "synced" },
-): AnnouncerFacts {
+): AnnouncerResourceCache {
   const { endpoints, stabilizing, listedEndpoints } = facts
   for (const known of [endpoints, stabilizing])
     for (const key of known.keys()) if (!listedEndpoints.has(key)) known.delete(key)
@@ -101,7 +105,7 @@ export function pruneDeletedNodesAndEndpoints(
 
 /** Updates a Service's record, and the indexes that find Services by address and by prefix. */
 export function updateAnnouncerServiceRecord(
-  { byAddress, byPrefix }: AnnouncerFacts,
+  { byAddress, byPrefix }: AnnouncerResourceCache,
   key: ServiceKey,
   record: AnnouncerServiceRecord,
   change: Partial<Pick<AnnouncerServiceRecord, "service" | "ips" | "decided">>,
@@ -119,7 +123,7 @@ export const listAdvertisedPrefixes = (outcome: AnnouncementOutcome | undefined)
 
 /** Collects the inputs for deciding whether this node announces a Service. */
 export const buildAnnouncementDecisionInput = (
-  { endpoints }: AnnouncerFacts,
+  { endpoints }: AnnouncerResourceCache,
   key: ServiceKey,
   { service, shared }: AnnouncerServiceRecord,
   view: ClusterView,

@@ -1,4 +1,4 @@
-import type { SegmentGossipMember as WireMember } from "../../cluster/liveness/state.ts"
+import type { PeerSpeakerGossipInfo as WireMember } from "../../cluster/liveness/state.ts"
 import type { GossipMember } from "../../cluster/messages.ts"
 import { type Ip, parseIp } from "../../protocols/ip.ts"
 import { omitUndefined } from "../../common/omit-undefined.ts"
@@ -7,7 +7,7 @@ import { mergeAdvertisementInterfaces } from "../../decisions/announcement/inter
 import type { DesiredState } from "../../supervision/desired-state.ts"
 import { mergeLayer2Reports } from "../layer2/counts.ts"
 import type { Layer2AddressRole, Layer2OwnershipEvent, GlobalLayer2Settings, Layer2Report } from "../layer2/messages.ts"
-import type { AnnouncerFacts } from "./facts.ts"
+import type { AnnouncerResourceCache } from "./facts.ts"
 import { type KnownGossipMembers, decideFastFailoverState, toLayer2MemberState } from "./members.ts"
 import type { AnnouncerConfig } from "./wiring.ts"
 
@@ -82,7 +82,7 @@ export function recordAddressOwnershipChange(
  * Returns two predicates. `isJustTaken` is true for an address that this node has just taken over from a failed node. `isYielded`
  * is true for one that it stopped announcing because another device answers for it.
  */
-export function createAddressOwnershipChecks({ report, taken, yielded }: Layer2TableState, nowMs: number) {
+export function createAddressTakeoverPredicates({ report, taken, yielded }: Layer2TableState, nowMs: number) {
   const reported = new Set<string>(report?.liveness?.yielded)
   return {
     isJustTaken: (ip: Ip): boolean => isRecent(taken.get(ip), nowMs),
@@ -91,9 +91,9 @@ export function createAddressOwnershipChecks({ report, taken, yielded }: Layer2T
 }
 
 /** The inputs for computing an entry of the layer 2 address table. */
-export interface Layer2TableFacts {
+export interface Layer2TableEntryInputs {
   readonly config: Pick<AnnouncerConfig, "livenessConfig">
-  readonly facts: Pick<AnnouncerFacts, "records" | "byAddress">
+  readonly facts: Pick<AnnouncerResourceCache, "records" | "byAddress">
   /** The addresses that this node stopped announcing because the split-brain witness has a newer claim from another node. */
   readonly yieldedToWitness: ReadonlySet<string>
   /** The addresses that this node took over from failed nodes. */
@@ -110,7 +110,7 @@ export interface Layer2TableFacts {
 export function buildLayer2TableEntry(
   ip: Ip,
   previousEntry: Layer2AddressRole | undefined,
-  { config, facts, yieldedToWitness, taken, handingOver }: Layer2TableFacts,
+  { config, facts, yieldedToWitness, taken, handingOver }: Layer2TableEntryInputs,
 ): Layer2AddressRole | undefined {
   const outcomes = facts.byAddress
     .get(ip)

@@ -1,8 +1,8 @@
 import { isDeepStrictEqual } from "node:util"
 import { omitUndefined } from "../../common/omit-undefined.ts"
-import type { SegmentGossipMember as WireMember } from "../../cluster/liveness/state.ts"
+import type { PeerSpeakerGossipInfo as WireMember } from "../../cluster/liveness/state.ts"
 import type { GossipMember } from "../../cluster/messages.ts"
-import type { DownInterfaceSummary, NodeMeta } from "../../cluster/node-meta.ts"
+import type { DownInterfacesAndSubnets, NodeMeta } from "../../cluster/node-meta.ts"
 import type { NodeFacts } from "../../config/facts.ts"
 import type { Layer2OwnershipEvent } from "../layer2/messages.ts"
 import type { AnnouncerConfig } from "./wiring.ts"
@@ -13,7 +13,7 @@ export interface KnownGossipMembers {
   readonly speakerAddresses: readonly string[] | undefined
   /** The Pod addresses that gossip was last asked to join. Undefined before the first join. */
   readonly joined: readonly string[] | undefined
-  readonly membership: GossipMembership
+  readonly membership: Layer2ElectionMembership
   /** The last known state of each member. A dead member is kept while its Node exists. */
   readonly byName: ReadonlyMap<string, GossipMember>
   /** The time at which this node last requested a gossip state exchange (push/pull) with each member. */
@@ -24,7 +24,7 @@ export interface KnownGossipMembers {
  * The gossip member list that layer 2 elections use. Right after it starts, gossip knows only this node, which would win every
  * election. So elections keep using the previous list until gossip has found all speaker Pods or a timeout expires.
  */
-export interface GossipMembership {
+export interface Layer2ElectionMembership {
   /** The names of the live speakers that take part in layer 2 elections. */
   readonly speakers: ReadonlySet<string> | "unknown"
   /** The newest member list from gossip, even if elections do not use it yet. Undefined until gossip reports after its start. */
@@ -33,18 +33,18 @@ export interface GossipMembership {
   readonly isSettled: boolean
 }
 
-export const initialGossipMembership: GossipMembership = { speakers: "unknown", isSettled: false }
+export const initialLayer2ElectionMembership: Layer2ElectionMembership = { speakers: "unknown", isSettled: false }
 
 export const initialKnownGossipMembers: KnownGossipMembers = {
   speakerAddresses: undefined,
   joined: undefined,
-  membership: initialGossipMembership,
+  membership: initialLayer2ElectionMembership,
   byName: new Map(),
   lastSyncMs: new Map(),
 }
 
 /** Makes elections wait for a complete member list again, after a restart of the gossip thread. */
-export const restartGossipMembershipWait = ({ speakers }: GossipMembership): GossipMembership => ({
+export const restartWaitForGossipMembers = ({ speakers }: Layer2ElectionMembership): Layer2ElectionMembership => ({
   speakers,
   isSettled: false,
 })
@@ -53,18 +53,21 @@ export const restartGossipMembershipWait = ({ speakers }: GossipMembership): Gos
  * Stores a gossip member list. Layer 2 elections use the list once it includes all speakers, or once the speaker has stopped
  * waiting for them. `speakerAddresses` is undefined until the speaker Pods have been listed.
  */
-export function receiveGossipMembers(
-  membership: GossipMembership,
+export function storeGossipMemberList(
+  membership: Layer2ElectionMembership,
   received: readonly GossipMember[],
   speakerAddresses: readonly string[] | undefined,
-): GossipMembership {
+): Layer2ElectionMembership {
   if (!membership.isSettled && !listsAllSpeakers(received, membership.speakers, speakerAddresses))
     return { ...membership, received }
   return useGossipMembersForElections({ ...membership, received })
 }
 
 /** Makes layer 2 leader elections use the latest gossip member list, even if some speakers are still missing from it. */
-export function useGossipMembersForElections({ speakers, received }: GossipMembership): GossipMembership {
+export function useGossipMembersForElections({
+  speakers,
+  received,
+}: Layer2ElectionMembership): Layer2ElectionMembership {
   if (received === undefined) return { speakers, isSettled: false }
   return { speakers: new Set(received.filter(isLiveGossipMember).map(({ name }) => name)), received, isSettled: true }
 }
@@ -78,7 +81,7 @@ export const isLiveGossipMember = ({ state }: GossipMember): boolean => state ==
 /** Returns true if gossip lists every expected speaker, alive or dead. */
 function listsAllSpeakers(
   received: readonly GossipMember[],
-  before: GossipMembership["speakers"],
+  before: Layer2ElectionMembership["speakers"],
   speakerAddresses: readonly string[] | undefined,
 ): boolean {
   if (speakerAddresses === undefined) return false
@@ -116,8 +119,8 @@ export const toLayer2MemberState = (member: GossipMember): WireMember["state"] =
 /** Returns the links that are down on each live member, by member name, or undefined if there are none. */
 export function collectDownLinksByNode({
   byName,
-}: KnownGossipMembers): ReadonlyMap<string, DownInterfaceSummary> | undefined {
-  const found = new Map<string, DownInterfaceSummary>()
+}: KnownGossipMembers): ReadonlyMap<string, DownInterfacesAndSubnets> | undefined {
+  const found = new Map<string, DownInterfacesAndSubnets>()
   for (const [name, member] of byName)
     if (member.nodeMeta?.downLinks !== undefined && isLiveGossipMember(member))
       found.set(name, member.nodeMeta.downLinks)
@@ -145,9 +148,9 @@ export function decideFastFailoverState(
  * Stores the latest gossip member list and, after the start-up wait for members, rebuilds `byName`. A member that gossip has
  * forgotten stays in `byName` as dead while its Node exists.
  */
-export function withGossipMembership(
+export function updateKnownGossipMembers(
   members: KnownGossipMembers,
-  membership: GossipMembership,
+  membership: Layer2ElectionMembership,
   nodes: ReadonlyMap<string, NodeFacts>,
   nodeName: string,
 ): KnownGossipMembers {

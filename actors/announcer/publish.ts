@@ -4,12 +4,12 @@ import type { Context } from "../../supervision/actor.ts"
 import { takeAllFromSet } from "../../common/collections.ts"
 import type { ClusterView } from "../../decisions/announcement/cluster-view.ts"
 import type { Layer2AddressTableUpdate } from "../layer2/messages.ts"
-import type { RoutesForPrefix } from "../session/messages.ts"
+import type { AdvertisedRoutesForPrefix } from "../session/messages.ts"
 import { canAnnounceUntilHandOver, findNodeIneligibleReason } from "../../decisions/announcement/node-eligibility.ts"
 import { recordAddressHandOverStart, planShutdownHandOver } from "./drain.ts"
-import type { AnnouncerFacts } from "./facts.ts"
+import type { AnnouncerResourceCache } from "./facts.ts"
 import { buildLayer2TableEntry, buildLayer2TableSettings, listTakenOverAddresses } from "./layer2-table.ts"
-import { restartGossipMembershipWait } from "./members.ts"
+import { restartWaitForGossipMembers } from "./members.ts"
 import type { AnnouncerWorkQueues } from "./pending.ts"
 import { listAnnounceableServices, collectLayer2NetworkState } from "./report.ts"
 import type { AnnouncerState } from "./state.ts"
@@ -33,7 +33,7 @@ export function publishAnnouncements(state: AnnouncerState, context: Context<Ann
   publishRoutes(state, view, context)
   pending.isDirty = !state.layer2.table.isPublished || !state.routes.isPublished
   updateStickyElectionClaims(state, context)
-  publishToSplitBrainWitness(state, context)
+  sendAddressesToSplitBrainWitness(state, context)
   scheduleReports(pending, context)
 }
 
@@ -111,7 +111,10 @@ function publishRoutes(state: AnnouncerState, view: ClusterView, context: Contex
   if (update !== undefined) context.send(config.peers, { kind: "advertise", update })
 }
 
-function collectRoutes(prefix: string, { byPrefix, records }: AnnouncerFacts): RoutesForPrefix | undefined {
+function collectRoutes(
+  prefix: string,
+  { byPrefix, records }: AnnouncerResourceCache,
+): AdvertisedRoutesForPrefix | undefined {
   const routes = byPrefix.get(prefix).flatMap((key) => records.get(key)?.decided?.announcement?.bgp?.routes ?? [])
   const distinct = new Map(
     routes.filter((route) => route.prefix === prefix).map((route) => [JSON.stringify(route), route]),
@@ -120,7 +123,7 @@ function collectRoutes(prefix: string, { byPrefix, records }: AnnouncerFacts): R
 }
 
 /** The names of the data sets that the announcer publishes: the layer 2 address table, the BGP routes and the Service list. */
-export const announcerPublishedDataSetNames = ["table", "routes", "services"] as const
+export const announcerDesiredStateTopics = ["table", "routes", "services"] as const
 
 /**
  * Sends the layer 2 address table, the BGP routes or the Service list again, as `topic` selects. With `versionCheck`, sends
@@ -149,7 +152,7 @@ export function updateStickyElectionClaims(state: AnnouncerState, context: Conte
   // After a restart, keep the `sticky` claims until all Services are evaluated and the layer 2 address table is published.
   if (!layer2.table.isPublished || pending.undecided.size > 0) return
   const nowMs = context.environment.clock.monotonicMs()
-  const records: AnnouncerFacts["records"] = state.view?.election?.kind === "on" ? facts.records : new Map()
+  const records: AnnouncerResourceCache["records"] = state.view?.election?.kind === "on" ? facts.records : new Map()
   const held = { nodeName: config.nodeName, records, members, layer2, yieldedToWitness: witness.yielded }
   const claiming = computeStickyElectionClaims(sticky.claiming, held, nowMs)
   state.sticky = { ...sticky, claiming }
@@ -167,7 +170,7 @@ export function publishGossipMetadata(state: AnnouncerState, context: Context<An
 }
 
 /** Sends the addresses that this node announces to the split-brain witness, if they changed. */
-export function publishToSplitBrainWitness(state: AnnouncerState, context: Context<AnnouncerMessage>): void {
+export function sendAddressesToSplitBrainWitness(state: AnnouncerState, context: Context<AnnouncerMessage>): void {
   const { config, witness, layer2 } = state
   const command = config.witness && buildSplitBrainWitnessCommand(witness, layer2)
   if (config.witness === undefined || command === undefined || isDeepStrictEqual(command, witness.lastSent)) return
@@ -186,7 +189,7 @@ export function publishServicesToStatusReporter(state: AnnouncerState, context: 
 }
 
 /** Sends the state of gossip and layer 2 to the `reports` actor if it changed. */
-export function publishLayer2NetworkState(state: AnnouncerState, context: Context<AnnouncerMessage>): void {
+export function sendLayer2StateToStatusReporter(state: AnnouncerState, context: Context<AnnouncerMessage>): void {
   const next = collectLayer2NetworkState(state.members, state.layer2, state.witness, state.view)
   if (isDeepStrictEqual(next, state.networkState)) return
   state.networkState = next
@@ -240,7 +243,7 @@ export function onSpeakerThreadStarted(
   switch (thread) {
     case "gossip":
       if (config.gossip === undefined) return
-      state.members = { ...members, membership: restartGossipMembershipWait(members.membership), joined: undefined }
+      state.members = { ...members, membership: restartWaitForGossipMembers(members.membership), joined: undefined }
       state.sticky = { ...state.sticky, nodeMeta: undefined }
       context.send(config.gossip, subscribe)
       return
@@ -251,6 +254,6 @@ export function onSpeakerThreadStarted(
       if (config.witness === undefined) return
       state.witness = { ...state.witness, lastSent: undefined }
       context.send(config.witness.ref, subscribe)
-      return publishToSplitBrainWitness(state, context)
+      return sendAddressesToSplitBrainWitness(state, context)
   }
 }

@@ -7,10 +7,10 @@ import {
   describeNodeIneligibleReason,
   findNodeIneligibleReason,
 } from "../../decisions/announcement/node-eligibility.ts"
-import type { AnnouncerFacts } from "./facts.ts"
+import type { AnnouncerResourceCache } from "./facts.ts"
 import type { Layer2TableState } from "./layer2-table.ts"
 import type { KnownGossipMembers } from "./members.ts"
-import type { SplitBrainWitnessSyncState } from "./witness.ts"
+import type { SplitBrainWitnessClientState } from "./witness.ts"
 
 /**
  * Yields the given Services and how this node announces them, for the actor that writes status objects. The value is undefined
@@ -18,7 +18,7 @@ import type { SplitBrainWitnessSyncState } from "./witness.ts"
  */
 export function* listAnnounceableServices(
   keys: readonly ServiceKey[],
-  { records, endpoints }: AnnouncerFacts,
+  { records, endpoints }: AnnouncerResourceCache,
   view: ClusterView,
 ): Iterable<readonly [ServiceKey, AnnounceableService | undefined]> {
   let countNodes: BgpNodeCounter | undefined
@@ -42,7 +42,7 @@ export function* listAnnounceableServices(
 export function collectLayer2NetworkState(
   { byName }: KnownGossipMembers,
   { report }: Layer2TableState,
-  witness: SplitBrainWitnessSyncState,
+  witness: SplitBrainWitnessClientState,
   view: ClusterView | undefined,
 ): Layer2NetworkState {
   const ineligibleReason = view && findNodeIneligibleReason(view, view.nodeName)

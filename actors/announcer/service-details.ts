@@ -2,20 +2,20 @@ import { getIngressIps } from "../../decisions/allocation/pending-write.ts"
 import type { GossipMember } from "../../cluster/messages.ts"
 import type { EndpointSliceEntry, NodeFacts, ServiceFacts, ServiceKey } from "../../config/facts.ts"
 import { omitUndefined } from "../../common/omit-undefined.ts"
-import type { AnnouncerFacts } from "./facts.ts"
+import type { AnnouncerResourceCache } from "./facts.ts"
 
 /** This speaker's state for one Service, for `troupe diagnose`. */
 export interface ServiceDiagnosisDetails {
   readonly kind: "get-service-details"
   /** The Service's details. Absent if it does not exist or belongs to another load balancer. */
-  readonly known?: ServiceDiagnosisTarget
+  readonly known?: ServiceToDiagnose
   /** Gossip members by name. Empty if gossip is off or has not reported yet. */
   readonly members: ReadonlyMap<string, GossipMember>
   readonly nodes: ReadonlyMap<string, NodeFacts>
 }
 
 /** The addresses, ports and endpoints of a Service that `troupe diagnose` probes. */
-export interface ServiceDiagnosisTarget {
+export interface ServiceToDiagnose {
   readonly addresses: readonly string[]
   readonly ports: ServiceFacts["ports"]
   readonly endpoints: readonly EndpointSliceEntry[]
@@ -25,13 +25,13 @@ export interface ServiceDiagnosisTarget {
 
 /** Collects a Service's addresses, ports, endpoints and announcing node for `troupe diagnose`. */
 export function collectServiceDiagnosisDetails(
-  { records, endpoints, nodes }: AnnouncerFacts,
+  { records, endpoints, nodes }: AnnouncerResourceCache,
   members: ServiceDiagnosisDetails["members"],
   key: ServiceKey,
 ): ServiceDiagnosisDetails {
   const { service, decided } = records.get(key) ?? {}
   if (service === undefined) return { kind: "get-service-details", members, nodes }
-  const known: ServiceDiagnosisTarget = omitUndefined({
+  const known: ServiceToDiagnose = omitUndefined({
     addresses: decided !== undefined && decided.ips.length > 0 ? decided.ips : getIngressIps(service),
     ports: service.ports,
     endpoints: endpoints.get(key)?.endpoints ?? [],

@@ -5,7 +5,7 @@ import type { Ip } from "../../protocols/ip.ts"
 import type { Actor, Context } from "../../supervision/actor.ts"
 import type { ActorRef } from "../../supervision/reference.ts"
 import { findAnnouncementWarnings } from "./warnings.ts"
-import { findHandOverTarget, findLayer2Leader } from "../../decisions/announcement/layer2.ts"
+import { findNodeToHandAddressTo, findLayer2Leader } from "../../decisions/announcement/layer2.ts"
 import { describeElectionPolicyReason, isElectionPolicyReason } from "../../decisions/announcement/policies.ts"
 import { decideServiceAnnouncement, type AnnouncementVerdict } from "../../decisions/announcement/service.ts"
 import {
@@ -75,7 +75,7 @@ interface ServiceState {
 }
 
 /** Decides whether this node announces one Service, emits the Events and log lines, and sends the result to the announcer. */
-export const announcedServiceActor: Actor<ServiceConfig, ServiceState, AnnouncementDecisionRequest> = {
+export const serviceAnnouncementActor: Actor<ServiceConfig, ServiceState, AnnouncementDecisionRequest> = {
   kind: "announced-service",
   start: (config) => ({ config }),
   receive({ config, last }, message, context) {
@@ -131,7 +131,7 @@ function buildOutcome(
       advertisements &&
       computeFailoverRank(service, considered, advertisements, endpoints, view, { shared, shortlist }),
     leader: layer2 && findLayer2Leader(layer2),
-    canHandOver: layer2 !== undefined && findHandOverTarget(layer2, view.nodeName) !== undefined,
+    canHandOver: layer2 !== undefined && findNodeToHandAddressTo(layer2, view.nodeName) !== undefined,
     isStopping: layer2?.decision.kind === "withhold" && layer2.decision.reason === "speakerStopping",
     isProvisional: view.speakers === "unknown",
     shortlist,

@@ -15,7 +15,7 @@ const delayMs = 3_000
 const shortDelayMs = 1_000
 
 /** The endpoints of a Service, some of which are too new to be used in elections. */
-export interface EndpointStabilizationState {
+export interface NewEndpointHoldDownState {
   readonly all: EndpointFacts
   /**
    * When each node got its first endpoint for the Service, on the monotonic clock. Lists only nodes whose endpoints are still
@@ -32,9 +32,9 @@ export interface EndpointStabilizationState {
  */
 export function selectStableEndpoints(
   allEndpoints: EndpointFacts,
-  before: { readonly counted: EndpointFacts | undefined; readonly stabilizing: EndpointStabilizationState | undefined },
+  before: { readonly counted: EndpointFacts | undefined; readonly stabilizing: NewEndpointHoldDownState | undefined },
   nowMs: number,
-): { readonly counted: EndpointFacts; readonly stabilizing?: EndpointStabilizationState } {
+): { readonly counted: EndpointFacts; readonly stabilizing?: NewEndpointHoldDownState } {
   const known = listEndpointNodes(listServingEndpoints(before.counted))
   const established = listServingEndpoints(allEndpoints).filter(({ nodeName = "" }) => known.has(nodeName))
   if (established.length === 0) return { counted: allEndpoints }

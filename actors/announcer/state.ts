@@ -1,20 +1,20 @@
 import type { ServiceKey } from "../../config/facts.ts"
 import type { Context } from "../../supervision/actor.ts"
 import { DesiredState } from "../../supervision/desired-state.ts"
-import type { NodeBgpPeeringInputs } from "../peers/messages.ts"
-import type { AnnounceableService, Layer2NetworkState, AnnounceableServicesMetadata } from "../reports/messages.ts"
-import type { RoutesForPrefix } from "../session/messages.ts"
+import type { BgpPeerSelectionInputs } from "../peers/messages.ts"
+import type { AnnounceableService, Layer2NetworkState, AnnounceableServicesUpdateHeader } from "../reports/messages.ts"
+import type { AdvertisedRoutesForPrefix } from "../session/messages.ts"
 import { type SpeakerConfigurationState, createSpeakerConfigurationState } from "./configuration.ts"
 import type { ClusterView } from "../../decisions/announcement/cluster-view.ts"
 import { type DrainState, createDrainState } from "./drain.ts"
 import { initialSpreadElectionState, type SpreadElectionState } from "./election-facts.ts"
-import { type AnnouncerFacts, createAnnouncerFacts } from "./facts.ts"
+import { type AnnouncerResourceCache, createAnnouncerResourceCache } from "./facts.ts"
 import { type Layer2TableState, createLayer2TableState } from "./layer2-table.ts"
 import { type KnownGossipMembers, initialKnownGossipMembers } from "./members.ts"
 import { createAnnouncerWorkQueues, type AnnouncerWorkQueues } from "./pending.ts"
 import { initialStickyElectionState, type StickyElectionState } from "./sticky-claims.ts"
 import type { AnnouncerConfig, AnnouncerMessage } from "./wiring.ts"
-import { initialSplitBrainWitnessSync, type SplitBrainWitnessSyncState } from "./witness.ts"
+import { initialWitnessClientState, type SplitBrainWitnessClientState } from "./witness.ts"
 
 /**
  * The announcer's state. To change a field, assign a new object, because changes are detected by reference. The exceptions are
@@ -22,21 +22,21 @@ import { initialSplitBrainWitnessSync, type SplitBrainWitnessSyncState } from ".
  */
 export interface AnnouncerState {
   readonly config: AnnouncerConfig
-  facts: AnnouncerFacts
+  facts: AnnouncerResourceCache
   configuration: SpeakerConfigurationState
   members: KnownGossipMembers
   layer2: Layer2TableState
   sticky: StickyElectionState
-  witness: SplitBrainWitnessSyncState
+  witness: SplitBrainWitnessClientState
   drain: DrainState
   /** The snapshot of nodes, speakers and configuration for evaluating Services. Undefined without a valid configuration. */
   view: ClusterView | undefined
   spreadPolicy: SpreadElectionState
   readonly pending: AnnouncerWorkQueues
   /** The BGP routes by prefix, as published to the `peers` actor. */
-  readonly routes: DesiredState<NodeBgpPeeringInputs, string, RoutesForPrefix>
+  readonly routes: DesiredState<BgpPeerSelectionInputs, string, AdvertisedRoutesForPrefix>
   /** The Services and their announcements, as published to the `reports` actor. */
-  readonly services: DesiredState<AnnounceableServicesMetadata, ServiceKey, AnnounceableService>
+  readonly services: DesiredState<AnnounceableServicesUpdateHeader, ServiceKey, AnnounceableService>
   /** The state of gossip and layer 2 that was last sent to the `reports` actor. */
   networkState: Layer2NetworkState | undefined
 }
@@ -48,12 +48,12 @@ export function createAnnouncerState(
   const getNowMs = () => clock.monotonicMs()
   return {
     config,
-    facts: createAnnouncerFacts(),
+    facts: createAnnouncerResourceCache(),
     configuration: createSpeakerConfigurationState(getNowMs),
     members: initialKnownGossipMembers,
     layer2: createLayer2TableState(new DesiredState(self, "table")),
     sticky: initialStickyElectionState,
-    witness: initialSplitBrainWitnessSync,
+    witness: initialWitnessClientState,
     drain: createDrainState(),
     view: undefined,
     spreadPolicy: initialSpreadElectionState,

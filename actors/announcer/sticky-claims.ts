@@ -5,7 +5,7 @@ import { selectDownLinksAffectingLayer2 } from "../../decisions/announcement/dow
 import type { Ip } from "../../protocols/ip.ts"
 import type { Layer2Report } from "../layer2/messages.ts"
 import type { AnnouncerServiceRecords } from "./facts.ts"
-import { createAddressOwnershipChecks, type Layer2TableState } from "./layer2-table.ts"
+import { createAddressTakeoverPredicates, type Layer2TableState } from "./layer2-table.ts"
 import type { KnownGossipMembers } from "./members.ts"
 import type { AnnouncerConfig } from "./wiring.ts"
 
@@ -138,7 +138,7 @@ function findHeldAddresses(
 ): ReadonlyMap<Ip, StickyElectionAddress> {
   const held = new Map<Ip, StickyElectionAddress>()
   if (layer2.report?.macs?.length === 0) return held
-  const { isJustTaken, isYielded } = createAddressOwnershipChecks(layer2, nowMs)
+  const { isJustTaken, isYielded } = createAddressTakeoverPredicates(layer2, nowMs)
   for (const { decided } of records.values()) {
     const { failoverRank, announcement } = decided ?? {}
     const [ip] = failoverRank?.ips ?? []

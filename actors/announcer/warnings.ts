@@ -8,17 +8,23 @@ import {
 } from "../../decisions/announcement/node-eligibility.ts"
 
 /** A warning or error to log about a Service's announcement decision. Where MetalLB logs the same problem, its text is used. */
-export interface AnnouncementWarning {
+export interface AnnouncementWarningLogLine {
   readonly level: "warn" | "error"
   readonly message: string
   readonly fields: Readonly<Record<string, string>>
 }
 
 /** Returns the warnings and errors to log for a Service's announcement decision. */
-export function findAnnouncementWarnings({ decision, reasons }: AnnouncementVerdict): readonly AnnouncementWarning[] {
-  const warnings: AnnouncementWarning[] = []
-  const addWarning = (level: AnnouncementWarning["level"], message: string, fields: AnnouncementWarning["fields"]) =>
-    void warnings.push({ level, message, fields })
+export function findAnnouncementWarnings({
+  decision,
+  reasons,
+}: AnnouncementVerdict): readonly AnnouncementWarningLogLine[] {
+  const warnings: AnnouncementWarningLogLine[] = []
+  const addWarning = (
+    level: AnnouncementWarningLogLine["level"],
+    message: string,
+    fields: AnnouncementWarningLogLine["fields"],
+  ) => void warnings.push({ level, message, fields })
   for (const reason of reasons) {
     if (reason.rule === "invalid-address") {
       addWarning("error", "invalid IP allocated by controller", { error: describeCommonAnnouncementReason(reason) })

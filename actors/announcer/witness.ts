@@ -1,14 +1,14 @@
 import type { GossipMember } from "../../cluster/messages.ts"
 import type { SplitBrainWitnessCommand, SplitBrainWitnessReport } from "../../cluster/witness/messages.ts"
 import type { Log } from "../../supervision/actor.ts"
-import { selectSplitBrainAddressesToYield, type SplitBrainAction, splitBrainYieldDelayMs } from "./yield-to-witness.ts"
+import { selectSplitBrainWithdrawals, type SplitBrainAction, splitBrainWithdrawalDelayMs } from "./yield-to-witness.ts"
 import type { Layer2TableState } from "./layer2-table.ts"
 
 /**
  * The last messages exchanged with the witness, the external store that detects split brains. Also holds the addresses that
  * this node stopped announcing because of the witness's report.
  */
-export interface SplitBrainWitnessSyncState {
+export interface SplitBrainWitnessClientState {
   readonly report: SplitBrainWitnessReport | undefined
   readonly lastSent: SplitBrainWitnessCommand | undefined
   /** The addresses that this node stopped announcing because the witness has a newer claim from another node. */
@@ -17,7 +17,7 @@ export interface SplitBrainWitnessSyncState {
   readonly aliveSinceMs: ReadonlyMap<string, number>
 }
 
-export const initialSplitBrainWitnessSync: SplitBrainWitnessSyncState = {
+export const initialWitnessClientState: SplitBrainWitnessClientState = {
   report: undefined,
   lastSent: undefined,
   yielded: new Set(),
@@ -28,15 +28,15 @@ export const initialSplitBrainWitnessSync: SplitBrainWitnessSyncState = {
  * Recomputes which addresses this node must stop announcing because another node has a newer claim in the split-brain witness.
  * If the set is unchanged, the same object is reused. `dueMs` is when to call this again, or infinity if there is no need.
  */
-export function withSplitBrainYields(
-  witness: SplitBrainWitnessSyncState,
+export function updateSplitBrainWithdrawals(
+  witness: SplitBrainWitnessClientState,
   inputs: {
     readonly self: string
     readonly onSplit: SplitBrainAction
     readonly members: ReadonlyMap<string, GossipMember>
   },
   nowMs: number,
-): { readonly next: SplitBrainWitnessSyncState; readonly dueMs: number } {
+): { readonly next: SplitBrainWitnessClientState; readonly dueMs: number } {
   const conflicts = witness.report?.conflicts ?? []
   const since = new Map<string, number>()
   for (const { ip, node } of conflicts) {
@@ -45,7 +45,7 @@ export function withSplitBrainYields(
     const pair = `${ip} ${node}`
     since.set(pair, witness.aliveSinceMs.get(pair) ?? nowMs)
   }
-  const yielded = selectSplitBrainAddressesToYield(witness.yielded, conflicts, {
+  const yielded = selectSplitBrainWithdrawals(witness.yielded, conflicts, {
     self: inputs.self,
     onSplit: inputs.onSplit,
     getAliveMs({ ip, node }) {
@@ -56,14 +56,14 @@ export function withSplitBrainYields(
   const isSame = yielded.symmetricDifference(witness.yielded).size === 0
   return {
     next: { ...witness, aliveSinceMs: since, yielded: isSame ? witness.yielded : yielded },
-    dueMs: Math.min(...[...since.values()].map((ms) => ms + splitBrainYieldDelayMs).filter((ms) => ms > nowMs)),
+    dueMs: Math.min(...[...since.values()].map((ms) => ms + splitBrainWithdrawalDelayMs).filter((ms) => ms > nowMs)),
   }
 }
 
 /** Logs the addresses that this node stops or resumes announcing because of a claim at the split-brain witness. */
-export function logSplitBrainYields(
-  before: SplitBrainWitnessSyncState,
-  { yielded, report }: SplitBrainWitnessSyncState,
+export function logSplitBrainWithdrawals(
+  before: SplitBrainWitnessClientState,
+  { yielded, report }: SplitBrainWitnessClientState,
   log: Log,
 ): void {
   for (const ip of yielded.difference(before.yielded)) {
@@ -88,7 +88,7 @@ export function logSplitBrainYields(
  * 2 address table is published.
  */
 export function buildSplitBrainWitnessCommand(
-  witness: SplitBrainWitnessSyncState,
+  witness: SplitBrainWitnessClientState,
   { table, report }: Layer2TableState,
 ): SplitBrainWitnessCommand | undefined {
   if (!table.isPublished) return undefined

@@ -1,4 +1,4 @@
-import { outranksAddressClaim } from "../../cluster/witness/claims.ts"
+import { winsOverAddressClaim } from "../../cluster/witness/claims.ts"
 import type { SplitBrainWitnessCommand, SplitBrainWitnessConflict } from "../../cluster/witness/messages.ts"
 import type { ActorRef } from "../../supervision/reference.ts"
 
@@ -29,10 +29,10 @@ interface YieldContext {
  * With the split-brain action `settle`, how long the other node must stay alive in gossip before this node gives up the
  * address. The delay is longer than gossip needs to detect a partition.
  */
-export const splitBrainYieldDelayMs = 20_000
+export const splitBrainWithdrawalDelayMs = 20_000
 
 /** Returns the addresses that this node must stop announcing, because the witness has a newer claim from another node. */
-export function selectSplitBrainAddressesToYield(
+export function selectSplitBrainWithdrawals(
   alreadyWithdrawn: ReadonlySet<string>,
   conflicts: readonly SplitBrainWitnessConflict[],
   { self, onSplit, getAliveMs }: YieldContext,
@@ -42,8 +42,8 @@ export function selectSplitBrainAddressesToYield(
     if (onSplit === "report" || (onSplit === "settle" && aliveMs === undefined)) return false
     const { ownEpoch } = conflict
     if (ownEpoch === undefined) return alreadyWithdrawn.has(conflict.ip)
-    const isDue = onSplit === "fence" || (aliveMs ?? 0) >= splitBrainYieldDelayMs
-    return isDue && outranksAddressClaim(conflict, { node: self, epoch: ownEpoch })
+    const isDue = onSplit === "fence" || (aliveMs ?? 0) >= splitBrainWithdrawalDelayMs
+    return isDue && winsOverAddressClaim(conflict, { node: self, epoch: ownEpoch })
   })
   return new Set(yielded.map(({ ip }) => ip).sort())
 }

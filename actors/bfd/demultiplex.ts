@@ -27,7 +27,7 @@ export const buildBfdSessionLookupTable = <Owner>(
   byPeer: Map.groupBy(targets, ({ peer }) => peer),
 })
 
-export interface BfdPacketInfo extends Omit<DatagramMetadata, "interfaceIndex"> {
+export interface ReceivedBfdPacketMetadata extends Omit<DatagramMetadata, "interfaceIndex"> {
   readonly from: string
   /** The name of the receiving interface, or undefined if it is not known. */
   readonly interface: string | undefined
@@ -44,7 +44,7 @@ export interface BfdPacketInfo extends Omit<DatagramMetadata, "interfaceIndex"> 
 export function findSessionForBfdPacket<Owner>(
   lookupTable: BfdSessionLookupTable<Owner>,
   packet: BfdPacket,
-  packetInfo: BfdPacketInfo,
+  packetInfo: ReceivedBfdPacketMetadata,
 ): BfdSessionLookupEntry<Owner> | BfdDropReason {
   if (!packetInfo.multihop && packetInfo.ttl !== 255) return "ttl"
   // RFC 5880 §6.8.6 discards packets with an unknown discriminator. But after our AdminDown, FRR keeps sending Down packets
@@ -65,7 +65,7 @@ export function findSessionForBfdPacket<Owner>(
  */
 export function findBfdEchoDropReason(
   lookupTable: BfdSessionLookupTable<unknown>,
-  packetInfo: BfdPacketInfo,
+  packetInfo: ReceivedBfdPacketMetadata,
 ): BfdDropReason | undefined {
   if (packetInfo.ttl !== 255) return "ttl"
   return findByAddress(lookupTable, packetInfo) === undefined ? "no-session" : undefined
@@ -73,7 +73,7 @@ export function findBfdEchoDropReason(
 
 function findByAddress<Owner>(
   { byPeer }: BfdSessionLookupTable<Owner>,
-  packetInfo: BfdPacketInfo,
+  packetInfo: ReceivedBfdPacketMetadata,
 ): BfdSessionLookupEntry<Owner> | undefined {
   const candidates = (byPeer.get(packetInfo.from) ?? []).filter(
     (target) =>
@@ -87,5 +87,5 @@ function findByAddress<Owner>(
   return candidates.toSorted((a, b) => countBindings(b) - countBindings(a))[0]
 }
 
-const matchesInterface = (target: BfdSessionLookupEntry<unknown>, packetInfo: BfdPacketInfo): boolean =>
+const matchesInterface = (target: BfdSessionLookupEntry<unknown>, packetInfo: ReceivedBfdPacketMetadata): boolean =>
   target.vrf === packetInfo.vrf && (target.interface === undefined || target.interface === packetInfo.interface)

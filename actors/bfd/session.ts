@@ -3,7 +3,7 @@ import { encode, type BfdPacket } from "../../protocols/bfd/packet.ts"
 import {
   type BfdFsmEffect,
   type BfdFsmEvent,
-  computeAdminDownLingerMs,
+  computeBfdAdminDownDurationMs,
   createBfdSession,
   step,
   type BfdTimerName,
@@ -196,7 +196,7 @@ function openSender(
 }
 
 function close(state: BfdSessionActorState, context: Self): BfdSessionActorState {
-  const waitMs = state.session === undefined ? 0 : computeAdminDownLingerMs(state.session)
+  const waitMs = state.session === undefined ? 0 : computeBfdAdminDownDurationMs(state.session)
   const next = advance({ ...state, isClosing: true }, { kind: "disable" }, context)
   context.timers.cancel("open")
   context.timers.set("close-timeout", waitMs, { kind: "close-timeout" })

@@ -1,7 +1,7 @@
 import { setOrDelete } from "../../common/collections.ts"
 import type { ClusterApi, ReceivedSilentNodeReport } from "../../config/cluster-api.ts"
 import type { NodeFacts } from "../../config/facts.ts"
-import { isCordoned, isNotReady } from "../../config/node-taints.ts"
+import { isNodeCordoned, hasNotReadyTaint } from "../../config/node-taints.ts"
 import type { Actor, Context } from "../../supervision/actor.ts"
 import { type KubernetesWatchMessage, kubernetesWatchActor } from "../api.ts"
 import { probeNodeByTcp } from "../node-watch/tcp-probe.ts"
@@ -172,7 +172,7 @@ function onNodeChanged(state: DeadNodesState, name: string, node: NodeFacts | un
   const before = nodes.get(name)
   setOrDelete(nodes, name, node)
   // The node was NotReady and has recovered.
-  const isBack = before !== undefined && isNotReady(before) && node !== undefined && !isNotReady(node)
+  const isBack = before !== undefined && hasNotReadyTaint(before) && node !== undefined && !hasNotReadyTaint(node)
   if (!isBack) return
   if (fenced.delete(name)) config.api.setDesiredPodReadiness(name, "restored")
   // Remove the node from the stored reports of unresponsive nodes, because they predate its recovery.
@@ -299,8 +299,8 @@ function decideNode(state: DeadNodesState, node: string, nowMs: number): DeadNod
 }
 
 const toCandidate = (node: NodeFacts): KubernetesNodeStatus => ({
-  isNotReady: isNotReady(node),
-  isCordoned: isCordoned(node),
+  isNotReady: hasNotReadyTaint(node),
+  isCordoned: isNodeCordoned(node),
 })
 
 /**

@@ -8,9 +8,9 @@ import {
 } from "../../protocols/frr/configuration.ts"
 import { omitUndefined } from "../../common/omit-undefined.ts"
 import { validateFrrNeighbor } from "../../protocols/frr/validate.ts"
-import type { DesiredBgpPeer, RouteGroup } from "../session/messages.ts"
+import type { DesiredBgpPeer, BgpRouteGroup } from "../session/messages.ts"
 
-export interface FrrConfigurationAndSkippedPeers {
+export interface FrrConfigurationBuildResult {
   readonly configuration: FrrConfiguration
   /** The peers that were left out of FRR's configuration: the reason for each, by peer name. */
   readonly skippedPeers: ReadonlyMap<string, string>
@@ -20,7 +20,7 @@ export interface FrrConfigurationAndSkippedPeers {
  * Builds FRR's configuration. A peer with a setting that FRR cannot express is omitted, so that it never runs without
  * that setting.
  */
-export function buildFrrConfiguration(peers: readonly DesiredBgpPeer[]): FrrConfigurationAndSkippedPeers {
+export function buildFrrConfiguration(peers: readonly DesiredBgpPeer[]): FrrConfigurationBuildResult {
   const skippedPeers = new Map<string, string>()
   const routers = new Map<string, FrrRouter & { readonly neighbors: FrrNeighborConfig[] }>()
   const profiles = new Map(peers.flatMap(({ frr }) => frr?.bfdProfiles ?? []).map((profile) => [profile.name, profile]))
@@ -89,8 +89,8 @@ function buildNeighbor({ session, frr, routes }: DesiredBgpPeer): FrrNeighborCon
  * Puts each prefix into exactly one route group, because frr-k8s rejects two LOCAL_PREF values for one prefix.
  * A prefix in several groups gets the communities of all of them, and the other attributes of the first.
  */
-function mergeGroups(groups: readonly RouteGroup[]): readonly RouteGroup[] {
-  const byPrefix = new Map<string, RouteGroup>()
+function mergeGroups(groups: readonly BgpRouteGroup[]): readonly BgpRouteGroup[] {
+  const byPrefix = new Map<string, BgpRouteGroup>()
   let hasDuplicates = false
   for (const group of groups)
     for (const prefix of group.prefixes) {

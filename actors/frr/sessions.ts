@@ -1,7 +1,7 @@
 import type { FrrStatus, FrrSessionStatus } from "../../config/frr-host.ts"
 import { getPrefixFamily, formatFrrNeighborId } from "../../protocols/frr/configuration.ts"
 import { omitUndefined } from "../../common/omit-undefined.ts"
-import type { DesiredBgpPeer, BgpSessionReport, BgpTransportReport } from "../session/messages.ts"
+import type { DesiredBgpPeer, BgpSessionReport, BgpTcpConnectionReport } from "../session/messages.ts"
 import { listBgpSessionIpFamilies } from "../session/offer.ts"
 
 /** The state changes of one BGP session. They are tracked here because FRR reports only the current state. */
@@ -98,7 +98,7 @@ export const listRoutesAnnouncedByFrr = (
 ): DesiredBgpPeer["routes"] =>
   routes.map((group) => ({ ...group, prefixes: group.prefixes.filter((prefix) => announced.has(prefix)) }))
 
-const buildTransportReport = ({ session, frr }: DesiredBgpPeer): BgpTransportReport =>
+const buildTransportReport = ({ session, frr }: DesiredBgpPeer): BgpTcpConnectionReport =>
   omitUndefined({
     remote: { address: session.address, port: session.port },
     authentication: session.password === undefined && frr?.passwordSecret === undefined ? "none" : "md5",

@@ -4,7 +4,7 @@ import {
   describeLayer2AnnouncementReason,
   type Layer2AnnouncementReason,
 } from "../../decisions/announcement/layer2-reasons.ts"
-import { findHandOverTarget } from "../../decisions/announcement/layer2.ts"
+import { findNodeToHandAddressTo } from "../../decisions/announcement/layer2.ts"
 import { describeCommonAnnouncementReason, type AnnouncementVerdict } from "../../decisions/announcement/service.ts"
 import { type AnnouncementProtocol, listAnnouncedAddresses } from "../../decisions/announcement/transition.ts"
 import type { HistoryEntry } from "./entry.ts"
@@ -44,7 +44,7 @@ export function buildAnnouncementHistoryEntry(
   if (after !== undefined) return { ...common, type: "announcement-started", ips: after }
   const { decision } = verdict
   const isLayer2 = protocol === "layer2" && decision.kind === "considered"
-  const to = isLayer2 ? findHandOverTarget(decision.layer2, inputs.view.nodeName) : undefined
+  const to = isLayer2 ? findNodeToHandAddressTo(decision.layer2, inputs.view.nodeName) : undefined
   return omitUndefined({ ...common, type: "announcement-ended", ips: before ?? [], to })
 }
 

@@ -12,7 +12,7 @@ import { emptySpreadPolicyAssignment } from "../../decisions/announcement/spread
 import type { Layer2ElectionInput } from "../../decisions/announcement/shortlist.ts"
 import { toTaggedJson } from "./json-value.ts"
 import type { AllocationInputs, RecordedPoolRequestAndResponse } from "./messages.ts"
-import type { ExtraAllocationInputs } from "../../decisions/allocation/reservations.ts"
+import type { RetentionAndConflictInputs } from "../../decisions/allocation/reservations.ts"
 
 /**
  * A snapshot of one input of a decision, such as a node or a pool, which `troupe history replay` uses to repeat the decision. It
@@ -56,7 +56,7 @@ export const isRecordedDecisionInput = (value: unknown): value is RecordedDecisi
 export type RecordedClusterWideState = Omit<ClusterView, "nodes" | "snapshot" | "hasFailoverRanks">
 
 /** The recorded inputs of the decisions about one Service, from which they can be replayed. */
-export interface RecordedServiceState {
+export interface RecordedServiceDecisionInputs {
   readonly service: ServiceFacts
   readonly endpoints?: EndpointFacts
   readonly shared?: SharedAddressElection
@@ -71,7 +71,7 @@ export interface RecordedServiceState {
    * decision made more than `maxExchanges` requests.
    */
   readonly exchanges?: readonly RecordedPoolRequestAndResponse[]
-  readonly hints?: ExtraAllocationInputs
+  readonly hints?: RetentionAndConflictInputs
 }
 
 /** The maximum number of pool requests that are recorded for one decision, which may try many full pools. */
@@ -98,7 +98,7 @@ export function* recordAnnouncementInputs(
   if (service === undefined) return yield createInputDeletionRecord(atMs, `service ${key}`)
   const ip = shared?.ips[0] ?? parseIp(service.ingress[0]?.ip ?? "")
   const { claims, spread } = view.election?.kind === "on" ? view.election : {}
-  const known = omitUndefined<RecordedServiceState>({
+  const known = omitUndefined<RecordedServiceDecisionInputs>({
     service: trimService(service),
     endpoints: endpoints && trimEndpoints(endpoints),
     shared,
@@ -118,7 +118,11 @@ export function* recordAllocationInputs(
   if (before === undefined) yield createInputDeletionRecord(atMs, "everything")
   if (pools !== before) yield* recordChanges(atMs, "pool", pools, before, (pool) => pool)
   const recorded = exchanges.length > maxExchanges ? undefined : exchanges
-  const state = omitUndefined<RecordedServiceState>({ service: trimService(service), hints, exchanges: recorded })
+  const state = omitUndefined<RecordedServiceDecisionInputs>({
+    service: trimService(service),
+    hints,
+    exchanges: recorded,
+  })
   yield createFact(atMs, `service ${key}`, state)
 }
 

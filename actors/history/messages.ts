@@ -3,7 +3,7 @@ import type { ServiceFacts, ServiceKey } from "../../config/facts.ts"
 import type { Pool } from "../../config/snapshot.ts"
 import type { ActorRef } from "../../supervision/reference.ts"
 import type { AllocationRequest, PoolAllocationResponse } from "../../decisions/allocation/allocation-table.ts"
-import type { AllocationOutcome } from "../../decisions/allocation/outcome.ts"
+import type { AllocationDecision } from "../../decisions/allocation/outcome.ts"
 import type { AnnouncementVerdict } from "../../decisions/announcement/service.ts"
 import type { ServiceAnnouncement } from "../../decisions/announcement/transition.ts"
 import type { Layer2ElectionInput } from "../../decisions/announcement/shortlist.ts"
@@ -12,7 +12,7 @@ import type { Layer2OwnershipEvent } from "../layer2/messages.ts"
 import type { BgpReport } from "../session/messages.ts"
 import type { HistoryEntry } from "./entry.ts"
 import type { AllocationReason } from "../../decisions/allocation/reasons.ts"
-import type { ExtraAllocationInputs } from "../../decisions/allocation/reservations.ts"
+import type { RetentionAndConflictInputs } from "../../decisions/allocation/reservations.ts"
 
 /**
  * Messages to the history actor. Senders pass raw data and do not wait for a reply. The history actor formats the data, so a
@@ -48,7 +48,7 @@ export interface AllocationDecidedMessage {
   readonly service: ServiceKey
   /** The Service's addresses before this allocation. */
   readonly before: readonly string[]
-  readonly decision: Pick<AllocationOutcome, "state" | "ingress" | "condition">
+  readonly decision: Pick<AllocationDecision, "state" | "ingress" | "condition">
   readonly reasons: readonly AllocationReason[]
   readonly inputs: AllocationInputs
 }
@@ -57,7 +57,7 @@ export interface AllocationDecidedMessage {
 export interface AllocationInputs {
   readonly service: ServiceFacts
   readonly pools: ReadonlyMap<string, Pool>
-  readonly hints: ExtraAllocationInputs
+  readonly hints: RetentionAndConflictInputs
   /** The allocation requests that the decision sent to the address pools, with the responses, in order. */
   readonly exchanges: readonly RecordedPoolRequestAndResponse[]
 }

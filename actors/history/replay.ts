@@ -20,7 +20,7 @@ import {
 import { buildAllocationHistoryEntry } from "./addresses.ts"
 import { buildAnnouncementHistoryEntry, describeAnnouncementReasons } from "./announcements.ts"
 import type { HistoryEntry } from "./entry.ts"
-import type { RecordedDecisionInput, RecordedServiceState, RecordedClusterWideState } from "./facts.ts"
+import type { RecordedDecisionInput, RecordedServiceDecisionInputs, RecordedClusterWideState } from "./facts.ts"
 import { fromTaggedJson, toTaggedJson } from "./json-value.ts"
 import type { RecordedPoolRequestAndResponse } from "./messages.ts"
 
@@ -155,8 +155,8 @@ class FactStore {
   }
 
   /** Returns the recorded decision inputs of a Service, `gone` if the Service was deleted, or undefined if they are missing. */
-  getService(key: ServiceKey): RecordedServiceState | "gone" | undefined {
-    const fact = this.#facts.get(`service ${key}`) as RecordedServiceState | "gone" | undefined
+  getService(key: ServiceKey): RecordedServiceDecisionInputs | "gone" | undefined {
+    const fact = this.#facts.get(`service ${key}`) as RecordedServiceDecisionInputs | "gone" | undefined
     // Replaying a deletion needs no other inputs, so return `gone` even if the recording is incomplete.
     return this.#isComplete || fact === "gone" ? fact : undefined
   }

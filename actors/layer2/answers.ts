@@ -6,17 +6,17 @@ import type { Layer2AddressRole } from "./messages.ts"
  * Where this node announces an address, relative to one interface. `here` means on that interface, and `elsewhere` means only
  * on other interfaces. Undefined means that this node does not announce the address.
  */
-export type AnnouncementLocation = "here" | "elsewhere" | undefined
+export type AnnouncingInterfaceLocation = "here" | "elsewhere" | undefined
 
 /** Returns true if `interfaces` includes the interface `name`. */
 export const includesInterface = (interfaces: Layer2AddressRole["interfaces"], name: string): boolean =>
   interfaces === "all" || interfaces.includes(name)
 
 /** Returns where this node announces an address according to the election, as seen from the interface `interfaceName`. */
-export function getAnnouncementLocation(
+export function locateAnnouncingInterface(
   interfaceName: string,
   address: Layer2AddressRole | undefined,
-): AnnouncementLocation {
+): AnnouncingInterfaceLocation {
   if (address?.role !== "own") return undefined
   return includesInterface(address.interfaces, interfaceName) ? "here" : "elsewhere"
 }
@@ -26,10 +26,10 @@ export function getAnnouncementLocation(
  * result, for example when this node takes the address over from a failed node.
  */
 export function applyElectionOverrides(
-  elected: AnnouncementLocation,
+  elected: AnnouncingInterfaceLocation,
   ip: Ip,
   { taken, yielded, handingOver }: ElectionOverrides,
-): AnnouncementLocation {
+): AnnouncingInterfaceLocation {
   if (yielded.has(ip)) return undefined
   return taken.has(ip) || handingOver?.has(ip) === true ? "here" : elected
 }

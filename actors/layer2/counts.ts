@@ -16,7 +16,7 @@ export interface ArpNdpFrameCounts {
   readonly gratuitousSent: ReadonlyMap<Ip, number>
   readonly dropped: ReadonlyMap<string, number>
   /** The probes that other speakers sent for `troupe diagnose`, by address and sender, newest last. */
-  readonly inquiries: ReadonlyMap<string, DiagnosticArpNdpProbeCounts>
+  readonly inquiries: ReadonlyMap<string, ReceivedArpNdpProbeCounts>
   readonly requesters: ArpNdpRequestersByAddress
 }
 export type ArpNdpCounterName = Exclude<keyof ArpNdpFrameCounts, "dropped" | "inquiries" | "requesters">
@@ -25,7 +25,7 @@ export type ArpNdpCounterName = Exclude<keyof ArpNdpFrameCounts, "dropped" | "in
  * The probes that one speaker has sent for `troupe diagnose`. An ARP probe has no sender address (RFC 5227 §2.1.1); an
  * NDP probe has a nonce (RFC 3971 §5.3.2).
  */
-export interface DiagnosticArpNdpProbeCounts {
+export interface ReceivedArpNdpProbeCounts {
   readonly ip: Ip
   readonly mac: string
   readonly interface: string
@@ -53,7 +53,7 @@ export class ArpNdpFrameCounter {
   }
 
   /** Counts an ARP or NDP probe that another speaker sent for `troupe diagnose`. */
-  addProbe(request: DiagnosticArpNdpProbeCounts): void {
+  addProbe(request: ReceivedArpNdpProbeCounts): void {
     const { inquiries } = this.#counts
     if (inquiries.size === 0) this.#onFirstCount(true)
     countProbes(inquiries, request)
@@ -101,7 +101,7 @@ const maxDeparted = 4096
 const counters: readonly ArpNdpCounterName[] = ["requestsReceived", "responsesSent", "gratuitousSent"]
 
 /** The frame counts of all interfaces since the layer 2 thread started. */
-export class ArpNdpFrameTotals {
+export class NodeWideArpNdpFrameCounter {
   readonly #counts = { ...createCounts(), requesters: new Map<Ip, readonly ArpNdpRequester[]>() }
   readonly #changed = new Set<Ip>()
   /** The addresses that still have frame counts although this node no longer serves them, oldest first. */
@@ -188,13 +188,13 @@ function createCounts() {
     responsesSent: createCounter(),
     gratuitousSent: createCounter(),
     dropped: new Map<string, number>(),
-    inquiries: new Map<string, DiagnosticArpNdpProbeCounts>(),
+    inquiries: new Map<string, ReceivedArpNdpProbeCounts>(),
     requesters: new Map<Ip, ArpNdpRequester[]>(),
   }
 }
 
 /** Adds to one sender's probe counts. The oldest sender is evicted at the size limit, because a host can vary its MAC. */
-function countProbes(counts: Map<string, DiagnosticArpNdpProbeCounts>, added: DiagnosticArpNdpProbeCounts): void {
+function countProbes(counts: Map<string, ReceivedArpNdpProbeCounts>, added: ReceivedArpNdpProbeCounts): void {
   const key = `${added.ip} ${added.mac} ${added.interface}`
   const { byBroadcast = 0, unicastToThisNode = 0, answered = 0 } = counts.get(key) ?? {}
   counts.delete(key)

@@ -27,7 +27,7 @@ export const addAddressHandOverWaiter = (
  * Records that an interface has handed its addresses over to other nodes. A removed or restarted interface counts as
  * finished.
  */
-export const finishInterfaceHandOver = (
+export const markInterfaceHandOverDone = (
   handOver: PendingAddressHandOver | undefined,
   interfaceName: string,
 ): PendingAddressHandOver | undefined =>

@@ -7,8 +7,8 @@ import type { Actor, Context } from "../../supervision/actor.ts"
 import type { ActorRef } from "../../supervision/reference.ts"
 import type { NetworkInterface } from "../../supervision/environment.ts"
 import {
-  type AnnouncementLocation,
-  getAnnouncementLocation,
+  type AnnouncingInterfaceLocation,
+  locateAnnouncingInterface,
   diffElectionOverrides,
   includesInterface,
   applyElectionOverrides,
@@ -23,9 +23,9 @@ import {
 } from "./bursts.ts"
 import { type ArpNdpFrameCounts, ArpNdpFrameCounter } from "./counts.ts"
 import type { Layer2AddressRole, Layer2LivenessConfig } from "./messages.ts"
-import { LinkActivityTracker } from "./link-activity.ts"
-import type { SharedLayer2Resources } from "./node-resources.ts"
-import { type NeighborProtocol, ArpNdpResponder } from "./responder.ts"
+import { ArpNdpReceiveTracker } from "./link-activity.ts"
+import type { Layer2KeysAndRateLimits } from "./node-resources.ts"
+import { type ArpOrNdp, ArpNdpResponder } from "./responder.ts"
 import { toAddressElectionRank } from "./ranked-address.ts"
 import {
   livenessActor,
@@ -36,8 +36,8 @@ import {
 import { noElectionOverrides } from "./overrides.ts"
 
 export interface InterfaceActorConfig {
-  readonly settings: InterfaceAnnouncementSettings
-  readonly resources: SharedLayer2Resources
+  readonly settings: InterfaceArpNdpSettings
+  readonly resources: Layer2KeysAndRateLimits
   readonly parent: ActorRef<InterfaceActorReport | LivenessActorReport>
   /** The election results by address, shared by all interfaces. After each change, the parent actor sends a `desired` message. */
   readonly table: ReadonlyMap<Ip, Layer2AddressRole>
@@ -50,7 +50,7 @@ export type InterfaceActorReport =
   | { readonly kind: "watch-changed"; readonly name: string; readonly isWatching: boolean }
 
 /** Per-interface settings from the speaker's flags. */
-export interface InterfaceAnnouncementSettings {
+export interface InterfaceArpNdpSettings {
   readonly receive?: "all-multicast" | "promiscuous"
   /** Interval of periodic announcements. If absent, only new addresses are announced. */
   readonly repeatMs?: number
@@ -89,25 +89,25 @@ export type InterfaceActorMessage =
 export interface InterfaceActorState {
   readonly config: InterfaceActorConfig
   readonly frameCounter: ArpNdpFrameCounter
-  readonly activity: LinkActivityTracker
+  readonly activity: ArpNdpReceiveTracker
   readonly desired: InterfaceDesiredState | undefined
   /**
    * The election result for each address: whether this node should announce it on this interface or on another one. Takeovers
    * from failed nodes are not included.
    */
-  readonly answers: Map<Ip, AnnouncementLocation>
+  readonly answers: Map<Ip, AnnouncingInterfaceLocation>
   /**
    * New election results that are not applied yet, because the failure detection actor must process them first. Undefined if
    * there are none.
    */
-  readonly waiting: Map<Ip, AnnouncementLocation> | undefined
+  readonly waiting: Map<Ip, AnnouncingInterfaceLocation> | undefined
   /** The addresses that the interface's failure detection actor tracks. */
   readonly watched: Set<Ip>
   readonly isWatchStarted: boolean
   readonly watch: ActorRef<LivenessActorMessage> | undefined
   readonly generation: number
   readonly overrides: ElectionOverrides
-  readonly responders: Readonly<Partial<Record<NeighborProtocol, ArpNdpResponder>>>
+  readonly responders: Readonly<Partial<Record<ArpOrNdp, ArpNdpResponder>>>
   /** The addresses that this interface announces. An address is listed only while its ARP or NDP socket is open. */
   readonly announced: Set<Ip>
   readonly bursts: GratuitousAnnouncementSchedule
@@ -137,7 +137,7 @@ export const layer2InterfaceActor: Actor<InterfaceActorConfig, InterfaceActorSta
     frameCounter: new ArpNdpFrameCounter((isUrgent) =>
       context.timers.set("flush", isUrgent ? urgentFlushMs : flushMs, { kind: "flush" }),
     ),
-    activity: new LinkActivityTracker(),
+    activity: new ArpNdpReceiveTracker(),
     desired: undefined,
     answers: new Map(),
     waiting: undefined,
@@ -194,10 +194,10 @@ function applyDesired(before: InterfaceActorState, message: InterfaceDesiredStat
   const changed = readsAll
     ? [...new Set([...config.table.keys(), ...answers.keys(), ...watched, ...message.changed])]
     : message.changed
-  const waiting = before.waiting ?? new Map<Ip, AnnouncementLocation>()
+  const waiting = before.waiting ?? new Map<Ip, AnnouncingInterfaceLocation>()
   for (const ip of changed) {
     const address = config.table.get(ip)
-    const answer = getAnnouncementLocation(link.name, address)
+    const answer = locateAnnouncingInterface(link.name, address)
     if (answer === answers.get(ip)) waiting.delete(ip)
     else waiting.set(ip, answer)
     if (livenessConfig !== undefined && toAddressElectionRank(message, livenessConfig, ip, address) !== undefined)
@@ -367,14 +367,14 @@ function reportHandOverEnd(state: InterfaceActorState, context: Self): Interface
   return { ...rest, waiting, overrides }
 }
 
-const getProtocol = (ip: Ip): NeighborProtocol => (getIpFamily(ip) === "ipv4" ? "arp" : "ndp")
+const getProtocol = (ip: Ip): ArpOrNdp => (getIpFamily(ip) === "ipv4" ? "arp" : "ndp")
 
 /**
  * Returns the interface's ARP or NDP responder, and recreates it if the interface index or MAC has changed. Returns undefined
  * if the protocol is disabled or the socket cannot be opened.
  */
 function ensureResponder(
-  protocol: NeighborProtocol,
+  protocol: ArpOrNdp,
   state: InterfaceActorState,
   desired: InterfaceDesiredState,
   context: Self,

@@ -10,39 +10,39 @@ import { DesiredStateReplica } from "../../supervision/desired-state.ts"
 import type { ActorRef } from "../../supervision/reference.ts"
 import type { CancelFunction } from "../../supervision/environment.ts"
 import { listArpNdpRequesters } from "./requesters.ts"
-import { emptyArpNdpFrameCounts, ArpNdpFrameTotals } from "./counts.ts"
-import { notifyWaitersIfHandedOver, addAddressHandOverWaiter, finishInterfaceHandOver } from "./handing-over.ts"
+import { emptyArpNdpFrameCounts, NodeWideArpNdpFrameCounter } from "./counts.ts"
+import { notifyWaitersIfHandedOver, addAddressHandOverWaiter, markInterfaceHandOverDone } from "./handing-over.ts"
 import {
   layer2InterfaceActor,
   type InterfaceActorMessage,
   type InterfaceActorReport,
-  type InterfaceAnnouncementSettings,
+  type InterfaceArpNdpSettings,
 } from "./interface.ts"
 import type { Layer2Command, Layer2Report, Layer2AddressTableUpdate } from "./messages.ts"
 import {
   summarizeLayer2Interfaces,
   listLayer2InterfaceMacs,
   formatLinkMac,
-  mapInterfaceMasters,
-  mergeMonitoredNodes,
+  getMastersByInterfaceName,
+  mergeHeartbeatResultsOfInterfaces,
   buildLayer2Report,
   updateMonitoredNodesByInterface,
 } from "./report.ts"
-import { SharedLayer2Resources } from "./node-resources.ts"
+import { Layer2KeysAndRateLimits } from "./node-resources.ts"
 import {
-  compileInterfacePattern,
-  type InterfacePatternField,
+  compileInterfaceNamePattern,
+  type InterfaceNamePatternField,
   decideInterfaceArpNdpSupport,
   type InterfaceNamePattern,
 } from "./selection.ts"
-import { countArpNdpRequests } from "./request-counts.ts"
+import { listArpNdpCountersByAddress } from "./request-counts.ts"
 import type { ArpNdpInterface, Layer2State } from "./state.ts"
 import type { LivenessActorReport } from "./watch.ts"
 import { sumFailureDetectionCounts } from "./overrides.ts"
 
 /** Configuration of the layer 2 thread. It must survive structured cloning. */
 export interface Layer2Config {
-  /** A regular expression for the names of interfaces to ignore; see `compileInterfacePattern`. */
+  /** A regular expression for the names of interfaces to ignore; see `compileInterfaceNamePattern`. */
   readonly excludeInterfaces?: string
   /** A regular expression for the interfaces to put into promiscuous mode, for cards or drivers that lose ARP broadcasts. */
   readonly promiscuousInterfaces?: string
@@ -96,7 +96,7 @@ export const layer2Actor: Actor<Layer2Config, Layer2State, Layer2ActorMessage> =
     const table: Layer2State["table"] = new DesiredStateReplica()
     return {
       useOf: memoize((link) => decideInterfaceArpNdpSupport(link, exclude).decision),
-      resources: new SharedLayer2Resources(context.environment.clock, config.maxPacketsPerSecond),
+      resources: new Layer2KeysAndRateLimits(context.environment.clock, config.maxPacketsPerSecond),
       settingsOf: compileInterfaceSettings(config),
       stopWatching: watchLinks(context),
       table,
@@ -111,7 +111,7 @@ export const layer2Actor: Actor<Layer2Config, Layer2State, Layer2ActorMessage> =
       answering: new Map(),
       macs: [],
       scannedMs: Number.NEGATIVE_INFINITY,
-      totals: new ArpNdpFrameTotals(table.entries),
+      totals: new NodeWideArpNdpFrameCounter(table.entries),
       livenessTotals: emptyFailureDetectionCounts,
       watchReports: new Map(),
       reportedMs: Number.NEGATIVE_INFINITY,
@@ -152,7 +152,7 @@ export const layer2Actor: Actor<Layer2Config, Layer2State, Layer2ActorMessage> =
       case "get-request-counts": {
         const { addresses, replyTo } = message
         const nowMs = context.environment.clock.monotonicMs()
-        const requests = countArpNdpRequests(state.totals.counts, addresses, nowMs)
+        const requests = listArpNdpCountersByAddress(state.totals.counts, addresses, nowMs)
         const requesters = listArpNdpRequesters(state.totals.counts.requesters, addresses, nowMs)
         context.send(replyTo, { kind: "request-counts", requests, requesters })
         return state
@@ -199,13 +199,16 @@ export const layer2Actor: Actor<Layer2Config, Layer2State, Layer2ActorMessage> =
   stop: (state) => state.stopWatching?.(),
 }
 
-function compileOrThrow(field: InterfacePatternField, pattern: string | undefined): InterfaceNamePattern | undefined {
-  const result = compileInterfacePattern(field, pattern)
+function compileOrThrow(
+  field: InterfaceNamePatternField,
+  pattern: string | undefined,
+): InterfaceNamePattern | undefined {
+  const result = compileInterfaceNamePattern(field, pattern)
   if (!result.ok) throw new Error(`${result.error.field}: ${result.error.message}`)
   return result.value
 }
 
-function compileInterfaceSettings(config: Layer2Config): (name: string) => InterfaceAnnouncementSettings {
+function compileInterfaceSettings(config: Layer2Config): (name: string) => InterfaceArpNdpSettings {
   const promiscuous = compileOrThrow("promiscuousInterfaces", config.promiscuousInterfaces)
   const allMulticast = compileOrThrow("allMulticastInterfaces", config.allMulticastInterfaces)
   const repeat = config.repeatSeconds === undefined ? {} : { repeatMs: config.repeatSeconds * 1000 }
@@ -222,13 +225,14 @@ function subscribeKeys(livenessConfig: Layer2State["livenessConfig"], context: S
 }
 
 function publishNodes(state: Layer2State, context: Self): Layer2State {
-  if (state.nodeWatch !== undefined) context.send(state.nodeWatch, mergeMonitoredNodes(state.monitoredNodes))
+  if (state.nodeWatch !== undefined)
+    context.send(state.nodeWatch, mergeHeartbeatResultsOfInterfaces(state.monitoredNodes))
   return state
 }
 
 const onHandedOver = (state: Layer2State, name: string, context: Self): Layer2State => ({
   ...state,
-  handingOver: notifyWaitersIfHandedOver(finishInterfaceHandOver(state.handingOver, name), context),
+  handingOver: notifyWaitersIfHandedOver(markInterfaceHandOverDone(state.handingOver, name), context),
 })
 
 function watchLinks(context: Self): CancelFunction | undefined {
@@ -313,12 +317,12 @@ function scan(state: Layer2State, mode: "changes-only" | "resync", context: Self
     .map(({ link }) => link)
   const interfaceNames = [...state.answering.keys()]
     .filter((name) => !names.has(name))
-    .reduce(finishInterfaceHandOver, state.handingOver)
+    .reduce(markInterfaceHandOverDone, state.handingOver)
   const macs = listLayer2InterfaceMacs(answering)
   const next = {
     ...state,
     scannedMs,
-    masters: mapInterfaceMasters(classified.map(({ link }) => link)),
+    masters: getMastersByInterfaceName(classified.map(({ link }) => link)),
     present,
     down,
     answering,

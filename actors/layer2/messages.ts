@@ -2,10 +2,10 @@ import type { HeartbeatStatus } from "../../cluster/liveness/segment.ts"
 import type {
   LivenessEvent,
   FailureDetectionCounts,
-  SegmentGossipMember,
-  HeartbeatMonitoredNodes,
+  PeerSpeakerGossipInfo,
+  NodeNamesByHeartbeatState,
 } from "../../cluster/liveness/state.ts"
-import type { NodeMetaSubnets } from "../../cluster/node-meta.ts"
+import type { NodeInterfaceSubnets } from "../../cluster/node-meta.ts"
 import type { GossipKeySubscription } from "../../cluster/messages.ts"
 import type { NeighborRequestCounters } from "../../diagnosis/observations.ts"
 import type { Ip } from "../../protocols/ip.ts"
@@ -20,7 +20,7 @@ export type Layer2Command =
   /** Subscribes to events about changes of address ownership and about address conflicts. Replaces the previous subscriber. */
   | { readonly kind: "subscribe-events"; readonly to: ActorRef<Layer2OwnershipEvent> }
   /** Subscribes to the state of the monitored nodes. Replaces the previous subscriber. */
-  | { readonly kind: "subscribe-nodes"; readonly to: ActorRef<MonitoredNodesReport> }
+  | { readonly kind: "subscribe-nodes"; readonly to: ActorRef<NodeHeartbeatReport> }
   /**
    * Signals that the speaker is shutting down. It still answers ARP and NDP, but no longer reacts when other hosts announce
    * its addresses.
@@ -96,7 +96,7 @@ export interface Layer2LivenessConfig {
    * second conflict.
    */
   readonly conflictPolicy: "defend" | "cease"
-  readonly members: readonly SegmentGossipMember[]
+  readonly members: readonly PeerSpeakerGossipInfo[]
   /**
    * The interfaces on which this node exchanges heartbeats with other speakers, even if it announces no Service address there.
    */
@@ -121,9 +121,9 @@ export interface Layer2Report {
   /** The MAC addresses of the interfaces that can currently answer ARP or NDP. */
   readonly macs?: readonly string[]
   /** The subnets of the interfaces that can currently answer ARP or NDP. */
-  readonly subnets?: NodeMetaSubnets
+  readonly subnets?: NodeInterfaceSubnets
   /** The interfaces that are down, and the subnets that only they reach. Absent if all are up. */
-  readonly down?: { readonly interfaces: readonly string[]; readonly subnets: NodeMetaSubnets["list"] }
+  readonly down?: { readonly interfaces: readonly string[]; readonly subnets: NodeInterfaceSubnets["list"] }
   /**
    * True if this report is incremental. Its ARP and NDP counters then omit the addresses that are unchanged since the last
    * report. A counter of 0 tells the receiver to delete that address.
@@ -156,7 +156,7 @@ export interface Layer2LivenessReport {
 }
 
 /** The monitored nodes that answer heartbeats on any interface, and those that have stopped. */
-export interface MonitoredNodesReport extends HeartbeatMonitoredNodes {
+export interface NodeHeartbeatReport extends NodeNamesByHeartbeatState {
   readonly kind: "monitored-nodes"
 }
 

@@ -2,11 +2,11 @@ import type { ElectionOverrides } from "../../cluster/liveness/state.ts"
 import { memoize } from "../../common/collections.ts"
 import { omitUndefined } from "../../common/omit-undefined.ts"
 import { formatMac } from "../../protocols/ethernet/mac.ts"
-import type { MonitoredNodesReport, Layer2Report } from "./messages.ts"
+import type { NodeHeartbeatReport, Layer2Report } from "./messages.ts"
 import type { NetworkInterface } from "../../supervision/environment.ts"
 import type { Layer2State } from "./state.ts"
 import { collectInterfaceSubnets, getLinkSubnets } from "./subnets.ts"
-import type { InterfaceMonitoredNodesReport } from "./watch.ts"
+import type { InterfaceNodeHeartbeatReport } from "./watch.ts"
 
 /** Returns the formatted MAC of an interface. Cached, because each scan needs it. */
 export const formatLinkMac = memoize(({ mac }: NetworkInterface) => formatMac(mac))
@@ -49,7 +49,7 @@ function describeDownLinks({ down, answering }: Layer2State): NonNullable<Layer2
  */
 export function updateMonitoredNodesByInterface(
   nodesByInterface: Layer2State["monitoredNodes"],
-  { name, nodes }: InterfaceMonitoredNodesReport,
+  { name, nodes }: InterfaceNodeHeartbeatReport,
 ): Layer2State["monitoredNodes"] {
   const next = new Map(nodesByInterface)
   if (nodes.responsive.length === 0 && nodes.silent.length === 0) next.delete(name)
@@ -58,7 +58,7 @@ export function updateMonitoredNodesByInterface(
 }
 
 /** Combines the heartbeat results of all interfaces. A node counts as unresponsive only if it answers on no interface. */
-export function mergeMonitoredNodes(interfaces: Layer2State["monitoredNodes"]): MonitoredNodesReport {
+export function mergeHeartbeatResultsOfInterfaces(interfaces: Layer2State["monitoredNodes"]): NodeHeartbeatReport {
   const responsive = new Set(interfaces.values().flatMap((nodes) => nodes.responsive))
   const silent = new Set(interfaces.values().flatMap((nodes) => nodes.silent)).difference(responsive)
   return { kind: "monitored-nodes", responsive: [...responsive], silent: [...silent] }
@@ -113,7 +113,7 @@ function findUnreachableAddresses(watchReports: Layer2State["watchReports"]): Re
 }
 
 /** Maps the name of each port of a bridge, bond or VRF to the name of its master. */
-export function mapInterfaceMasters(links: readonly NetworkInterface[]): ReadonlyMap<string, string> {
+export function getMastersByInterfaceName(links: readonly NetworkInterface[]): ReadonlyMap<string, string> {
   const names = new Map(links.map(({ index, name }) => [index, name]))
   return new Map(
     links.flatMap(({ name, masterIndex }) =>

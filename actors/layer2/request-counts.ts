@@ -3,7 +3,7 @@ import type { Ip } from "../../protocols/ip.ts"
 import type { ArpNdpFrameCounts } from "./counts.ts"
 
 /** Returns the numbers of ARP and NDP requests and replies for each address, including the probes that other speakers sent. */
-export const countArpNdpRequests = (
+export const listArpNdpCountersByAddress = (
   { requestsReceived, responsesSent, inquiries }: ArpNdpFrameCounts,
   addresses: readonly Ip[],
   nowMs: number,

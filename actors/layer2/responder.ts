@@ -2,7 +2,7 @@ import { ObjectNamesByKeyIndex, takeAllFromSet } from "../../common/collections.
 import { omitUndefined } from "../../common/omit-undefined.ts"
 import { buildGratuitousArpFrames } from "../../protocols/arp/gratuitous.ts"
 import { respondToArp } from "../../protocols/arp/respond.ts"
-import type { AnnouncedAddressLookup } from "../../protocols/ethernet/answers.ts"
+import type { AnnouncedServiceIpLookup } from "../../protocols/ethernet/answers.ts"
 import { formatMac, isGroupMac } from "../../protocols/ethernet/mac.ts"
 import type { Ip } from "../../protocols/ip.ts"
 import { buildUnsolicitedAdvertisementFrame } from "../../protocols/ndp/advertisement.ts"
@@ -18,8 +18,8 @@ import type {
   ActorEnvironment,
 } from "../../supervision/environment.ts"
 import type { ArpNdpFrameCounter } from "./counts.ts"
-import type { LinkActivityTracker } from "./link-activity.ts"
-import type { SharedLayer2Resources } from "./node-resources.ts"
+import type { ArpNdpReceiveTracker } from "./link-activity.ts"
+import type { Layer2KeysAndRateLimits } from "./node-resources.ts"
 
 /** The frame handlers and log fields for ARP and for NDP. */
 const protocols = {
@@ -44,14 +44,14 @@ const protocols = {
     senderKey: "senderLLAddr",
   },
 } as const
-export type NeighborProtocol = keyof typeof protocols
+export type ArpOrNdp = keyof typeof protocols
 
 export interface ArpNdpResponderOptions {
   readonly environment: ActorEnvironment
   readonly log: Log
   readonly frameCounter: ArpNdpFrameCounter
-  readonly activity: LinkActivityTracker
-  readonly resources: SharedLayer2Resources
+  readonly activity: ArpNdpReceiveTracker
+  readonly resources: Layer2KeysAndRateLimits
   readonly receive: PacketFilter["receive"] | undefined
   /** Called if handling a frame throws, so that the actor can crash. */
   readonly failed: (error: Error) => void
@@ -76,10 +76,10 @@ const errorLogIntervalMs = 1000
 export class ArpNdpResponder {
   readonly index: number
   readonly mac: Uint8Array
-  answers: AnnouncedAddressLookup = new Map()
+  answers: AnnouncedServiceIpLookup = new Map()
   readonly #name: string
   readonly #macText: string
-  readonly #protocol: (typeof protocols)[NeighborProtocol]
+  readonly #protocol: (typeof protocols)[ArpOrNdp]
   readonly #setup: ArpNdpResponderOptions
   /** The addresses that need each solicited-node group. */
   readonly #listeners = new ObjectNamesByKeyIndex<Ip>()
@@ -87,7 +87,7 @@ export class ArpNdpResponder {
   #socket: PacketSocket | undefined
   #errorLoggedMs = Number.NEGATIVE_INFINITY
 
-  constructor(protocol: NeighborProtocol, link: NetworkInterface, setup: ArpNdpResponderOptions) {
+  constructor(protocol: ArpOrNdp, link: NetworkInterface, setup: ArpNdpResponderOptions) {
     this.index = link.index
     this.mac = link.mac
     this.#name = link.name

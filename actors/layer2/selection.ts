@@ -55,9 +55,9 @@ function isUsableLinkLocal({ address, tentative }: NetworkInterface["addresses"]
 /** A compiled regular expression for interface names. */
 export type InterfaceNamePattern = Pick<RegExp, "source" | "test">
 
-export type InterfacePatternField = "excludeInterfaces" | "promiscuousInterfaces" | "allMulticastInterfaces"
-export interface InterfacePatternError {
-  readonly field: InterfacePatternField
+export type InterfaceNamePatternField = "excludeInterfaces" | "promiscuousInterfaces" | "allMulticastInterfaces"
+export interface InterfaceNamePatternError {
+  readonly field: InterfaceNamePatternField
   readonly pattern: string
   readonly message: string
 }
@@ -66,10 +66,10 @@ export interface InterfacePatternError {
  * Compiles an unanchored regular expression in Go's syntax for interface names. The value is undefined for an empty
  * pattern, which matches no name.
  */
-export function compileInterfacePattern(
-  field: InterfacePatternField,
+export function compileInterfaceNamePattern(
+  field: InterfaceNamePatternField,
   pattern: string | undefined,
-): Result<InterfaceNamePattern | undefined, InterfacePatternError> {
+): Result<InterfaceNamePattern | undefined, InterfaceNamePatternError> {
   if (pattern === undefined || pattern === "") return ok(undefined)
   try {
     const compiled = RE2JS.compile(pattern)

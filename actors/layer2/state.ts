@@ -1,21 +1,21 @@
-import type { FailureDetectionCounts, HeartbeatMonitoredNodes } from "../../cluster/liveness/state.ts"
+import type { FailureDetectionCounts, NodeNamesByHeartbeatState } from "../../cluster/liveness/state.ts"
 import type { Ip } from "../../protocols/ip.ts"
 import type { DesiredStateReplica } from "../../supervision/desired-state.ts"
 import type { ActorRef } from "../../supervision/reference.ts"
 import type { CancelFunction, NetworkInterface } from "../../supervision/environment.ts"
-import type { ArpNdpFrameTotals } from "./counts.ts"
+import type { NodeWideArpNdpFrameCounter } from "./counts.ts"
 import type { PendingAddressHandOver } from "./handing-over.ts"
-import type { InterfaceActorMessage, InterfaceAnnouncementSettings } from "./interface.ts"
+import type { InterfaceActorMessage, InterfaceArpNdpSettings } from "./interface.ts"
 import type {
   Layer2AddressRole,
   Layer2OwnershipEvent,
   GlobalLayer2Settings,
-  MonitoredNodesReport,
+  NodeHeartbeatReport,
   Layer2Report,
   Layer2LivenessConfig,
 } from "./messages.ts"
 import type { InterfaceArpNdpSupport } from "./selection.ts"
-import type { SharedLayer2Resources } from "./node-resources.ts"
+import type { Layer2KeysAndRateLimits } from "./node-resources.ts"
 import type { FailureDetectionReport } from "./watch.ts"
 
 /** An interface that answers ARP or NDP, and its actor. */
@@ -29,8 +29,8 @@ export interface ArpNdpInterface {
 /** The state of the root actor of the layer 2 thread. */
 export interface Layer2State {
   readonly useOf: (link: NetworkInterface) => InterfaceArpNdpSupport
-  readonly resources: SharedLayer2Resources
-  readonly settingsOf: (name: string) => InterfaceAnnouncementSettings
+  readonly resources: Layer2KeysAndRateLimits
+  readonly settingsOf: (name: string) => InterfaceArpNdpSettings
   readonly stopWatching: CancelFunction | undefined
   readonly table: DesiredStateReplica<GlobalLayer2Settings, Ip, Layer2AddressRole>
   /**
@@ -55,7 +55,7 @@ export interface Layer2State {
   /** The MAC addresses of the interfaces that answer ARP or NDP. `listLayer2InterfaceMacs` defines the order. */
   readonly macs: readonly string[]
   readonly scannedMs: number
-  readonly totals: ArpNdpFrameTotals
+  readonly totals: NodeWideArpNdpFrameCounter
   readonly livenessTotals: FailureDetectionCounts
   /** The last report of each interface's failure detection actor. */
   readonly watchReports: ReadonlyMap<string, Pick<FailureDetectionReport, "overrides" | "reachability" | "heartbeats">>
@@ -63,8 +63,8 @@ export interface Layer2State {
   readonly subscribers: readonly ActorRef<Layer2Report>[]
   readonly eventSubscriber: ActorRef<Layer2OwnershipEvent> | undefined
   /** The nodes that this node monitors by heartbeats, by interface name. */
-  readonly monitoredNodes: ReadonlyMap<string, HeartbeatMonitoredNodes>
+  readonly monitoredNodes: ReadonlyMap<string, NodeNamesByHeartbeatState>
   /** The actor that subscribes to the state of the monitored nodes. */
-  readonly nodeWatch: ActorRef<MonitoredNodesReport> | undefined
+  readonly nodeWatch: ActorRef<NodeHeartbeatReport> | undefined
   readonly handingOver: PendingAddressHandOver | undefined
 }

@@ -1,4 +1,4 @@
-import { hashInterfaceName, type NodeMetaSubnets } from "../../cluster/node-meta.ts"
+import { hashInterfaceName, type NodeInterfaceSubnets } from "../../cluster/node-meta.ts"
 import { memoize } from "../../common/collections.ts"
 import { getIpFamily, parseIp } from "../../protocols/ip.ts"
 import { getAddressBits, type Prefix, toEnclosingPrefix } from "../../protocols/prefix.ts"
@@ -9,7 +9,7 @@ import type { NetworkInterface } from "../../supervision/environment.ts"
  */
 export function collectInterfaceSubnets(
   links: Iterable<Pick<NetworkInterface, "name" | "addresses">>,
-): NodeMetaSubnets {
+): NodeInterfaceSubnets {
   return { list: [...links].flatMap(getLinkSubnets), complete: true }
 }
 

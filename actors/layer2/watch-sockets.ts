@@ -8,7 +8,7 @@ import { toEnclosingPrefix, prefixContains } from "../../protocols/prefix.ts"
 import type { Log } from "../../supervision/actor.ts"
 import type { NetworkInterface, PacketFilter, PacketSocketApi, PacketSocket } from "../../supervision/environment.ts"
 
-export interface LivenessSocketHandlers {
+export interface FailureDetectionSocketHandlers {
   onClaim(claim: ArpNdpAddressClaim): void
   /** Called for each heartbeat frame. The bytes are valid only during the call. */
   onHeartbeat(frame: Uint8Array): void
@@ -32,7 +32,7 @@ export class FailureDetectionSockets {
     { link, arp, ndp }: { readonly link: NetworkInterface; readonly arp: boolean; readonly ndp: boolean },
     packets: PacketSocketApi,
     log: Log,
-    handlers: LivenessSocketHandlers,
+    handlers: FailureDetectionSocketHandlers,
   ) {
     this.link = link
     const open = (frames: PacketFilter["frames"], frame: (bytes: Uint8Array) => void) => {

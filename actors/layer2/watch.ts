@@ -7,8 +7,8 @@ import type {
   SegmentLivenessConfig,
   LivenessEvent,
   FailureDetectionCounts,
-  SegmentGossipMember,
-  HeartbeatMonitoredNodes,
+  PeerSpeakerGossipInfo,
+  NodeNamesByHeartbeatState,
   SegmentLivenessEnvironment,
 } from "../../cluster/liveness/state.ts"
 import { decodeHeartbeats, encodeHeartbeats } from "../../protocols/heartbeat/frame.ts"
@@ -19,21 +19,21 @@ import type { CancelFunction, NetworkInterface } from "../../supervision/environ
 import type { ActorRef } from "../../supervision/reference.ts"
 import { logLivenessEvent } from "./log-event.ts"
 import type { Layer2OwnershipEvent } from "./messages.ts"
-import type { LinkActivityTracker } from "./link-activity.ts"
-import type { SharedLayer2Resources } from "./node-resources.ts"
+import type { ArpNdpReceiveTracker } from "./link-activity.ts"
+import type { Layer2KeysAndRateLimits } from "./node-resources.ts"
 import { FailureDetectionSockets } from "./watch-sockets.ts"
 
 export interface LivenessActorConfig {
   readonly parent: ActorRef<LivenessActorOutput>
   readonly reporter: ActorRef<LivenessActorReport>
-  readonly activity: LinkActivityTracker
-  readonly resources: SharedLayer2Resources
+  readonly activity: ArpNdpReceiveTracker
+  readonly resources: Layer2KeysAndRateLimits
   /** Returns true for the MAC of any interface of this node. */
   readonly isOwnMac: (mac: string) => boolean
 }
 
 /** Messages from a failure detection actor to the root actor of the layer 2 thread. */
-export type LivenessActorReport = Layer2OwnershipEvent | FailureDetectionReport | InterfaceMonitoredNodesReport
+export type LivenessActorReport = Layer2OwnershipEvent | FailureDetectionReport | InterfaceNodeHeartbeatReport
 
 /** Messages from a failure detection actor to its interface actor. */
 export type LivenessActorOutput =
@@ -58,10 +58,10 @@ export interface FailureDetectionReport {
 }
 
 /** Lists the nodes that this node monitors with heartbeats on one interface. Each report replaces the previous one. */
-export interface InterfaceMonitoredNodesReport {
+export interface InterfaceNodeHeartbeatReport {
   readonly kind: "interface-nodes"
   readonly name: string
-  readonly nodes: HeartbeatMonitoredNodes
+  readonly nodes: NodeNamesByHeartbeatState
 }
 
 /**
@@ -110,7 +110,7 @@ class Watch implements SegmentLivenessEnvironment {
   readonly #events: LivenessEvent[] = []
   readonly #announcements = { burst: [] as Ip[], once: [] as Ip[] }
   #dropped = new Map<string, number>()
-  #nodes: HeartbeatMonitoredNodes = { responsive: [], silent: [] }
+  #nodes: NodeNamesByHeartbeatState = { responsive: [], silent: [] }
   #countDueMs = Infinity
   #hasAnsweringChanged = false
   #isFlushQueued = false
@@ -194,7 +194,7 @@ class Watch implements SegmentLivenessEnvironment {
     if (keys.length > 0) this.#sockets?.sendHeartbeat(encodeHeartbeats(messages, mac, keys))
   }
 
-  probePort({ name, address, port }: SegmentGossipMember): void {
+  probePort({ name, address, port }: PeerSpeakerGossipInfo): void {
     this.#connections++
     const connection = this.#context.environment.network.connectTcp(
       { address, port, timeoutMs: gossipPortProbeTimeoutMs },
@@ -247,7 +247,7 @@ class Watch implements SegmentLivenessEnvironment {
     this.#scheduleFlush()
   }
 
-  onNodesChange(nodes: HeartbeatMonitoredNodes): void {
+  onNodesChange(nodes: NodeNamesByHeartbeatState): void {
     const name = this.#current?.link.name
     if (name === undefined || isDeepStrictEqual(nodes, this.#nodes)) return
     this.#nodes = nodes

@@ -4,21 +4,21 @@ import {
   type NodeProbeRoundResult,
   nodeProbeTimeoutMs,
   applyNodeProbeResults,
-  applyHeartbeatStatus,
+  updateProbeScheduleFromHeartbeats,
   planNodeProbeRound,
   type NodeProbeSchedule,
   initialNodeProbeSchedule,
   type NodeProbeRound,
   setNodesToProbe,
 } from "../../cluster/node-watch/watch.ts"
-import type { HeartbeatMonitoredNodes } from "../../cluster/liveness/state.ts"
+import type { NodeNamesByHeartbeatState } from "../../cluster/liveness/state.ts"
 import type { ClusterApi } from "../../config/cluster-api.ts"
 import type { NodeFacts } from "../../config/facts.ts"
-import { isNotReady } from "../../config/node-taints.ts"
+import { hasNotReadyTaint } from "../../config/node-taints.ts"
 import type { Actor, Context } from "../../supervision/actor.ts"
 import type { ActorRef } from "../../supervision/reference.ts"
 import { type KubernetesWatchMessage, kubernetesWatchActor } from "../api.ts"
-import type { Layer2Command, MonitoredNodesReport } from "../layer2/messages.ts"
+import type { Layer2Command, NodeHeartbeatReport } from "../layer2/messages.ts"
 import { probeNodeByTcp } from "./tcp-probe.ts"
 
 export interface NodeWatchConfig {
@@ -47,7 +47,7 @@ export type NodeWatchMessage =
 type Message =
   | KubernetesWatchMessage
   | NodeWatchMessage
-  | MonitoredNodesReport
+  | NodeHeartbeatReport
   | { readonly kind: "start-round" }
   | { readonly kind: "retry-probes"; readonly round: number }
   | { readonly kind: "reply"; readonly round: number; readonly node: string; readonly port?: number }
@@ -143,7 +143,9 @@ function onNodeChanged(state: NodeWatchState, name: string, node: NodeFacts | un
   const { nodes, config } = state
   setOrDelete(nodes, name, node)
   // NotReady nodes are not probed, because Kubernetes has already removed them from all Services.
-  const probed = [...nodes].flatMap(([key, facts]) => (isNotReady(facts) || facts.internalIPs.length === 0 ? [] : key))
+  const probed = [...nodes].flatMap(([key, facts]) =>
+    hasNotReadyTaint(facts) || facts.internalIPs.length === 0 ? [] : key,
+  )
   state.watch = setNodesToProbe(state.watch, config.nodeName, probed, new Set(nodes.keys()))
   scheduleEarlier(state, planNodeProbeRound(state.watch, getNowMs(context)), context)
   return state
@@ -153,10 +155,10 @@ const getNowMs = (context: Context<Message>): number => context.environment.cloc
 
 function onLinkLiveness(
   state: NodeWatchState,
-  nodes: HeartbeatMonitoredNodes,
+  nodes: NodeNamesByHeartbeatState,
   context: Context<Message>,
 ): NodeWatchState {
-  const { watch, next } = applyHeartbeatStatus(state.watch, nodes, getNowMs(context))
+  const { watch, next } = updateProbeScheduleFromHeartbeats(state.watch, nodes, getNowMs(context))
   state.watch = watch
   scheduleEarlier(state, next, context)
   return state

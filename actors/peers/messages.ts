@@ -6,7 +6,12 @@ import type {
 } from "../../supervision/desired-state.ts"
 import type { ActorRef } from "../../supervision/reference.ts"
 import type { BfdReport, BfdSessionReport } from "../bfd/messages.ts"
-import type { BgpReport, DesiredPeersWithoutRoutes, RoutesForPrefix, BgpSessionReport } from "../session/messages.ts"
+import type {
+  BgpReport,
+  DesiredPeersWithoutRoutes,
+  AdvertisedRoutesForPrefix,
+  BgpSessionReport,
+} from "../session/messages.ts"
 
 /*
  *   announcer ── advertise ──►┌───────┐── peers, paths ──► BGP thread ── bgp-report ──► peers
@@ -23,7 +28,10 @@ export type BgpPeerManagerCommand =
   | { readonly kind: "thread-started"; readonly thread: BgpOrBfdThreadName }
   | { readonly kind: "thread-ended"; readonly thread: BgpOrBfdThreadName }
   /** Restores the desired peers and routes that this actor had before it restarted. They are used until new routes arrive. */
-  | { readonly kind: "restore"; readonly saved: SavedDesiredState<DesiredPeersWithoutRoutes, string, RoutesForPrefix> }
+  | {
+      readonly kind: "restore"
+      readonly saved: SavedDesiredState<DesiredPeersWithoutRoutes, string, AdvertisedRoutesForPrefix>
+    }
   | { readonly kind: "reports-started" }
   | { readonly kind: "status"; readonly replyTo: ActorRef<BgpPeeringStatus> }
   | BgpReport
@@ -35,11 +43,11 @@ export type BgpOrBfdThreadName = "bgp" | "bfd"
 /** An update of the routes that this node advertises, by prefix. */
 export interface AdvertisedRoutesUpdate {
   readonly kind: "advertise"
-  readonly update: DesiredStateUpdate<NodeBgpPeeringInputs, string, RoutesForPrefix>
+  readonly update: DesiredStateUpdate<BgpPeerSelectionInputs, string, AdvertisedRoutesForPrefix>
 }
 
 /** The inputs from which this node's BGP sessions are derived. */
-export interface NodeBgpPeeringInputs {
+export interface BgpPeerSelectionInputs {
   /** The BGPPeers of the active configuration. */
   readonly peers: readonly ValidatedBgpPeer[]
   /** The names of all BGPPeer objects, including invalid ones. They are used to log why a session was removed. */
@@ -51,7 +59,7 @@ export interface NodeBgpPeeringInputs {
 }
 
 /** A message that tells the speaker's root actor whether the BGP and BFD threads have to run. */
-export interface BgpThreadsNeededMessage {
+export interface BgpAndBfdUsageMessage {
   readonly kind: "bgp-needed"
   readonly hasPeers: boolean
   /** True if a peer uses BFD. Absent if that is not known yet. */

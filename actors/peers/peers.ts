@@ -13,7 +13,7 @@ import type {
   BfdStatesByBgpPeer,
   DesiredPeersWithoutRoutes,
   DesiredPeersUpdate,
-  RoutesForPrefix,
+  AdvertisedRoutesForPrefix,
 } from "../session/messages.ts"
 import {
   listBfdSessions,
@@ -26,13 +26,13 @@ import {
 import { logBgpPeerChange, diffDesiredBgpPeers } from "./changes.ts"
 import type {
   AdvertisedRoutesUpdate,
-  NodeBgpPeeringInputs,
+  BgpPeerSelectionInputs,
   BgpOrBfdThreadName,
-  BgpThreadsNeededMessage,
+  BgpAndBfdUsageMessage,
   BgpPeerManagerCommand,
   BgpPeeringStatus,
 } from "./messages.ts"
-import { selectDesiredPeers, type BgpPasswordSecretHandling } from "./sessions.ts"
+import { selectDesiredPeers, type BgpPasswordSecretReader } from "./sessions.ts"
 import { summarizeBgpSessionStates, type BgpSessionStatesByPeer, buildBgpSessionStates } from "./session-states.ts"
 
 export interface BgpPeerManagerConfig {
@@ -44,8 +44,8 @@ export interface BgpPeerManagerConfig {
   /** The actor that records the speaker's decisions for the `troupe history` command. Absent if recording is disabled. */
   readonly history?: ActorRef<HistoryCommand>
   /** The actor that starts and stops the BGP and BFD threads. It also backs up the desired peers and routes. */
-  readonly stateHolder: ActorRef<BgpThreadsNeededMessage | DesiredPeersUpdate>
-  readonly secrets?: BgpPasswordSecretHandling
+  readonly stateHolder: ActorRef<BgpAndBfdUsageMessage | DesiredPeersUpdate>
+  readonly secrets?: BgpPasswordSecretReader
 }
 
 type Message = BgpPeerManagerCommand | { readonly kind: "write-session-states" | "check-versions" }
@@ -53,9 +53,9 @@ type Message = BgpPeerManagerCommand | { readonly kind: "write-session-states" |
 interface PeersState {
   readonly config: BgpPeerManagerConfig
   readonly running: ReadonlySet<BgpOrBfdThreadName>
-  readonly advertised: DesiredStateReplica<NodeBgpPeeringInputs, string, RoutesForPrefix>
+  readonly advertised: DesiredStateReplica<BgpPeerSelectionInputs, string, AdvertisedRoutesForPrefix>
   /** The desired peers and routes, which are replicated to the BGP thread. */
-  readonly desired: DesiredState<DesiredPeersWithoutRoutes, string, RoutesForPrefix>
+  readonly desired: DesiredState<DesiredPeersWithoutRoutes, string, AdvertisedRoutesForPrefix>
   /**
    * The desired BFD session of each peer. It is undefined until the first BGP settings arrive. Until then, the BFD thread keeps
    * its existing sessions.

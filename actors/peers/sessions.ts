@@ -2,7 +2,7 @@ import { matchesAnySelectorOrIsEmpty } from "../../config/selector.ts"
 import type { ValidatedBgpPeer, BgpPeerSessionSettings } from "../../config/snapshot.ts"
 import { omitUndefined } from "../../common/omit-undefined.ts"
 import type { DesiredPeersWithoutRoutes, BgpPeerSettings } from "../session/messages.ts"
-import type { NodeBgpPeeringInputs } from "./messages.ts"
+import type { BgpPeerSelectionInputs } from "./messages.ts"
 import { deriveRouterId } from "./router-id.ts"
 
 /**
@@ -11,13 +11,13 @@ import { deriveRouterId } from "./router-id.ts"
  * - `backend`: frr-k8s reads them, and gets only a reference to each Secret.
  * - `backend-only`: Like `backend`, but the speaker does not look them up at all (`--frrk8s-secret-passthrough`).
  */
-export type BgpPasswordSecretHandling = "speaker" | "backend" | "backend-only"
+export type BgpPasswordSecretReader = "speaker" | "backend" | "backend-only"
 
 /** Returns the peers that select this node, with their session settings. */
 export function selectDesiredPeers(
-  { peers, labels, isDrained }: Pick<NodeBgpPeeringInputs, "peers" | "labels" | "isDrained">,
+  { peers, labels, isDrained }: Pick<BgpPeerSelectionInputs, "peers" | "labels" | "isDrained">,
   nodeName: string,
-  secrets: BgpPasswordSecretHandling = "speaker",
+  secrets: BgpPasswordSecretReader = "speaker",
 ): DesiredPeersWithoutRoutes {
   return (
     peers

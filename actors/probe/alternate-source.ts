@@ -1,12 +1,12 @@
 import { formatMac, areBytesEqual } from "../../protocols/ethernet/mac.ts"
 import { type Ip, parseIp, isIpv6LinkLocal } from "../../protocols/ip.ts"
 import { deriveLinkLocalAddress } from "../../protocols/ndp/link-local.ts"
-import { type ProbeNetworkInterface, type ProbeContext, maxNeighborEntriesToRead } from "./context.ts"
-import { findSourceAddress, resolveMac } from "./resolver.ts"
+import { type ProbeNetworkInterface, type DiagnosticProbeContext, maxNeighborEntriesToRead } from "./context.ts"
+import { findOwnAddressInSameSubnet, resolveMac } from "./resolver.ts"
 import type { NextHopToBgpPeer } from "./router-path.ts"
 
 /** The source address (on this node) and the destination address (on a BGP peer) of a test connection. */
-export interface SourceDestinationPair {
+export interface SourceAndDestinationIps {
   readonly source: Ip
   readonly destination: Ip
 }
@@ -17,15 +17,15 @@ const anyLinkLocal = "fe80::1" as Ip
  * Finds source and destination addresses that match no BGP neighbor on the peer, so that the peer expects no password. It uses a
  * second address of this node, or else link-local addresses. Returns undefined if neither is available.
  */
-export async function findAddressPairWithoutBgpNeighbor(
+export async function findAlternateBgpProbeAddresses(
   { link, peer, gateway }: NextHopToBgpPeer,
   { source, mac }: { readonly source: Ip; readonly mac: Uint8Array },
-  context: ProbeContext,
-): Promise<SourceDestinationPair | undefined> {
+  context: DiagnosticProbeContext,
+): Promise<SourceAndDestinationIps | undefined> {
   const { host, subject } = context
   const second = findSecondAddress(link, source, peer, subject.addresses)
   if (second !== undefined) return { source: second, destination: peer }
-  const own = findSourceAddress(link, anyLinkLocal)
+  const own = findOwnAddressInSameSubnet(link, anyLinkLocal)
   if (own === undefined || own === source || gateway !== undefined) return undefined
   const neighbors = host.neighbors(maxNeighborEntriesToRead)
   const known = neighbors.ok
@@ -47,5 +47,5 @@ const findSecondAddress = (
 ): Ip | undefined =>
   link.addresses
     .filter(({ address }) => address !== source && !services.includes(address))
-    .filter((candidate) => findSourceAddress({ addresses: [candidate] }, peer) !== undefined)
+    .filter((candidate) => findOwnAddressInSameSubnet({ addresses: [candidate] }, peer) !== undefined)
     .flatMap(({ address }) => parseIp(address) ?? [])[0]

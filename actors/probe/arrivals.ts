@@ -1,9 +1,9 @@
-import type { ObservedClient, NodeProbeResults } from "../../diagnosis/observations.ts"
+import type { ObservedArpNdpClient, NodeProbeResults } from "../../diagnosis/observations.ts"
 import { omitUndefined } from "../../common/omit-undefined.ts"
 import { parseIp } from "../../protocols/ip.ts"
 import type { Context } from "../../supervision/actor.ts"
 import type { ActorRef } from "../../supervision/reference.ts"
-import type { ServiceDiagnosisDetails, ServiceDiagnosisTarget } from "../announcer/service-details.ts"
+import type { ServiceDiagnosisDetails, ServiceToDiagnose } from "../announcer/service-details.ts"
 import type { RecentArpNdpRequester } from "../layer2/requesters.ts"
 import type { ArpNdpRequestCountsReply, Layer2Command } from "../layer2/messages.ts"
 import { failAllProbes, sleepOnActorClock, toProbeSuccess } from "./context.ts"
@@ -17,11 +17,7 @@ const answerWithinMs = 500
 export async function readNeighborRequestStats<Message>(
   layer2: ActorRef<Layer2Command>,
   probeNames: readonly NeighborRequestStatsProbeName[],
-  {
-    known,
-    members,
-    nodes,
-  }: Pick<ServiceDiagnosisDetails, "members" | "nodes"> & { readonly known: ServiceDiagnosisTarget },
+  { known, members, nodes }: Pick<ServiceDiagnosisDetails, "members" | "nodes"> & { readonly known: ServiceToDiagnose },
   context: Context<Message>,
 ): Promise<NodeProbeResults["answers"]> {
   if (probeNames.length === 0) return {}
@@ -49,7 +45,7 @@ export function listExternalClients(
   requesters: readonly RecentArpNdpRequester[],
   members: ServiceDiagnosisDetails["members"],
   nodes: ServiceDiagnosisDetails["nodes"],
-): readonly ObservedClient[] {
+): readonly ObservedArpNdpClient[] {
   const macs = new Set([...members.values()].flatMap(({ nodeMeta }) => nodeMeta?.macs ?? []))
   const addresses = new Set<string>([
     ...[...members.values()].map(({ address }) => address),

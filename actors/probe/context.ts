@@ -17,7 +17,7 @@ import type { ServiceProbeTargets } from "./messages.ts"
 import type { ProbeRateLimiter } from "./request-budget.ts"
 
 /** The input that every probe of `troupe diagnose` gets. */
-export interface ProbeContext {
+export interface DiagnosticProbeContext {
   readonly environment: ActorEnvironment
   readonly host: HostNetworkReader
   readonly budget: ProbeRateLimiter

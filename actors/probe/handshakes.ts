@@ -1,4 +1,4 @@
-import type { ConnectionAttempt, PortProbeResult, ProbeResult } from "../../diagnosis/observations.ts"
+import type { ConnectionProbeResult, PortProbeResult, ProbeResult } from "../../diagnosis/observations.ts"
 import { formatMac } from "../../protocols/ethernet/mac.ts"
 import { getIpFamily, type Ip } from "../../protocols/ip.ts"
 import { type PortProbeResponse, decodePortProbeResponse, type TcpFlow } from "../../protocols/tcp/answer.ts"
@@ -6,7 +6,7 @@ import { buildEmptyUdpFrame, type TcpSegment, buildTcpFrame } from "../../protoc
 import type { NetworkError, PacketSocket, ActorEnvironment } from "../../supervision/environment.ts"
 import {
   type ProbeNetworkInterface,
-  type ProbeContext,
+  type DiagnosticProbeContext,
   toProbeFailureFromErrno,
   toProbeSuccess,
   roundMs,
@@ -33,8 +33,8 @@ export interface HandshakeProbeTarget {
   readonly mac: Uint8Array
 }
 
-export interface HandshakeProbeResult extends Omit<ConnectionAttempt, "outcome"> {
-  readonly outcome: ConnectionAttempt["outcome"] | "looped-back"
+export interface HandshakeProbeResult extends Omit<ConnectionProbeResult, "outcome"> {
+  readonly outcome: ConnectionProbeResult["outcome"] | "looped-back"
   /** The source MAC of the response. */
   readonly mac?: string
 }
@@ -144,7 +144,7 @@ export function openHandshakeProber(
 export async function probePorts(
   link: ProbeNetworkInterface,
   { source, destination, mac }: Pick<HandshakeProbeTarget, "destination" | "mac"> & { readonly source: Ip | undefined },
-  { environment, subject }: ProbeContext,
+  { environment, subject }: DiagnosticProbeContext,
 ): Promise<ProbeResult<readonly Omit<PortProbeResult, "mac">[]>> {
   const targets = subject.ports.map((port) => ({ ...port, address: destination, interface: link.name }))
   if (source === undefined)

@@ -1,8 +1,8 @@
 import type { ProbeObservationsByName, ProbeResult, NodeProbeResults } from "../../diagnosis/observations.ts"
 import type { Actor, Context } from "../../supervision/actor.ts"
 import { formatThrownError } from "../../supervision/describe.ts"
-import { compileInterfacePattern, type InterfaceNamePattern } from "../layer2/selection.ts"
-import { failAllProbes, toProbeFailure, listProbeInterfaces, type ProbeContext } from "./context.ts"
+import { compileInterfaceNamePattern, type InterfaceNamePattern } from "../layer2/selection.ts"
+import { failAllProbes, toProbeFailure, listProbeInterfaces, type DiagnosticProbeContext } from "./context.ts"
 import type { ProbeThreadRequest, ProbeThreadProbeName } from "./messages.ts"
 import { probeAddressResolution } from "./probes/answerers.ts"
 import { probeEndpoints } from "./probes/endpoints.ts"
@@ -26,7 +26,7 @@ interface ObserverState {
 
 const probesByName: {
   readonly [Name in ProbeThreadProbeName]: (
-    context: ProbeContext,
+    context: DiagnosticProbeContext,
   ) => ProbeResult<ProbeObservationsByName[Name]> | Promise<ProbeResult<ProbeObservationsByName[Name]>>
 } = {
   interfaces: probeInterfaces,
@@ -43,7 +43,7 @@ const probesByName: {
 export const probeThreadActor: Actor<ProbeThreadActorConfig, ObserverState, ProbeThreadRequest> = {
   kind: "observer",
   start({ excludeInterfaces }, { environment }) {
-    const exclude = compileInterfacePattern("excludeInterfaces", excludeInterfaces)
+    const exclude = compileInterfaceNamePattern("excludeInterfaces", excludeInterfaces)
     return { exclude: exclude.ok ? exclude.value : undefined, budget: new ProbeRateLimiter(environment.timers) }
   },
   receive(state, message, context) {
@@ -66,12 +66,12 @@ async function runProbes(
     return failAllProbes(message.probeNames, "the probe thread cannot read this node's routes and network settings")
   if (!interfaces.ok) return failAllProbes(message.probeNames, interfaces.error.message)
   const links = listProbeInterfaces(interfaces.value, exclude)
-  const context: ProbeContext = { environment, host, budget, subject: message.subject, links }
+  const context: DiagnosticProbeContext = { environment, host, budget, subject: message.subject, links }
   const running = message.probeNames.map(async (name) => [name, await runProbe(name, context)] as const)
   return Object.fromEntries(await Promise.all(running))
 }
 
-async function runProbe(name: ProbeThreadProbeName, context: ProbeContext): Promise<ProbeResult<unknown>> {
+async function runProbe(name: ProbeThreadProbeName, context: DiagnosticProbeContext): Promise<ProbeResult<unknown>> {
   try {
     return await probesByName[name](context)
   } catch (error) {

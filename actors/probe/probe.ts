@@ -2,7 +2,7 @@ import type { NodeProbeResults, ProbeRequestOptions, ProbeName } from "../../dia
 import type { Actor, Context, ThreadEntryPoint } from "../../supervision/actor.ts"
 import { formatThrownError } from "../../supervision/describe.ts"
 import type { ActorRef } from "../../supervision/reference.ts"
-import type { ServiceDiagnosisDetails, ServiceDiagnosisTarget } from "../announcer/service-details.ts"
+import type { ServiceDiagnosisDetails, ServiceToDiagnose } from "../announcer/service-details.ts"
 import type { AnnouncerCommand } from "../announcer/messages.ts"
 import type { Layer2Command } from "../layer2/messages.ts"
 import type { BgpPeerManagerCommand, BgpPeeringStatus } from "../peers/messages.ts"
@@ -36,7 +36,7 @@ interface ProbeState {
 }
 
 type KnownServiceDetails = Omit<ServiceDiagnosisDetails, "known"> & {
-  readonly known: ServiceDiagnosisTarget
+  readonly known: ServiceToDiagnose
   readonly targets: ProbeRequestOptions
 }
 

@@ -4,7 +4,7 @@ import { getIpFamily, type Ip, ipFromBytes, parseIp } from "../../protocols/ip.t
 import { decodeNdpIpMacBinding, buildNeighborSolicitationFrame } from "../../protocols/ndp/claim.ts"
 import { parsePrefix, prefixContains } from "../../protocols/prefix.ts"
 import type { NetworkError, PacketSocket, ActorEnvironment } from "../../supervision/environment.ts"
-import { type ProbeNetworkInterface, type ProbeContext, sleepOnActorClock } from "./context.ts"
+import { type ProbeNetworkInterface, type DiagnosticProbeContext, sleepOnActorClock } from "./context.ts"
 import type { Result } from "../../common/result.ts"
 
 export interface NeighborReply {
@@ -27,13 +27,13 @@ const unspecified = "0.0.0.0" as Ip
 export class NeighborResolver {
   readonly #link: ProbeNetworkInterface
   readonly #environment: ActorEnvironment
-  readonly #budget: ProbeContext["budget"]
+  readonly #budget: DiagnosticProbeContext["budget"]
   readonly #socket: PacketSocket
   readonly replies: NeighborReply[]
 
   constructor(
     link: ProbeNetworkInterface,
-    { environment, budget }: ProbeContext,
+    { environment, budget }: DiagnosticProbeContext,
     socket: PacketSocket,
     replies: NeighborReply[],
   ) {
@@ -51,10 +51,13 @@ export class NeighborResolver {
    */
   async request(target: Ip, to?: string, hasSender = false): Promise<SentNeighborRequest> {
     const { mac } = this.#link
-    const [own, destination] = [findSourceAddress(this.#link, target), to === undefined ? undefined : parseMac(to)]
+    const [own, destination] = [
+      findOwnAddressInSameSubnet(this.#link, target),
+      to === undefined ? undefined : parseMac(to),
+    ]
     const isIpv6 = getIpFamily(target) === "ipv6"
     const sender = isIpv6
-      ? (own ?? findSourceAddress(this.#link, linkLocal))
+      ? (own ?? findOwnAddressInSameSubnet(this.#link, linkLocal))
       : ((hasSender ? own : undefined) ?? unspecified)
     if (sender === undefined) throw new Error(`${this.#link.name} has no IPv6 address`)
     await this.#budget.acquire()
@@ -78,7 +81,7 @@ export class NeighborResolver {
 export function openNeighborResolver(
   link: ProbeNetworkInterface,
   family: "ipv4" | "ipv6",
-  context: ProbeContext,
+  context: DiagnosticProbeContext,
 ): Result<NeighborResolver, NetworkError> {
   const { environment } = context
   const replies: NeighborReply[] = []
@@ -116,7 +119,7 @@ const resolveTimeoutMs = 200
 export async function resolveMac(
   link: ProbeNetworkInterface,
   target: Ip,
-  context: ProbeContext,
+  context: DiagnosticProbeContext,
 ): Promise<string | undefined> {
   const opened = openNeighborResolver(link, getIpFamily(target), context)
   if (!opened.ok) throw new Error(opened.error.message)
@@ -142,7 +145,7 @@ const linkLocal = "fe80::1" as Ip
 const maxReplies = 1_000
 
 /** Returns the link's address in the subnet of `target`, if it has one. */
-export const findSourceAddress = (
+export const findOwnAddressInSameSubnet = (
   { addresses }: Pick<ProbeNetworkInterface, "addresses">,
   target: Ip,
 ): Ip | undefined =>

@@ -6,12 +6,12 @@ import type { BgpSessionReport } from "../session/messages.ts"
 import {
   toProbeFailure,
   type ProbeNetworkInterface,
-  type ProbeContext,
+  type DiagnosticProbeContext,
   toProbeFailureFromErrno,
   toProbeSuccess,
   maxNeighborEntriesToRead,
 } from "./context.ts"
-import { findSourceAddress, resolveMac } from "./resolver.ts"
+import { findOwnAddressInSameSubnet, resolveMac } from "./resolver.ts"
 
 /** The egress interface and next hop towards a BGP peer. */
 export interface NextHopToBgpPeer {
@@ -24,7 +24,7 @@ export interface NextHopToBgpPeer {
 /** Looks up the route to a BGP peer in the kernel. Sends no packets. */
 export function findNextHopToBgpPeer(
   { transport, address }: Pick<BgpSessionReport, "transport" | "address">,
-  { host, links }: Pick<ProbeContext, "host" | "links">,
+  { host, links }: Pick<DiagnosticProbeContext, "host" | "links">,
 ): ProbeResult<NextHopToBgpPeer> {
   const peer = parseIp(transport.remote.address) ?? parseIp(address)
   if (peer === undefined) return toProbeFailure("not-known", "the address of the BGP peer is not known yet")
@@ -43,7 +43,7 @@ export function findNextHopToBgpPeer(
 /** Resolves the MAC of the peer or its gateway, from the neighbor table if possible. */
 export async function resolveNextHopMac(
   { link, peer, gateway }: NextHopToBgpPeer,
-  context: ProbeContext,
+  context: DiagnosticProbeContext,
 ): Promise<ProbeResult<Uint8Array>> {
   const near = gateway ?? peer
   const neighbors = context.host.neighbors(maxNeighborEntriesToRead)
@@ -60,7 +60,7 @@ export async function resolveNextHopMac(
 
 /** Selects a source address: one in the subnet of `target`, or else any that is not link-local. */
 export const selectSourceAddress = (link: ProbeNetworkInterface, family: IpFamily, target: Ip): Ip | undefined =>
-  (getIpFamily(target) === family ? findSourceAddress(link, target) : undefined) ??
+  (getIpFamily(target) === family ? findOwnAddressInSameSubnet(link, target) : undefined) ??
   link.addresses
     .filter(({ tentative }) => !tentative)
     .flatMap(({ address }) => parseIp(address) ?? [])

@@ -1,7 +1,7 @@
 import { type IpFamily, getIpFamily, type Ip, parseIp, isIpv6LinkLocal } from "../../protocols/ip.ts"
 import type { ProbeNetworkInterface } from "./context.ts"
 import type { AnnouncingNode } from "./messages.ts"
-import { findSourceAddress } from "./resolver.ts"
+import { findOwnAddressInSameSubnet } from "./resolver.ts"
 
 const maxLinks = 4
 
@@ -21,7 +21,7 @@ export function selectProbeInterfaces(
     (link) => link.canAnnounce && (family === "ipv4" || link.addresses.some((own) => own.address.includes(":"))),
   )
   const named = eligible.filter(({ name }) => leader?.interfaces?.includes(name) ?? true)
-  const inSubnet = [...named, ...eligible].find((link) => findSourceAddress(link, address) !== undefined)
+  const inSubnet = [...named, ...eligible].find((link) => findOwnAddressInSameSubnet(link, address) !== undefined)
   if (inSubnet !== undefined) return [inSubnet]
   if (leader === undefined) return []
   const shared = named.filter((link) => findLeaderAddress(link, family, leader) !== undefined)
@@ -38,4 +38,4 @@ export const findLeaderAddress = (
 ): Ip | undefined =>
   leader?.addresses
     .flatMap((text) => parseIp(text) ?? [])
-    .find((ip) => getIpFamily(ip) === family && findSourceAddress(link, ip) !== undefined)
+    .find((ip) => getIpFamily(ip) === family && findOwnAddressInSameSubnet(link, ip) !== undefined)

@@ -1,6 +1,6 @@
 import { omitUndefined } from "../../common/omit-undefined.ts"
 import type { ProbeRequestOptions } from "../../diagnosis/observations.ts"
-import type { ServiceDiagnosisDetails, ServiceDiagnosisTarget } from "../announcer/service-details.ts"
+import type { ServiceDiagnosisDetails, ServiceToDiagnose } from "../announcer/service-details.ts"
 import type { BgpSessionReport } from "../session/messages.ts"
 import type { EndpointProbeTarget, AnnouncingNode, ServiceProbeTargets } from "./messages.ts"
 
@@ -11,7 +11,7 @@ const maxPorts = 128
 
 /** Collects the addresses, ports, endpoints and peers that may be probed for one Service. */
 export function buildServiceProbeTargets(
-  known: ServiceDiagnosisTarget,
+  known: ServiceToDiagnose,
   { members, nodes }: Pick<ServiceDiagnosisDetails, "members" | "nodes">,
   sessions: readonly BgpSessionReport[],
   nodeName: string,
@@ -37,7 +37,7 @@ export function buildServiceProbeTargets(
 }
 
 function findAnnouncingNode(
-  known: ServiceDiagnosisTarget,
+  known: ServiceToDiagnose,
   { leader: node = known.leader, interfaces }: ProbeRequestOptions,
   members: ServiceDiagnosisDetails["members"],
   nodes: ServiceDiagnosisDetails["nodes"],

@@ -3,14 +3,14 @@ import { type ClusterApi, maxServiceProblemsPerReport, type DetectedServiceProbl
 import type { Log } from "../../supervision/actor.ts"
 
 /** The last ServiceReport that was written. */
-export interface LastServiceReport {
+export interface LastWrittenServiceReport {
   readonly findings: readonly DetectedServiceProblem[]
   readonly atMs: number
   /** The number of Service problems that did not fit into the ServiceReport. */
   readonly omittedCount: number
 }
 
-export const initialLastServiceReport: LastServiceReport = {
+export const initialLastWrittenServiceReport: LastWrittenServiceReport = {
   findings: [],
   atMs: Number.NEGATIVE_INFINITY,
   omittedCount: 0,
@@ -21,10 +21,10 @@ const repeatReportMs = 15_000
 
 /** Writes the Services' problems to this node's ServiceReport when they change, and every 15 seconds while there are any. */
 export function writeServiceReportIfDue(
-  lastReport: LastServiceReport,
+  lastReport: LastWrittenServiceReport,
   allProblems: readonly DetectedServiceProblem[],
   { self, nowMs, api, log }: ReportContext,
-): LastServiceReport {
+): LastWrittenServiceReport {
   const findings = allProblems.slice(0, maxServiceProblemsPerReport)
   const omittedCount = allProblems.length - findings.length
   if (omittedCount > 0 && lastReport.omittedCount === 0)

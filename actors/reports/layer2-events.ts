@@ -1,6 +1,6 @@
 import { describeNodeFailureCause } from "../../cluster/liveness/silence.ts"
 import type { Layer2OwnershipEvent } from "../layer2/messages.ts"
-import { describeGossipSplitBrain } from "./split-texts.ts"
+import { describeSplitBrainSeenByGossip } from "./split-texts.ts"
 
 /** A Kubernetes Event for the Services that have `ip`. */
 export interface Layer2KubernetesEvent {
@@ -24,7 +24,7 @@ export function toLayer2KubernetesEvent(
     }
     case "split-brain": {
       const { ip, node: other, mac } = event
-      const message = describeGossipSplitBrain(node, { ip, node: other, mac, interface: name, ownMac: own })
+      const message = describeSplitBrainSeenByGossip(node, { ip, node: other, mac, interface: name, ownMac: own })
       return { ip, type: "Warning", reason: "splitBrain", message }
     }
     case "conflict": {

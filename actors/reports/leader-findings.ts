@@ -11,7 +11,7 @@ import { reachableCondition } from "../../decisions/service-conditions.ts"
 import type { AnnounceableService, Layer2NetworkState } from "./messages.ts"
 
 /** This node's ARP and NDP counters for each Service, sampled when the Service was first reported unreachable. */
-export type Layer2RequestCounterBaselines = ReadonlyMap<ServiceKey, CounterSample>
+export type ArpNdpCounterBaselinesByService = ReadonlyMap<ServiceKey, CounterSample>
 
 interface CounterSample {
   readonly atMs: number
@@ -34,12 +34,12 @@ export const isServiceReportedUnreachable = (service: AnnounceableService | unde
  * whether the requests or the replies are lost.
  */
 export function diagnoseUnreachableServices(
-  previousBaselines: Layer2RequestCounterBaselines,
+  previousBaselines: ArpNdpCounterBaselinesByService,
   unreachable: ReadonlyMap<ServiceKey, AnnounceableService>,
   { counters }: Pick<Layer2NetworkState, "counters">,
   self: string,
   nowMs: number,
-): { readonly baselines: Layer2RequestCounterBaselines; readonly findings: readonly DetectedServiceProblem[] } {
+): { readonly baselines: ArpNdpCounterBaselinesByService; readonly findings: readonly DetectedServiceProblem[] } {
   const sum = (counts: Readonly<Record<string, number>>, ips: readonly string[]) =>
     ips.reduce((total, ip) => total + (counts[ip] ?? 0), 0)
   const baselines = new Map<ServiceKey, CounterSample>()

@@ -17,11 +17,11 @@ export type SpeakerStatusReporterCommand =
 /** An update of the Services that this node may announce. */
 export interface AnnounceableServicesUpdate {
   readonly kind: "services"
-  readonly update: DesiredStateUpdate<AnnounceableServicesMetadata, ServiceKey, AnnounceableService>
+  readonly update: DesiredStateUpdate<AnnounceableServicesUpdateHeader, ServiceKey, AnnounceableService>
 }
 
 /** The header of an `AnnounceableServicesUpdate`, which applies to all Services. */
-export interface AnnounceableServicesMetadata {
+export interface AnnounceableServicesUpdateHeader {
   /**
    * True once the announcer has sent its address table to the layer 2 thread. Until then, no ServiceL2Status is changed,
    * because the thread may still answer for the addresses of an older table.

@@ -11,11 +11,11 @@ import {
   listSplitBrainServiceProblems,
 } from "./split-brains.ts"
 import {
-  type Layer2RequestCounterBaselines,
+  type ArpNdpCounterBaselinesByService,
   isServiceReportedUnreachable,
   diagnoseUnreachableServices,
 } from "./leader-findings.ts"
-import { initialLastServiceReport, type LastServiceReport, writeServiceReportIfDue } from "./findings.ts"
+import { initialLastWrittenServiceReport, type LastWrittenServiceReport, writeServiceReportIfDue } from "./findings.ts"
 import type { AnnounceableService, Layer2NetworkState, SpeakerStatusReporterCommand } from "./messages.ts"
 import { AnnouncementStatusTracker } from "./service-statuses.ts"
 import {
@@ -24,7 +24,7 @@ import {
   findServicesWithoutBgpSession,
   updateBgpSessionOutages,
 } from "./sessions.ts"
-import { describeWitnessSplitBrain } from "./split-texts.ts"
+import { describeSplitBrainSeenByWitness } from "./split-texts.ts"
 import { findServicesWithoutArpOrNdpReply } from "./no-reply.ts"
 import { toLayer2KubernetesEvent, type Layer2KubernetesEvent } from "./layer2-events.ts"
 
@@ -46,10 +46,10 @@ interface ReportsState {
   readonly withoutSession: readonly DetectedServiceProblem[]
   readonly sessionsCheckedMs: number
   readonly splits: SplitBrainRecords
-  readonly reported: LastServiceReport
+  readonly reported: LastWrittenServiceReport
   /** The Services that this node announces and that are reported unreachable. */
   readonly unreachable: Map<ServiceKey, AnnounceableService>
-  readonly baselines: Layer2RequestCounterBaselines
+  readonly baselines: ArpNdpCounterBaselinesByService
   readonly startedMs: number
   /** The time at which this actor last checked the Services for problems. */
   readonly checkedMs: number
@@ -97,7 +97,7 @@ export const speakerStatusReporterActor: Actor<SpeakerStatusReporterConfig, Repo
     withoutSession: [],
     sessionsCheckedMs: Number.NEGATIVE_INFINITY,
     splits: new Map(),
-    reported: initialLastServiceReport,
+    reported: initialLastWrittenServiceReport,
     unreachable: new Map(),
     baselines: new Map(),
     startedMs: environment.clock.monotonicMs(),
@@ -193,7 +193,7 @@ function onNetworkState(
     (conflict) => conflict.ownEpoch !== undefined && !known.has(getConflictKey(conflict)),
   )
   for (const conflict of changes) {
-    const message = describeWitnessSplitBrain(config.nodeName, networkState.macs, conflict)
+    const message = describeSplitBrainSeenByWitness(config.nodeName, networkState.macs, conflict)
     recordEvent(state, { ip: conflict.ip, type: "Warning", reason: "splitBrain", message })
   }
   return scheduleCheck({ ...state, networkState }, context)

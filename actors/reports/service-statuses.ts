@@ -4,16 +4,16 @@ import type { DesiredServiceStatuses } from "../../config/cluster-api.ts"
 import type { ServiceKey } from "../../config/facts.ts"
 import type { Context } from "../../supervision/actor.ts"
 import { DesiredStateReplica } from "../../supervision/desired-state.ts"
-import type { DesiredPeersWithoutRoutes, DesiredPeersUpdate, RoutesForPrefix } from "../session/messages.ts"
-import type { AnnounceableService, AnnounceableServicesMetadata, AnnounceableServicesUpdate } from "./messages.ts"
+import type { DesiredPeersWithoutRoutes, DesiredPeersUpdate, AdvertisedRoutesForPrefix } from "../session/messages.ts"
+import type { AnnounceableService, AnnounceableServicesUpdateHeader, AnnounceableServicesUpdate } from "./messages.ts"
 
 type Kind = DesiredServiceStatuses["kind"]
 type Sender = Pick<Context<never>, "send">
 
 /** Keeps a copy of this node's Services and BGP routes, and derives the ServiceL2Status and ServiceBGPStatus objects from it. */
 export class AnnouncementStatusTracker {
-  readonly #services = new DesiredStateReplica<AnnounceableServicesMetadata, ServiceKey, AnnounceableService>()
-  readonly #routes = new DesiredStateReplica<DesiredPeersWithoutRoutes, string, RoutesForPrefix>()
+  readonly #services = new DesiredStateReplica<AnnounceableServicesUpdateHeader, ServiceKey, AnnounceableService>()
+  readonly #routes = new DesiredStateReplica<DesiredPeersWithoutRoutes, string, AdvertisedRoutesForPrefix>()
   readonly #byAddress = new ObjectNamesByKeyIndex<string>()
   readonly #byPrefix = new ObjectNamesByKeyIndex<string>()
   readonly #dirty = new Set<ServiceKey>()

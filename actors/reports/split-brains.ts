@@ -3,7 +3,11 @@ import type { ServiceKey } from "../../config/facts.ts"
 import type { Layer2OwnershipEvent } from "../layer2/messages.ts"
 import { splitBrainCondition } from "../../decisions/service-conditions.ts"
 import type { AnnounceableService, Layer2NetworkState } from "./messages.ts"
-import { describeWitnessSplitBrain, describeGossipSplitBrain, type SplitBrainRecord } from "./split-texts.ts"
+import {
+  describeSplitBrainSeenByWitness,
+  describeSplitBrainSeenByGossip,
+  type SplitBrainRecord,
+} from "./split-texts.ts"
 
 /** The current split brains, by reason, address and node. */
 export type SplitBrainRecords = ReadonlyMap<string, SplitBrainRecord>
@@ -25,7 +29,7 @@ export function recordSplitBrain(
 ): SplitBrainRecords {
   if (event.kind === "split-brain") {
     const { ip, node, mac } = event
-    const message = describeGossipSplitBrain(self, { ip, node, mac, interface: name, ownMac })
+    const message = describeSplitBrainSeenByGossip(self, { ip, node, mac, interface: name, ownMac })
     return addSplits(splitBrains, [{ ip, node, reason: "GossipSplit", message, lastSeenMs: nowMs }])
   }
   if (event.kind !== "contested" && event.kind !== "yielded") return splitBrains
@@ -56,7 +60,13 @@ export function refreshSplitBrainRecords(
     if (conflict.ownEpoch === undefined) return []
     const { ip, node } = conflict
     return [
-      { ip, node, reason: "BothAnnounce", message: describeWitnessSplitBrain(self, macs, conflict), lastSeenMs: nowMs },
+      {
+        ip,
+        node,
+        reason: "BothAnnounce",
+        message: describeSplitBrainSeenByWitness(self, macs, conflict),
+        lastSeenMs: nowMs,
+      },
     ]
   })
   const yieldedAddresses = new Set(yielded)

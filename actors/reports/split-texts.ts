@@ -20,14 +20,14 @@ interface ObservedClaim {
 }
 
 /** Builds the Event and condition message for a node that still announces an address although gossip considers it dead. */
-export const describeGossipSplitBrain = (
+export const describeSplitBrainSeenByGossip = (
   self: string,
   { ip, node, mac, interface: name, ownMac }: ObservedClaim,
 ): string =>
   `split brain: node "${node}" announces ${ip} on ${name} with MAC ${mac}, although node "${self}" (${ownMac}) considers it dead`
 
 /** Builds the Event and condition message for a split brain that the witness (an external store) detected. */
-export const describeWitnessSplitBrain = (
+export const describeSplitBrainSeenByWitness = (
   self: string,
   ownMacs: readonly string[],
   { ip, node, macs, epoch, ownEpoch }: SplitBrainWitnessConflict,

@@ -2,22 +2,22 @@ import { omitUndefined } from "../../common/omit-undefined.ts"
 import { routeRefreshSubtype } from "../../protocols/bgp/iana.ts"
 import { afiSafiByFamily } from "../../protocols/bgp/family.ts"
 import {
-  diffRibOut,
+  diffAdjRibOut,
   type OutgoingBgpUpdate,
   buildBgpUpdates,
   type UnadvertisableRoute,
-  type OutgoingUpdateParameters,
-  type RibOutSnapshot,
+  type BgpUpdateEncodingParameters,
+  type AdjRibOutSnapshot,
 } from "../../protocols/bgp/rib-out.ts"
-import { routeNeedsResendMarker } from "../../protocols/bgp/rib-view.ts"
+import { resendRouteMarker } from "../../protocols/bgp/rib-view.ts"
 import { buildEndOfRib } from "../../protocols/bgp/update.ts"
 import type { IpFamily } from "../../protocols/ip.ts"
 import type { BgpConnection } from "./connection.ts"
-import type { RouteGroup } from "./messages.ts"
+import type { BgpRouteGroup } from "./messages.ts"
 
 /** Routes sent to this peer, and pending UPDATEs (RFC 4271 §3.2). Exists while the session is established. */
 export interface AdjRibOut {
-  readonly context: OutgoingUpdateParameters
+  readonly context: BgpUpdateEncodingParameters
   /**
    * Maps each sent prefix to a string that identifies its path attributes. The map is mutated in place, because copying it for
    * each UPDATE would be too slow.
@@ -40,12 +40,12 @@ export interface AdjRibOut {
   /** The number of prefixes that should be advertised to the peer, including those that cannot be advertised. */
   readonly wanted: number
   /** A snapshot of the routes that the peer will have once all `pending` UPDATEs are sent. */
-  readonly baseline?: RibOutSnapshot
+  readonly baseline?: AdjRibOutSnapshot
   /** A snapshot of the routes from the last time that all UPDATEs had been sent. New UPDATEs are computed against it. */
-  readonly sentBaseline?: RibOutSnapshot
+  readonly sentBaseline?: AdjRibOutSnapshot
 }
 
-export interface SentBgpUpdateBatchResult {
+export interface SendUpdateBatchResult {
   readonly ribOut: AdjRibOut
   readonly updatesSent: number
   /** True if UPDATEs remain for another batch. */
@@ -55,7 +55,7 @@ export interface SentBgpUpdateBatchResult {
 /** The number of UPDATEs in a batch, about 250 KB. Other sessions of the thread run between batches. */
 const updatesPerBatch = 64
 
-export const createAdjRibOut = (context: OutgoingUpdateParameters, endOfRibDue: readonly IpFamily[]): AdjRibOut => ({
+export const createAdjRibOut = (context: BgpUpdateEncodingParameters, endOfRibDue: readonly IpFamily[]): AdjRibOut => ({
   context,
   sent: new Map(),
   isBlocked: false,
@@ -67,9 +67,9 @@ export const createAdjRibOut = (context: OutgoingUpdateParameters, endOfRibDue: 
 })
 
 /** Sets the desired routes, and recomputes the pending UPDATEs from the routes already sent. */
-export function setRoutesToAdvertise(ribOut: AdjRibOut, routes: readonly RouteGroup[]): AdjRibOut {
+export function setRoutesToAdvertise(ribOut: AdjRibOut, routes: readonly BgpRouteGroup[]): AdjRibOut {
   const { context, sent } = ribOut
-  const diff = diffRibOut(routes, sent, context, ribOut.sentBaseline)
+  const diff = diffAdjRibOut(routes, sent, context, ribOut.sentBaseline)
   const { refused, wanted, baseline } = diff
   return omitUndefined({
     ...ribOut,
@@ -93,7 +93,7 @@ export function markRoutesForRefresh(
 ): AdjRibOut {
   const { sent, refreshEndDue } = ribOut
   for (const prefix of sent.keys())
-    if (prefix.includes(":") === (family === "ipv6")) sent.set(prefix, routeNeedsResendMarker)
+    if (prefix.includes(":") === (family === "ipv6")) sent.set(prefix, resendRouteMarker)
   const { sentBaseline: _, ...rest } = ribOut
   if (!isEnhanced) return rest
   connection.send({ kind: "route-refresh", ...afiSafiByFamily[family], subtype: routeRefreshSubtype.begin })
@@ -101,7 +101,7 @@ export function markRoutesForRefresh(
 }
 
 /** Sends one batch of pending UPDATEs. Stops early if the socket's buffer is full. */
-export function sendUpdateBatch(ribOut: AdjRibOut, connection: BgpConnection): SentBgpUpdateBatchResult {
+export function sendUpdateBatch(ribOut: AdjRibOut, connection: BgpConnection): SendUpdateBatchResult {
   const { pending, sent, endOfRibDue, refreshEndDue } = ribOut
   if (pending === undefined || ribOut.isBlocked) return { ribOut, updatesSent: 0, hasMore: false }
   let updatesSent = 0

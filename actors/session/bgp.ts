@@ -12,11 +12,11 @@ import type {
   BfdStatesByBgpPeer,
   BgpSessionReport,
 } from "./messages.ts"
-import { type KernelRoutesReportMessage, kernelRoutesActor, type KernelRoutesMessage } from "./kernel-routes.ts"
+import { type KernelRoutesReportMessage, kernelRoutesActor, type KernelRoutesActorMessage } from "./kernel-routes.ts"
 import type { ImportedPeerRoutes } from "./kernel-plan.ts"
 import type { BgpListenerReportMessage } from "./listener.ts"
 import { type BgpListenersById, reconcileBgpListeners } from "./listeners.ts"
-import { emptyRoutesReport } from "./routes-report.ts"
+import { emptyAdvertisedRoutesReport } from "./routes-report.ts"
 import { bgpPeerActor } from "./peer.ts"
 import type { BgpPeerActorMessage, BgpPeerActorEvent } from "./peer-state.ts"
 import { DesiredBgpPeerTable } from "./peer-table.ts"
@@ -67,7 +67,7 @@ interface BgpState {
   readonly listeners: BgpListenersById
   readonly advertisers: RouterAdvertisersByInterface
   /** The actor that installs imported routes. Absent if this thread does not change the kernel's routing. */
-  readonly kernel?: { readonly ref: ActorRef<KernelRoutesMessage>; readonly report?: KernelRoutesReport }
+  readonly kernel?: { readonly ref: ActorRef<KernelRoutesActorMessage>; readonly report?: KernelRoutesReport }
   readonly paths: BfdStatesByBgpPeer
   readonly subscribers: readonly ActorRef<BgpReport>[]
   readonly lastReportMs: number
@@ -123,7 +123,7 @@ export const bgpActor: Actor<BgpActorConfig, BgpState, Message> = {
       case "routes": {
         const entry = state.peers.get(message.name)
         if (entry?.isAlive === true) context.send(entry.ref, { kind: "routes", replyTo: message.replyTo })
-        else context.send(message.replyTo, emptyRoutesReport)
+        else context.send(message.replyTo, emptyAdvertisedRoutesReport)
         return state
       }
       case "subscribe":
@@ -186,7 +186,7 @@ function setPeers(state: BgpState, desired: readonly DesiredBgpPeer[], context: 
  * Starts the actor that installs imported routes in the kernel. The colon in its ID avoids a clash with the name of a
  * BGPPeer.
  */
-const spawnKernel = (context: BgpContext): ActorRef<KernelRoutesMessage> =>
+const spawnKernel = (context: BgpContext): ActorRef<KernelRoutesActorMessage> =>
   context.spawn({
     id: "kernel:routes",
     actor: kernelRoutesActor,

@@ -1,15 +1,15 @@
 import type { PeerRouteImportSettings } from "../../config/snapshot.ts"
 import { ceaseSubcode, bgpErrorCode } from "../../protocols/bgp/iana.ts"
 import { afiSafiByFamily } from "../../protocols/bgp/family.ts"
-import { parsePrefixRange } from "../../protocols/bgp/import-filter.ts"
+import { parsePrefixFilter } from "../../protocols/bgp/import-filter.ts"
 import type { NegotiatedBgpParameters } from "../../protocols/bgp/negotiation.ts"
 import { type BgpNotification, createNotification } from "../../protocols/bgp/notification.ts"
 import {
-  createRibIn,
+  createAdjRibIn,
   type RouteImportContext,
   type RouteImportPolicy,
   type RejectedRouteCounts,
-  type RibIn,
+  type AdjRibIn,
 } from "../../protocols/bgp/rib-in.ts"
 import { encodeUint16, encodeUint32 } from "../../protocols/bgp/writer.ts"
 import { omitUndefined } from "../../common/omit-undefined.ts"
@@ -23,7 +23,7 @@ export interface RouteImportState {
   readonly policy: RouteImportPolicy
   readonly context: RouteImportContext
   /** The imported routes. Mutated in place. */
-  readonly rib: RibIn
+  readonly rib: AdjRibIn
   readonly publication: { isDue: boolean }
 }
 
@@ -38,7 +38,7 @@ export function createRouteImportState(
   rejected: RejectedRouteCounts,
 ): RouteImportState | undefined {
   if (settings === undefined) return undefined
-  const ranges = settings.prefixes.map((text) => parsePrefixRange(text))
+  const ranges = settings.prefixes.map((text) => parsePrefixFilter(text))
   return {
     settings,
     policy: { accept: ranges.flatMap((range) => (range.ok ? [range.value] : [])), maximum: settings.maximum },
@@ -49,7 +49,7 @@ export function createRouteImportState(
       families: negotiated.families,
       extendedNextHop: negotiated.extendedNextHop,
     },
-    rib: createRibIn(rejected),
+    rib: createAdjRibIn(rejected),
     publication: { isDue: false },
   }
 }

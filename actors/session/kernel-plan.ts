@@ -1,5 +1,5 @@
 import { selectBestPaths, type BestPathCandidate } from "../../protocols/bgp/best-path.ts"
-import type { ReceivedRoute } from "../../protocols/bgp/rib-in.ts"
+import type { ImportedBgpRoute } from "../../protocols/bgp/rib-in.ts"
 import { omitUndefined } from "../../common/omit-undefined.ts"
 import type { Ip } from "../../protocols/ip.ts"
 import { aggregatePrefixes } from "../../protocols/prefix-cover.ts"
@@ -29,7 +29,7 @@ export interface ImportedPeerRoutes {
   readonly peerRouterId: Ip
   /** Interface for link-local next hops. */
   readonly device?: string
-  readonly routes: readonly ReceivedRoute[]
+  readonly routes: readonly ImportedBgpRoute[]
 }
 
 /**
@@ -50,12 +50,12 @@ type NextHop = KernelRoute["nextHops"][number]
 export type NextHopResolver = (nextHop: string, device: string | undefined) => Result<NextHop, string>
 
 /** A set of kernel routes and policy rules, keyed by `toKernelRouteKey` and `toRoutingRuleKey`. */
-export interface KernelRoutingState {
+export interface KernelRoutesAndRules {
   readonly routes: ReadonlyMap<string, KernelRoute>
   readonly rules: ReadonlyMap<string, KernelRoutingRule>
 }
 
-export interface KernelRoutingPlan extends KernelRoutingState {
+export interface KernelRoutingPlan extends KernelRoutesAndRules {
   readonly unreachable: number
   /** The reason why the first unreachable next hop cannot be reached. Absent if all next hops are reachable. */
   readonly unreachableError?: string
@@ -146,9 +146,9 @@ const aggregateCidrs = (texts: readonly string[]): readonly string[] =>
  * Returns the changes that lead from `current` to `wanted`. Additions come before removals, so that there is a route at
  * every moment.
  */
-export function diffKernelRoutingState(
-  current: KernelRoutingState,
-  wanted: KernelRoutingState,
+export function diffKernelRoutesAndRules(
+  current: KernelRoutesAndRules,
+  wanted: KernelRoutesAndRules,
 ): readonly RoutingChange[] {
   const changes: RoutingChange[] = []
   for (const [key, route] of wanted.routes) {

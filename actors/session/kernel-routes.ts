@@ -7,7 +7,7 @@ import type { ActorRef } from "../../supervision/reference.ts"
 import type { KernelRoute, KernelRoutingRule, RoutingChange, KernelRoutingApi } from "../../supervision/environment.ts"
 import {
   type PolicyRoutingSourcePrefixes,
-  diffKernelRoutingState,
+  diffKernelRoutesAndRules,
   type KernelRoutingPlan,
   maxRoutingRules,
   type ImportedPeerRoutes,
@@ -18,7 +18,7 @@ import {
 } from "./kernel-plan.ts"
 import type { KernelRoutesReport } from "./messages.ts"
 
-export interface KernelRoutesConfig {
+export interface KernelRoutesActorConfig {
   readonly parent: ActorRef<KernelRoutesReportMessage>
 }
 
@@ -27,7 +27,7 @@ export interface KernelRoutesReportMessage {
   readonly report: KernelRoutesReport
 }
 
-export type KernelRoutesMessage =
+export type KernelRoutesActorMessage =
   /** Sets all imported routes, and the source prefixes that need policy routing rules. */
   | {
       readonly kind: "desired"
@@ -40,7 +40,7 @@ export type KernelRoutesMessage =
 
 /** The state of the kernel routes actor. It is mutated in place. */
 interface KernelRoutesState {
-  readonly config: KernelRoutesConfig
+  readonly config: KernelRoutesActorConfig
   /** Troupe's routes and rules as last known in the kernel. Undefined if they could not be read. */
   installed: { readonly routes: Map<string, KernelRoute>; readonly rules: Map<string, KernelRoutingRule> } | undefined
   desired:
@@ -55,7 +55,7 @@ interface KernelRoutesState {
   reported?: KernelRoutesReport
 }
 
-type KernelContext = Context<KernelRoutesMessage>
+type KernelContext = Context<KernelRoutesActorMessage>
 
 /** The debounce delay before routes are written to the kernel, because UPDATEs arrive in bursts. */
 const debounceMs = 20
@@ -68,7 +68,7 @@ const changesPerBatch = 512
 const verifyEveryMs = 3_000
 
 /** Reconciles imported routes and their policy rules with the kernel, including those that a previous process left. */
-export const kernelRoutesActor: Actor<KernelRoutesConfig, KernelRoutesState, KernelRoutesMessage> = {
+export const kernelRoutesActor: Actor<KernelRoutesActorConfig, KernelRoutesState, KernelRoutesActorMessage> = {
   kind: "kernel-routes",
   start(config, context) {
     const state: KernelRoutesState = {
@@ -107,7 +107,7 @@ export const kernelRoutesActor: Actor<KernelRoutesConfig, KernelRoutesState, Ker
   /** Removes Troupe's routes and rules from the kernel, because they would become stale. */
   stop({ installed }, { environment }) {
     if (installed === undefined) return
-    environment.routing?.apply(diffKernelRoutingState(installed, { routes: new Map(), rules: new Map() }))
+    environment.routing?.apply(diffKernelRoutesAndRules(installed, { routes: new Map(), rules: new Map() }))
   },
 }
 
@@ -149,7 +149,7 @@ function reconcile(state: KernelRoutesState, context: KernelContext): void {
   state.plan = plan
   state.failed = 0
   state.error = undefined
-  state.pending = [...diffKernelRoutingState(installed, plan)].reverse()
+  state.pending = [...diffKernelRoutesAndRules(installed, plan)].reverse()
   if (plan.unreachableError !== undefined) recordError(state, plan.unreachableError, context.log)
   if (plan.omittedRules > 0) {
     const error = `${plan.omittedRules} policy routing rules were skipped because the limit is ${maxRoutingRules}. Advertise aggregated prefixes to need fewer rules.`

@@ -25,14 +25,14 @@ export type BgpCommand =
  */
 export interface DesiredPeersUpdate {
   readonly kind: "peers-update"
-  readonly update: DesiredStateUpdate<DesiredPeersWithoutRoutes, string, RoutesForPrefix>
+  readonly update: DesiredStateUpdate<DesiredPeersWithoutRoutes, string, AdvertisedRoutesForPrefix>
 }
 
 /** The desired BGP sessions, without their routes. */
 export type DesiredPeersWithoutRoutes = readonly Omit<DesiredBgpPeer, "routes">[]
 
 /** The distinct routes that Services request for one prefix, ordered by the namespace and name of the Service. */
-export type RoutesForPrefix = readonly AdvertisedRoute[]
+export type AdvertisedRoutesForPrefix = readonly AdvertisedRoute[]
 
 /** A BGP session to run, with its routes. */
 export interface DesiredBgpPeer {
@@ -43,7 +43,7 @@ export interface DesiredBgpPeer {
    * The routes to advertise. A prefix that is in several groups gets the communities of all of them, and the other attributes
    * of the first group.
    */
-  readonly routes: readonly RouteGroup[]
+  readonly routes: readonly BgpRouteGroup[]
   /**
    * True if the node is drained. Removed routes are then first advertised with GRACEFUL_SHUTDOWN (RFC 8326), and
    * withdrawn later.
@@ -72,7 +72,7 @@ export interface BgpPeerSettings extends Omit<BgpPeerSessionSettings, "password"
 }
 
 /** Prefixes that share their path attributes. Grouping makes messages between threads much cheaper. */
-export interface RouteGroup {
+export interface BgpRouteGroup {
   readonly localPref: number
   /** Sorted communities, such as `65000:1`. */
   readonly communities: readonly string[]
@@ -163,7 +163,7 @@ export interface BgpSessionReport {
   readonly received?: readonly BgpCapabilityReport[]
   /** Negotiated parameters. Present while the session is established. */
   readonly negotiated?: NegotiatedBgpParametersReport
-  readonly transport: BgpTransportReport
+  readonly transport: BgpTcpConnectionReport
   /** The counters of routes imported from the peer. Present if route import is configured. */
   readonly imported?: RouteImportReport
   /** BFD state. Present only if FRR runs BFD. */
@@ -189,7 +189,7 @@ export interface BgpCapabilityReport {
 }
 
 /** The TCP parameters of a session, without keys. */
-export interface BgpTransportReport {
+export interface BgpTcpConnectionReport {
   /** The local address and port. Absent while there is no connection. */
   readonly local?: Endpoint
   /**
@@ -220,7 +220,7 @@ export interface AdvertisedRoutesReport {
   readonly refused: readonly { readonly prefix: string; readonly reason: string }[]
 }
 
-interface SentRouteGroup extends Omit<RouteGroup, "prefixes"> {
+interface SentRouteGroup extends Omit<BgpRouteGroup, "prefixes"> {
   /** The prefixes that were advertised to the peer. */
   readonly sent: readonly string[]
   /** The prefixes that have not been advertised to the peer yet. */

@@ -1,5 +1,5 @@
 import type { NegotiatedBgpParameters } from "../../protocols/bgp/negotiation.ts"
-import type { NextHop } from "../../protocols/bgp/rib-out.ts"
+import type { BgpNextHopSelection } from "../../protocols/bgp/rib-out.ts"
 import { type IpFamily, getIpFamily, type Ip, parseIp, isLinkLocal } from "../../protocols/ip.ts"
 import { toEnclosingPrefix } from "../../protocols/prefix.ts"
 import type { BgpPeerSettings } from "./messages.ts"
@@ -17,7 +17,7 @@ interface NextHopInputs {
 }
 
 /** Selects the next hop for each family (RFC 4271 §5.1.3, RFC 4760 §3, RFC 2545 §3, RFC 8950 §3). */
-export function selectNextHops(inputs: NextHopInputs): Readonly<Record<IpFamily, NextHop>> {
+export function selectNextHops(inputs: NextHopInputs): Readonly<Record<IpFamily, BgpNextHopSelection>> {
   return { ipv4: selectNextHop("ipv4", inputs), ipv6: selectNextHop("ipv6", inputs) }
 }
 
@@ -29,7 +29,11 @@ export const needsNextHopFromInterface = (settings: BgpPeerSettings, local: Ip):
   listBgpSessionIpFamilies(settings).some((family) => family !== getIpFamily(local))
 
 /** Returns true if `next` is usable and should replace `before`, because `before` is unreachable or has left the interface. */
-export function shouldReplaceNextHop(next: NextHop, before: NextHop, interfaceAddresses: readonly string[]): boolean {
+export function shouldReplaceNextHop(
+  next: BgpNextHopSelection,
+  before: BgpNextHopSelection,
+  interfaceAddresses: readonly string[],
+): boolean {
   if (next.kind !== "reachable" || before.kind === "unwanted") return false
   if (before.kind === "unreachable") return true
   return before.nextHop !== next.nextHop && !interfaceAddresses.includes(before.nextHop)
@@ -37,7 +41,7 @@ export function shouldReplaceNextHop(next: NextHop, before: NextHop, interfaceAd
 
 const familyNames: Readonly<Record<IpFamily, string>> = { ipv4: "IPv4", ipv6: "IPv6" }
 
-function selectNextHop(family: IpFamily, inputs: NextHopInputs): NextHop {
+function selectNextHop(family: IpFamily, inputs: NextHopInputs): BgpNextHopSelection {
   if (!inputs.families.includes(family)) return { kind: "unwanted" }
   if (!inputs.negotiated.families.includes(family)) {
     return { kind: "unreachable", reason: `the peer does not support ${familyNames[family]} unicast` }
@@ -46,7 +50,7 @@ function selectNextHop(family: IpFamily, inputs: NextHopInputs): NextHop {
 }
 
 /** Selects the next hop of IPv4 routes. It prefers an IPv4 address, which every router supports. */
-function selectIpv4NextHop(inputs: NextHopInputs): NextHop {
+function selectIpv4NextHop(inputs: NextHopInputs): BgpNextHopSelection {
   const { local, negotiated } = inputs
   if (getIpFamily(local) === "ipv4") return { kind: "reachable", nextHop: local }
   const own = listAddresses(inputs).find((ip) => getIpFamily(ip) === "ipv4" && !isLinkLocal(ip))
@@ -57,7 +61,7 @@ function selectIpv4NextHop(inputs: NextHopInputs): NextHop {
   return own === undefined ? { kind: "unreachable", reason } : { kind: "reachable", nextHop: own }
 }
 
-function selectIpv6NextHop(inputs: NextHopInputs): NextHop {
+function selectIpv6NextHop(inputs: NextHopInputs): BgpNextHopSelection {
   const { local, peer } = inputs
   const own = listAddresses(inputs).filter((ip) => getIpFamily(ip) === "ipv6")
   const global = getIpFamily(local) === "ipv6" && !isLinkLocal(local) ? local : own.find((ip) => !isLinkLocal(ip))

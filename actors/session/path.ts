@@ -7,7 +7,7 @@ import type { BgpPeerBfdState } from "./messages.ts"
  * Converts a BFD state change into events for the BGP state machine (RFC 5882 §4.3). A BGP session may start before BFD is Up,
  * because the peer may not run BFD.
  */
-export function bfdChangeToBgpEvents(
+export function convertBfdChangeToBgpEvents(
   before: BgpPeerBfdState | undefined,
   after: BgpPeerBfdState,
   session: BgpSession | undefined,

@@ -16,7 +16,7 @@ import { logBgpStateChange, logUnadvertisableRoutes, logUnsentRoutes } from "./l
 import { getCurrentBgpConnection, type BgpPeerActorContext, type BgpPeerActorState } from "./peer-state.ts"
 import { listCapabilities, extractLastNotification } from "./report.ts"
 import { needsNextHopFromInterface, shouldReplaceNextHop } from "./next-hops.ts"
-import { buildOutgoingUpdateParameters } from "./routes.ts"
+import { buildBgpUpdateEncodingParameters } from "./routes.ts"
 
 /** Passes an event to the state machine and performs its effects, without collision handling. */
 export function stepBgpSession(
@@ -161,7 +161,7 @@ function establish(state: BgpPeerActorState, context: BgpPeerActorContext): BgpP
   const negotiated = session?.negotiated
   if (local === undefined || negotiated === undefined || desired === undefined) return state
   const { interfaceAddresses = [] } = connection ?? {}
-  const routeContext = buildOutgoingUpdateParameters(desired.session, { local, interfaceAddresses }, negotiated)
+  const routeContext = buildBgpUpdateEncodingParameters(desired.session, { local, interfaceAddresses }, negotiated)
   if (needsNextHopFromInterface(desired.session, local))
     context.timers.set("next-hops", nextHopCheckMs, { kind: "next-hops" })
   const ribOut = createAdjRibOut(routeContext, negotiated.endOfRib ? negotiated.families : [])
@@ -181,7 +181,7 @@ export function recheckNextHops(state: BgpPeerActorState, context: BgpPeerActorC
   const { local, interfaceAddresses } = connection
   if (local === undefined || negotiated === undefined) return state
   context.timers.set("next-hops", nextHopCheckMs, { kind: "next-hops" })
-  const next = buildOutgoingUpdateParameters(desired.session, { local, interfaceAddresses }, negotiated)
+  const next = buildBgpUpdateEncodingParameters(desired.session, { local, interfaceAddresses }, negotiated)
   const { nextHops } = ribOut.context
   const changedFamilies = negotiated.families.filter((family) =>
     shouldReplaceNextHop(next.nextHops[family], nextHops[family], interfaceAddresses),

@@ -1,6 +1,6 @@
 import { afiSafiByFamily } from "../../protocols/bgp/family.ts"
 import { routeRefreshSubtype } from "../../protocols/bgp/iana.ts"
-import { applyUpdateToRibIn } from "../../protocols/bgp/rib-in.ts"
+import { applyUpdateToAdjRibIn } from "../../protocols/bgp/rib-in.ts"
 import type { ReceivedBgpUpdate } from "../../protocols/bgp/update.ts"
 import { omitUndefined } from "../../common/omit-undefined.ts"
 import type { IpFamily } from "../../protocols/ip.ts"
@@ -23,7 +23,7 @@ export function importRoutesFromPeer(
   if (importing === undefined || desired === undefined) return undefined
   const { rib, policy, settings, publication } = importing
   const wasOverLimit = rib.isOverLimit
-  const { hasChanged, exceeded } = applyUpdateToRibIn(rib, update, policy, importing.context)
+  const { hasChanged, exceeded } = applyUpdateToAdjRibIn(rib, update, policy, importing.context)
   if (hasChanged && !publication.isDue) {
     publication.isDue = true
     context.timers.set("publish-imports", debounceMs, { kind: "publish-imports" })

@@ -4,8 +4,8 @@ import type {
   DesiredBgpPeer,
   DesiredPeersWithoutRoutes,
   DesiredPeersUpdate,
-  RoutesForPrefix,
-  RouteGroup,
+  AdvertisedRoutesForPrefix,
+  BgpRouteGroup,
 } from "./messages.ts"
 import { patchRouteGroups, groupRoutesForPeer } from "./route-groups.ts"
 
@@ -17,7 +17,7 @@ const maxPatchedPrefixes = 256
 
 /** Receives incremental route updates, which are keyed by prefix, and computes the desired routes of each BGP peer. */
 export class DesiredBgpPeerTable {
-  readonly #replica = new DesiredStateReplica<DesiredPeersWithoutRoutes, string, RoutesForPrefix>()
+  readonly #replica = new DesiredStateReplica<DesiredPeersWithoutRoutes, string, AdvertisedRoutesForPrefix>()
   #peers: readonly DesiredBgpPeer[] = []
 
   /**
@@ -50,8 +50,8 @@ const defaultLocalPref = 100
 /** Gives iBGP routes without a LOCAL_PREF the default that FRR uses. Does nothing if the backend is FRR. */
 function withDefaultLocalPref(
   { session, frr }: DesiredPeersWithoutRoutes[number],
-  groups: readonly RouteGroup[],
-): readonly RouteGroup[] {
+  groups: readonly BgpRouteGroup[],
+): readonly BgpRouteGroup[] {
   const isInternal = session.peerASN === "internal" || session.peerASN === session.myASN
   if (!isInternal || frr !== undefined) return groups
   return groups.map((group) => ({ ...group, localPref: group.localPref || defaultLocalPref }))

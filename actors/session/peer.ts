@@ -8,14 +8,14 @@ import type { Actor } from "../../supervision/actor.ts"
 import { createBgpSentAndReceivedCounters } from "./counters.ts"
 import type { DesiredBgpPeer } from "./messages.ts"
 import { selectBgpCapabilities } from "./offer.ts"
-import { bfdChangeToBgpEvents } from "./path.ts"
+import { convertBfdChangeToBgpEvents } from "./path.ts"
 import { advertiseRoutes, recheckNextHops, handleRouteRefresh, sendPendingBgpUpdates } from "./peer-effects.ts"
 import { requestRouteRefresh, publishImportedRoutes } from "./peer-imports.ts"
 import type { BgpPeerActorConfig, BgpPeerActorContext, BgpPeerActorMessage, BgpPeerActorState } from "./peer-state.ts"
 import { buildBgpSessionReport } from "./report.ts"
 import { buildAdvertisedRoutesReport } from "./routes-report.ts"
-import { markRoutesForGracefulShutdown, findGracefulShutdownRoutes } from "./routes.ts"
-import { validateAndConvertBgpSettings, hasSameTcpAuthKeys, isSameBgpPeerRouter } from "./settings.ts"
+import { markRoutesForGracefulShutdown, markRemovedRoutesForShutdown } from "./routes.ts"
+import { validateAndConvertBgpSettings, hasSameTcpAuthKeys, hasSameBgpPeerAddress } from "./settings.ts"
 import { dispatchBgpSessionEvent, dispatchCollidingSessionEvent, onInboundConnection } from "./collision.ts"
 
 /*
@@ -60,7 +60,7 @@ function handle(
     case "close-for-restart":
       return notifyIfClosed(dispatchBgpSessionEvent({ ...state, isClosing: true }, { kind: "stop" }, context), context)
     case "path":
-      return bfdChangeToBgpEvents(state.path, message.path, state.session).reduce<BgpPeerActorState>(
+      return convertBfdChangeToBgpEvents(state.path, message.path, state.session).reduce<BgpPeerActorState>(
         (next, event) => dispatchBgpSessionEvent(next, event, context),
         { ...state, path: message.path },
       )
@@ -146,7 +146,7 @@ function configure(state: BgpPeerActorState, peer: DesiredBgpPeer, context: BgpP
  * De-configured, so that the old router drops the routes instead of waiting for a graceful restart.
  */
 const selectCeaseSubcode = (before: DesiredBgpPeer | undefined, { session }: DesiredBgpPeer): number =>
-  before === undefined || isSameBgpPeerRouter(before.session, session)
+  before === undefined || hasSameBgpPeerAddress(before.session, session)
     ? ceaseSubcode.otherConfigurationChange
     : ceaseSubcode.peerDeconfigured
 
@@ -163,7 +163,7 @@ function withGracefulShutdown(
   const { desired, ribOut, config } = state
   const removed =
     desired?.isDrained === true && ribOut !== undefined && config.drainMs > 0
-      ? findGracefulShutdownRoutes([...before.routes, ...(known ?? [])], desired.routes)
+      ? markRemovedRoutesForShutdown([...before.routes, ...(known ?? [])], desired.routes)
       : []
   if (removed.length === 0) {
     context.timers.cancel("graceful-shutdown")

@@ -14,7 +14,7 @@ import type {
   NegotiatedBgpParametersReport,
   BgpSessionReport,
   BgpPeerSettings,
-  BgpTransportReport,
+  BgpTcpConnectionReport,
 } from "./messages.ts"
 import { getCurrentBgpConnection, type BgpPeerActorState } from "./peer-state.ts"
 import { countPrefixesInPeerFamilies } from "./routes.ts"
@@ -61,7 +61,7 @@ function buildTransportReport(
   settings: BgpPeerSettings,
   local: Endpoint | undefined,
   remote: Endpoint = settings,
-): BgpTransportReport {
+): BgpTcpConnectionReport {
   const { password, authentication, ttlSecurityHops, interface: device, vrf } = settings
   return omitUndefined({
     local: local && { address: local.address, port: local.port },

@@ -1,14 +1,14 @@
 import { findLowerBoundIndex, setOrDelete } from "../../common/collections.ts"
-import type { RouteGroup } from "./messages.ts"
+import type { BgpRouteGroup } from "./messages.ts"
 import type { AdvertisedRoute } from "../../decisions/announcement/route.ts"
 
-type Attributes = Omit<RouteGroup, "prefixes">
+type Attributes = Omit<BgpRouteGroup, "prefixes">
 
 /**
  * Groups a peer's routes by path attributes, in a deterministic order. Routes for the same prefix are merged into one, which has
  * all their communities, the first LOCAL_PREF, the lowest MED and the fewest AS path prepends.
  */
-export function groupRoutesForPeer(peer: string, advertised: Iterable<AdvertisedRoute>): readonly RouteGroup[] {
+export function groupRoutesForPeer(peer: string, advertised: Iterable<AdvertisedRoute>): readonly BgpRouteGroup[] {
   const byPrefix = new Map<string, Attributes>()
   for (const route of advertised) {
     const { prefix, peers } = route
@@ -37,12 +37,12 @@ const toGroupKey = ({ localPref, communities, med, prepend }: Attributes): strin
  * the same objects.
  */
 export function patchRouteGroups(
-  groups: readonly RouteGroup[],
-  removed: readonly RouteGroup[],
-  added: readonly RouteGroup[],
-): readonly RouteGroup[] {
+  groups: readonly BgpRouteGroup[],
+  removed: readonly BgpRouteGroup[],
+  added: readonly BgpRouteGroup[],
+): readonly BgpRouteGroup[] {
   const byKey = new Map(groups.map((group) => [toGroupKey(group), group]))
-  const patch = (change: RouteGroup, edit: (prefixes: string[], index: number, prefix: string) => unknown) => {
+  const patch = (change: BgpRouteGroup, edit: (prefixes: string[], index: number, prefix: string) => unknown) => {
     const key = toGroupKey(change)
     const prefixes = byKey.get(key)?.prefixes.slice() ?? []
     for (const prefix of change.prefixes) edit(prefixes, findLowerBoundIndex(prefixes, prefix), prefix)

@@ -4,7 +4,7 @@ import type { AdjRibOut } from "./adj-rib-out.ts"
 import type { DesiredBgpPeer, AdvertisedRoutesReport } from "./messages.ts"
 import { listBgpSessionIpFamilies } from "./offer.ts"
 
-export const emptyRoutesReport: AdvertisedRoutesReport = {
+export const emptyAdvertisedRoutesReport: AdvertisedRoutesReport = {
   kind: "routes-report",
   nextHops: {},
   groups: [],
@@ -16,7 +16,7 @@ export function buildAdvertisedRoutesReport(
   desired: DesiredBgpPeer | undefined,
   ribOut: AdjRibOut | undefined,
 ): AdvertisedRoutesReport {
-  if (desired === undefined) return emptyRoutesReport
+  if (desired === undefined) return emptyAdvertisedRoutesReport
   const families = listBgpSessionIpFamilies(desired.session)
   const refused = new Map(ribOut?.refused.map(({ prefix, reason }) => [prefix, reason]))
   const getFamily = (prefix: string): IpFamily => (prefix.includes(":") ? "ipv6" : "ipv4")

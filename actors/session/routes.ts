@@ -1,8 +1,8 @@
 import type { NegotiatedBgpParameters } from "../../protocols/bgp/negotiation.ts"
 import { maxExtendedMessageLength, maxBgpMessageLength } from "../../protocols/bgp/packet.ts"
-import type { OutgoingUpdateParameters } from "../../protocols/bgp/rib-out.ts"
+import type { BgpUpdateEncodingParameters } from "../../protocols/bgp/rib-out.ts"
 import type { Ip } from "../../protocols/ip.ts"
-import type { RouteGroup, BgpPeerSettings } from "./messages.ts"
+import type { BgpRouteGroup, BgpPeerSettings } from "./messages.ts"
 import { selectNextHops } from "./next-hops.ts"
 import { listBgpSessionIpFamilies } from "./offer.ts"
 
@@ -12,11 +12,11 @@ interface Ends {
 }
 
 /** Returns the session parameters that are needed to encode UPDATEs. */
-export const buildOutgoingUpdateParameters = (
+export const buildBgpUpdateEncodingParameters = (
   settings: BgpPeerSettings,
   { local, interfaceAddresses }: Ends,
   negotiated: NegotiatedBgpParameters,
-): OutgoingUpdateParameters => ({
+): BgpUpdateEncodingParameters => ({
   myASN: settings.myASN,
   peerASN: negotiated.peerASN,
   fourOctet: negotiated.fourOctet,
@@ -34,17 +34,17 @@ export const buildOutgoingUpdateParameters = (
 const gracefulShutdown = "65535:0"
 
 /** Gives routes the lowest preference: LOCAL_PREF 0 for iBGP, and the GRACEFUL_SHUTDOWN community for eBGP. */
-export const markRoutesForGracefulShutdown = (group: RouteGroup): RouteGroup => ({
+export const markRoutesForGracefulShutdown = (group: BgpRouteGroup): BgpRouteGroup => ({
   ...group,
   localPref: 0,
   communities: [...new Set([...group.communities, gracefulShutdown])],
 })
 
 /** Returns the advertised routes that are no longer desired, marked with GRACEFUL_SHUTDOWN. */
-export function findGracefulShutdownRoutes(
-  before: readonly RouteGroup[],
-  wanted: readonly RouteGroup[],
-): readonly RouteGroup[] {
+export function markRemovedRoutesForShutdown(
+  before: readonly BgpRouteGroup[],
+  wanted: readonly BgpRouteGroup[],
+): readonly BgpRouteGroup[] {
   const desiredPrefixes = new Set(wanted.flatMap(({ prefixes }) => prefixes))
   return before.flatMap((group) => {
     const prefixes = group.prefixes.filter((prefix) => !desiredPrefixes.has(prefix))
@@ -53,7 +53,7 @@ export function findGracefulShutdownRoutes(
 }
 
 /** Counts the prefixes in `routes` whose address family is enabled for the peer. */
-export function countPrefixesInPeerFamilies(settings: BgpPeerSettings, routes: readonly RouteGroup[]): number {
+export function countPrefixesInPeerFamilies(settings: BgpPeerSettings, routes: readonly BgpRouteGroup[]): number {
   const families = listBgpSessionIpFamilies(settings)
   const all = routes.reduce((sum, { prefixes }) => sum + prefixes.length, 0)
   if (families.length === 2) return all

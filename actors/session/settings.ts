@@ -57,7 +57,7 @@ function isIpv4(text: string): boolean {
   return ip !== undefined && ip === text && getIpFamily(ip) === "ipv4"
 }
 
-export const isSameBgpPeerRouter = (a: BgpPeerSettings, b: BgpPeerSettings): boolean =>
+export const hasSameBgpPeerAddress = (a: BgpPeerSettings, b: BgpPeerSettings): boolean =>
   a.address === b.address && a.interface === b.interface && a.vrf === b.vrf
 
 /** Returns true if the TCP MD5 passwords and TCP-AO keys are equal. */

@@ -3,7 +3,7 @@ import { omitUndefined } from "../../common/omit-undefined.ts"
 import {
   getLabApiSocketPath,
   isLabName,
-  isLabRootTrusted,
+  isLabRootDirectoryTrusted,
   getLabDirectory,
   findLabByKubeconfig,
   listRunningLabs,
@@ -39,7 +39,7 @@ export async function selectCluster({ kubeconfig, context, lab }: ClusterSelecti
     if (kubeconfig !== undefined || context !== undefined)
       throw new UserError("--lab cannot be combined with --kubeconfig or --context.")
     const selection = selectLab(lab)
-    if (isLabName(lab) && isLabRootTrusted() && existsSync(selection.kubeconfig))
+    if (isLabName(lab) && isLabRootDirectoryTrusted() && existsSync(selection.kubeconfig))
       return selection.lab === undefined ? selection : { ...selection, context: labContext }
     const running = listRunningLabs()
     const others = running.length === 0 ? "No lab is running." : `Available: ${running.join(", ")}.`

@@ -2,7 +2,7 @@ import fs from "node:fs"
 import type { ApiServerClient } from "../../kubernetes/client/cluster.ts"
 import { podCollection } from "../../kubernetes/client/collections.ts"
 import { requestSpeakerDebugToken } from "../../kubernetes/client/debug-token.ts"
-import { readPodToken } from "../../kubernetes/client/service-account.ts"
+import { readServiceAccountToken } from "../../kubernetes/client/service-account.ts"
 import { findDefaultKubeconfig } from "../../kubernetes/client/default-config.ts"
 import { getLabDebugSocketPath, getLabDirectory, formatLabTitle } from "./local-labs.ts"
 import { type DaemonPod, selectDaemonPods } from "./pods.ts"
@@ -59,7 +59,7 @@ export async function withSelectedDaemons<T>(
   if (isLocalSpeaker(options, selection)) {
     if (node !== undefined)
       throw new UserError(`--node ${node} needs a cluster. Select one with --kubeconfig, --context or --lab.`)
-    const token = async () => (await readTokenFromEnvironment()) ?? readPodToken()
+    const token = async () => (await readTokenFromEnvironment()) ?? readServiceAccountToken()
     return use({ daemons: [{ name: "", at: { host: "127.0.0.1", port: 17472, token } }], missing: [] })
   }
   return withClusterClient(options, async (cluster) => use(await listClusterDaemons(cluster, options)))

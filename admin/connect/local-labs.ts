@@ -24,7 +24,7 @@ export function getLabRootDirectory(): string {
  * Returns true if the parent directory of the labs exists and belongs to this user. Another owner could put a malicious
  * kubeconfig there.
  */
-export const isLabRootTrusted = (): boolean =>
+export const isLabRootDirectoryTrusted = (): boolean =>
   getLabRootDirectory() === "/run" ||
   fs.lstatSync(getLabRootDirectory(), { throwIfNoEntry: false })?.uid === (process.getuid?.() ?? 0)
 
@@ -70,7 +70,7 @@ export function readProcessStartTicks(pid: number): number {
 
 /** Returns the names of the labs (started by `troupe lab`) that are running on this machine. */
 export function listRunningLabs(): string[] {
-  return (isLabRootTrusted() ? fs.readdirSync(getLabRootDirectory()) : [])
+  return (isLabRootDirectoryTrusted() ? fs.readdirSync(getLabRootDirectory()) : [])
     .flatMap((entry) => /^troupe-(.+)$/.exec(entry)?.[1] ?? [])
     .filter((name) => readLabProcessId(name) !== undefined)
 }

@@ -9,7 +9,7 @@ import { parseIp } from "../../protocols/ip.ts"
 import { type ClusterSelectionOptions, selectCluster, withClusterClient } from "../connect/cluster.ts"
 import { parseServiceName } from "../connect/service-name.ts"
 import { gatherClusterState } from "./gather.ts"
-import { buildDiagnosisInputIndex } from "./diagnosis-index.ts"
+import { buildServiceDiagnosisInputs } from "./diagnosis-index.ts"
 import { ServiceProbeRunner } from "./prober.ts"
 
 /** Selects the cluster and the Services to diagnose, and controls the probes. */
@@ -53,7 +53,7 @@ export async function diagnoseServices(
     let pending: Set<ServiceKey> | undefined
     do {
       const gathered = await gatherClusterState(cluster, selection, { installNamespace, lbClass, client, service })
-      const index = buildDiagnosisInputIndex(gathered)
+      const index = buildServiceDiagnosisInputs(gathered)
       if (namespace !== undefined && !index.hasNamespace(namespace))
         throw new UserError(`Namespace ${namespace} not found.`)
       const keys = (pending ??= new Set(service === undefined ? index.services.filter(isSelected) : [service]))

@@ -2,7 +2,12 @@ import { findServicePool } from "../../decisions/announcement/service-pool.ts"
 import type { SpeakerStatus } from "../../actors/announcer/messages.ts"
 import type { ServiceFacts, ServiceKey } from "../../config/facts.ts"
 import type { Pool } from "../../config/snapshot.ts"
-import type { AllocationPreview, ServiceAnnouncers, DiagnosisInput, NodeBgpSession } from "../../diagnosis/input.ts"
+import type {
+  AllocationPreview,
+  ServiceAnnouncingNodes,
+  DiagnosisInput,
+  NodeBgpSession,
+} from "../../diagnosis/input.ts"
 import {
   isObject,
   type JsonObject,
@@ -22,15 +27,15 @@ import { type ReportedBgpSession, readSpeakerReportedStatus } from "../manifests
 import { AllocationSimulator } from "../planning/allocation.ts"
 import {
   predictAnnouncements,
-  compileActiveConfiguration,
+  compileSpeakerConfiguration,
   type AnnouncementPredictionContext,
 } from "../planning/announcements.ts"
-import { buildLiveSpeakerState } from "../planning/live-state.ts"
+import { buildReportedAnnouncementState } from "../planning/live-state.ts"
 import type { DebugHistoryResponse } from "../../actors/history/messages.ts"
 import { listServiceAddresses, deduplicate } from "../../diagnosis/text.ts"
 import { listSuspectOrDeadMembers } from "../status/checks.ts"
-import { findGossipPartitions, applyObservedLayer2Leader } from "./speaker-views.ts"
-import { indexDisruptionsFromHistory } from "./disruptions.ts"
+import { findGossipPartitions, applyActualLayer2Announcer } from "./speaker-views.ts"
+import { findDisruptionsInHistories } from "./disruptions.ts"
 import { getServiceKey } from "../connect/select-services.ts"
 
 /** The objects of a cluster and the reports of its daemons. */
@@ -52,7 +57,7 @@ export interface ObservedClusterState {
 }
 
 /** Provides the input of `diagnose` for each Service, from one snapshot of the cluster. */
-export interface DiagnosisInputIndex extends Pick<DiagnosisInput, "configurationErrors" | "gossipPartitions"> {
+export interface ServiceDiagnosisInputs extends Pick<DiagnosisInput, "configurationErrors" | "gossipPartitions"> {
   readonly hasNamespace: (name: string) => boolean
   /** The keys of all LoadBalancer Services, sorted. */
   readonly services: readonly ServiceKey[]
@@ -61,16 +66,16 @@ export interface DiagnosisInputIndex extends Pick<DiagnosisInput, "configuration
 }
 
 /** Returns an index that provides the diagnosis input for each Service. Data that all Services share is computed only once. */
-export function buildDiagnosisInputIndex(gathered: ObservedClusterState): DiagnosisInputIndex {
+export function buildServiceDiagnosisInputs(gathered: ObservedClusterState): ServiceDiagnosisInputs {
   const { objects, installNamespace, loadBalancerClass, statuses, silent, controller, client, nowMs } = gathered
   const facts = buildClusterFacts(objects, installNamespace)
   const allocation = new AllocationSimulator({ loadBalancerClass, namespace: installNamespace, objects })
   const poolErrors = allocation.start(facts.services.values(), facts.configuration)
-  const active = compileActiveConfiguration(facts, installNamespace)
-  const live = buildLiveSpeakerState(statuses)
+  const active = compileSpeakerConfiguration(facts, installNamespace)
+  const live = buildReportedAnnouncementState(statuses)
   const { sessions } = readSpeakerReportedStatus(objects.values())
   const speakers = filterReadySpeakers(facts.speakers, objects)
-  const disruptions = indexDisruptionsFromHistory(gathered.histories ?? [])
+  const disruptions = findDisruptionsInHistories(gathered.histories ?? [])
   const listKind = (kind: string) => objects.values().filter((object) => object["kind"] === kind)
   const manifests = new Map(listKind("Service").map((object) => [getServiceKey(object), object]))
   const slices = Map.groupBy(listKind("EndpointSlice"), (slice) => toEndpointSliceFacts(slice)?.service)
@@ -124,7 +129,7 @@ export function buildDiagnosisInputIndex(gathered: ObservedClusterState): Diagno
       })
       const elected = predictAnnouncements(service, endpoints, active, speakerContext)
       const pool = findPool(service)
-      const announcement = applyObservedLayer2Leader(elected, service, pool, statuses)
+      const announcement = applyActualLayer2Announcer(elected, service, pool, statuses)
       const known = listSessions(announcement, statuses, sessions)
       const spec = getObjectAt(manifests.get(key), "spec")
       const ownSlices = slices.get(key) ?? []
@@ -179,7 +184,7 @@ function filterReadySpeakers(
  * BGPSessionState objects otherwise.
  */
 function listSessions(
-  { bgp }: ServiceAnnouncers,
+  { bgp }: ServiceAnnouncingNodes,
   statuses: readonly SpeakerStatus[],
   written: readonly ReportedBgpSession[],
 ): readonly NodeBgpSession[] {

@@ -6,7 +6,7 @@ import type { ServiceDisruption } from "../../diagnosis/input.ts"
  * Finds past disruptions in the daemons' histories. The result is keyed by `namespace/name` for a Service, by IP address, or by
  * `NODE PEER` for a BGP session.
  */
-export function indexDisruptionsFromHistory(
+export function findDisruptionsInHistories(
   histories: readonly Pick<DebugHistoryResponse, "name" | "nowMs" | "entries">[],
 ): ReadonlyMap<string, readonly ServiceDisruption[]> {
   const index = new Map<string, ServiceDisruption[]>()

@@ -3,7 +3,7 @@ import type { ServiceFacts } from "../../config/facts.ts"
 import { matchesAnySelectorOrIsEmpty } from "../../config/selector.ts"
 import type { Pool } from "../../config/snapshot.ts"
 import { mergeAdvertisementInterfaces } from "../../decisions/announcement/interfaces.ts"
-import type { ServiceAnnouncers, DiagnosisInput } from "../../diagnosis/input.ts"
+import type { ServiceAnnouncingNodes, DiagnosisInput } from "../../diagnosis/input.ts"
 import { listServiceAddresses } from "../../diagnosis/text.ts"
 
 const listAliveMembers = ({ gossip }: SpeakerStatus): readonly string[] =>
@@ -24,12 +24,12 @@ export function findGossipPartitions(statuses: readonly SpeakerStatus[]): Diagno
  * missed heartbeats have caused a failover, and during a gossip partition. If several nodes answer, selects the node in the
  * larger partition.
  */
-export function applyObservedLayer2Leader(
-  announced: ServiceAnnouncers,
+export function applyActualLayer2Announcer(
+  announced: ServiceAnnouncingNodes,
   service: ServiceFacts,
   pool: Pool | undefined,
   statuses: readonly SpeakerStatus[],
-): ServiceAnnouncers {
+): ServiceAnnouncingNodes {
   const [address] = listServiceAddresses({ service })
   const hasTaken = ({ liveness }: SpeakerStatus) => liveness?.report?.taken.some((ip) => ip === address) === true
   function isElected({ node, liveness }: SpeakerStatus): boolean {

@@ -14,7 +14,7 @@ import {
   type KubernetesObjectId,
 } from "./objects.ts"
 import type { Manifest, ParsedManifests } from "./parse.ts"
-import type { UnrenderedDocument } from "./unrendered.ts"
+import type { UnrenderedManifest } from "./unrendered.ts"
 import { findConfigurationWarnings } from "./warnings.ts"
 
 /** An error or warning of `troupe config check`. */
@@ -50,7 +50,7 @@ export interface ManifestCheckOptions {
   /** True if the checked objects include everything that MetalLB resources can refer to, such as Secrets. */
   readonly isComplete: boolean
   /** Unchecked patches and templates. They may define any object, so references to missing objects are not reported. */
-  readonly unrendered?: readonly UnrenderedDocument[]
+  readonly unrendered?: readonly UnrenderedManifest[]
 }
 
 /** An object with its source location. Objects from the cluster have no file. */

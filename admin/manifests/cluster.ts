@@ -51,7 +51,7 @@ export const connectAndListClusterObjects = (
  * Returns the API collections to read in order to predict address allocation and announcements. The `essential` collections are
  * required, and the `useful` ones are optional.
  */
-export function listApiCollectionsToRead(installNamespace: string, scope: "everything" | "configuration") {
+export function listApiCollectionsForPlanning(installNamespace: string, scope: "everything" | "configuration") {
   const resources = Object.values(configurationCollections(installNamespace))
   return scope === "everything"
     ? {
@@ -71,7 +71,7 @@ export async function listClusterObjects(
   scope: "everything" | "configuration",
   extraCollections: readonly ApiResourceCollection[] = [],
 ): Promise<ClusterObjects> {
-  const { essential, useful: optional } = listApiCollectionsToRead(installNamespace, scope)
+  const { essential, useful: optional } = listApiCollectionsForPlanning(installNamespace, scope)
   const useful = [...optional, ...extraCollections]
   const listAll = (collections: readonly ApiResourceCollection[]) =>
     Promise.all(collections.map((collection) => listApiCollection(cluster, collection)))

@@ -13,7 +13,7 @@ import type {
 import { toNamespaceFacts, toNodeFacts } from "../../kubernetes/client/facts/cluster.ts"
 import { configurationCollections } from "../../kubernetes/client/facts/configuration.ts"
 import { toEndpointSliceFacts } from "../../kubernetes/client/facts/endpoints.ts"
-import { toResourceFacts } from "../../kubernetes/client/facts/resource.ts"
+import { parseConfigurationResource } from "../../kubernetes/client/facts/resource.ts"
 import { createPasswordSecretParser } from "../../kubernetes/client/facts/secret.ts"
 import { toServiceFacts } from "../../kubernetes/client/facts/service.ts"
 import { type JsonObject, getObjectAt, asStringMap, asString } from "../../kubernetes/client/json.ts"
@@ -96,12 +96,12 @@ function readResources(objects: KubernetesObjectMap, installNamespace: string) {
       const id = getKubernetesObjectId(object, installNamespace)
       if (!isMetalLBResource(object) || id.kind !== kind || id.namespace !== installNamespace) continue
       const current = kind === "BGPPeer" ? convertBGPPeer(object, "v1beta2") : object
-      const facts = toResourceFacts(current, kind)
+      const facts = parseConfigurationResource(current, kind)
       if (facts.ok) all.push(facts.value)
       else unreadable.push({ id, text: facts.error.map(({ path, rule }) => `${path} ${rule}`).join("; ") })
     }
   }
-  // `toResourceFacts` has validated each spec against the schema of its kind.
+  // `parseConfigurationResource` has validated each spec against the schema of its kind.
   return { configuration: found as unknown as Resources, unreadable }
 }
 

@@ -3,7 +3,7 @@ import path from "node:path"
 import { UserError } from "../../common/user-error.ts"
 import { describeSystemError } from "../../common/output.ts"
 import { parseManifests, type ManifestSource } from "./parse.ts"
-import { type ClassifiedManifests, separateUnrenderedManifests } from "./unrendered.ts"
+import { type RenderedAndUnrenderedManifests, separateUnrenderedManifests } from "./unrendered.ts"
 
 const maxBytes = 64 * 1024 * 1024
 const maxFiles = 10_000
@@ -30,7 +30,10 @@ export async function readManifestSources(paths: readonly string[], isRecursive:
  * Reads, parses and classifies manifests. A kustomization in a file's directory or its parent shows whether the file is a patch.
  * @throws {UserError} if a file cannot be read.
  */
-export async function loadManifests(paths: readonly string[], isRecursive: boolean): Promise<ClassifiedManifests> {
+export async function loadManifests(
+  paths: readonly string[],
+  isRecursive: boolean,
+): Promise<RenderedAndUnrenderedManifests> {
   const sources = await readManifestSources(paths, isRecursive)
   const candidates = sources.flatMap(({ name }) =>
     ["kustomization.yaml", "kustomization.yml", "../kustomization.yaml"].map((file) =>

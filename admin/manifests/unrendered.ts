@@ -20,14 +20,14 @@ import {
 } from "./parse.ts"
 
 /** A kustomize patch, or a document with variables, that must be rendered before it is applied. `text` tells the user how. */
-export interface UnrenderedDocument extends ManifestFileError {
+export interface UnrenderedManifest extends ManifestFileError {
   /** The schema errors that would remain after the document is rendered. */
   readonly errors: readonly ManifestFileError[]
 }
 
 /** Parsed manifests, split into complete objects and documents that must be rendered first, such as kustomize patches. */
-export interface ClassifiedManifests extends ParsedManifests {
-  readonly unrendered: readonly UnrenderedDocument[]
+export interface RenderedAndUnrenderedManifests extends ParsedManifests {
+  readonly unrendered: readonly UnrenderedManifest[]
   /** The namespace of the MetalLB resources. Undefined if no file names one. */
   readonly namespace: string | undefined
 }
@@ -45,13 +45,13 @@ const needsRendering = ({ text }: ManifestFileError): boolean =>
 export function separateUnrenderedManifests(
   { manifests, errors: parseErrors }: ParsedManifests,
   nearby: readonly Manifest[] = [],
-): ClassifiedManifests {
+): RenderedAndUnrenderedManifests {
   const kustomizations = [...manifests, ...nearby].filter(isKustomization)
   const patchFiles = new Set(
     kustomizations.flatMap((kustomization) => listReferencedFiles(kustomization, "patches", "patchesStrategicMerge")),
   )
   const complete: Manifest[] = []
-  const unrendered: UnrenderedDocument[] = parseErrors.filter(needsRendering).map((patch) => ({ ...patch, errors: [] }))
+  const unrendered: UnrenderedManifest[] = parseErrors.filter(needsRendering).map((patch) => ({ ...patch, errors: [] }))
   for (const manifest of manifests) {
     const { file, object, findLine } = manifest
     const schemaErrors = validateMetallbResource(object).errors

@@ -1,11 +1,11 @@
 import { isDeepStrictEqual } from "node:util"
-import { sortServicesForAddressRestore } from "../../actors/allocator/allocator-state.ts"
+import { sortServicesByAddressCount } from "../../actors/allocator/allocator-state.ts"
 import { needsAllocationReconcile } from "../../actors/allocator/allocator.ts"
 import { readAddressAssignment } from "../../actors/allocator/service.ts"
 import { parseDurationMs } from "../../common/duration.ts"
 import { decodeAddressProbeConflicts, addressProbeConfigMapName } from "../../config/address-probes.ts"
 import { parseAddressRetentionRecords, addressRetentionConfigMapName } from "../../config/address-records.ts"
-import { compileConfiguration, selectResourcesForAllocation } from "../../config/compile.ts"
+import { compileConfiguration, omitAnnouncementResources } from "../../config/compile.ts"
 import type { ConfigurationFacts, ServiceFacts, ServiceKey } from "../../config/facts.ts"
 import type { ValidationError } from "../../config/validation-error.ts"
 import type { Pool } from "../../config/snapshot.ts"
@@ -84,7 +84,7 @@ export class AllocationSimulator {
   /** Applies a configuration. If the pools are invalid, returns their errors and keeps the previous pools. */
   configure(configuration: ConfigurationFacts): readonly ValidationError[] {
     this.#reservations.setKnownUses("configuration", findNodeAndPeerAddressesInUse(configuration))
-    const compiled = compileConfiguration(selectResourcesForAllocation(configuration), {
+    const compiled = compileConfiguration(omitAnnouncementResources(configuration), {
       namespace: this.#options.namespace,
     })
     if (!compiled.ok) return compiled.error
@@ -182,7 +182,7 @@ export class AllocationSimulator {
     this.#pools = pools
     this.#reservations.markAllChanged()
     this.#queue.clear()
-    for (const key of sortServicesForAddressRestore(
+    for (const key of sortServicesByAddressCount(
       [...this.#services].map(([key, { facts }]) => [key, { facts, last: { assignment: before.getAssignment(key) } }]),
     )) {
       const facts = this.facts(key)

@@ -4,7 +4,7 @@ import {
   type Layer2AnnouncementReason,
 } from "../../decisions/announcement/layer2-reasons.ts"
 import { describeCommonAnnouncementReason } from "../../decisions/announcement/service.ts"
-import type { ServiceAnnouncers } from "../../diagnosis/input.ts"
+import type { ServiceAnnouncingNodes } from "../../diagnosis/input.ts"
 import { omitUndefined } from "../../common/omit-undefined.ts"
 import { listBgpAnnouncementReasons, listLayer2AnnouncementReasons } from "../../diagnosis/steps/unannounced/reasons.ts"
 import { deduplicate } from "../../diagnosis/text.ts"
@@ -28,7 +28,10 @@ export interface PlannedBgpRoute {
 }
 
 /** Compares the announcements of one Service before and after a change, and gives the reasons for each difference. */
-export function compareAnnouncements(before: ServiceAnnouncers, after: ServiceAnnouncers): AnnouncementChange {
+export function compareAnnouncements(
+  before: ServiceAnnouncingNodes,
+  after: ServiceAnnouncingNodes,
+): AnnouncementChange {
   const starts = subtractRoutes(after.bgp, before.bgp)
   const stops = subtractRoutes(before.bgp, after.bgp)
   const [oldLeader, newLeader] = [before.layer2?.node, after.layer2?.node]
@@ -55,7 +58,7 @@ export function compareAnnouncements(before: ServiceAnnouncers, after: ServiceAn
   }
 }
 
-type Routes = ServiceAnnouncers["bgp"]
+type Routes = ServiceAnnouncingNodes["bgp"]
 
 /** Returns the BGP routes that are in `routes` but not in `others`. A route is identified by its node, prefix and peer. */
 const subtractRoutes = (routes: Routes, others: Routes): Routes => {
@@ -74,7 +77,7 @@ const groupRoutes = (routes: Routes): readonly PlannedBgpRoute[] =>
   })
 
 /** Explains why the elected node announces the address by layer 2. If no node is elected, explains why each node does not. */
-function describeLayer2Reasons(after: ServiceAnnouncers): readonly string[] {
+function describeLayer2Reasons(after: ServiceAnnouncingNodes): readonly string[] {
   const leader = after.layer2?.node
   if (leader !== undefined)
     return listLayer2AnnouncementReasons(after.verdicts.get(leader)).map(describeLayer2AnnouncementReason)
@@ -90,7 +93,7 @@ function describeLayer2Reasons(after: ServiceAnnouncers): readonly string[] {
 }
 
 /** Returns the reasons that rule out both layer 2 and BGP on a node, or undefined if there are none. */
-function describeRejection({ verdicts }: ServiceAnnouncers, node: string): readonly string[] | undefined {
+function describeRejection({ verdicts }: ServiceAnnouncingNodes, node: string): readonly string[] | undefined {
   const verdict = verdicts.get(node)
   return verdict === undefined || verdict.decision.kind === "considered"
     ? undefined

@@ -12,10 +12,10 @@ import type { ConfigurationFacts, EndpointFacts, NodeFacts, ServiceFacts } from 
 import type { ValidationError } from "../../config/validation-error.ts"
 import { matchesAnySelectorOrIsEmpty } from "../../config/selector.ts"
 import type { ConfigurationSnapshot } from "../../config/snapshot.ts"
-import type { ServiceAnnouncers } from "../../diagnosis/input.ts"
+import type { ServiceAnnouncingNodes } from "../../diagnosis/input.ts"
 import { omitUndefined } from "../../common/omit-undefined.ts"
 import type { ClusterFacts } from "../manifests/facts.ts"
-import type { LiveSpeakerState } from "./live-state.ts"
+import type { ReportedAnnouncementState } from "./live-state.ts"
 import { listElectionCandidates } from "../../diagnosis/steps/unannounced/reasons.ts"
 
 /** The configuration that each node's speaker is expected to use. */
@@ -35,7 +35,7 @@ export interface ActiveSpeakerConfiguration extends Pick<ClusterFacts, "ignoresE
  * Compiles the MetalLB resources into the configuration of each node. If the result is invalid for a node, that node keeps its
  * configuration from `before`. Without `before`, the invalid resources are left out.
  */
-export function compileActiveConfiguration(
+export function compileSpeakerConfiguration(
   facts: ClusterFacts,
   namespace: string,
   before?: ActiveSpeakerConfiguration,
@@ -110,11 +110,11 @@ export interface AnnouncementPredictionContext {
   readonly speakers: ReadonlySet<string> | "off"
   readonly loadBalancerClass: string
   /** The state that running speakers reported. Absent if none was queried. */
-  readonly live?: LiveSpeakerState
+  readonly live?: ReportedAnnouncementState
 }
 
 /** An empty result, in which no node announces the Service. It is used for a Service that does not exist. */
-export const emptyServiceAnnouncers: ServiceAnnouncers = { bgp: [], verdicts: new Map() }
+export const noServiceAnnouncers: ServiceAnnouncingNodes = { bgp: [], verdicts: new Map() }
 
 /**
  * Predicts which nodes announce a Service. By default, the remaining nodes skip the layer 2 election once its winner is known.
@@ -126,11 +126,11 @@ export function predictAnnouncements(
   { snapshots, listSharers, ignoresExcludeLabel }: ActiveSpeakerConfiguration,
   speakerContext: AnnouncementPredictionContext,
   electsOnEveryNode = false,
-): ServiceAnnouncers {
+): ServiceAnnouncingNodes {
   const verdicts = new Map<string, AnnouncementVerdict>()
-  const bgp: ServiceAnnouncers["bgp"][number][] = []
+  const bgp: ServiceAnnouncingNodes["bgp"][number][] = []
   let leader: string | undefined
-  let layer2: ServiceAnnouncers["layer2"]
+  let layer2: ServiceAnnouncingNodes["layer2"]
   const speakers = listSpeakerNodes(speakerContext, snapshots)
   const group = [{ service, endpoints }, ...listSharers(service)]
   const decide = (on: ClusterView) =>

@@ -2,7 +2,7 @@ import { checkPoolAccess, rankPoolsForAutoAssignment } from "../../decisions/all
 import {
   type AllocationReason,
   describeAllocationReason,
-  describeAllocationRefusal,
+  describeAddressAllocationError,
   assignmentMethodDescriptions,
 } from "../../decisions/allocation/reasons.ts"
 import {
@@ -31,8 +31,8 @@ import { findAnnotationWarnings } from "../../diagnosis/annotations.ts"
 import { listElectionCandidates, listLayer2AnnouncementReasons } from "../../diagnosis/steps/unannounced/reasons.ts"
 import { isBgpSessionEstablished } from "../status/session-states.ts"
 import { AllocationSimulator } from "./allocation.ts"
-import { predictAnnouncements, type ActiveSpeakerConfiguration, compileActiveConfiguration } from "./announcements.ts"
-import type { LiveSpeakerState } from "./live-state.ts"
+import { predictAnnouncements, type ActiveSpeakerConfiguration, compileSpeakerConfiguration } from "./announcements.ts"
+import type { ReportedAnnouncementState } from "./live-state.ts"
 import { listServiceAddresses } from "../../diagnosis/text.ts"
 
 /** The result of `troupe explain` for one Service. */
@@ -81,7 +81,7 @@ export interface ExplainServiceOptions {
   readonly installNamespace: string
   readonly loadBalancerClass: string
   /** The state that running speakers reported. Absent if none was queried. */
-  readonly live?: LiveSpeakerState
+  readonly live?: ReportedAnnouncementState
 }
 
 /** Explains a Service's addresses and announcements. Returns undefined if the Service does not exist. */
@@ -99,7 +99,7 @@ export function createServiceExplainer(
   const facts = buildClusterFacts(objects, options.installNamespace)
   const allocation = new AllocationSimulator({ ...options, namespace: options.installNamespace, objects })
   const errors = allocation.start(facts.services.values(), facts.configuration)
-  const active = compileActiveConfiguration(facts, options.installNamespace)
+  const active = compileSpeakerConfiguration(facts, options.installNamespace)
   const reported = readSpeakerReportedStatus(objects.values())
   return (key) => {
     const service = facts.services.get(key)
@@ -163,7 +163,7 @@ function describeRequest(service: ServiceFacts): readonly string[] {
     `type ${type}${loadBalancerClass === undefined ? "" : `, class ${loadBalancerClass}`}`,
     `${ipFamilyPolicy || "SingleStack"} ${ipFamilies.join(", ")}, cluster IPs ${clusterIPs.join(", ") || "none"}`,
     ...(requested.ok && requested.value.length > 0 ? [`addresses ${requested.value.join(", ")}`] : []),
-    ...(requested.ok ? [] : [describeAllocationRefusal(requested.error)]),
+    ...(requested.ok ? [] : [describeAddressAllocationError(requested.error)]),
     ...(pool === "" ? [] : [`pool ${pool}`]),
     ...(sharing === ""
       ? []
@@ -216,7 +216,7 @@ function explainPools(service: ServiceFacts, pools: ReadonlyMap<string, Pool>, r
       if (assigned?.pool.split(",").includes(pool.name))
         return `would assign ${assigned.addresses.join(", ")} (${assignmentMethodDescriptions[assigned.method]})`
       if (refusals.length > 0) return [...new Set(refusals.map(describeAllocationReason))].join("; ")
-      if (refused !== undefined) return describeAllocationRefusal(refused)
+      if (refused !== undefined) return describeAddressAllocationError(refused)
       if (requested.ok && requested.value.length > 0) return "skipped: the Service requests specific addresses"
       if (requestedName !== "" && !getRequestedPools(service).includes(pool.name))
         return `skipped: the Service requests pool ${requestedName}`

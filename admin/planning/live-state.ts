@@ -3,7 +3,7 @@ import type { AnnouncementVerdict } from "../../decisions/announcement/service.t
 import type { ServiceKey } from "../../config/facts.ts"
 
 /** The state that running speakers report. It takes precedence over predictions from the API objects. */
-export interface LiveSpeakerState {
+export interface ReportedAnnouncementState {
   /**
    * Returns whether a node's speaker announces a Service, and why. Returns undefined if the speaker was not queried or does not
    * know the Service.
@@ -16,7 +16,9 @@ export interface LiveSpeakerState {
 }
 
 /** Indexes speaker statuses by node. Returns undefined if there are none. */
-export function buildLiveSpeakerState(statuses: readonly SpeakerStatus[]): LiveSpeakerState | undefined {
+export function buildReportedAnnouncementState(
+  statuses: readonly SpeakerStatus[],
+): ReportedAnnouncementState | undefined {
   if (statuses.length === 0) return undefined
   const byNode = new Map(
     statuses.map(({ node, services, sessions }) => [

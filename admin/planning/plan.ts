@@ -2,7 +2,7 @@ import { describeAllocationReason } from "../../decisions/allocation/reasons.ts"
 import { allocatedFromPoolAnnotation } from "../../decisions/allocation/request.ts"
 import type { EndpointFacts, ServiceFacts, ServiceKey } from "../../config/facts.ts"
 import type { ValidationError } from "../../config/validation-error.ts"
-import type { ServiceAnnouncers } from "../../diagnosis/input.ts"
+import type { ServiceAnnouncingNodes } from "../../diagnosis/input.ts"
 import { type JsonObject, getObjectAt } from "../../kubernetes/client/json.ts"
 import { omitUndefined } from "../../common/omit-undefined.ts"
 import { simulateKubectlApply, hasSameObjectContent } from "../manifests/apply.ts"
@@ -21,8 +21,8 @@ import { AllocationSimulator, type SimulatedServiceAllocation } from "./allocati
 import {
   predictAnnouncements,
   type ActiveSpeakerConfiguration,
-  compileActiveConfiguration,
-  emptyServiceAnnouncers,
+  compileSpeakerConfiguration,
+  noServiceAnnouncers,
   type AnnouncementPredictionContext,
 } from "./announcements.ts"
 import { type AnnouncementChange, compareAnnouncements } from "./announcement-change.ts"
@@ -99,8 +99,8 @@ export function planManifestChanges(
   }
   reconciles.push(...allocation.settle())
   const planned = buildClusterFacts(applying.objects, installNamespace)
-  const before = compileActiveConfiguration(current, installNamespace)
-  const after = compileActiveConfiguration(planned, installNamespace, before)
+  const before = compileSpeakerConfiguration(current, installNamespace)
+  const after = compileSpeakerConfiguration(planned, installNamespace, before)
   const errors = [
     ...applying.errors,
     ...[...after.errors, ...refused]
@@ -254,7 +254,7 @@ function createComparer(
     endpoints: EndpointFacts | undefined,
     active: ActiveSpeakerConfiguration,
     at: AnnouncementPredictionContext,
-  ) => (facts === undefined ? emptyServiceAnnouncers : predictAnnouncements(facts, endpoints, active, at))
+  ) => (facts === undefined ? noServiceAnnouncers : predictAnnouncements(facts, endpoints, active, at))
   return (key) => {
     const previous = current.services.get(key)
     const written = planned.services.get(key)
@@ -266,8 +266,8 @@ function createComparer(
     if ((facts?.loadBalancerClass ?? "") !== loadBalancerClass) return undefined
     const assumesEndpoints = previous === undefined && !planned.endpoints.has(key)
     const endpoints = assumesEndpoints ? assumeEndpointsOnAllNodes(key, planned) : planned.endpoints.get(key)
-    const old: ServiceAnnouncers = predict(previous, current.endpoints.get(key), before, contextBefore)
-    const next: ServiceAnnouncers = predict(facts, endpoints, after, contextAfter)
+    const old: ServiceAnnouncingNodes = predict(previous, current.endpoints.get(key), before, contextBefore)
+    const next: ServiceAnnouncingNodes = predict(facts, endpoints, after, contextAfter)
     const pool = facts?.annotations[allocatedFromPoolAnnotation]
     const addresses = listAddresses(facts)
     return omitUndefined({

@@ -7,7 +7,7 @@ import type {
   BgpSessionReport,
 } from "../../actors/session/messages.ts"
 import type { IpFamily } from "../../protocols/ip.ts"
-import { formatElapsed } from "../../common/elapsed.ts"
+import { formatElapsedTime } from "../../common/elapsed.ts"
 import { formatTable } from "../table.ts"
 
 /** One BGP session of one speaker, with its BFD sessions and routes. */
@@ -37,7 +37,7 @@ export function describeBgpSessions(sessions: readonly SpeakerBgpSession[], nowM
     session.name,
     session.port === 179 ? session.address : formatHostPort(session),
     session.state,
-    formatElapsed(nowMs - session.sinceMs),
+    formatElapsedTime(nowMs - session.sinceMs),
     session.downs === 0 ? "-" : `${session.downs}x`,
     `${session.prefixesSent} of ${session.prefixesDesired}`,
     session.bfd ?? (bfd.map(({ state }) => state).join() || "-"),
@@ -54,7 +54,10 @@ const formatHostPort = ({ address, port }: { readonly address: string; readonly 
 /** Formats the details of one session. */
 export function describeBgpSession({ node, session, bfd, routes }: SpeakerBgpSession, nowMs: number): string {
   const { name, state, sinceMs } = session
-  const lines = [`${name} on ${node}: ${state} for ${formatElapsed(nowMs - sinceMs)}, since ${formatTime(sinceMs)}`, ""]
+  const lines = [
+    `${name} on ${node}: ${state} for ${formatElapsedTime(nowMs - sinceMs)}, since ${formatTime(sinceMs)}`,
+    "",
+  ]
   const items = [
     ...describePeer(session),
     ["came up", `${formatCount(session.ups)}, lost ${formatCount(session.downs)}`],
@@ -152,7 +155,7 @@ function describeBfd(
 ) {
   const detects = detectionTimeMs === undefined ? "" : `, detection time ${round(detectionTimeMs)} ms`
   const every = `a packet every ${round(transmitIntervalMs)} ms${detects}`
-  return `${state} for ${formatElapsed(nowMs - sinceMs)} (${diagnostic}), ${every}, ${key}`
+  return `${state} for ${formatElapsedTime(nowMs - sinceMs)} (${diagnostic}), ${every}, ${key}`
 }
 
 function formatMessageCounts({ sent, received }: NonNullable<BgpSessionReport["messages"]>): string {

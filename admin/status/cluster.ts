@@ -3,7 +3,7 @@ import type { DiagnosticCheckOutcome } from "../../diagnosis/summary.ts"
 import { describeGossipPartitions } from "../../diagnosis/warnings.ts"
 import { pluralize } from "../../diagnosis/text.ts"
 import type { DiagnosisClusterState } from "../diagnose/gather.ts"
-import { buildDiagnosisInputIndex } from "../diagnose/diagnosis-index.ts"
+import { buildServiceDiagnosisInputs } from "../diagnose/diagnosis-index.ts"
 import { formatDiagnosisFailures } from "../diagnose/text.ts"
 import { checkSpeakerHealth } from "./checks.ts"
 
@@ -22,7 +22,7 @@ export function checkClusterHealth(gathered: DiagnosisClusterState): {
   readonly checks: readonly DiagnosticCheckOutcome[]
 } {
   const { statuses, silent, controller, missing, unreachable } = gathered
-  const { services, getInput, configurationErrors, gossipPartitions } = buildDiagnosisInputIndex(gathered)
+  const { services, getInput, configurationErrors, gossipPartitions } = buildServiceDiagnosisInputs(gathered)
   const diagnoses = services
     .flatMap((key) => getInput(key) ?? [])
     .map(diagnose)

@@ -4,7 +4,7 @@ import type { Daemon } from "../connect/daemons.ts"
 import { fetchSpeakerStatus } from "../connect/debug-client.ts"
 
 /** The statuses that could be read, and the errors for the other speakers. */
-export interface SpeakerStatuses {
+export interface SpeakerStatusesAndErrors {
   readonly answers: readonly { readonly daemon: Daemon; readonly status: SpeakerStatus }[]
   /** The error of each speaker that did not respond, by node. */
   readonly silent: ReadonlyMap<string, string>
@@ -17,8 +17,8 @@ const batchSize = 16
 export async function readSpeakerStatuses(
   speakers: readonly Daemon[],
   getQuery?: (daemon: Daemon) => SpeakerStatusQuery | undefined,
-): Promise<SpeakerStatuses> {
-  const answers: SpeakerStatuses["answers"][number][] = []
+): Promise<SpeakerStatusesAndErrors> {
+  const answers: SpeakerStatusesAndErrors["answers"][number][] = []
   const silent = new Map<string, string>()
   async function read(daemon: Daemon) {
     try {

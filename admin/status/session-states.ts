@@ -1,5 +1,5 @@
 import { type JsonObject, getObjectAt, asString } from "../../kubernetes/client/json.ts"
-import { formatElapsed } from "../../common/elapsed.ts"
+import { formatElapsedTime } from "../../common/elapsed.ts"
 import { formatTable } from "../table.ts"
 
 /** The status of a BGPSessionState. */
@@ -33,7 +33,14 @@ export function describeBgpSessionStates(states: readonly SessionStateFields[], 
   const sorted = [...states].sort((a, b) => (`${a.node} ${a.peerName}` < `${b.node} ${b.peerName}` ? -1 : 1))
   const rows = sorted.map(({ node, peerName, peer, bgpStatus, bfdStatus, establishedSince }) => {
     const sinceMs = Date.parse(establishedSince)
-    return [node, peerName, peer, bgpStatus, Number.isNaN(sinceMs) ? "-" : formatElapsed(nowMs - sinceMs), bfdStatus]
+    return [
+      node,
+      peerName,
+      peer,
+      bgpStatus,
+      Number.isNaN(sinceMs) ? "-" : formatElapsedTime(nowMs - sinceMs),
+      bfdStatus,
+    ]
   })
   const errors = sorted.flatMap(({ node, peerName, bgpStatus, lastError }) =>
     lastError === ""

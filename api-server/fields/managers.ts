@@ -3,7 +3,7 @@ import type { OpenApiSchema } from "../definition.ts"
 import { isJsonEqual, isObject, type KubeObject, type ManagedFieldsEntry, omit } from "../object.ts"
 import { ApiError } from "../status.ts"
 import { computeFieldsOwnedByApply, findChangedFields } from "./compare.ts"
-import { mergeAppliedFields, removeNoLongerAppliedFields } from "./merge.ts"
+import { mergeAppliedFields, pruneFieldsOmittedFromApply } from "./merge.ts"
 import { FieldPathSet } from "./set.ts"
 
 // Field ownership (`metadata.managedFields`) and server-side apply.
@@ -105,7 +105,7 @@ export function serverSideApply(
   let merged = mergeAppliedFields(write.schema, base, withoutManagedFields(applied))
   if (before !== undefined) {
     const owned = [...managers.values()].reduce((all, manager) => all.union(manager.fields), new FieldPathSet())
-    merged = removeNoLongerAppliedFields(write.schema, merged, before.fields.difference(owned), owned)
+    merged = pruneFieldsOmittedFromApply(write.schema, merged, before.fields.difference(owned), owned)
   }
   const changes = findChangedFields(write.schema, base, merged)
   const changed = changes.added.union(changes.modified)

@@ -2,9 +2,9 @@ import type { OpenApiSchema } from "../definition.ts"
 import { cloneJson, getOwnProperty, isObject, type JsonObject, setOwnProperty } from "../object.ts"
 import {
   getFieldSchema,
-  toManagedFieldsListItemKey,
+  toKeyedListItemPathElement,
   getFieldMergeStrategy,
-  toManagedFieldsValueKey,
+  toSetItemPathElement,
 } from "../schema/shape.ts"
 import type { FieldPathSet } from "./set.ts"
 
@@ -35,7 +35,7 @@ export function mergeAppliedFields(schema: OpenApiSchema | undefined, live: unkn
  * Removes the fields in `removed`, which a field manager has left out of its new server-side apply configuration. A field stays
  * if it contains a field that is in `kept`.
  */
-export function removeNoLongerAppliedFields(
+export function pruneFieldsOmittedFromApply(
   schema: OpenApiSchema | undefined,
   value: unknown,
   removed: FieldPathSet,
@@ -74,12 +74,12 @@ function removeFromChild(
   if (removed === undefined) return value
   if (kept === undefined || kept.isEmpty) {
     if (removed.isMember) return undefined
-    const left = removeNoLongerAppliedFields(schema, value, removed, undefined)
+    const left = pruneFieldsOmittedFromApply(schema, value, removed, undefined)
     const isEmptied = isObject(left) ? Object.keys(left).length === 0 : Array.isArray(left) && left.length === 0
     return isEmptied ? undefined : left
   }
-  return removeNoLongerAppliedFields(schema, value, removed, kept)
+  return pruneFieldsOmittedFromApply(schema, value, removed, kept)
 }
 
 const toPathElement = (schema: OpenApiSchema | undefined, item: unknown): string =>
-  isObject(item) ? toManagedFieldsListItemKey(schema, item) : toManagedFieldsValueKey(item)
+  isObject(item) ? toKeyedListItemPathElement(schema, item) : toSetItemPathElement(item)

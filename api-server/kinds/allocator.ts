@@ -1,6 +1,6 @@
 import { type IpFamily, getIpFamily, type Ip, ipFromNumber, ipToNumber, parseIp } from "../../protocols/ip.ts"
 import { getAddressBits, parsePrefix, prefixContains, type Prefix } from "../../protocols/prefix.ts"
-import { getAtPath, type KubeObject, getArrayAt, getStringAt } from "../object.ts"
+import { getValueAt, type KubeObject, getArrayAt, getStringAt } from "../object.ts"
 
 /** Allocates cluster IPs and node ports. It tracks the values in use by observing the stored Services, so none can leak. */
 export class ClusterIpAndNodePortAllocator {
@@ -102,10 +102,10 @@ export class ClusterIpAndNodePortAllocator {
       if (typeof address === "string" && address !== "None") bump(this.#addresses, parseIp(address) ?? address, by)
     }
     for (const port of getArrayAt(service, "spec", "ports")) {
-      const number = getAtPath(port, "nodePort")
+      const number = getValueAt(port, "nodePort")
       if (typeof number === "number") bump(this.#nodePorts, `${getStringAt(port, "protocol")}/${number}`, by)
     }
-    const health = getAtPath(service, "spec", "healthCheckNodePort")
+    const health = getValueAt(service, "spec", "healthCheckNodePort")
     if (typeof health === "number") bump(this.#nodePorts, `TCP/${health}`, by)
   }
 }

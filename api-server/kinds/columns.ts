@@ -1,5 +1,5 @@
 import { formatAge } from "../duration.ts"
-import { formatJsonValue, getAtPath, isObject, type KubeObject, getArrayAt, getStringAt } from "../object.ts"
+import { formatJsonValue, getValueAt, isObject, type KubeObject, getArrayAt, getStringAt } from "../object.ts"
 import type { TableColumn } from "./kind.ts"
 
 // The columns of `kubectl get` for each kind, as kube-apiserver fills them.
@@ -62,9 +62,9 @@ function renderExternalAddresses(object: KubeObject): string {
 
 function renderServicePorts(object: KubeObject): string {
   const ports = getArrayAt(object, "spec", "ports").map((port) => {
-    const node = getAtPath(port, "nodePort")
+    const node = getValueAt(port, "nodePort")
     const outside = typeof node === "number" && node > 0 ? `:${node}` : ""
-    return `${formatJsonValue(getAtPath(port, "port"))}${outside}/${getStringAt(port, "protocol")}`
+    return `${formatJsonValue(getValueAt(port, "port"))}${outside}/${getStringAt(port, "protocol")}`
   })
   return formatEmptyAsNone(ports.join(","))
 }
@@ -76,7 +76,7 @@ export const serviceColumns: readonly TableColumn[] = [
   defineColumn("External-IP", renderExternalAddresses),
   defineColumn("Port(s)", renderServicePorts),
   ageColumn,
-  defineWideOutputColumn("Selector", (object) => formatLabels(getAtPath(object, "spec", "selector"))),
+  defineWideOutputColumn("Selector", (object) => formatLabels(getValueAt(object, "spec", "selector"))),
 ]
 
 function renderNodeStatus(object: KubeObject): string {
@@ -84,7 +84,7 @@ function renderNodeStatus(object: KubeObject): string {
     (condition) => getStringAt(condition, "type") === "Ready",
   )
   const status = ready === undefined ? "Unknown" : getStringAt(ready, "status") === "True" ? "Ready" : "NotReady"
-  return getAtPath(object, "spec", "unschedulable") === true ? `${status},SchedulingDisabled` : status
+  return getValueAt(object, "spec", "unschedulable") === true ? `${status},SchedulingDisabled` : status
 }
 
 function renderNodeRoles(object: KubeObject): string {
@@ -129,7 +129,7 @@ export const endpointSliceColumns: readonly TableColumn[] = [
   nameColumn,
   defineColumn("AddressType", createStringCellRenderer("addressType")),
   defineColumn("Ports", (object) => {
-    const ports = getArrayAt(object, "ports").map((port) => formatJsonValue(getAtPath(port, "port") ?? "*"))
+    const ports = getArrayAt(object, "ports").map((port) => formatJsonValue(getValueAt(port, "port") ?? "*"))
     return abbreviateList(ports)
   }),
   defineColumn("Endpoints", (object) =>
@@ -146,7 +146,7 @@ export const endpointsColumns: readonly TableColumn[] = [
     const all = getArrayAt(object, "subsets").flatMap((subset) =>
       getArrayAt(subset, "addresses").flatMap((address) =>
         getArrayAt(subset, "ports").map(
-          (port) => `${getStringAt(address, "ip")}:${formatJsonValue(getAtPath(port, "port"))}`,
+          (port) => `${getStringAt(address, "ip")}:${formatJsonValue(getValueAt(port, "port"))}`,
         ),
       ),
     )
@@ -157,7 +157,7 @@ export const endpointsColumns: readonly TableColumn[] = [
 
 function renderPodReady(object: KubeObject): string {
   const states = getArrayAt(object, "status", "containerStatuses")
-  const ready = states.filter((state) => getAtPath(state, "ready") === true).length
+  const ready = states.filter((state) => getValueAt(state, "ready") === true).length
   return `${ready}/${getArrayAt(object, "spec", "containers").length}`
 }
 
@@ -172,7 +172,7 @@ export const podColumns: readonly TableColumn[] = [
   defineColumn("Status", renderPodStatus),
   defineColumn("Restarts", (object) => {
     const containers = getArrayAt(object, "status", "containerStatuses")
-    return String(containers.reduce<number>((sum, state) => sum + Number(getAtPath(state, "restartCount") ?? 0), 0))
+    return String(containers.reduce<number>((sum, state) => sum + Number(getValueAt(state, "restartCount") ?? 0), 0))
   }),
   ageColumn,
   defineWideOutputColumn("IP", (object) => formatEmptyAsNone(getStringAt(object, "status", "podIP"))),
@@ -244,7 +244,7 @@ export const eventColumns: readonly TableColumn[] = [
     formatAge(getStringAt(object, "firstTimestamp") || getStringAt(object, "eventTime"), nowMs),
   ),
   defineWideOutputColumn("Count", (object) =>
-    formatJsonValue(getAtPath(object, "series", "count") ?? getAtPath(object, "count") ?? 1),
+    formatJsonValue(getValueAt(object, "series", "count") ?? getValueAt(object, "count") ?? 1),
   ),
   { ...defineWideOutputColumn("Name", (object) => object.metadata.name ?? ""), format: "name" },
 ]

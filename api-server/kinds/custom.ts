@@ -3,7 +3,7 @@ import type { ServedCrdVersion, ServedCrd, OpenApiSchema } from "../definition.t
 import type { KubeObject } from "../object.ts"
 import { metadataSchema } from "../schema/shape.ts"
 import type { ServedResourceKind, KindApiBehavior } from "./kind.ts"
-import { keepStatusAndSpecWritesSeparate } from "./rules.ts"
+import { enforceStatusSubresource } from "./rules.ts"
 
 /** Converts an object to another version of its resource. The caller sets `apiVersion`. */
 export type ApiVersionConverter = (object: KubeObject, toVersion: string) => KubeObject
@@ -72,7 +72,7 @@ function createCustomKind(
 /** Restores the fields that the request may not change. A write to the status subresource may change only `status`. */
 function preserveUnwritableFields(object: KubeObject, old: KubeObject | undefined, subresource: string): void {
   if (subresource !== "status" || old === undefined) {
-    keepStatusAndSpecWritesSeparate(object, old, subresource)
+    enforceStatusSubresource(object, old, subresource)
     return
   }
   const { managedFields, resourceVersion } = object.metadata

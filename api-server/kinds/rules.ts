@@ -1,5 +1,5 @@
 import {
-  getAtPath,
+  getValueAt,
   type StatusCause,
   cloneJson,
   formatJsonValue,
@@ -21,11 +21,7 @@ import type { KindApiBehavior } from "./kind.ts"
 // This file has the defaults and validation of the simpler built-in kinds. Services and Events have their own files.
 
 /** Keeps the old status on writes to the main resource, and the old spec on writes to the status subresource. */
-export function keepStatusAndSpecWritesSeparate(
-  object: KubeObject,
-  old: KubeObject | undefined,
-  subresource: string,
-): void {
+export function enforceStatusSubresource(object: KubeObject, old: KubeObject | undefined, subresource: string): void {
   const half = subresource === "status" ? "spec" : "status"
   if (old === undefined) {
     if (half === "status") delete object.status
@@ -45,7 +41,7 @@ export const namespaceApiBehavior: KindApiBehavior = {
     if (namespace.metadata.name !== undefined) labels["kubernetes.io/metadata.name"] = namespace.metadata.name
   },
   prepare: (namespace, old, subresource) => {
-    keepStatusAndSpecWritesSeparate(namespace, old, subresource)
+    enforceStatusSubresource(namespace, old, subresource)
     if (old === undefined) {
       namespace.spec = { ...namespace.spec, finalizers: ["kubernetes"] }
       namespace.status = { phase: "Active" }
@@ -77,7 +73,7 @@ export const nodeApiBehavior: KindApiBehavior = {
   hasStatusSubresource: true,
   prepare: (node, old, subresource) => {
     node.spec ??= {}
-    if (old !== undefined) keepStatusAndSpecWritesSeparate(node, old, subresource)
+    if (old !== undefined) enforceStatusSubresource(node, old, subresource)
     node.status = { ...cloneJson(emptyNodeStatus), ...node.status }
     if (old !== undefined) return
     // kube-apiserver's admission adds this taint to new nodes.
@@ -89,7 +85,7 @@ export const nodeApiBehavior: KindApiBehavior = {
     if (!hasTaint && !isReady(node)) node.spec["taints"] = [...taints, notReady]
   },
   selectable: {
-    "spec.unschedulable": (node) => formatJsonValue(getAtPath(node, "spec", "unschedulable") === true),
+    "spec.unschedulable": (node) => formatJsonValue(getValueAt(node, "spec", "unschedulable") === true),
   },
 }
 
@@ -103,7 +99,7 @@ export const podApiBehavior: KindApiBehavior = {
   hasStatusSubresource: true,
   shouldReturnDeletedObject: true,
   prepare: (pod, old, subresource) => {
-    keepStatusAndSpecWritesSeparate(pod, old, subresource)
+    enforceStatusSubresource(pod, old, subresource)
     if (old === undefined) pod.status = { phase: "Pending", qosClass: "BestEffort" }
   },
   validate: (pod) =>
@@ -113,7 +109,7 @@ export const podApiBehavior: KindApiBehavior = {
     "spec.restartPolicy": (pod) => getStringAt(pod, "spec", "restartPolicy"),
     "spec.schedulerName": (pod) => getStringAt(pod, "spec", "schedulerName"),
     "spec.serviceAccountName": (pod) => getStringAt(pod, "spec", "serviceAccountName"),
-    "spec.hostNetwork": (pod) => formatJsonValue(getAtPath(pod, "spec", "hostNetwork") === true),
+    "spec.hostNetwork": (pod) => formatJsonValue(getValueAt(pod, "spec", "hostNetwork") === true),
     "status.phase": (pod) => getStringAt(pod, "status", "phase"),
     "status.podIP": (pod) => getStringAt(pod, "status", "podIP"),
     "status.nominatedNodeName": (pod) => getStringAt(pod, "status", "nominatedNodeName"),
@@ -206,8 +202,8 @@ export const leaseApiBehavior: KindApiBehavior = {
   needsResourceVersion: true,
   validate: (lease) => {
     const out: StatusCause[] = []
-    const seconds = getAtPath(lease, "spec", "leaseDurationSeconds")
-    const transitions = getAtPath(lease, "spec", "leaseTransitions")
+    const seconds = getValueAt(lease, "spec", "leaseDurationSeconds")
+    const transitions = getValueAt(lease, "spec", "leaseTransitions")
     if (seconds !== undefined && Number(seconds) <= 0) {
       out.push(invalidValueFieldError("spec.leaseDurationSeconds", seconds, "must be greater than 0"))
     }
@@ -224,11 +220,11 @@ export const crdApiBehavior: KindApiBehavior = {
   applyDefaults: (definition) => {
     const spec = (definition.spec ??= {})
     const conversion = (spec["conversion"] ??= { strategy: "None" })
-    const service = getAtPath(conversion, "webhook", "clientConfig", "service")
+    const service = getValueAt(conversion, "webhook", "clientConfig", "service")
     if (isObject(service)) service["port"] ??= 443
   },
   prepare: (definition, old, subresource) => {
-    keepStatusAndSpecWritesSeparate(definition, old, subresource)
+    enforceStatusSubresource(definition, old, subresource)
     if (subresource === "status") return
     const spec = definition.spec ?? {}
     const condition = (type: string, reason: string, message: string) => ({
@@ -238,7 +234,7 @@ export const crdApiBehavior: KindApiBehavior = {
       reason,
       message,
     })
-    const stored = getArrayAt(spec, "versions").filter((version) => getAtPath(version, "storage") === true)
+    const stored = getArrayAt(spec, "versions").filter((version) => getValueAt(version, "storage") === true)
     definition.status = {
       conditions: [
         condition("NamesAccepted", "NoConflicts", "no conflicts found"),
@@ -258,5 +254,5 @@ export const crdApiBehavior: KindApiBehavior = {
 export const workloadApiBehavior: KindApiBehavior = {
   hasGeneration: true,
   hasStatusSubresource: true,
-  prepare: keepStatusAndSpecWritesSeparate,
+  prepare: enforceStatusSubresource,
 }

@@ -3,7 +3,7 @@ import { parsePrefix } from "../../protocols/prefix.ts"
 import { validateMetadataLabelValue, validateQualifiedName } from "../metadata.ts"
 import { validateObjectName } from "../names.ts"
 import {
-  getAtPath,
+  getValueAt,
   type StatusCause,
   formatJsonValue,
   isJsonEqual,
@@ -67,7 +67,7 @@ export function validateService(
 }
 
 function checkEnum(service: KubeObject, field: string, allowed: readonly string[], out: StatusCause[]): void {
-  const value = getAtPath(service, "spec", field)
+  const value = getValueAt(service, "spec", field)
   if (value !== undefined && !allowed.includes(formatJsonValue(value)))
     out.push(unsupportedValueFieldError(`spec.${field}`, value, allowed))
 }
@@ -115,7 +115,7 @@ function checkPorts(
 }
 
 function checkPolicies(service: KubeObject, type: string, out: StatusCause[]): void {
-  const policy = getAtPath(service, "spec", "externalTrafficPolicy")
+  const policy = getValueAt(service, "spec", "externalTrafficPolicy")
   const isExternal = isServiceExternallyAccessible(service)
   if (policy !== undefined) {
     const field = "spec.externalTrafficPolicy"
@@ -125,7 +125,7 @@ function checkPolicies(service: KubeObject, type: string, out: StatusCause[]): v
       out.push(unsupportedValueFieldError(field, policy, ["Cluster", "Local"]))
   } else if (isExternal) out.push(requiredFieldError("spec.externalTrafficPolicy"))
   checkEnum(service, "internalTrafficPolicy", ["Cluster", "Local"], out)
-  const health = getAtPath(service, "spec", "healthCheckNodePort")
+  const health = getValueAt(service, "spec", "healthCheckNodePort")
   if (health !== undefined && !(type === "LoadBalancer" && policy === "Local")) {
     const text = "may only be set when `type` is 'LoadBalancer' and `externalTrafficPolicy` is 'Local'"
     out.push(invalidValueFieldError("spec.healthCheckNodePort", health, text))
@@ -178,20 +178,20 @@ function checkLoadBalancer(service: KubeObject, type: string, out: StatusCause[]
       out.push(invalidValueFieldError(`spec.loadBalancerSourceRanges[${i}]`, range, text))
     }
   }
-  const wanted = getAtPath(service, "spec", "loadBalancerClass")
+  const wanted = getValueAt(service, "spec", "loadBalancerClass")
   if (wanted !== undefined && type !== "LoadBalancer") {
     out.push(forbiddenFieldError("spec.loadBalancerClass", "may only be used when `type` is 'LoadBalancer'"))
   }
   const wrong = wanted === undefined ? undefined : validateQualifiedName(formatJsonValue(wanted))
   if (wrong !== undefined) out.push(invalidValueFieldError("spec.loadBalancerClass", wanted, wrong))
-  if (getAtPath(service, "spec", "allocateLoadBalancerNodePorts") !== undefined && type !== "LoadBalancer") {
+  if (getValueAt(service, "spec", "allocateLoadBalancerNodePorts") !== undefined && type !== "LoadBalancer") {
     const text = "may only be used when `type` is 'LoadBalancer'"
     out.push(forbiddenFieldError("spec.allocateLoadBalancerNodePorts", text))
   }
 }
 
 function checkSelector(service: KubeObject, out: StatusCause[]): void {
-  const selector = getAtPath(service, "spec", "selector")
+  const selector = getValueAt(service, "spec", "selector")
   for (const [key, value] of Object.entries(isObject(selector) ? selector : {})) {
     const errors = [
       [key, validateQualifiedName(key)],
@@ -203,7 +203,7 @@ function checkSelector(service: KubeObject, out: StatusCause[]): void {
 }
 
 function checkAffinity(service: KubeObject, out: StatusCause[]): void {
-  const seconds = getAtPath(service, "spec", "sessionAffinityConfig", "clientIP", "timeoutSeconds")
+  const seconds = getValueAt(service, "spec", "sessionAffinityConfig", "clientIP", "timeoutSeconds")
   if (typeof seconds !== "number" || (seconds > 0 && seconds <= 86_400)) return
   const field = "spec.sessionAffinityConfig.clientIP.timeoutSeconds"
   out.push(invalidValueFieldError(field, seconds, "must be greater than 0 and less than 86400"))
@@ -217,8 +217,8 @@ function checkUpdate(service: KubeObject, old: KubeObject, type: string, out: St
     out.push(invalidValueFieldError("spec.clusterIPs[0]", now.length === 0 ? "" : now, "may not change once set"))
   }
   if (type === "LoadBalancer" && before === "LoadBalancer") {
-    const loadBalancerClass = getAtPath(service, "spec", "loadBalancerClass")
-    if (!isJsonEqual(getAtPath(old, "spec", "loadBalancerClass"), loadBalancerClass))
+    const loadBalancerClass = getValueAt(service, "spec", "loadBalancerClass")
+    if (!isJsonEqual(getValueAt(old, "spec", "loadBalancerClass"), loadBalancerClass))
       out.push(invalidValueFieldError("spec.loadBalancerClass", loadBalancerClass ?? null, "may not change once set"))
   }
 }
@@ -232,7 +232,7 @@ function checkStatus(service: KubeObject, out: StatusCause[]): void {
   for (const [i, entry] of ingress.entries()) {
     const ip = getStringAt(entry, "ip")
     const hostname = getStringAt(entry, "hostname")
-    const mode = getAtPath(entry, "ipMode")
+    const mode = getValueAt(entry, "ipMode")
     if (ip !== "" && parseIp(ip) === undefined) out.push(invalidValueFieldError(`${path}[${i}].ip`, ip, IP_TEXT))
     if (ip !== "" && mode !== undefined && mode !== "VIP" && mode !== "Proxy") {
       out.push(unsupportedValueFieldError(`${path}[${i}].ipMode`, mode, ["Proxy", "VIP"]))

@@ -1,5 +1,5 @@
 import {
-  getAtPath,
+  getValueAt,
   type StatusCause,
   cloneJson,
   formatJsonValue,
@@ -22,13 +22,13 @@ const mayHaveNodePorts = (service: KubeObject): boolean =>
   getType(service) === "NodePort" || getType(service) === "LoadBalancer"
 const hasNodePorts = (service: KubeObject): boolean =>
   getType(service) === "NodePort" ||
-  (getType(service) === "LoadBalancer" && getAtPath(service, "spec", "allocateLoadBalancerNodePorts") !== false)
+  (getType(service) === "LoadBalancer" && getValueAt(service, "spec", "allocateLoadBalancerNodePorts") !== false)
 const getType = (service: KubeObject): string => getStringAt(service, "spec", "type")
 const needsHealthPort = (service: KubeObject): boolean =>
   getType(service) === "LoadBalancer" && getStringAt(service, "spec", "externalTrafficPolicy") === "Local"
 
 const hasSelector = (service: KubeObject): boolean => {
-  const selector = getAtPath(service, "spec", "selector")
+  const selector = getValueAt(service, "spec", "selector")
   return isObject(selector) && Object.keys(selector).length > 0
 }
 
@@ -105,11 +105,11 @@ function keepAllocated(service: KubeObject, old: KubeObject): void {
   if (hasClusterIp(service) && hasClusterIp(old)) {
     if (spec["clusterIP"] === undefined && spec["clusterIPs"] === undefined) {
       copyFields(old, service, ["clusterIP", "clusterIPs"])
-    } else if (spec["clusterIPs"] === undefined && spec["clusterIP"] === getAtPath(old, "spec", "clusterIP")) {
+    } else if (spec["clusterIPs"] === undefined && spec["clusterIP"] === getValueAt(old, "spec", "clusterIP")) {
       copyFields(old, service, ["clusterIPs"])
     } else if (
-      spec["clusterIP"] !== getAtPath(old, "spec", "clusterIP") &&
-      isJsonEqual(spec["clusterIPs"], getAtPath(old, "spec", "clusterIPs"))
+      spec["clusterIP"] !== getValueAt(old, "spec", "clusterIP") &&
+      isJsonEqual(spec["clusterIPs"], getValueAt(old, "spec", "clusterIPs"))
     ) {
       // The update changed `spec.clusterIP` but not `spec.clusterIPs`, so set `clusterIPs` to match.
       spec["clusterIPs"] = [spec["clusterIP"]]
@@ -132,7 +132,7 @@ function keepAllocated(service: KubeObject, old: KubeObject): void {
 
 function copyFields(from: KubeObject, to: KubeObject, fields: readonly string[]): void {
   for (const field of fields) {
-    const value = getAtPath(from, "spec", field)
+    const value = getValueAt(from, "spec", field)
     if (value !== undefined) ensureSpec(to)[field] = cloneJson(value)
   }
 }
@@ -144,7 +144,7 @@ function copyFields(from: KubeObject, to: KubeObject, fields: readonly string[])
 function dropForType(service: KubeObject, old: KubeObject): void {
   const spec = ensureSpec(service)
   const drop = (field: string) => {
-    if (isJsonEqual(spec[field], getAtPath(old, "spec", field))) delete spec[field]
+    if (isJsonEqual(spec[field], getValueAt(old, "spec", field))) delete spec[field]
   }
   if (hasClusterIp(old) && !hasClusterIp(service)) {
     for (const field of ["clusterIP", "clusterIPs", "ipFamilies", "ipFamilyPolicy", "internalTrafficPolicy"])
@@ -218,7 +218,7 @@ function assignFamilies(
     ]
   }
   if (policy === "SingleStack" && wanted.length > 1) {
-    const before = getAtPath(old, "spec", "ipFamilyPolicy")
+    const before = getValueAt(old, "spec", "ipFamilyPolicy")
     if (old === undefined || before === "SingleStack") {
       const text = "must be 'RequireDualStack' or 'PreferDualStack' when multiple IP families are specified"
       return [invalidValueFieldError("spec.ipFamilyPolicy", policy, text)]

@@ -1,5 +1,5 @@
 import { formatAge, formatHumanDuration } from "../duration.ts"
-import { getAtPath, formatJsonValue, getArrayAt, getStringAt } from "../object.ts"
+import { getValueAt, formatJsonValue, getArrayAt, getStringAt } from "../object.ts"
 import {
   ageColumn,
   type TableCellRenderer,
@@ -17,7 +17,7 @@ import type { TableColumn } from "./kind.ts"
 const renderNumber =
   (...path: readonly (string | number)[]): TableCellRenderer =>
   (object) =>
-    Number(getAtPath(object, ...path) ?? 0)
+    Number(getValueAt(object, ...path) ?? 0)
 /** Defines the Containers and Images columns. `path` locates the spec that contains the Pod template. */
 function defineTemplateColumns(...path: readonly string[]): TableColumn[] {
   const render =
@@ -30,17 +30,17 @@ function defineTemplateColumns(...path: readonly string[]): TableColumn[] {
 }
 
 const renderSelector: TableCellRenderer = (object) =>
-  formatLabels(getAtPath(object, "spec", "selector", "matchLabels") ?? getAtPath(object, "spec", "selector"))
+  formatLabels(getValueAt(object, "spec", "selector", "matchLabels") ?? getValueAt(object, "spec", "selector"))
 const template = defineTemplateColumns("spec")
 const selected = defineWideOutputColumn("Selector", renderSelector)
 const renderReadyReplicas: TableCellRenderer = (object) =>
-  `${Number(getAtPath(object, "status", "readyReplicas") ?? 0)}/${Number(getAtPath(object, "spec", "replicas") ?? 1)}`
+  `${Number(getValueAt(object, "status", "readyReplicas") ?? 0)}/${Number(getValueAt(object, "spec", "replicas") ?? 1)}`
 
 export const deploymentColumns: readonly TableColumn[] = [
   nameColumn,
   defineColumn("Ready", renderReadyReplicas),
-  defineColumn("Up-to-date", (o) => formatJsonValue(getAtPath(o, "status", "updatedReplicas") ?? 0)),
-  defineColumn("Available", (o) => formatJsonValue(getAtPath(o, "status", "availableReplicas") ?? 0)),
+  defineColumn("Up-to-date", (o) => formatJsonValue(getValueAt(o, "status", "updatedReplicas") ?? 0)),
+  defineColumn("Available", (o) => formatJsonValue(getValueAt(o, "status", "availableReplicas") ?? 0)),
   ageColumn,
   ...template,
   selected,
@@ -53,7 +53,7 @@ export const daemonSetColumns: readonly TableColumn[] = [
   defineColumn("Up-to-date", renderNumber("status", "updatedNumberScheduled"), "integer"),
   defineColumn("Available", renderNumber("status", "numberAvailable"), "integer"),
   defineColumn("Node Selector", (object) =>
-    formatLabels(getAtPath(object, "spec", "template", "spec", "nodeSelector")),
+    formatLabels(getValueAt(object, "spec", "template", "spec", "nodeSelector")),
   ),
   ageColumn,
   ...template,
@@ -77,23 +77,23 @@ export const statefulSetColumns: readonly TableColumn[] = [
 export const autoscalerColumns: readonly TableColumn[] = [
   nameColumn,
   defineColumn("Reference", (object) => {
-    const target = getAtPath(object, "spec", "scaleTargetRef")
+    const target = getValueAt(object, "spec", "scaleTargetRef")
     return `${getStringAt(target, "kind")}/${getStringAt(target, "name")}`
   }),
   defineColumn("Targets", () => "<none>"),
-  defineColumn("MinPods", (o) => formatJsonValue(getAtPath(o, "spec", "minReplicas") ?? "<unset>")),
-  defineColumn("MaxPods", (o) => formatJsonValue(getAtPath(o, "spec", "maxReplicas") ?? 0)),
-  defineColumn("Replicas", (o) => formatJsonValue(getAtPath(o, "status", "currentReplicas") ?? 0)),
+  defineColumn("MinPods", (o) => formatJsonValue(getValueAt(o, "spec", "minReplicas") ?? "<unset>")),
+  defineColumn("MaxPods", (o) => formatJsonValue(getValueAt(o, "spec", "maxReplicas") ?? 0)),
+  defineColumn("Replicas", (o) => formatJsonValue(getValueAt(o, "status", "currentReplicas") ?? 0)),
   ageColumn,
 ]
 export const cronJobColumns: readonly TableColumn[] = [
   nameColumn,
   defineColumn("Schedule", createStringCellRenderer("spec", "schedule")),
   defineColumn("Timezone", (object) => formatEmptyAsNone(getStringAt(object, "spec", "timeZone"))),
-  defineColumn("Suspend", (object) => getAtPath(object, "spec", "suspend") === true, "boolean"),
+  defineColumn("Suspend", (object) => getValueAt(object, "spec", "suspend") === true, "boolean"),
   defineColumn("Active", (object) => getArrayAt(object, "status", "active").length, "integer"),
   defineColumn("Last Schedule", (object, nowMs) =>
-    formatEmptyAsNone(formatAge(getAtPath(object, "status", "lastScheduleTime"), nowMs).replace("<unknown>", "")),
+    formatEmptyAsNone(formatAge(getValueAt(object, "status", "lastScheduleTime"), nowMs).replace("<unknown>", "")),
   ),
   ageColumn,
   ...defineTemplateColumns("spec", "jobTemplate", "spec"),
@@ -109,7 +109,7 @@ export const jobColumns: readonly TableColumn[] = [
   }),
   defineColumn(
     "Completions",
-    (o) => `${Number(getAtPath(o, "status", "succeeded") ?? 0)}/${Number(getAtPath(o, "spec", "completions") ?? 1)}`,
+    (o) => `${Number(getValueAt(o, "status", "succeeded") ?? 0)}/${Number(getValueAt(o, "spec", "completions") ?? 1)}`,
   ),
   defineColumn("Duration", (object, nowMs) => {
     const start = Date.parse(getStringAt(object, "status", "startTime"))

@@ -7,7 +7,7 @@ import { loadApiServerClient } from "../../kubernetes/client/load.ts"
 import { customResourceDefinitions } from "../../kubernetes/resources/definitions.ts"
 import { getApiCollectionPath, type LabKubernetesObject } from "../../lab/kube.ts"
 import {
-  buildLayer2Pool,
+  buildPoolWithL2Advertisement,
   buildNamespaceManifest,
   buildLabServiceManifest,
   labInstallNamespace,
@@ -64,7 +64,7 @@ export async function startBenchCluster() {
   }
   await create(buildNamespaceManifest(labInstallNamespace))
   await post(`/api/v1/namespaces/${labInstallNamespace}/serviceaccounts`, { metadata: { name: "default" } })
-  for (const object of buildLayer2Pool("bench", ["198.18.0.0/16"])) await create(object)
+  for (const object of buildPoolWithL2Advertisement("bench", ["198.18.0.0/16"])) await create(object)
 
   const etcdSocket = join(dirname(server.kubeconfig), "etcd.sock:0")
   const pathOf = (object: LabKubernetesObject) =>

@@ -11,7 +11,7 @@ import { createMigrationFinding, type MigrationFinding } from "../migrate/findin
 import { detectInstallation } from "../migrate/installed.ts"
 import { checkClusterEnvironment } from "../migrate/environment.ts"
 
-export interface PreInstallFacts {
+export interface PreInstallCheckInput {
   readonly objects: readonly JsonObject[]
   /** The API server's version. */
   readonly version: { readonly major: number; readonly minor: number }
@@ -27,7 +27,7 @@ const podSecurity = "pod-security.kubernetes.io/enforce"
 const ports = [7946, 9120, 17472]
 
 /** Checks whether Troupe can be installed in this cluster. Yields each problem or note for the user. */
-export function* checkBeforeInstall({ objects, version, forbidden }: PreInstallFacts): Iterable<MigrationFinding> {
+export function* checkBeforeInstall({ objects, version, forbidden }: PreInstallCheckInput): Iterable<MigrationFinding> {
   const listKind = (kind: string) => objects.filter((object) => object["kind"] === kind)
   const { major, minor } = version
   if (major === 1 && minor < oldestMinor)

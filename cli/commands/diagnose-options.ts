@@ -28,7 +28,10 @@ pods/portforward and serviceaccounts/token. The output names missing rights.
 
 Exit code: 0 all checks passed; 2 a check failed; 1 a check could not be completed.`)
     .action(async (words: string[], options) => {
-      const { name, ...selection } = await (await import("./diagnose-target.ts")).resolveDiagnoseTarget(words, options)
+      const { name, ...selection } = await (await import("./diagnose-target.ts")).resolveServicesToDiagnose(
+        words,
+        options,
+      )
       const verbose = options.verbose === true || options.output === "wide"
       exit(await (await import("./diagnose.ts")).runDiagnoseCommand(name, { ...options, ...selection, verbose }))
     })

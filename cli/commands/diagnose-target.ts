@@ -8,7 +8,7 @@ import { UserError } from "../../common/user-error.ts"
  * set, all Services are diagnosed.
  * @throws {UserError} if the name or the selector matches no Service.
  */
-export async function resolveDiagnoseTarget(
+export async function resolveServicesToDiagnose(
   words: readonly string[],
   options: ClusterSelectionOptions & ServiceFilterOptions,
 ): Promise<{ readonly name?: string; readonly only?: ReadonlySet<string> }> {

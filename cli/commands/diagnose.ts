@@ -5,7 +5,7 @@ import type { Diagnosis } from "../../diagnosis/diagnosis.ts"
 import { summarizeDiagnosticChecks } from "../../diagnosis/summary.ts"
 import { isStructuredOutput, printJsonOrYaml } from "../output.ts"
 import type { OutputFormat } from "../connect-options.ts"
-import { parseTimeoutMs, repeatUntilOk, type WaitFlagOptions } from "../waiting.ts"
+import { parseTimeoutMs, repeatCheckUntilOk, type WaitFlagOptions } from "../waiting.ts"
 
 export interface DiagnoseCommandOptions extends ServiceDiagnosisRequest, Partial<WaitFlagOptions> {
   readonly verbose?: boolean
@@ -30,7 +30,7 @@ export async function runDiagnoseCommand(name: string | undefined, options: Diag
     )
     return summarizeDiagnosticChecks(found.flatMap(({ checks }) => checks))
   }
-  const { exitCode } = await repeatUntilOk(
+  const { exitCode } = await repeatCheckUntilOk(
     { ...options, timeout: timeout ?? "5m" },
     attempt,
     ({ state }) => state === "works" || (options.probe === false && state === "unknown"),

@@ -3,13 +3,13 @@ import { diagnose } from "../../diagnosis/diagnose.ts"
 import { omitUndefined } from "../../common/omit-undefined.ts"
 import { UserError } from "../../common/user-error.ts"
 import { fetchSpeakerStatus } from "../../admin/connect/debug-client.ts"
-import { type ObservedClusterState, buildDiagnosisInputIndex } from "../../admin/diagnose/diagnosis-index.ts"
+import { type ObservedClusterState, buildServiceDiagnosisInputs } from "../../admin/diagnose/diagnosis-index.ts"
 import { exitCode } from "../../common/exit-code.ts"
 import { print } from "../../common/output.ts"
 import { findLoadBalancerClass } from "../../admin/manifests/load-balancer-class.ts"
 import { listSpeakerStatusCollections } from "../../admin/manifests/reported-status.ts"
 import { explainService, type ServiceExplanation } from "../../admin/planning/explain.ts"
-import { buildLiveSpeakerState } from "../../admin/planning/live-state.ts"
+import { buildReportedAnnouncementState } from "../../admin/planning/live-state.ts"
 import { selectCluster } from "../../admin/connect/cluster.ts"
 import { type ServiceFilterOptions, selectServices, getServiceKey } from "../../admin/connect/select-services.ts"
 import { type Daemon, withSelectedDaemons } from "../../admin/connect/daemons.ts"
@@ -65,7 +65,7 @@ async function explainOne(
   const responses = await querySpeakers(options, key)
   const loadBalancerClass = options.lbClass ?? findLoadBalancerClass(objects.values(), installNamespace)
   const statuses = responses.flatMap((response) => ("status" in response ? [response.status] : []))
-  const live = buildLiveSpeakerState(statuses)
+  const live = buildReportedAnnouncementState(statuses)
   const explanation = explainService(objects, key, omitUndefined({ installNamespace, loadBalancerClass, live }))
   if (explanation === undefined) throw new UserError(`Service ${key} not found.`)
   const reports = responses.map((response) => ("status" in response ? toSpeakerReport(response.status, key) : response))
@@ -83,7 +83,12 @@ function findProblem(
   key: string,
   gathered: Pick<ObservedClusterState, "objects" | "installNamespace" | "loadBalancerClass" | "statuses">,
 ) {
-  const index = buildDiagnosisInputIndex({ ...gathered, controller: "not-known", silent: new Map(), nowMs: Date.now() })
+  const index = buildServiceDiagnosisInputs({
+    ...gathered,
+    controller: "not-known",
+    silent: new Map(),
+    nowMs: Date.now(),
+  })
   const input = index.getInput(key)
   const found = input && diagnose(input)
   return found?.state === "broken" ? found.line : undefined

@@ -2,7 +2,7 @@ import { createTokenAuthorizer } from "../../kubernetes/client/access.ts"
 import { loadApiServerClient } from "../../kubernetes/client/load.ts"
 import { omitUndefined } from "../../common/omit-undefined.ts"
 import { UserError } from "../../common/user-error.ts"
-import { scrapeMetrics } from "../../daemon/metrics/metrics.ts"
+import { collectPrometheusMetrics } from "../../daemon/metrics/metrics.ts"
 import { createMetricsHandler, startMetricsServer } from "../../daemon/http/metrics-port.ts"
 import { HttpListenerSet } from "../../daemon/http/ports.ts"
 import { exitCode } from "../../common/exit-code.ts"
@@ -44,7 +44,7 @@ export async function runFrrMetricsCommand(options: FrrMetricsOptions): Promise<
       certDirectory: options.metricsCertDir,
       settings: settings.value,
       access: createTokenAuthorizer({ cluster: cluster.value, nonResourceURL: "/metrics" }),
-      metrics: createMetricsHandler(() => scrapeMetrics((to) => exportFrrMetrics(to, query, log))),
+      metrics: createMetricsHandler(() => collectPrometheusMetrics((to) => exportFrrMetrics(to, query, log))),
       others: [createFrrLivenessHandler(query)],
       log,
     })

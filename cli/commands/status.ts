@@ -26,9 +26,9 @@ import {
 import { gatherClusterState } from "../../admin/diagnose/gather.ts"
 import { checkSpeakerHealth } from "../../admin/status/checks.ts"
 import { checkClusterHealth } from "../../admin/status/cluster.ts"
-import { readSpeakerStatuses, type SpeakerStatuses } from "../../admin/status/read.ts"
+import { readSpeakerStatuses, type SpeakerStatusesAndErrors } from "../../admin/status/read.ts"
 import { type DiagnosticCheckOutcome, summarizeDiagnosticChecks } from "../../diagnosis/summary.ts"
-import { repeatUntilOk, type WaitFlagOptions } from "../waiting.ts"
+import { repeatCheckUntilOk, type WaitFlagOptions } from "../waiting.ts"
 
 export interface StatusCommandOptions extends DaemonSelectionOptions, WaitFlagOptions {
   readonly output: OutputFormat
@@ -46,7 +46,7 @@ const readOnlyHint = "\n`troupe get` and `troupe status bgp --objects` work with
 /** Calls `use` with the statuses of the selected speakers, and an error message for each one that did not respond. */
 const withSpeakers = <T>(
   options: StatusCommandOptions,
-  use: (answers: SpeakerStatuses["answers"], errors: readonly string[]) => T | Promise<T>,
+  use: (answers: SpeakerStatusesAndErrors["answers"], errors: readonly string[]) => T | Promise<T>,
   query?: SpeakerStatusQuery,
 ): Promise<T> =>
   withSelectedDaemons(options, async ({ daemons, missing }) => {
@@ -99,7 +99,7 @@ async function waitUntilHealthy(
       throw thrown
     }
   }
-  if (options.wait === true) await repeatUntilOk(options, isHealthy, Boolean)
+  if (options.wait === true) await repeatCheckUntilOk(options, isHealthy, Boolean)
 }
 
 /**
@@ -129,7 +129,7 @@ export async function runStatusCommand(options: StatusCommandOptions): Promise<n
 async function showSpeakers(
   options: StatusCommandOptions,
   show: (
-    answers: SpeakerStatuses["answers"],
+    answers: SpeakerStatusesAndErrors["answers"],
   ) => Promise<readonly DiagnosticCheckOutcome[]> | readonly DiagnosticCheckOutcome[],
   query?: SpeakerStatusQuery,
 ): Promise<number> {

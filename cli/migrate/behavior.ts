@@ -1,8 +1,8 @@
 import type { ClusterFacts } from "../../admin/manifests/facts.ts"
-import { predictAnnouncements, compileActiveConfiguration } from "../../admin/planning/announcements.ts"
+import { predictAnnouncements, compileSpeakerConfiguration } from "../../admin/planning/announcements.ts"
 import type { BGPPeerSpec } from "../../config/facts.ts"
 import { excludeFromLoadBalancersLabel } from "../../decisions/announcement/node-eligibility.ts"
-import type { ServiceAnnouncers } from "../../diagnosis/input.ts"
+import type { ServiceAnnouncingNodes } from "../../diagnosis/input.ts"
 import { type JsonObject, getObjectAt, asString } from "../../kubernetes/client/json.ts"
 import { type MigrationImpactCategory, createMigrationFinding, type MigrationFinding } from "./finding.ts"
 import { type MetallbOrTroupeInstallation, isInstallationOlderThan } from "./installed.ts"
@@ -57,8 +57,11 @@ function predictAnnouncedServices(
   { facts, installed }: MigrationBehaviorCheckInput,
   settings: DaemonFlagsAndEnv,
   ignoresLabel: boolean,
-): ReadonlyMap<string, ServiceAnnouncers> {
-  const configuration = compileActiveConfiguration({ ...facts, ignoresExcludeLabel: ignoresLabel }, installed.namespace)
+): ReadonlyMap<string, ServiceAnnouncingNodes> {
+  const configuration = compileSpeakerConfiguration(
+    { ...facts, ignoresExcludeLabel: ignoresLabel },
+    installed.namespace,
+  )
   const speakerContext = {
     nodes: facts.nodes,
     speakers: facts.speakers,
@@ -76,7 +79,7 @@ function predictAnnouncedServices(
 
 function listBehaviorChanges(
   input: MigrationBehaviorCheckInput,
-  announcedBefore: ReadonlyMap<string, ServiceAnnouncers>,
+  announcedBefore: ReadonlyMap<string, ServiceAnnouncingNodes>,
   startsExcluding: boolean,
 ): readonly BehaviorChange[] {
   const { installed, objects, facts, usesBuiltInBgp } = input

@@ -126,7 +126,7 @@ export function* checkDaemonSettingChanges(
 }
 
 /** Lists the customized fields of a Pod template that Troupe's manifests or chart would remove. */
-export function* checkLostPodSpecFields(
+export function* checkLostPodCustomizations(
   { component, live, applied }: WorkloadToMigrate,
   release: HelmRelease | undefined,
 ): Iterable<MigrationFinding> {

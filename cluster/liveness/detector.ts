@@ -1,13 +1,13 @@
 import type { Heartbeat, HeartbeatSuspectedNode } from "../../protocols/heartbeat/message.ts"
 import {
   computePeerSilenceTimeoutMs,
-  type PeerSilenceEvidence,
+  type MissedHeartbeatEvidence,
   diagnosePeerFailureCause,
   computePingRetryIntervalMs,
 } from "./silence.ts"
-import { FailedSpeakerTrafficMonitor } from "./forwarding.ts"
+import { FailedSpeakerKernelProber } from "./forwarding.ts"
 import { HeartbeatSendQueue } from "./outbox.ts"
-import { MonitoredPeer, type SuspectedPeerState } from "./peer.ts"
+import { MonitoredPeerSpeaker, type SuspectedPeerState } from "./peer.ts"
 import {
   heartbeatIntervalMs,
   processPauseThresholdMs,
@@ -16,7 +16,7 @@ import {
   heartbeatMonitorsPerNode,
   speakerPauseToleranceMs,
 } from "./settings.ts"
-import type { SegmentGossipMember, SegmentLivenessContext } from "./state.ts"
+import type { PeerSpeakerGossipInfo, SegmentLivenessContext } from "./state.ts"
 
 /**
  * The callbacks of a `FailureDetector`. They receive peer failures, and provide the address information that heartbeats
@@ -34,7 +34,7 @@ export interface FailureDetectorListener {
   /** Called for each ack that answers a recent ping. */
   onAck(ack: Heartbeat): void
   /** Called when a peer has appeared, failed or recovered. */
-  onPeerChange(peer: MonitoredPeer): void
+  onPeerChange(peer: MonitoredPeerSpeaker): void
   /** Called when this node is back after it was isolated or declared down. Clients may have switched to another node. */
   onRejoin(): void
 }
@@ -58,8 +58,8 @@ const portProbeIntervalMs = 10_000
 
 /** Finds out which other speakers are down on one segment. README.md describes the protocol. */
 export class FailureDetector {
-  readonly peers = new Map<string, MonitoredPeer>()
-  readonly forwarding: FailedSpeakerTrafficMonitor
+  readonly peers = new Map<string, MonitoredPeerSpeaker>()
+  readonly forwarding: FailedSpeakerKernelProber
   /** This node answers no heartbeat pings until this time, so that other nodes declare it down and take its addresses over. */
   mutedUntilMs = 0
   readonly #context: SegmentLivenessContext
@@ -67,15 +67,15 @@ export class FailureDetector {
   readonly #options: FailureDetectorOptions
   readonly #outbox: HeartbeatSendQueue
   /** The peers whose low-priority ping waits for spare capacity under the heartbeat rate limit, oldest first. */
-  readonly #deferred = new Set<MonitoredPeer>()
+  readonly #deferred = new Set<MonitoredPeerSpeaker>()
   /** Peers with an unanswered ping that are not down yet. */
-  readonly #suspects = new Set<MonitoredPeer>()
+  readonly #suspects = new Set<MonitoredPeerSpeaker>()
   /** The peers that have been seen and are not down, in name order, starting after this node. */
-  #ring: MonitoredPeer[] = []
+  #ring: MonitoredPeerSpeaker[] = []
   /** The peers that this node monitors. */
-  #subjects: readonly MonitoredPeer[] = []
+  #subjects: readonly MonitoredPeerSpeaker[] = []
   /** The peers that monitor this node. */
-  #monitors: readonly MonitoredPeer[] = []
+  #monitors: readonly MonitoredPeerSpeaker[] = []
   /** True if no peer was answering when this thread was paused. The next ack then shows that this node is connected again. */
   #wasIsolatedBeforePause = false
   #nextRoundMs = Infinity
@@ -86,7 +86,7 @@ export class FailureDetector {
     this.#context = context
     this.#listener = listener
     this.#options = options
-    this.forwarding = new FailedSpeakerTrafficMonitor(context)
+    this.forwarding = new FailedSpeakerKernelProber(context)
     this.#outbox = new HeartbeatSendQueue(context.host)
   }
 
@@ -120,7 +120,7 @@ export class FailureDetector {
   }
 
   /** Updates the monitored peers after the gossip members or the configuration have changed. */
-  update(before: ReadonlyMap<string, SegmentGossipMember>): void {
+  update(before: ReadonlyMap<string, PeerSpeakerGossipInfo>): void {
     const { config, members } = this.#context
     for (const peer of this.peers.values()) {
       const member = members.get(peer.name)
@@ -252,7 +252,7 @@ export class FailureDetector {
     this.#nextHelloMs = Math.min(this.#nextHelloMs, this.#context.host.nowMs())
   }
 
-  #defer(peer: MonitoredPeer): void {
+  #defer(peer: MonitoredPeerSpeaker): void {
     this.#deferred.add(peer)
     this.#pingDeferred()
   }
@@ -269,7 +269,7 @@ export class FailureDetector {
     }
   }
 
-  #ping(peer: MonitoredPeer): void {
+  #ping(peer: MonitoredPeerSpeaker): void {
     const { host, counts } = this.#context
     const nowMs = host.nowMs()
     if (peer.failure === undefined && (peer.suspicion?.pings ?? 0) === 0) {
@@ -298,12 +298,12 @@ export class FailureDetector {
     if (isOverdue && pings > 2 && peer.cause === undefined && this.#isRelevant(peer)) this.#probePort(peer)
   }
 
-  #probePort({ name }: MonitoredPeer): void {
+  #probePort({ name }: MonitoredPeerSpeaker): void {
     const member = this.#context.members.get(name)
     if (member !== undefined) this.#context.host.probePort(member)
   }
 
-  #acknowledge(ping: Heartbeat, sender: MonitoredPeer | undefined): void {
+  #acknowledge(ping: Heartbeat, sender: MonitoredPeerSpeaker | undefined): void {
     const nowMs = this.#context.host.nowMs()
     if (nowMs < this.mutedUntilMs) return
     const suspects: HeartbeatSuspectedNode[] = []
@@ -323,7 +323,7 @@ export class FailureDetector {
     this.#send("ack", ping.mac, { to, session, sentMs, downCount, suspects, ...this.#listener.buildAckPayload(ping) })
   }
 
-  #onAck(peer: MonitoredPeer, ack: Heartbeat): void {
+  #onAck(peer: MonitoredPeerSpeaker, ack: Heartbeat): void {
     const nowMs = this.#context.host.nowMs()
     if (ack.session !== this.#options.session || ack.sentMs <= peer.ackedMs || nowMs - ack.sentMs > maxAgeMs) return
     const { isResponsive: wasResponsive, cause } = peer
@@ -359,7 +359,7 @@ export class FailureDetector {
    * Handles another node's alert that a peer is down. Pings that peer, and asks the alerting node to confirm the failure in
    * an ack.
    */
-  #onAlert(monitor: MonitoredPeer, [suspect]: readonly HeartbeatSuspectedNode[]): void {
+  #onAlert(monitor: MonitoredPeerSpeaker, [suspect]: readonly HeartbeatSuspectedNode[]): void {
     const peer = suspect && this.peers.get(suspect.name)
     if (peer === undefined || peer.failure !== undefined || !this.#isRelevant(peer)) return
     this.probe(peer.name)
@@ -384,14 +384,14 @@ export class FailureDetector {
   }
 
   /** Pings a suspected peer again, and declares it down when it has been silent long enough and the failure is confirmed. */
-  #investigate(peer: MonitoredPeer, suspicion: SuspectedPeerState, nowMs: number): void {
+  #investigate(peer: MonitoredPeerSpeaker, suspicion: SuspectedPeerState, nowMs: number): void {
     if (suspicion.hasLinkTestFailed === true && this.#context.host.receivedMs() >= (suspicion.linkTestMs ?? 0)) {
       // This node's own link was down, so the peer's silence proves nothing. The peer may have taken over this node's addresses.
       this.#resetSuspicions()
       return this.#listener.onRejoin()
     }
     const isSubject = this.#subjects.includes(peer)
-    const evidence: PeerSilenceEvidence = {
+    const evidence: MissedHeartbeatEvidence = {
       missedPings: suspicion.pings,
       silentMs: nowMs - suspicion.sinceMs,
       timeoutMs: this.#getTimeoutMs(peer),
@@ -440,9 +440,9 @@ export class FailureDetector {
    * no such evidence.
    */
   #findConfirmation(
-    peer: MonitoredPeer,
+    peer: MonitoredPeerSpeaker,
     suspicion: SuspectedPeerState,
-    { silentMs, timeoutMs }: PeerSilenceEvidence,
+    { silentMs, timeoutMs }: MissedHeartbeatEvidence,
   ): string | undefined {
     const { host, members } = this.#context
     const { cause, confirmation, linkTestMs } = suspicion
@@ -465,17 +465,17 @@ export class FailureDetector {
     return undefined
   }
 
-  #endSuspicion(peer: MonitoredPeer): void {
+  #endSuspicion(peer: MonitoredPeerSpeaker): void {
     peer.suspicion = undefined
     this.#suspects.delete(peer)
   }
 
-  #retestPort(peer: MonitoredPeer): void {
+  #retestPort(peer: MonitoredPeerSpeaker): void {
     peer.isPortOpen = false
     peer.nextPortProbeMs = 0
   }
 
-  #isRelevant(peer: MonitoredPeer): boolean {
+  #isRelevant(peer: MonitoredPeerSpeaker): boolean {
     return this.#subjects.includes(peer) || this.#listener.dependsOn(peer.name)
   }
 
@@ -483,7 +483,7 @@ export class FailureDetector {
    * Returns the ack timeout of a peer. If this node does not monitor the peer, it is estimated from the peers that it
    * does monitor.
    */
-  #getTimeoutMs(peer: MonitoredPeer): number {
+  #getTimeoutMs(peer: MonitoredPeerSpeaker): number {
     if (peer.ackedMs === -Infinity && peer.mac !== undefined && this.#subjects.includes(peer))
       return heartbeatIntervalMs
     return this.#subjects.includes(peer) ? peer.timeoutMs : (this.#subjects.at(-1) ?? peer).timeoutMs
@@ -493,13 +493,14 @@ export class FailureDetector {
    * Returns the state of a peer, and creates it if necessary. Returns undefined for a name that is neither a member nor
    * a known peer, so the map stays bounded.
    */
-  #getPeer(name: string): MonitoredPeer | undefined {
+  #getPeer(name: string): MonitoredPeerSpeaker | undefined {
     const { config, members } = this.#context
-    if (!this.peers.has(name) && config.liveness && members.has(name)) this.peers.set(name, new MonitoredPeer(name))
+    if (!this.peers.has(name) && config.liveness && members.has(name))
+      this.peers.set(name, new MonitoredPeerSpeaker(name))
     return this.peers.get(name)
   }
 
-  #onChange(peer: MonitoredPeer): void {
+  #onChange(peer: MonitoredPeerSpeaker): void {
     if (this.#ring.length === 0) this.#scheduleHello()
     const { self } = this.#context.config
     let [low, high] = [0, this.#ring.length]

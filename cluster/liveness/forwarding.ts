@@ -1,4 +1,4 @@
-import type { MonitoredPeer } from "./peer.ts"
+import type { MonitoredPeerSpeaker } from "./peer.ts"
 import { heartbeatIntervalMs, maxUnannouncedTakeoverMs } from "./settings.ts"
 import type { SegmentLivenessContext } from "./state.ts"
 
@@ -6,7 +6,7 @@ import type { SegmentLivenessContext } from "./state.ts"
  * Tracks nodes whose speaker has failed while their kernel still answers TCP probes. Such a node still forwards the
  * traffic of its addresses, and moving its clients would break their connections.
  */
-export class FailedSpeakerTrafficMonitor {
+export class FailedSpeakerKernelProber {
   /** When `tick` has to run next. */
   dueMs = Infinity
   /**
@@ -15,19 +15,19 @@ export class FailedSpeakerTrafficMonitor {
    */
   lastAckMs = -Infinity
   readonly #context: SegmentLivenessContext
-  readonly #peers = new Map<MonitoredPeer, { readonly endMs: number; silentMs: number }>()
+  readonly #peers = new Map<MonitoredPeerSpeaker, { readonly endMs: number; silentMs: number }>()
   #probedMs = 0
 
   constructor(context: SegmentLivenessContext) {
     this.#context = context
   }
 
-  has(peer: MonitoredPeer | undefined): boolean {
+  has(peer: MonitoredPeerSpeaker | undefined): boolean {
     return peer !== undefined && this.#peers.has(peer)
   }
 
   /** Returns true if the peer's kernel has recently answered a TCP probe of its gossip port. */
-  hasAnswered(peer: MonitoredPeer): boolean {
+  hasAnswered(peer: MonitoredPeerSpeaker): boolean {
     return this.#context.host.nowMs() - peer.kernelSeenMs <= getMaxSilenceMs(peer)
   }
 
@@ -35,7 +35,7 @@ export class FailedSpeakerTrafficMonitor {
    * Starts TCP probes of a failed peer. They end when its kernel stops answering, when it is no longer alive in gossip, or
    * after `maxUnannouncedTakeoverMs`.
    */
-  track(peer: MonitoredPeer): void {
+  track(peer: MonitoredPeerSpeaker): void {
     const nowMs = this.#context.host.nowMs()
     if (!this.has(peer) && !this.hasAnswered(peer)) peer.kernelSeenMs = -Infinity
     this.#peers.set(peer, { endMs: nowMs + maxUnannouncedTakeoverMs, silentMs: 0 })
@@ -43,18 +43,18 @@ export class FailedSpeakerTrafficMonitor {
   }
 
   /** Stops the TCP probes of a peer. From then on, only heartbeats decide whether the peer is up. */
-  forget(peer: MonitoredPeer): void {
+  forget(peer: MonitoredPeerSpeaker): void {
     this.#peers.delete(peer)
     peer.kernelSeenMs = -Infinity
     peer.isFiltered = false
   }
 
   /** Sends a TCP probe to each failed peer that may still forward traffic. Returns the peers that it has stopped probing. */
-  tick(): readonly MonitoredPeer[] {
+  tick(): readonly MonitoredPeerSpeaker[] {
     const { host, members } = this.#context
     const nowMs = host.nowMs()
     if (nowMs < this.dueMs) return []
-    const ended: MonitoredPeer[] = []
+    const ended: MonitoredPeerSpeaker[] = []
     for (const [peer, watch] of this.#peers) {
       if (peer.kernelSeenMs > this.#probedMs) watch.silentMs = 0
       else if (this.lastAckMs > this.#probedMs && peer.kernelSeenMs > -Infinity) watch.silentMs += heartbeatIntervalMs
@@ -71,4 +71,4 @@ export class FailedSpeakerTrafficMonitor {
 }
 
 /** Returns how long TCP probes may go unanswered before the peer's kernel counts as down. */
-const getMaxSilenceMs = (peer: MonitoredPeer): number => 2 * heartbeatIntervalMs + peer.timeoutMs
+const getMaxSilenceMs = (peer: MonitoredPeerSpeaker): number => 2 * heartbeatIntervalMs + peer.timeoutMs

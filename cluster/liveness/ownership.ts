@@ -7,7 +7,7 @@ import {
 } from "../../protocols/heartbeat/message.ts"
 import type { Ip } from "../../protocols/ip.ts"
 import type { FailureDetector } from "./detector.ts"
-import type { PeerFailure, MonitoredPeer } from "./peer.ts"
+import type { PeerSpeakerFailure, MonitoredPeerSpeaker } from "./peer.ts"
 import {
   addressDefendIntervalMs,
   gossipConvergenceMs,
@@ -153,7 +153,7 @@ export class AddressOwnershipTracker {
     const entry = this.#entries.get(ip)
     if (watched === undefined) return
     if (watched.role === "own") return this.#acquire(watched, entry, "own")
-    let replaced: (PeerFailure & { from: string }) | undefined
+    let replaced: (PeerSpeakerFailure & { from: string }) | undefined
     let isForwarded = true
     for (const name of watched.ahead) {
       if (this.#context.members.get(name)?.state !== "alive") continue
@@ -174,7 +174,7 @@ export class AddressOwnershipTracker {
    * Handles a peer that has appeared, failed or recovered. Re-evaluates which addresses this node answers ARP or NDP for, and
    * asks the peer whether it answers for the same addresses.
    */
-  onPeerChange({ name }: MonitoredPeer): void {
+  onPeerChange({ name }: MonitoredPeerSpeaker): void {
     if (this.dependsOn(name) || this.#dependencies.size === 0) this.evaluateAll()
     for (const [ip, entry] of this.#entries)
       if (isActive(entry) && this.#getPrecedence(ip, name) !== "first") this.query(name, ip)
@@ -325,7 +325,7 @@ export class AddressOwnershipTracker {
    * Returns the failure of a member that gossip still lists as alive, but that heartbeats show to be down. Returns undefined if
    * the member may still answer ARP or NDP for the address.
    */
-  #getFailure(name: string, { ip, elsewhere }: AddressElectionRank): PeerFailure | undefined {
+  #getFailure(name: string, { ip, elsewhere }: AddressElectionRank): PeerSpeakerFailure | undefined {
     const { peers } = this.#detector
     if (peers.size === 0) return undefined
     const peer = peers.get(name)
@@ -343,7 +343,7 @@ export class AddressOwnershipTracker {
     watched: AddressElectionRank,
     entry: Entry | undefined,
     state: Active["state"],
-    replaced?: PeerFailure & { from: string },
+    replaced?: PeerSpeakerFailure & { from: string },
   ): void {
     const { ip } = watched
     if (entry === undefined) return this.#succeed(watched, replaced?.from, replaced, 0, state)
@@ -364,7 +364,7 @@ export class AddressOwnershipTracker {
   #succeed(
     { ip, role, ahead }: AddressElectionRank,
     from: string | undefined,
-    failure: PeerFailure | undefined,
+    failure: PeerSpeakerFailure | undefined,
     firstIndex = ahead.indexOf(from ?? "") + 1,
     state: Active["state"] = role === "own" ? "own" : "taken",
   ): void {

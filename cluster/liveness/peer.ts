@@ -18,7 +18,7 @@ export interface SuspectedPeerState {
   /** True if this node has tested its own link with ARP or NDP requests and got no reply. */
   hasLinkTestFailed?: boolean
   /** The nodes that have reported the peer as down in a broadcast. This node can ask them to confirm the failure. */
-  monitors?: readonly MonitoredPeer[]
+  monitors?: readonly MonitoredPeerSpeaker[]
   /**
    * Another node's report that it cannot reach the peer either. `isConfirmed` is true if that node has already declared the
    * peer down.
@@ -27,7 +27,7 @@ export interface SuspectedPeerState {
 }
 
 /** Why a peer is down on a segment. */
-export interface PeerFailure {
+export interface PeerSpeakerFailure {
   readonly cause: NodeFailureCause
   readonly reasons: readonly string[]
 }
@@ -35,7 +35,7 @@ export interface PeerFailure {
 const roundTripSamples = 8
 
 /** The failure detector's state for one other speaker on one segment. */
-export class MonitoredPeer {
+export class MonitoredPeerSpeaker {
   readonly name: string
   /** The peer's MAC. Undefined until one of its heartbeats has been seen. */
   mac: string | undefined
@@ -55,7 +55,7 @@ export class MonitoredPeer {
   /** When another node last asked this one to confirm the peer's failure. */
   queriedMs = -Infinity
   suspicion: SuspectedPeerState | undefined
-  failure: PeerFailure | undefined
+  failure: PeerSpeakerFailure | undefined
   /**
    * True if the peer answers ARP or NDP although its heartbeats do not arrive. Then only gossip decides whether the peer is
    * up.

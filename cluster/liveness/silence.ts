@@ -8,7 +8,7 @@ import {
 } from "./settings.ts"
 
 /** This node's own observations of a peer that has stopped answering pings. */
-export interface PeerSilenceEvidence {
+export interface MissedHeartbeatEvidence {
   readonly missedPings: number
   /** Time since the first unanswered ping. */
   readonly silentMs: number
@@ -25,14 +25,14 @@ export const computePingRetryIntervalMs = (timeoutMs: number): number =>
   Math.min(heartbeatIntervalMs, Math.max(minHeartbeatAckTimeoutMs, timeoutMs / 4))
 
 /** Returns the duration of silence after which `diagnosePeerFailureCause` finds a failure. */
-export function computePeerSilenceTimeoutMs({ timeoutMs, port, wasSeen }: PeerSilenceEvidence): number {
+export function computePeerSilenceTimeoutMs({ timeoutMs, port, wasSeen }: MissedHeartbeatEvidence): number {
   const retriesMs = 2 * timeoutMs + (minMissedPingsForFailure - 2) * computePingRetryIntervalMs(timeoutMs)
   if (!wasSeen) return retriesMs + peerDiscoveryGraceMs
   return port === "no-answer" ? retriesMs : retriesMs + speakerPauseToleranceMs
 }
 
 /** Returns why the peer has failed, as seen from this node, or undefined if it is too early to say. */
-export function diagnosePeerFailureCause(evidence: PeerSilenceEvidence): NodeFailureCause | undefined {
+export function diagnosePeerFailureCause(evidence: MissedHeartbeatEvidence): NodeFailureCause | undefined {
   const { missedPings, silentMs, port, wasSeen } = evidence
   if (port === "refused" && missedPings >= minMissedPingsForFailure - 2) return "process-dead"
   if (missedPings < minMissedPingsForFailure || silentMs < computePeerSilenceTimeoutMs(evidence)) return undefined

@@ -7,7 +7,7 @@ export interface SegmentLivenessConfig {
   /** MAC of this node's interface on the segment. */
   readonly mac: string
   /** The other speakers. Every address is re-evaluated whenever this is a new array, even one with the same content. */
-  readonly members: readonly SegmentGossipMember[]
+  readonly members: readonly PeerSpeakerGossipInfo[]
   readonly addresses: readonly AddressElectionRank[]
   /**
    * Enables failure detection by heartbeats. If false, gossip alone decides, but hand-overs and conflict detection
@@ -22,7 +22,7 @@ export interface SegmentLivenessConfig {
 }
 
 /** Another speaker's entry in the gossip member list. */
-export interface SegmentGossipMember {
+export interface PeerSpeakerGossipInfo {
   readonly name: string
   /** The address of the member's gossip listener. */
   readonly address: Ip
@@ -67,7 +67,7 @@ export interface SegmentLivenessEnvironment {
   /** Counts a heartbeat that was dropped because the send queue was full. */
   countDrop(reason: "heartbeat-queue-full"): void
   /** Opens a TCP connection to the member's gossip port. The result goes to `SegmentLivenessMonitor.onPortProbe`. */
-  probePort(member: SegmentGossipMember): void
+  probePort(member: PeerSpeakerGossipInfo): void
   /** Sends an ARP request or Neighbor Solicitation to `mac`, or to all hosts. Returns `limited` if the rate limit prevents it. */
   resolve(ip: Ip, mac: string | undefined): "sent" | "limited" | "failed"
   /**
@@ -87,12 +87,12 @@ export interface SegmentLivenessEnvironment {
   isNeighbor(ip: Ip): boolean
   /** Called when this node has taken over or given up an address despite the election result, or has ended such an exception. */
   onAnsweringChange(): void
-  onNodesChange(nodes: HeartbeatMonitoredNodes): void
+  onNodesChange(nodes: NodeNamesByHeartbeatState): void
   report(event: LivenessEvent): void
 }
 
 /** The nodes that this node monitors: those that answer heartbeats, and those that have stopped. */
-export interface HeartbeatMonitoredNodes {
+export interface NodeNamesByHeartbeatState {
   readonly responsive: readonly string[]
   readonly silent: readonly string[]
 }
@@ -136,7 +136,7 @@ export interface SegmentLivenessContext {
   readonly host: SegmentLivenessEnvironment
   readonly counts: { -readonly [Name in keyof FailureDetectionCounts]: FailureDetectionCounts[Name] }
   config: Pick<SegmentLivenessConfig, "self" | "mac" | "liveness" | "conflictPolicy">
-  members: ReadonlyMap<string, SegmentGossipMember>
+  members: ReadonlyMap<string, PeerSpeakerGossipInfo>
 }
 
 export const emptyFailureDetectionCounts: FailureDetectionCounts = {

@@ -35,7 +35,7 @@ export interface NodeProbeRoundResult {
 }
 
 /** The nodes that did and did not answer a round of probes, as reported to the controller. */
-export interface NodeProbeFindings {
+export interface UnresponsiveNodeFindings {
   /** How long each unresponsive node has not answered probes. Empty if all nodes answer. */
   readonly silentForMs: ReadonlyMap<string, number>
   /** The nodes that answered in the same round of probes. */
@@ -107,7 +107,7 @@ export function setNodesToProbe(
 }
 
 /** Records which nodes answer layer 2 heartbeats. If a node has just stopped answering, a round of probes starts immediately. */
-export function applyHeartbeatStatus(
+export function updateProbeScheduleFromHeartbeats(
   before: NodeProbeSchedule,
   { responsive, silent }: { readonly responsive: readonly string[]; readonly silent: readonly string[] },
   nowMs: number,
@@ -150,7 +150,7 @@ export function planNodeProbeRound(schedule: NodeProbeSchedule, nowMs: number): 
 export function applyNodeProbeResults(
   before: NodeProbeSchedule,
   { probeRound, answered, requestedAtMs, nowMs }: NodeProbeRoundResult,
-): { readonly watch: NodeProbeSchedule; readonly next: NodeProbeRound; readonly silence?: NodeProbeFindings } {
+): { readonly watch: NodeProbeSchedule; readonly next: NodeProbeRound; readonly silence?: UnresponsiveNodeFindings } {
   const { nodes, isThorough } = probeRound
   const answeredMs = new Map(before.answeredMs)
   for (const node of nodes) if (answered.has(node)) answeredMs.set(node, nowMs)

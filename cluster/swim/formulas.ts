@@ -40,7 +40,7 @@ export function computeRemainingSuspicionMs(
   return Math.max(totalMs, timeoutRange.minMs) - elapsedMs
 }
 
-export function computeRetransmitLimit(retransmitMult: number, nodeCount: number): number {
+export function computeGossipRetransmitLimit(retransmitMult: number, nodeCount: number): number {
   return retransmitMult * Math.ceil(Math.log10(nodeCount + 1))
 }
 

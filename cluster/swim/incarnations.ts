@@ -22,7 +22,7 @@ const computeAvailableSteps = ({ incarnationBudget }: SwimNode, nowMs: number): 
   Math.min(burst, incarnationBudget.steps + ((nowMs - incarnationBudget.atMs) / 1000) * perSecond)
 
 /** Deducts an increase of a node's incarnation number from the node's rate limit, and returns the updated limit. */
-export function consumeIncarnationRateLimit(
+export function deductIncarnationIncrease(
   node: SwimNode | undefined,
   incarnation: number,
   nowMs: number,

@@ -9,7 +9,7 @@ import { sendWithPiggybackedGossip, setSwimTimer, type SwimStepContext } from ".
  */
 
 /** Records inbound traffic, and recovers from isolation if there was none for three probe intervals. */
-export function recordGossipReceived(context: SwimStepContext): void {
+export function onGossipTrafficReceived(context: SwimStepContext): void {
   const { draft, nowMs } = context
   const silentMs = nowMs - draft.lastReceivedMs
   draft.lastReceivedMs = nowMs

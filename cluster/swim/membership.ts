@@ -13,9 +13,9 @@ import {
   computeSuspicionTimeoutRange,
 } from "./formulas.ts"
 import { adjustSwimHealthScore } from "./health.ts"
-import { computeMaxIncarnation, maxIncarnation, consumeIncarnationRateLimit } from "./incarnations.ts"
+import { computeMaxIncarnation, maxIncarnation, deductIncarnationIncrease } from "./incarnations.ts"
 import {
-  formatNodeAddress,
+  formatGossipNodeAddress,
   type GossipEndpoint,
   getNodeGossipEndpoint,
   isAliveOrSuspect,
@@ -37,7 +37,7 @@ import {
  */
 
 /** Applies an alive message. `isBootstrap` is true if this node generated it. For `isVerified`, see `incarnations.ts`. */
-export function onAliveMessage(
+export function onGossipAliveMessage(
   context: SwimStepContext,
   message: MemberAliveMessage,
   { isBootstrap = false, isVerified = false } = {},
@@ -50,7 +50,7 @@ export function onAliveMessage(
   // Reject a protocol version list (`vsn`) of the wrong length, so that it is never gossiped. A short list crashes memberlist
   // 0.5.1, and an empty list breaks its later state exchanges.
   if (vsn.length !== memberlistVersionBytes.length) return rejectGossipMessage(context, "bad-versions", message.node)
-  if (addr === undefined || formatNodeAddress(addr) === "")
+  if (addr === undefined || formatGossipNodeAddress(addr) === "")
     return rejectGossipMessage(context, "bad-address", message.node)
   if ((message.meta?.length ?? 0) > memberlistLimits.metaBytes)
     return rejectGossipMessage(context, "meta-too-long", message.node)
@@ -85,7 +85,11 @@ export function onAliveMessage(
   else if (!areOptionalBytesEqual(known.meta, meta)) emitMemberEvent(context, "update", node)
 }
 
-export function onSuspectMessage(context: SwimStepContext, message: MemberSuspectMessage, isVerified = false): void {
+export function onGossipSuspectMessage(
+  context: SwimStepContext,
+  message: MemberSuspectMessage,
+  isVerified = false,
+): void {
   const { draft } = context
   const known = draft.nodes.get(message.node)
   if (!known || message.incarnation < known.incarnation || !isPlausible(context, message, isVerified)) return
@@ -101,7 +105,7 @@ export function onSuspectMessage(context: SwimStepContext, message: MemberSuspec
 }
 
 /** Applies a gossip message that declares a node dead. If a node declares itself dead, it has left the cluster gracefully. */
-export function onDeadMessage(context: SwimStepContext, message: MemberDeadMessage, isVerified = false): void {
+export function onGossipDeadMessage(context: SwimStepContext, message: MemberDeadMessage, isVerified = false): void {
   const { draft } = context
   const known = draft.nodes.get(message.node)
   if (!known || message.incarnation < known.incarnation || !isPlausible(context, message, isVerified)) return
@@ -151,14 +155,14 @@ export function mergeRemoteMemberList(
       name === self ? isConfiguredPeer : isRemote(getNodeGossipEndpoint({ addr: addr ?? new Uint8Array(), port }))
     switch (swimNodeStatesByCode[state]) {
       case "alive":
-        onAliveMessage(context, { kind: "alive", node: name, addr, port, meta, incarnation, vsn }, { isVerified })
+        onGossipAliveMessage(context, { kind: "alive", node: name, addr, port, meta, incarnation, vsn }, { isVerified })
         break
       case "left":
-        onDeadMessage(context, { kind: "dead", node: name, from: name, incarnation }, isVerified)
+        onGossipDeadMessage(context, { kind: "dead", node: name, from: name, incarnation }, isVerified)
         break
       case "suspect":
       case "dead":
-        onSuspectMessage(context, { kind: "suspect", node: name, from: self, incarnation }, isVerified)
+        onGossipSuspectMessage(context, { kind: "suspect", node: name, from: self, incarnation }, isVerified)
         break
       case undefined:
         rejectGossipMessage(
@@ -181,7 +185,7 @@ function refute(context: SwimStepContext, self: SwimNode, accusation: number): v
   storeNode(context, node)
   const { name, addr, port, meta, vsn, incarnation } = node
   // As in memberlist, key the broadcast by this node's address, so that it does not replace a queued broadcast keyed by its name.
-  broadcast(context, formatNodeAddress(addr), { kind: "alive", node: name, addr, port, meta, vsn, incarnation })
+  broadcast(context, formatGossipNodeAddress(addr), { kind: "alive", node: name, addr, port, meta, vsn, incarnation })
 }
 
 /** Broadcasts an alive message for this node with the next incarnation. */
@@ -192,7 +196,7 @@ export function broadcastAliveMessage(context: SwimStepContext): void {
   const incarnation = ++draft.incarnation
   const addr = getOwnGossipAddress(context)
   const { meta } = draft
-  onAliveMessage(
+  onGossipAliveMessage(
     context,
     { kind: "alive", node: draft.name, addr, port, meta, vsn: memberlistVersionBytes, incarnation },
     { isBootstrap: true },
@@ -215,7 +219,7 @@ function leaveTemporarily(context: SwimStepContext): void {
     `this node is leaving the gossip cluster for ${Math.round(awayMs / 1000)} s to reset its incarnation number`,
   )
   draft.leaving = "away"
-  onDeadMessage(context, { kind: "dead", node: draft.name, from: draft.name, incarnation: draft.incarnation })
+  onGossipDeadMessage(context, { kind: "dead", node: draft.name, from: draft.name, incarnation: draft.incarnation })
   setSwimTimer(context, "return", awayMs)
 }
 
@@ -255,7 +259,7 @@ function storeNode(context: SwimStepContext, update: Omit<SwimNode, "incarnation
   const before = context.draft.nodes.get(update.name)
   const node: SwimNode = {
     ...update,
-    incarnationBudget: consumeIncarnationRateLimit(before, update.incarnation, context.nowMs),
+    incarnationBudget: deductIncarnationIncrease(before, update.incarnation, context.nowMs),
   }
   context.draft.nodes.set(node.name, node)
   const isUnchanged =
@@ -332,11 +336,11 @@ export function onSuspicionTimeout(context: SwimStepContext, name: string): void
     draft.suspicions.set(name, { ...suspicion, dueMs: nowMs + draft.settings.probeIntervalMs })
     return setSwimTimer(context, `suspicion/${name}`, draft.settings.probeIntervalMs)
   }
-  onDeadMessage(context, { kind: "dead", node: name, from: draft.name, incarnation: node.incarnation })
+  onGossipDeadMessage(context, { kind: "dead", node: name, from: draft.name, incarnation: node.incarnation })
 }
 
 /** Removes nodes that have been dead or gone for a long time. */
-export function reapDeadNodes(context: SwimStepContext): void {
+export function removeLongDeadGossipMembers(context: SwimStepContext): void {
   const { draft, nowMs } = context
   const { gossipToTheDeadMs } = draft.settings
   for (const { name, state, changedMs } of draft.nodes.values()) {

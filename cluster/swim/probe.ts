@@ -8,10 +8,10 @@ import {
 } from "../../protocols/memberlist/message.ts"
 import { encodeCompoundMessage } from "../../protocols/memberlist/wrapping.ts"
 import { adjustSwimHealthScore } from "./health.ts"
-import { reapDeadNodes, onSuspectMessage } from "./membership.ts"
+import { removeLongDeadGossipMembers, onGossipSuspectMessage } from "./membership.ts"
 import { onMemberPingAck } from "./verify.ts"
 import {
-  formatNodeAddress,
+  formatGossipNodeAddress,
   type GossipEndpoint,
   getNodeGossipEndpoint,
   isAliveOrSuspect,
@@ -26,7 +26,7 @@ import {
   sendWithPiggybackedGossip,
   setSwimTimer,
   shuffle,
-  getPingSource,
+  getGossipPingSourceFields,
   type SwimStepContext,
 } from "./step-context.ts"
 
@@ -48,7 +48,7 @@ function probeNext(context: SwimStepContext): void {
   while (considered < draft.ring.length) {
     const name = draft.ring[draft.ringIndex]
     if (name === undefined) {
-      reapDeadNodes(context)
+      removeLongDeadGossipMembers(context)
       shuffle(draft.ring, context.random)
       draft.ringIndex = 0
       considered++
@@ -69,7 +69,7 @@ function probe(context: SwimStepContext, target: SwimNode): void {
   const { name, incarnation } = target
   const counts = { nacksExpected: 0, nacksReceived: 0, hasTcpAck: false }
   draft.probe = { target: name, incarnation, seqNo, deadlineMs: nowMs + durationMs, ...counts }
-  const ping: GossipPing = { kind: "ping", node: name, seqNo, ...getPingSource(context) }
+  const ping: GossipPing = { kind: "ping", node: name, seqNo, ...getGossipPingSourceFields(context) }
   if (target.state === "suspect") {
     // Include the suspect message with the ping, so that the node learns of the suspicion and can refute it.
     const accusation: MemberSuspectMessage = { kind: "suspect", node: name, incarnation, from: draft.name }
@@ -107,12 +107,12 @@ export function onDirectPingTimeout(context: SwimStepContext): void {
       port,
       node: name,
       nack,
-      ...getPingSource(context),
+      ...getGossipPingSourceFields(context),
     })
   }
   draft.probe = { ...probe, nacksExpected }
   if (!draft.settings.disableTcpPings && getMaxProtocolVersion(target) >= 3) {
-    const ping: GossipPing = { kind: "ping", node: target.name, seqNo, ...getPingSource(context) }
+    const ping: GossipPing = { kind: "ping", node: target.name, seqNo, ...getGossipPingSourceFields(context) }
     openGossipStream(context, { kind: "ping", seqNo }, getNodeGossipEndpoint(target), ping, deadlineMs - nowMs)
   }
 }
@@ -128,7 +128,7 @@ export function onSwimProbeDeadline(context: SwimStepContext): void {
   }
   // The timer fired late, so this process was paused. Do not suspect the target.
   if (nowMs - deadlineMs > draft.settings.probeIntervalMs) return endProbe(context, 1)
-  onSuspectMessage(context, { kind: "suspect", node: target, incarnation, from: draft.name })
+  onGossipSuspectMessage(context, { kind: "suspect", node: target, incarnation, from: draft.name })
   // Members that relay a ping send a nack if the target does not answer. If those nacks are missing too, this node's own
   // network may be at fault, so worsen this node's health score.
   endProbe(context, nacksExpected > 0 ? nacksExpected - nacksReceived : 1)
@@ -187,7 +187,7 @@ export const isAddressedToSelf = (context: SwimStepContext, ping: GossipPing): b
 /** Pings a node on behalf of another member. */
 export function onIndirectPing(context: SwimStepContext, request: GossipIndirectPing, from: GossipEndpoint): void {
   const { draft, nowMs } = context
-  const address = formatNodeAddress(request.target ?? new Uint8Array())
+  const address = formatGossipNodeAddress(request.target ?? new Uint8Array())
   if (address === "")
     return rejectGossipMessage(
       context,
@@ -206,7 +206,7 @@ export function onIndirectPing(context: SwimStepContext, request: GossipIndirect
     deadlineMs: nowMs + probeTimeoutMs,
   })
   const to = { address, port: request.port === 0 ? draft.advertise.port : request.port }
-  sendWithPiggybackedGossip(context, to, { kind: "ping", node, seqNo, ...getPingSource(context) })
+  sendWithPiggybackedGossip(context, to, { kind: "ping", node, seqNo, ...getGossipPingSourceFields(context) })
   // Send the nack (the report that the target has not answered) before the timeout, so that it reaches the requester in time.
   setSwimTimer(context, `relay/${seqNo}`, nack ? 0.8 * probeTimeoutMs : probeTimeoutMs)
 }
@@ -227,7 +227,7 @@ function getReplyEndpoint(
   { sourceAddr, sourcePort }: GossipPing | GossipIndirectPing,
   from: GossipEndpoint,
 ): GossipEndpoint {
-  const address = formatNodeAddress(sourceAddr ?? new Uint8Array())
+  const address = formatGossipNodeAddress(sourceAddr ?? new Uint8Array())
   return address === "" || sourcePort === 0 ? from : { address, port: sourcePort }
 }
 

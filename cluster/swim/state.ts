@@ -263,7 +263,7 @@ export function listGossipMembers({ nodes }: SwimState): GossipMember[] {
     .map(({ name, addr, port, state, meta }) =>
       omitUndefined<GossipMember>({
         name,
-        address: formatNodeAddress(addr),
+        address: formatGossipNodeAddress(addr),
         port,
         state,
         nodeMeta: decodeNodeMeta(meta),
@@ -272,9 +272,9 @@ export function listGossipMembers({ nodes }: SwimState): GossipMember[] {
     .sort((a, b) => (a.name < b.name ? -1 : 1))
 }
 
-export const formatNodeAddress = (addr: Uint8Array): string => ipFromBytes(addr) ?? ""
+export const formatGossipNodeAddress = (addr: Uint8Array): string => ipFromBytes(addr) ?? ""
 export const getNodeGossipEndpoint = (node: Pick<SwimNode, "addr" | "port">): GossipEndpoint => ({
-  address: formatNodeAddress(node.addr),
+  address: formatGossipNodeAddress(node.addr),
   port: node.port,
 })
 /** Returns true if the node is alive or suspect. */

@@ -8,7 +8,7 @@ import {
 } from "../../protocols/memberlist/message.ts"
 import { encodeCompoundMessage } from "../../protocols/memberlist/wrapping.ts"
 import { type GossipBroadcast, takeGossipBroadcastBatch } from "./broadcasts.ts"
-import { computeRetransmitLimit } from "./formulas.ts"
+import { computeGossipRetransmitLimit } from "./formulas.ts"
 import type {
   SwimEffect,
   GossipEndpoint,
@@ -62,7 +62,9 @@ export function getOwnGossipAddress(context: SwimStepContext): Uint8Array {
 }
 
 /** Returns this node's address, port and name, as the source fields of a ping. */
-export function getPingSource(context: SwimStepContext): Pick<GossipPing, "sourceAddr" | "sourcePort" | "sourceNode"> {
+export function getGossipPingSourceFields(
+  context: SwimStepContext,
+): Pick<GossipPing, "sourceAddr" | "sourcePort" | "sourceNode"> {
   const { advertise, name } = context.draft
   return { sourceAddr: getOwnGossipAddress(context), sourcePort: advertise.port, sourceNode: name }
 }
@@ -100,18 +102,18 @@ export function sendWithPiggybackedGossip(
   message: GossipUdpMessage,
 ): void {
   const first = encodeGossipUdpMessage(message)
-  const parts = [first, ...takePendingBroadcasts(context, first.length)]
+  const parts = [first, ...takeGossipBroadcastsForPacket(context, first.length)]
   context.effects.push({ kind: "send", to, payload: encodeCompoundMessage(parts), hasChecksum: false })
 }
 
 /** Takes as many queued broadcasts as fit into a UDP packet that already holds `usedBytes`. */
-export function takePendingBroadcasts(context: SwimStepContext, usedBytes: number): Uint8Array[] {
+export function takeGossipBroadcastsForPacket(context: SwimStepContext, usedBytes: number): Uint8Array[] {
   const { draft } = context
   const budget = draft.settings.udpBufferBytes - usedBytes - 2 - draft.overheadBytes
   const taken = takeGossipBroadcastBatch(
     draft.queue,
     budget,
-    computeRetransmitLimit(draft.settings.retransmitMult, draft.nodes.size),
+    computeGossipRetransmitLimit(draft.settings.retransmitMult, draft.nodes.size),
   )
   draft.queue = taken.queue
   if (taken.finished.some(({ isLeave }) => isLeave)) completeGossipLeave(context, true)

@@ -1,13 +1,13 @@
 import type { GossipUdpMessage } from "../../protocols/memberlist/message.ts"
 import { encodeCompoundMessage } from "../../protocols/memberlist/wrapping.ts"
-import { recordGossipReceived } from "./isolation.ts"
+import { onGossipTrafficReceived } from "./isolation.ts"
 import {
-  onAliveMessage,
+  onGossipAliveMessage,
   rejoinGossipCluster,
-  onDeadMessage,
+  onGossipDeadMessage,
   broadcastAliveMessage,
   areOptionalBytesEqual,
-  onSuspectMessage,
+  onGossipSuspectMessage,
   onSuspicionTimeout,
 } from "./membership.ts"
 import {
@@ -42,7 +42,7 @@ import {
 import { onMemberPingTimeout, startOnDemandMemberPing, startMemberPingGracePeriod } from "./verify.ts"
 import {
   createSwimStepContext,
-  takePendingBroadcasts,
+  takeGossipBroadcastsForPacket,
   completeGossipLeave,
   pickRandom,
   setSwimTimer,
@@ -65,16 +65,16 @@ export function step(
       start(context)
       break
     case "packet":
-      recordGossipReceived(context)
+      onGossipTrafficReceived(context)
       for (const message of event.messages) onMessage(context, message, event.from)
       syncWithReturnedNodes(state, context)
       break
     case "request":
-      recordGossipReceived(context)
+      onGossipTrafficReceived(context)
       onGossipStreamRequest(context, event.exchange, event.message)
       break
     case "reply":
-      recordGossipReceived(context)
+      onGossipTrafficReceived(context)
       onGossipStreamReply(context, event.exchange, event.message)
       break
     case "no-reply":
@@ -147,11 +147,11 @@ function onMessage(context: SwimStepContext, message: GossipUdpMessage, from: Go
     case "nack":
       return onGossipNack(context, message)
     case "alive":
-      return onAliveMessage(context, message)
+      return onGossipAliveMessage(context, message)
     case "suspect":
-      return onSuspectMessage(context, message)
+      return onGossipSuspectMessage(context, message)
     case "dead":
-      return onDeadMessage(context, message)
+      return onGossipDeadMessage(context, message)
     case "user":
       return // These messages are for applications on top of memberlist. MetalLB sends none.
     default:
@@ -204,7 +204,7 @@ function gossip(context: SwimStepContext): void {
       (state === "alive" || state === "suspect" || (state === "dead" && nowMs - changedMs <= gossipToTheDeadMs)),
   )
   for (const node of pickRandom(reachable, gossipNodes, random)) {
-    const messages = takePendingBroadcasts(context, 0)
+    const messages = takeGossipBroadcastsForPacket(context, 0)
     if (messages.length === 0) return
     const payload = encodeCompoundMessage(messages)
     context.effects.push({
@@ -226,7 +226,8 @@ function leave(context: SwimStepContext): void {
   draft.round = undefined
   context.effects.push({ kind: "cancel-timer", timer: "join" })
   const self = draft.nodes.get(draft.name)
-  if (self) onDeadMessage(context, { kind: "dead", node: draft.name, from: draft.name, incarnation: self.incarnation })
+  if (self)
+    onGossipDeadMessage(context, { kind: "dead", node: draft.name, from: draft.name, incarnation: self.incarnation })
   const hasOtherMembers = [...draft.nodes.values()].some((node) => node.name !== draft.name && isAliveOrSuspect(node))
   if (hasOtherMembers) setSwimTimer(context, "leave", LEAVE_MS)
   else completeGossipLeave(context, true)

@@ -6,7 +6,7 @@ import {
   pickRandom,
   sendWithPiggybackedGossip,
   setSwimTimer,
-  getPingSource,
+  getGossipPingSourceFields,
   type SwimStepContext,
 } from "./step-context.ts"
 
@@ -29,7 +29,7 @@ export function startOnDemandMemberPing(
     return void context.effects.push({ kind: "verified", id, outcome: "unknown" })
   const seqNo = takeNextPingSequenceNumber(context)
   draft.verifications.set(seqNo, id)
-  const ping: GossipPing = { kind: "ping", node: name, seqNo, ...getPingSource(context) }
+  const ping: GossipPing = { kind: "ping", node: name, seqNo, ...getGossipPingSourceFields(context) }
   sendWithPiggybackedGossip(context, getNodeGossipEndpoint(target), ping)
   const relays = [...draft.nodes.values()].filter(
     (node) => node.state === "alive" && node.name !== draft.name && node.name !== name,
@@ -42,7 +42,7 @@ export function startOnDemandMemberPing(
     port,
     node: name,
     nack: false,
-    ...getPingSource(context),
+    ...getGossipPingSourceFields(context),
   }
   for (const relay of pickRandom(relays, draft.settings.indirectChecks, context.random))
     sendWithPiggybackedGossip(context, getNodeGossipEndpoint(relay), indirect)

@@ -16,7 +16,7 @@ export function findConflictingAddressClaim({
   others,
 }: SplitBrainWitnessResponse): SplitBrainWitnessClaim | undefined {
   const rivals = own === undefined ? others : others.filter((other) => computeOverlapMs(own, other) >= splitAfterMs)
-  return [...rivals].sort((a, b) => (outranksAddressClaim(a, b) ? -1 : 1))[0]
+  return [...rivals].sort((a, b) => (winsOverAddressClaim(a, b) ? -1 : 1))[0]
 }
 
 const computeOverlapMs = (a: SplitBrainWitnessClaim, b: SplitBrainWitnessClaim): number =>
@@ -26,7 +26,7 @@ const computeOverlapMs = (a: SplitBrainWitnessClaim, b: SplitBrainWitnessClaim):
  * Returns true if claim `a` to an address wins over claim `b`. The higher epoch wins. Epochs can be equal after the witness
  * store has lost its data; the lower node name then wins.
  */
-export const outranksAddressClaim = (
+export const winsOverAddressClaim = (
   a: Pick<SplitBrainWitnessClaim, "epoch" | "node">,
   b: Pick<SplitBrainWitnessClaim, "epoch" | "node">,
 ): boolean => (a.epoch === b.epoch ? a.node < b.node : a.epoch > b.epoch)

@@ -2,14 +2,14 @@ import { hash, timingSafeEqual } from "node:crypto"
 import { createTokenAuthorizer } from "../../kubernetes/client/access.ts"
 import type { ApiServerClient } from "../../kubernetes/client/cluster.ts"
 import { speakerDebugTokenAudience } from "../../kubernetes/client/debug-token.ts"
-import { readPodToken } from "../../kubernetes/client/service-account.ts"
+import { readServiceAccountToken } from "../../kubernetes/client/service-account.ts"
 import { type HttpHandler, textResponse } from "./serve.ts"
 
 /**
  * Returns a handler that requires a bearer token for POST requests, which start packet captures and network probes. It also
  * accepts the Pod's own token, for commands that are run with `kubectl exec`.
  */
-export function requireDebugToken(cluster: ApiServerClient, namespace: string): HttpHandler {
+export function createDebugTokenAuthHandler(cluster: ApiServerClient, namespace: string): HttpHandler {
   const review = createTokenAuthorizer({
     cluster,
     audience: speakerDebugTokenAudience,
@@ -28,7 +28,7 @@ export function requireDebugToken(cluster: ApiServerClient, namespace: string): 
 }
 
 function isPodToken(authorization: string): boolean {
-  const token = readPodToken()
+  const token = readServiceAccountToken()
   const digest = (value: string) => hash("sha256", value, "buffer")
   return token !== undefined && timingSafeEqual(digest(authorization), digest(`Bearer ${token}`))
 }

@@ -10,7 +10,7 @@ import { exportK8sClientMetrics } from "./metrics.ts"
 import type { WorkQueueMetrics } from "./work.ts"
 
 /** Metrics that only the leading controller has. */
-export interface ActiveControllerMetrics {
+export interface LeaderControllerMetrics {
   readonly allocator: AllocatorMetrics
   readonly writer: ServiceStatusWriterMetrics
 }
@@ -22,7 +22,7 @@ export interface ActiveControllerMetrics {
 export const listControllerQueueMetrics = ({
   allocator: { deciding, configuring },
   writer,
-}: ActiveControllerMetrics): readonly WorkQueueMetrics[] => [
+}: LeaderControllerMetrics): readonly WorkQueueMetrics[] => [
   { name: "service", counts: deciding, workers: 1 },
   { name: "service-status", counts: writer.writing, workers: writer.workers },
   { name: "ipaddresspool", counts: configuring, workers: 1, isUnqueued: true },
@@ -31,7 +31,7 @@ export const listControllerQueueMetrics = ({
 /** Exports `metallb_k8s_client_*`. All are zero in a standby or webhook-only controller. */
 export function exportControllerK8sClientMetrics(
   exporter: MetricsExporter,
-  active: ActiveControllerMetrics | undefined,
+  active: LeaderControllerMetrics | undefined,
 ): void {
   // As in MetalLB, a failed status write increments both the update counter and the error counter.
   const failedWrites = active?.writer.writing.results.error ?? 0
@@ -44,7 +44,7 @@ export function exportControllerK8sClientMetrics(
 }
 
 /** Exports the allocator's metrics. As in MetalLB, values above 2⁵³ are rounded. */
-export function exportControllerMetrics(
+export function exportAllocatorMetrics(
   exporter: MetricsExporter,
   { pools, services, addresses, reconciles, retention, probes }: AllocatorMetrics,
 ): void {
@@ -127,7 +127,7 @@ export function exportControllerMetrics(
 }
 
 /** Exports `troupe_leader`, and client-go's gauge if leader election is on. */
-export function exportLeaderMetrics(
+export function exportLeaderElectionMetrics(
   exporter: MetricsExporter,
   { role, lease }: Pick<ControllerLeadership, "role" | "lease">,
 ): void {

@@ -3,7 +3,7 @@ import { routeRejectionReasons } from "../../protocols/bgp/rib-in.ts"
 import { type MetricsExporter, type MetricSamples, toUnlabeledMetricSample } from "./exporter.ts"
 
 /** Exports the metrics of routes that are learned from BGP peers, and of the sockets that accept incoming BGP connections. */
-export function exportRouteImportMetrics(
+export function exportBgpRouteImportMetrics(
   exporter: MetricsExporter,
   sessions: readonly BgpSessionReport[],
   { listeners = [], kernel }: Pick<BgpReport, "listeners" | "kernel">,

@@ -5,7 +5,9 @@ import { type MetricsExporter, toUnlabeledMetricSample, toLabeledMetricSamples }
 import { exportApiRequestMetrics } from "./request.ts"
 
 /** Returns the metrics that `collect` exports, in Prometheus' text format. The first call loads prom-client. */
-export async function scrapeMetrics(collect: (exporter: MetricsExporter) => Promise<void> | void): Promise<string> {
+export async function collectPrometheusMetrics(
+  collect: (exporter: MetricsExporter) => Promise<void> | void,
+): Promise<string> {
   return (await import("./prometheus-text.ts")).renderMetricsText(collect)
 }
 

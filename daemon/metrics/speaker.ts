@@ -3,7 +3,7 @@ import type { Layer2LivenessReport } from "../../actors/layer2/messages.ts"
 import { exportBfdMetrics } from "./bfd.ts"
 import { exportBgpMetrics } from "./bgp.ts"
 import { type MetricsExporter, toUnlabeledMetricSample, toLabeledMetricSamples } from "./exporter.ts"
-import { exportRouteImportMetrics } from "./import.ts"
+import { exportBgpRouteImportMetrics } from "./import.ts"
 import { exportK8sClientMetrics } from "./metrics.ts"
 import { exportSplitBrainWitnessMetrics } from "./witness.ts"
 import type { WorkQueueMetrics } from "./work.ts"
@@ -60,7 +60,7 @@ export function exportSpeakerMetrics(exporter: MetricsExporter, metrics: Speaker
   if (metrics.policies !== undefined) exportPolicyMetrics(exporter, metrics.policies)
   exportSplitBrainWitnessMetrics(exporter, metrics.witness)
   exportBgpMetrics(exporter, sessions)
-  exportRouteImportMetrics(exporter, sessions, metrics)
+  exportBgpRouteImportMetrics(exporter, sessions, metrics)
   exportBfdMetrics(exporter, metrics.bfd)
   exporter.counter(
     "troupe_bfd_packets_dropped_total",

@@ -2,7 +2,7 @@ import { speakerFlags } from "../flags/daemon.ts"
 import { startDaemon } from "../start.ts"
 
 /** The entry point of `troupe speaker`, which is `/speaker` in the image. */
-export const start = (args: readonly string[]): Promise<never> =>
+export const main = (args: readonly string[]): Promise<never> =>
   startDaemon(
     {
       role: "speaker",

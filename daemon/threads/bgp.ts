@@ -4,7 +4,7 @@ import { enablePermittedCapabilities } from "../../io/capabilities.ts"
 import { createKernelRoutingApi } from "../../io/routing.ts"
 import { sendIcmpv6ToAllNodes } from "../../io/link-messages.ts"
 import { nativeTcpSocketApi } from "../../io/tcp-socket.ts"
-import { createTcpConnector, createTcpListenFunction } from "../../supervision/real-tcp.ts"
+import { createTcpConnectFunction, createTcpListenFunction } from "../../supervision/real-tcp.ts"
 import { createRealActorEnvironment } from "../../supervision/real-environment.ts"
 import { runActorInThisThread } from "../../supervision/thread.ts"
 import { type CommonThreadConfig, createThreadLogger } from "./thread.ts"
@@ -13,7 +13,7 @@ export type BgpThreadConfig = BgpActorConfig & CommonThreadConfig
 
 const { prepare, prepareListener, ...capabilities } = nativeTcpSocketApi
 const network = {
-  connectTcp: createTcpConnector(prepare),
+  connectTcp: createTcpConnectFunction(prepare),
   listenTcp: createTcpListenFunction(prepareListener),
   sendToAllNodes: sendIcmpv6ToAllNodes,
   ...capabilities,

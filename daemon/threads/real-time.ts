@@ -1,4 +1,4 @@
-import { ThreadPriority } from "../../io/priority.ts"
+import { RealTimePriorityController } from "../../io/priority.ts"
 import type { PollLoop } from "../../io/poll-loop.ts"
 import { type CommonThreadConfig, createThreadLogger } from "./thread.ts"
 
@@ -20,7 +20,7 @@ export function createRealTimePriorityToggle(
   { timers }: PollLoop,
 ): (isEnabled: boolean) => void {
   const log = createThreadLogger(config)
-  const priority = new ThreadPriority(timers, ({ isRealTime, share }) => {
+  const priority = new RealTimePriorityController(timers, ({ isRealTime, share }) => {
     const fields = { op: "realTimePriority", usedPercent: Math.round(share * 100) }
     if (isRealTime) return log.info("this thread has real-time priority again", fields)
     if (config.stepDowns !== undefined) Atomics.add(new Int32Array(config.stepDowns), 0, 1)

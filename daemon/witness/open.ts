@@ -14,7 +14,7 @@ export const redisPasswordEnvVariable = "TROUPE_WITNESS_PASSWORD"
  * client connects on first use.
  * @throws {UserError} if a flag is invalid.
  */
-export function openSplitBrainWitness(
+export function createSplitBrainWitnessClient(
   flags: Pick<FlagValues, "text">,
   env: Readonly<Record<string, string | undefined>>,
 ): { readonly store: SplitBrainWitnessStore; readonly onSplit: SplitBrainAction } | undefined {

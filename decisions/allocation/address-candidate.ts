@@ -2,7 +2,7 @@ import type { ServiceKey } from "../../config/facts.ts"
 import type { Ip } from "../../protocols/ip.ts"
 
 /** The Service that an address is retained for, and when it released the address (Unix milliseconds). */
-export interface AddressRetention {
+export interface RetainedAddressOwner {
   readonly service: ServiceKey
   readonly releasedAtMs: number
 }
@@ -15,14 +15,14 @@ export type AddressConflictProbeResult = { readonly kind: "free" } | { readonly 
  * according to a probe. All fields are absent if nothing is known about the address.
  */
 export interface AddressReservation {
-  readonly retention?: AddressRetention
+  readonly retention?: RetainedAddressOwner
   /** A description of what else uses the IP address, such as "the address of node n1". */
   readonly knownUse?: string
   readonly probe?: AddressConflictProbeResult
 }
 
 /** The reasons to avoid addresses of one pool in new assignments, by address. */
-export type PoolReservations = ReadonlyMap<Ip, AddressReservation>
+export type ReservationsByAddress = ReadonlyMap<Ip, AddressReservation>
 
 /** An unassigned address of a pool, with any reasons to prefer another address, such as being retained for another Service. */
 export interface AllocationCandidateAddress extends AddressReservation {

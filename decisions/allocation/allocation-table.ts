@@ -2,7 +2,7 @@ import { err, ok, type Result } from "../../common/result.ts"
 import type { ServiceKey } from "../../config/facts.ts"
 import type { Pool } from "../../config/snapshot.ts"
 import type { IpFamily, Ip } from "../../protocols/ip.ts"
-import type { PoolReservations } from "./address-candidate.ts"
+import type { ReservationsByAddress } from "./address-candidate.ts"
 import {
   type PoolAssignOptions,
   type AddressAssignment,
@@ -11,7 +11,7 @@ import {
   type AddressSharingConstraints,
 } from "./pool-allocator.ts"
 import { groupByPool } from "./pool-index.ts"
-import type { AllocationRefusal } from "./reasons.ts"
+import type { AddressAllocationError } from "./reasons.ts"
 import { TombstoneMap } from "./tombstone-map.ts"
 
 /** A request to assign or release addresses. The controller's pool actors handle it, or an `AllocationTable` in a simulation. */
@@ -35,7 +35,7 @@ export type PoolAllocationRequest = PoolAssignOptions & {
   )
 
 /** The addresses that the Service now holds in the pool, or the reason for the refusal. */
-export type PoolAllocationResponse = Result<readonly Ip[], AllocationRefusal>
+export type PoolAllocationResponse = Result<readonly Ip[], AddressAllocationError>
 
 /** The addresses of a Service across pools. A dual-stack Service can hold addresses in two. */
 export interface MultiPoolAddressAssignment extends AddressAssignment {
@@ -117,7 +117,7 @@ export class AllocationTable {
   }
 
   /** Passes changed address reservations, as returned by `Reservations.takeChanges`, to the pools that they belong to. */
-  reserve(changes: ReadonlyMap<string, PoolReservations>): void {
+  reserve(changes: ReadonlyMap<string, ReservationsByAddress>): void {
     for (const [pool, reservations] of changes) this.#allocators.get(pool)?.reserve(reservations)
   }
 

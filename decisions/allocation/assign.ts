@@ -7,7 +7,7 @@ import type { AllocationRequest, PoolAllocationResponse } from "./allocation-tab
 import { checkPoolAccess } from "./compatibility.ts"
 import type { AllocationContext } from "./outcome.ts"
 import { groupByPool } from "./pool-index.ts"
-import type { AllocationRefusal } from "./reasons.ts"
+import type { AddressAllocationError } from "./reasons.ts"
 import { canUseTwoPools, parseCurrentAddresses } from "./request.ts"
 
 /** An allocation decision as a generator. It yields each request for an address pool, and is resumed with the pool's response. */
@@ -20,14 +20,14 @@ export interface GrantedAddresses {
 }
 
 /** The granted addresses, or the reason for the refusal. */
-export type AddressGrantResult = Result<GrantedAddresses, AllocationRefusal>
+export type AddressGrantResult = Result<GrantedAddresses, AddressAllocationError>
 
 /** Groups addresses by pool. Fails if an address is in no pool, or if the Service may not use these pools. */
 export function groupByPermittedPool(
   service: ServiceFacts,
   pools: ReadonlyMap<string, Pool>,
   addresses: readonly Ip[],
-): Result<ReadonlyMap<Pool, readonly Ip[]>, AllocationRefusal> {
+): Result<ReadonlyMap<Pool, readonly Ip[]>, AddressAllocationError> {
   const byPool = groupByPool(pools, addresses)
   if (byPool === undefined || (byPool.size > 1 && !canUseTwoPools(service)))
     return err({ kind: "not-in-a-pool", addresses })
@@ -39,7 +39,7 @@ export function groupByPermittedPool(
 }
 
 /** Assigns exactly these addresses: all of them, or none. */
-export function* assignAddresses(
+export function* assignSpecificAddresses(
   { service, terms, pools }: AllocationContext,
   addresses: readonly Ip[],
 ): AllocationGenerator<AddressGrantResult> {
@@ -66,8 +66,8 @@ export function* assignAddresses(
 }
 
 /** Returns the reserved addresses that an exhausted pool offers as a last resort, as input for `assignReservedAddresses`. */
-export const listLastResortAddressChoices = (
-  refusal: AllocationRefusal,
+export const listFallbackAddressChoices = (
+  refusal: AddressAllocationError,
 ): readonly (readonly AllocationCandidateAddress[])[] =>
   refusal.kind === "pool-exhausted" && refusal.fallback !== undefined ? [refusal.fallback] : []
 
@@ -86,7 +86,7 @@ export function* assignReservedAddresses(
     offer.toSorted((a, b) => compareAddressCandidates(key, a, b)).at(-1) ?? {}
   const [best] = offers.toSorted((a, b) => compareAddressCandidates(key, findWorst(a), findWorst(b)))
   if (best === undefined) return undefined
-  const granted = yield* assignAddresses(context, [...keep, ...best.map(({ address }) => address)])
+  const granted = yield* assignSpecificAddresses(context, [...keep, ...best.map(({ address }) => address)])
   for (const { address, retention, knownUse } of granted.ok ? best : []) {
     if (knownUse !== undefined) context.reasons.push({ kind: "address-in-use", address, use: knownUse })
     if (retention !== undefined && retention.service !== key)
@@ -110,7 +110,7 @@ export function* assignFromPool(
   if (only !== undefined && names.length === 1) {
     const response = yield { kind: "take", pool: only, terms, families, keep }
     if (response.ok) return ok({ addresses: response.value, pool: only })
-    return (yield* assignReservedAddresses(context, listLastResortAddressChoices(response.error), keep)) ?? response
+    return (yield* assignReservedAddresses(context, listFallbackAddressChoices(response.error), keep)) ?? response
   }
   const offer: AllocationCandidateAddress[] = []
   for (const family of families) {
@@ -121,7 +121,7 @@ export function* assignFromPool(
         candidates.push(...response.value.map((address) => ({ address })))
         break
       }
-      candidates.push(...listLastResortAddressChoices(response.error).flat())
+      candidates.push(...listFallbackAddressChoices(response.error).flat())
     }
     offer.push(...candidates.sort((a, b) => compareAddressCandidates(terms.key, a, b)).slice(0, 1))
   }
@@ -136,8 +136,8 @@ export function* assignFromPool(
  */
 export function* withAddressConflictChecks<T>(
   { service, pools, hints }: AllocationContext,
-  steps: AllocationGenerator<Result<T, AllocationRefusal>>,
-): AllocationGenerator<Result<T, AllocationRefusal>> {
+  steps: AllocationGenerator<Result<T, AddressAllocationError>>,
+): AllocationGenerator<Result<T, AddressAllocationError>> {
   let step = steps.next()
   while (step.done !== true) {
     let request = step.value

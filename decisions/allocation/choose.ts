@@ -5,9 +5,9 @@ import { type IpFamily, getIpFamily, type Ip } from "../../protocols/ip.ts"
 import type { AllocationCandidateAddress } from "./address-candidate.ts"
 import {
   type AllocationGenerator,
-  assignAddresses,
+  assignSpecificAddresses,
   assignReservedAddresses,
-  listLastResortAddressChoices,
+  listFallbackAddressChoices,
   groupByPermittedPool,
   type GrantedAddresses,
   type AddressGrantResult,
@@ -17,14 +17,14 @@ import { checkPoolAccess, canPoolAutoAssignToService, rankPoolsForAutoAssignment
 import { pickFirstAddressPerIpFamily, getOtherIpFamily, getIpFamilyOrDualStack } from "./families.ts"
 import type { AllocationContext } from "./outcome.ts"
 import { findPoolContainingAddresses } from "./pool-index.ts"
-import type { AssignmentMethod, AllocationRefusal, IpFamilyOrDualStack } from "./reasons.ts"
+import type { AddressAssignmentMethod, AddressAllocationError, IpFamilyOrDualStack } from "./reasons.ts"
 import { parseRequestedAddresses, getRequestedPool, getRequestedPools, parseCurrentAddresses } from "./request.ts"
 
-type Choice = Result<GrantedAddresses & { readonly method: AssignmentMethod }, AllocationRefusal>
+type Choice = Result<GrantedAddresses & { readonly method: AddressAssignmentMethod }, AddressAllocationError>
 /** The combinations of IP families that a Service accepts, best first. */
 type FamilyOptions = readonly (readonly IpFamily[])[]
 
-const withMethod = (method: AssignmentMethod, result: AddressGrantResult): Choice =>
+const withMethod = (method: AddressAssignmentMethod, result: AddressGrantResult): Choice =>
   result.ok ? ok({ ...result.value, method }) : result
 
 /**
@@ -42,7 +42,7 @@ export function* chooseAddresses(context: AllocationContext): AllocationGenerato
   const names = getRequestedPools(service)
   for (const name of names) {
     const pool = pools.get(name)
-    const refusal: AllocationRefusal | undefined = pool
+    const refusal: AddressAllocationError | undefined = pool
       ? checkPoolAccess(pool, service)
       : { kind: "pool-unknown", pool: name }
     if (refusal !== undefined) return err(refusal)
@@ -66,7 +66,7 @@ function* assignRequested(
   const names = getRequestedPools(service)
   if (byPool.ok && names.length > 0 && byPool.value.keys().some(({ name }) => !names.includes(name)))
     return err({ kind: "request-pool", addresses, pool: getRequestedPool(service) })
-  return yield* assignAddresses(context, addresses)
+  return yield* assignSpecificAddresses(context, addresses)
 }
 
 /**
@@ -105,12 +105,12 @@ function* restoreRetained(
       return false
     }),
   )
-  const both = usable.length === 2 ? yield* assignAddresses(context, usable) : undefined
+  const both = usable.length === 2 ? yield* assignSpecificAddresses(context, usable) : undefined
   if (both?.ok) return both.value
   for (const address of usable) {
     const from = names.length > 0 ? names : [findPoolContainingAddresses(pools, [address])?.name ?? ""]
     const granted = options.some((families) => families.length === 1)
-      ? yield* assignAddresses(context, [address])
+      ? yield* assignSpecificAddresses(context, [address])
       : yield* assignFromPool(context, from, [getOtherIpFamily(address)], [address])
     if (granted.ok) return granted.value
     reasons.push({ kind: "not-restored", address, cause: granted.error })
@@ -123,7 +123,7 @@ function* chooseFromPools(
   names: readonly string[],
   options: FamilyOptions,
 ): AllocationGenerator<AddressGrantResult> {
-  let firstRefusal: AllocationRefusal | undefined
+  let firstRefusal: AddressAllocationError | undefined
   // In a requested pool, MetalLB tries IPv4 before IPv6 regardless of the primary family.
   for (const families of options.toSorted((a, b) => b.length - a.length || (a.includes("ipv4") ? -1 : 1))) {
     const granted = yield* assignFromPool(context, names, families)
@@ -156,7 +156,7 @@ function* chooseFromAnyPool(context: AllocationContext, options: FamilyOptions):
         if (response.ok)
           return ok({ addresses: response.value, pool, method: tier === pinned ? "pinned" : "automatic" })
         reasons.push({ kind: "pool-skipped", pool, cause: response.error })
-        const [addresses] = listLastResortAddressChoices(response.error)
+        const [addresses] = listFallbackAddressChoices(response.error)
         if (addresses === undefined) continue
         offers.set(pool, { addresses, families })
         // For a PreferDualStack Service, getting both IP families matters more than another Service's retained address.

@@ -1,7 +1,7 @@
 import type { ServiceFacts } from "../../config/facts.ts"
 import { matchesAnySelector } from "../../config/selector.ts"
 import type { Pool } from "../../config/snapshot.ts"
-import type { AllocationReason, AllocationRefusal } from "./reasons.ts"
+import type { AllocationReason, AddressAllocationError } from "./reasons.ts"
 
 type Pools = ReadonlyMap<string, Pool>
 type ServiceIdentity = Pick<ServiceFacts, "namespace" | "labels">
@@ -10,7 +10,10 @@ type ServiceIdentity = Pick<ServiceFacts, "namespace" | "labels">
  * Returns the reason why the pool's `serviceAllocation` rejects the Service, or undefined if the Service may use the pool. As in
  * MetalLB, namespace selectors that match no namespace do not restrict access.
  */
-export function checkPoolAccess({ name, allocation }: Pool, service: ServiceIdentity): AllocationRefusal | undefined {
+export function checkPoolAccess(
+  { name, allocation }: Pool,
+  service: ServiceIdentity,
+): AddressAllocationError | undefined {
   if (allocation === undefined) return undefined
   const { namespaces, serviceSelectors } = allocation
   if (namespaces.size > 0 && !namespaces.has(service.namespace))
@@ -21,7 +24,7 @@ export function checkPoolAccess({ name, allocation }: Pool, service: ServiceIden
 }
 
 /** The pools from which a Service that names no pool can get an address, in the order in which they are tried. */
-export interface CandidatePools {
+export interface RankedAutoAssignPools {
   /** Pools whose `serviceAllocation` selects the Service, by priority and then by name. */
   readonly pinned: readonly Pool[]
   /** The pools without a `serviceAllocation`, which any Service may use, sorted by name. */
@@ -30,7 +33,7 @@ export interface CandidatePools {
 }
 
 /** Orders the pools for automatic assignment, and gives a reason for each pool that is skipped. */
-export function rankPoolsForAutoAssignment(service: ServiceIdentity, pools: Pools): CandidatePools {
+export function rankPoolsForAutoAssignment(service: ServiceIdentity, pools: Pools): RankedAutoAssignPools {
   const skipped: AllocationReason[] = []
   const usable = [...pools.values()].filter((pool) => {
     const cause = pool.autoAssign ? checkPoolAccess(pool, service) : "auto-assign-off"

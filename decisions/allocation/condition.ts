@@ -8,9 +8,9 @@ import { getOtherIpFamily } from "./families.ts"
 import {
   type AllocationReason,
   describeAllocationReason,
-  describeAllocationRefusal,
+  describeAddressAllocationError,
   ipFamilyNames,
-  type AllocationRefusal,
+  type AddressAllocationError,
   assignmentMethodDescriptions,
 } from "./reasons.ts"
 import { canAddSecondIpFamily, getRequestedPools, getValidRequestedAddresses } from "./request.ts"
@@ -132,7 +132,7 @@ const unservable = {
   "dual-stack-needs-two-cluster-ips": "TooFewClusterIPs",
 } as const
 
-const refusalReason: Readonly<Record<AllocationRefusal["kind"], string>> = {
+const refusalReason: Readonly<Record<AddressAllocationError["kind"], string>> = {
   "not-in-a-pool": "AddressNotInPool",
   "pool-incompatible": "PoolIncompatible",
   "sharing-conflict": "SharingConflict",
@@ -153,8 +153,8 @@ const refusalReason: Readonly<Record<AllocationRefusal["kind"], string>> = {
   "addresses-count": "InvalidAddresses",
 }
 
-function describeWithHolder(refusal: AllocationRefusal): string {
-  const text = describeAllocationRefusal(refusal)
+function describeWithHolder(refusal: AddressAllocationError): string {
+  const text = describeAddressAllocationError(refusal)
   return refusal.kind === "port-in-use" ? `${text} by ${refusal.holder}` : text
 }
 
@@ -180,7 +180,7 @@ function describeSkippedPools(
       lacking.set(name, families)
       for (const family of cause.wanted)
         if (!cause.free.includes(family)) families.add(describeShortage(pools.get(name), family))
-    } else skipReasons.set(name, describeAllocationRefusal(cause))
+    } else skipReasons.set(name, describeAddressAllocationError(cause))
   }
   for (const [name, families] of lacking) skipReasons.set(name, [...families].sort().join(" and "))
   const poolsByReason = new Map<string, string[]>()

@@ -7,18 +7,18 @@ import { getOtherIpFamily } from "./families.ts"
 import { keepCurrentAddresses } from "./keep.ts"
 import {
   type AllocationVerdict,
-  type AllocationResult,
+  type DesiredServiceAddresses,
   buildAllocationVerdict,
   type AllocationContext,
   addNormalEvent,
   addWarningEvent,
-  addAddressInUseReasons,
+  recordAddressesUsedElsewhere,
 } from "./outcome.ts"
 import type { AddressAssignment } from "./pool-allocator.ts"
-import { type AllocationReason, describeAllocationRefusal, type AllocationRefusal } from "./reasons.ts"
+import { type AllocationReason, describeAddressAllocationError, type AddressAllocationError } from "./reasons.ts"
 import { canAddSecondIpFamily, getRequestedPools, getAddressSharingConstraints } from "./request.ts"
 import { type AllocationGenerator, type GrantedAddresses, assignFromPool, withAddressConflictChecks } from "./assign.ts"
-import type { ExtraAllocationInputs } from "./reservations.ts"
+import type { RetentionAndConflictInputs } from "./reservations.ts"
 import { findPoolContainingAddresses } from "./pool-index.ts"
 import type { Ip } from "../../protocols/ip.ts"
 
@@ -26,7 +26,7 @@ import type { Ip } from "../../protocols/ip.ts"
 export function decideAllocation(
   service: ServiceFacts,
   table: Pick<AllocationTable, "pools" | "handle">,
-  hints: ExtraAllocationInputs = {},
+  hints: RetentionAndConflictInputs = {},
 ): AllocationVerdict {
   const steps = reconcileAllocation(service, table.pools, hints)
   let step = steps.next()
@@ -41,7 +41,7 @@ export function decideAllocation(
 export function* reconcileAllocation(
   service: ServiceFacts,
   pools: ReadonlyMap<string, Pool>,
-  hints: ExtraAllocationInputs,
+  hints: RetentionAndConflictInputs,
 ): AllocationGenerator<AllocationVerdict> {
   const terms = getAddressSharingConstraints(service)
   const context: AllocationContext = { service, terms, pools, hints, reasons: [], events: [] }
@@ -79,18 +79,18 @@ function checkPreconditions(service: ServiceFacts, pools: ReadonlyMap<string, Po
   return undefined
 }
 
-function* allocate(context: AllocationContext): AllocationGenerator<AllocationResult> {
+function* allocate(context: AllocationContext): AllocationGenerator<DesiredServiceAddresses> {
   const { service, reasons } = context
   const chosen = yield* withAddressConflictChecks(context, chooseAddresses(context))
   if (!chosen.ok) {
     reasons.push({ kind: "not-assigned", refusal: chosen.error })
-    const text = `Failed to allocate IP for ${quoteGoString(service.key)}: ${describeAllocationRefusal(chosen.error)}`
+    const text = `Failed to allocate IP for ${quoteGoString(service.key)}: ${describeAddressAllocationError(chosen.error)}`
     if (chosen.error.kind !== "probe-pending") addWarningEvent(context, "AllocationFailed", text)
     return { state: "waiting", ingress: [], isWaitingForRelease: isTransient(chosen.error) }
   }
   const { addresses, pool } = chosen.value
   reasons.push({ kind: "assigned", ...chosen.value })
-  if (chosen.value.method === "requested-addresses") addAddressInUseReasons(context, addresses)
+  if (chosen.value.method === "requested-addresses") recordAddressesUsedElsewhere(context, addresses)
   addSkippedProbes(context, addresses)
   addNormalEvent(context, "IPAllocated", `Assigned IP ${quoteGoList(addresses)}`)
   // Add the second IP family at once, because one reconcile must reach the final state. MetalLB adds it in the next reconcile.
@@ -102,7 +102,7 @@ function* allocate(context: AllocationContext): AllocationGenerator<AllocationRe
 function* addFamily(
   context: AllocationContext,
   { addresses, pool }: GrantedAddresses,
-): AllocationGenerator<AllocationResult> {
+): AllocationGenerator<DesiredServiceAddresses> {
   const { service, pools, reasons } = context
   const names = [...new Set([pool, ...getRequestedPools(service)])].filter((name) => pools.has(name))
   const grown = yield* withAddressConflictChecks(
@@ -111,7 +111,7 @@ function* addFamily(
   )
   if (!grown.ok) {
     reasons.push({ kind: "family-not-added", refusal: grown.error })
-    const text = `cannot assign additional IP in PreferDualStack: ${describeAllocationRefusal(grown.error)}`
+    const text = `cannot assign additional IP in PreferDualStack: ${describeAddressAllocationError(grown.error)}`
     if (grown.error.kind !== "probe-pending") addNormalEvent(context, "AdditionalAssignFailed", text)
     return { state: "assigned", ingress: addresses, pool, isWaitingForRelease: true }
   }
@@ -130,7 +130,7 @@ function addSkippedProbes({ pools, hints: { probing }, reasons }: AllocationCont
 }
 
 /** Returns true if the allocation could succeed once another Service or host releases an address or port. */
-const isTransient = ({ kind }: AllocationRefusal): boolean =>
+const isTransient = ({ kind }: AddressAllocationError): boolean =>
   ["sharing-conflict", "port-in-use", "pool-exhausted", "none-available", "address-conflict"].includes(kind)
 
 /**

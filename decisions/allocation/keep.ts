@@ -1,18 +1,18 @@
 import { quoteGoString, quoteGoList } from "../../config/go-text.ts"
 import { type Ip, parseIp } from "../../protocols/ip.ts"
-import { type AllocationGenerator, assignAddresses } from "./assign.ts"
+import { type AllocationGenerator, assignSpecificAddresses } from "./assign.ts"
 import { prefersDualStack, hasSameAddresses, getIpFamilyOrDualStack } from "./families.ts"
 import {
-  type AllocationResult,
+  type DesiredServiceAddresses,
   type AllocationContext,
   addNormalEvent,
-  getStatusAddresses,
+  getCanonicalIngressIps,
   addWarningEvent,
-  addAddressInUseReasons,
+  recordAddressesUsedElsewhere,
 } from "./outcome.ts"
-import { describeAllocationRefusal, type IpFamilyError, type IpFamilyOrDualStack } from "./reasons.ts"
+import { describeAddressAllocationError, type IpFamilyError, type IpFamilyOrDualStack } from "./reasons.ts"
 import {
-  isOnlyOneDualStackIpRequested,
+  requestsOneOfTwoAssignedIps,
   canAddSecondIpFamily,
   parseRequestedAddresses,
   getRequestedPool,
@@ -25,12 +25,12 @@ export type KeepAddressesResult =
   | { readonly kind: "holds"; readonly addresses: readonly Ip[]; readonly pool: string }
   /** The Service needs new addresses, because it has none or cannot keep them. */
   | { readonly kind: "needs" }
-  | { readonly kind: "settled"; readonly conclusion: AllocationResult }
+  | { readonly kind: "settled"; readonly conclusion: DesiredServiceAddresses }
 
 /** Decides whether the Service keeps the addresses in its status. */
 export function* keepCurrentAddresses(context: AllocationContext): AllocationGenerator<KeepAddressesResult> {
   const { service, reasons } = context
-  const present = getStatusAddresses(service)
+  const present = getCanonicalIngressIps(service)
   if (present.length === 0) return { kind: "needs" }
   const wanted = getIpFamilyOrDualStack(service.clusterIPs)
   const current = matchFamilies(context, present, wanted.ok ? wanted.value : undefined)
@@ -51,7 +51,7 @@ export function* keepCurrentAddresses(context: AllocationContext): AllocationGen
   const isUnchanged = pool !== undefined && !isMovingPool
   if (!requested.ok) {
     reasons.push({ kind: "request-invalid", error: requested.error })
-    const text = `invalid requested loadbalancer IPs: ${describeAllocationRefusal(requested.error)}`
+    const text = `invalid requested loadbalancer IPs: ${describeAddressAllocationError(requested.error)}`
     addWarningEvent(context, "LoadBalancerFailed", text)
     if (isUnchanged) return settle({ state: "waiting", ingress: current, pool, isWaitingForRelease: false })
     yield { kind: "release", key: service.key }
@@ -60,15 +60,15 @@ export function* keepCurrentAddresses(context: AllocationContext): AllocationGen
   if (!isUnchanged) return { kind: "needs" }
   if (requested.value.length > 0 && !hasSameAddresses(requested.value, current)) {
     reasons.push({ kind: "other-addresses-requested", addresses: requested.value, current })
-    if (!isOnlyOneDualStackIpRequested(service, requested.value, current)) return { kind: "needs" }
-    const kept = yield* assignAddresses(context, requested.value)
+    if (!requestsOneOfTwoAssignedIps(service, requested.value, current)) return { kind: "needs" }
+    const kept = yield* assignSpecificAddresses(context, requested.value)
     if (!kept.ok) return { kind: "needs" }
     reasons.push({ kind: "assigned", ...kept.value, method: "requested-addresses" })
     addNormalEvent(context, "IPAllocated", `Assigned IP ${quoteGoList(requested.value)}`)
     return settle({ state: "assigned", ingress: requested.value, pool: kept.value.pool, isWaitingForRelease: false })
   }
   reasons.push({ kind: "kept", addresses: current, pool })
-  addAddressInUseReasons(context, current)
+  recordAddressesUsedElsewhere(context, current)
   if (canAddSecondIpFamily(service, current)) return { kind: "holds", addresses: current, pool }
   return settle({ state: "assigned", ingress: current, pool, isWaitingForRelease: false })
 }
@@ -76,15 +76,15 @@ export function* keepCurrentAddresses(context: AllocationContext): AllocationGen
 /** Asks the pools to confirm the Service's current addresses. Returns the pool name, or undefined if the request is refused. */
 function* readopt(context: AllocationContext, addresses: readonly Ip[]): AllocationGenerator<string | undefined> {
   const { service, reasons } = context
-  const kept = yield* assignAddresses(context, addresses)
+  const kept = yield* assignSpecificAddresses(context, addresses)
   if (kept.ok) return kept.value.pool
   reasons.push({ kind: "not-kept", addresses, refusal: kept.error })
   const text = `current IP for ${quoteGoString(service.key)} not allowed by config, will attempt for new IP assignment`
-  addNormalEvent(context, "ClearAssignment", `${text}: ${describeAllocationRefusal(kept.error)}`)
+  addNormalEvent(context, "ClearAssignment", `${text}: ${describeAddressAllocationError(kept.error)}`)
   return undefined
 }
 
-const settle = (conclusion: AllocationResult): KeepAddressesResult => ({ kind: "settled", conclusion })
+const settle = (conclusion: DesiredServiceAddresses): KeepAddressesResult => ({ kind: "settled", conclusion })
 
 /** Returns the current addresses if they match the Service's IP families. */
 function matchFamilies(
@@ -97,7 +97,7 @@ function matchFamilies(
   if (!family.ok) {
     reasons.push({ kind: "current-family-unknown", error: family.error })
     const text = `Failed to retrieve LBIPs IPFamily for ${quoteGoList(present)}`
-    addWarningEvent(context, "nolbIPsIPFamily", `${text}: ${describeAllocationRefusal(family.error)}`)
+    addWarningEvent(context, "nolbIPsIPFamily", `${text}: ${describeAddressAllocationError(family.error)}`)
   }
   if (wanted === undefined) return undefined
   if (family.ok && (family.value === wanted || (wanted === "dual" && prefersDualStack(service))))
@@ -110,5 +110,5 @@ function addUnknownFamily(context: AllocationContext, error: IpFamilyError): voi
   context.reasons.push({ kind: "service-family-unknown", error })
   const { clusterIPs } = context.service
   const text = `Failed to retrieve ClusterIPs IPFamily for ${quoteGoList(clusterIPs)} ${clusterIPs[0] ?? ""}`
-  addWarningEvent(context, "noclusterIPsIPFamily", `${text}: ${describeAllocationRefusal(error)}`)
+  addWarningEvent(context, "noclusterIPsIPFamily", `${text}: ${describeAddressAllocationError(error)}`)
 }

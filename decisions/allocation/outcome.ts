@@ -6,10 +6,10 @@ import { needsAddressConditionUpdate, buildAddressCondition } from "./condition.
 import type { AddressSharingConstraints } from "./pool-allocator.ts"
 import { type AllocationReason, describeAllocationReason } from "./reasons.ts"
 import { deprecatedAnnotationPrefix, allocatedFromPoolAnnotation } from "./request.ts"
-import type { ExtraAllocationInputs } from "./reservations.ts"
+import type { RetentionAndConflictInputs } from "./reservations.ts"
 
 /** The result of an allocation decision for one Service. */
-export interface AllocationOutcome extends AllocationResult {
+export interface AllocationDecision extends DesiredServiceAddresses {
   /** Annotations to set, or to remove if undefined. */
   readonly annotations: Readonly<Record<string, string | undefined>>
   /** The desired `AddressAssigned` condition. Undefined removes it. */
@@ -20,7 +20,7 @@ export interface AllocationOutcome extends AllocationResult {
 }
 
 /** The addresses that a Service should have. */
-export interface AllocationResult {
+export interface DesiredServiceAddresses {
   /**
    * The allocation state of the Service. `assigned`: the Service has its addresses. `waiting`: its request is not met.
    * `not-wanted`: it is not a LoadBalancer.
@@ -45,14 +45,14 @@ export interface PendingServiceEvent {
 }
 
 /** The result of allocating addresses to a Service, together with the reasons for it. */
-export type AllocationVerdict = Verdict<AllocationOutcome, AllocationReason>
+export type AllocationVerdict = Verdict<AllocationDecision, AllocationReason>
 
 /** The inputs for allocating addresses to one Service, with the explanations and Kubernetes Events collected so far. */
 export interface AllocationContext {
   readonly service: ServiceFacts
   readonly terms: AddressSharingConstraints
   readonly pools: ReadonlyMap<string, Pool>
-  readonly hints: ExtraAllocationInputs
+  readonly hints: RetentionAndConflictInputs
   readonly reasons: AllocationReason[]
   readonly events: PendingServiceEvent[]
 }
@@ -68,7 +68,7 @@ export function addNormalEvent(context: AllocationContext, reason: string, messa
 }
 
 /** Adds a reason for each of these addresses that is also in use elsewhere. */
-export function addAddressInUseReasons({ hints, reasons }: AllocationContext, addresses: readonly Ip[]): void {
+export function recordAddressesUsedElsewhere({ hints, reasons }: AllocationContext, addresses: readonly Ip[]): void {
   for (const address of addresses) {
     const use = hints.knownUses?.get(address)
     if (use !== undefined) reasons.push({ kind: "address-in-use", address, use })
@@ -76,7 +76,7 @@ export function addAddressInUseReasons({ hints, reasons }: AllocationContext, ad
 }
 
 /** Returns the addresses in the status in canonical form. An invalid one becomes `<nil>`, as in MetalLB's messages. */
-export const getStatusAddresses = ({ ingress }: ServiceFacts): readonly string[] =>
+export const getCanonicalIngressIps = ({ ingress }: ServiceFacts): readonly string[] =>
   ingress.filter(({ ip }) => ip !== "").map(({ ip }) => parseIp(ip) ?? "<nil>")
 
 /**
@@ -85,11 +85,11 @@ export const getStatusAddresses = ({ ingress }: ServiceFacts): readonly string[]
  */
 export function buildAllocationVerdict(
   { service, pools, reasons, events }: AllocationContext,
-  result: AllocationResult,
+  result: DesiredServiceAddresses,
 ): AllocationVerdict {
   const { ingress, pool } = result
   const isUntouched = pool === undefined && ingress.length > 0
-  const present = getStatusAddresses(service)
+  const present = getCanonicalIngressIps(service)
   const hasMoved = !isUntouched && (present.length !== ingress.length || present.some((ip, i) => ip !== ingress[i]))
   const annotations: Record<string, string | undefined> = {}
   if (!isUntouched && service.annotations[allocatedFromPoolAnnotation] !== pool)

@@ -2,7 +2,7 @@ import { isDeepStrictEqual } from "node:util"
 import { omitUndefined } from "../../common/omit-undefined.ts"
 import type { ServiceCondition, ServiceFacts } from "../../config/facts.ts"
 import { addressAssignedConditionType, needsAddressConditionUpdate } from "./condition.ts"
-import type { AllocationOutcome } from "./outcome.ts"
+import type { AllocationDecision } from "./outcome.ts"
 import { allocatedFromPoolAnnotation } from "./request.ts"
 
 /** A write to a Service's status that the watch has not shown yet. Allocation decisions assume that it has been applied. */
@@ -48,7 +48,7 @@ export function applyPendingStatusWrite(
 }
 
 /** Returns true if this version of the Service is known to be older than the pending status write. */
-export const isVersionBeforePendingWrite = (
+export const isOlderThanPendingStatusWrite = (
   pendingWrite: PendingStatusWrite | undefined,
   facts: ServiceFacts,
 ): boolean => pendingWrite?.basedOn.includes(facts.resourceVersion) === true
@@ -61,7 +61,7 @@ export const isVersionBeforePendingWrite = (
 export function buildDesiredServiceStatus(
   facts: ServiceFacts,
   effective: ServiceFacts,
-  outcome: AllocationOutcome,
+  outcome: AllocationDecision,
   isStale: boolean,
 ): DesiredServiceStatus | undefined {
   const hasDecidedPool = Object.hasOwn(outcome.annotations, allocatedFromPoolAnnotation)

@@ -5,11 +5,11 @@ import { err, ok, type Result } from "../../common/result.ts"
 import {
   type AllocationCandidateAddress,
   compareAddressCandidates,
-  type PoolReservations,
+  type ReservationsByAddress,
 } from "./address-candidate.ts"
 import { countPoolCapacity, isIpv4EndingIn0Or255, type AddressRange, listAssignableRanges } from "./capacity.ts"
 import { FreeAddressIndex } from "./free-space.ts"
-import type { AllocationRefusal } from "./reasons.ts"
+import type { AddressAllocationError } from "./reasons.ts"
 import { TombstoneMap } from "./tombstone-map.ts"
 import { prefixContains } from "../../protocols/prefix.ts"
 
@@ -87,7 +87,7 @@ export class PoolAllocator {
   }
 
   /** Updates the reasons to avoid these addresses in new assignments. Services that already have such an address keep it. */
-  reserve(changes: PoolReservations): void {
+  reserve(changes: ReservationsByAddress): void {
     for (const [address, reservation] of changes) {
       if (Object.keys(reservation).length === 0) this.#reservations.delete(address)
       else this.#reservations.set(address, { address, ...reservation })
@@ -100,7 +100,7 @@ export class PoolAllocator {
     terms: AddressSharingConstraints,
     addresses: readonly Ip[],
     { dryRun, checkNew }: PoolAssignOptions = {},
-  ): Result<readonly Ip[], AllocationRefusal> {
+  ): Result<readonly Ip[], AddressAllocationError> {
     if (!addresses.every((address) => this.#has(address))) return err({ kind: "not-in-a-pool", addresses })
     for (const address of addresses) {
       const refusal = this.#checkSharing(terms, address) ?? (checkNew && this.#checkNew(address, checkNew))
@@ -121,7 +121,7 @@ export class PoolAllocator {
     families: readonly IpFamily[],
     keep: readonly Ip[] = [],
     options: PoolAssignOptions = {},
-  ): Result<readonly Ip[], AllocationRefusal> {
+  ): Result<readonly Ip[], AddressAllocationError> {
     const before = this.#assignments.get(terms.key)
     this.release(terms.key) // The search treats the Service's own addresses as free.
     const found = families.flatMap((family) => this.#findLowest(terms, family) ?? [])
@@ -130,7 +130,7 @@ export class PoolAllocator {
     return refusal === undefined ? this.assign(terms, [...keep, ...found], options) : err(refusal)
   }
 
-  #buildExhaustedRefusal(terms: AddressSharingConstraints, wanted: readonly IpFamily[]): AllocationRefusal {
+  #buildExhaustedRefusal(terms: AddressSharingConstraints, wanted: readonly IpFamily[]): AddressAllocationError {
     const best = { ipv4: this.#findBestCandidate(terms, "ipv4"), ipv6: this.#findBestCandidate(terms, "ipv6") }
     const free = (["ipv4", "ipv6"] as const).filter((family) => best[family] !== undefined)
     const fallback = wanted.flatMap((family) => best[family] ?? [])
@@ -156,7 +156,7 @@ export class PoolAllocator {
   #checkNew(
     address: Ip,
     { except, requireProbe }: NonNullable<PoolAssignOptions["checkNew"]>,
-  ): AllocationRefusal | undefined {
+  ): AddressAllocationError | undefined {
     if (except.includes(address)) return undefined
     if (this.pool.excluded?.some((prefix) => prefixContains(prefix, address)))
       return { kind: "address-excluded", address, pool: this.pool.name }
@@ -233,7 +233,7 @@ export class PoolAllocator {
     this.#shared.set(terms, (this.#shared.get(terms) ?? new Set<Ip>()).add(address))
   }
 
-  #checkSharing(terms: AddressSharingConstraints, address: Ip): AllocationRefusal | undefined {
+  #checkSharing(terms: AddressSharingConstraints, address: Ip): AddressAllocationError | undefined {
     const used = this.#used.get(address)
     if (used === undefined) return undefined
     const others = used.sharers.filter(({ key }) => key !== terms.key)

@@ -7,7 +7,7 @@ import { apiGroup } from "../../common/api-group.ts"
 import type { AllocationCandidateAddress } from "./address-candidate.ts"
 
 /** The reason why an address was not assigned. */
-export type AllocationRefusal =
+export type AddressAllocationError =
   | { readonly kind: "not-in-a-pool"; readonly addresses: readonly Ip[] }
   /** The pool's `serviceAllocation` does not admit the Service. */
   | {
@@ -69,36 +69,36 @@ export type AllocationReason =
   | { readonly kind: "service-family-unknown"; readonly error: IpFamilyError }
   | { readonly kind: "family-changed"; readonly current: readonly string[]; readonly wanted: IpFamilyOrDualStack }
   | { readonly kind: "kept"; readonly addresses: readonly Ip[]; readonly pool: string }
-  | { readonly kind: "not-kept"; readonly addresses: readonly Ip[]; readonly refusal: AllocationRefusal }
+  | { readonly kind: "not-kept"; readonly addresses: readonly Ip[]; readonly refusal: AddressAllocationError }
   | { readonly kind: "other-pool-requested"; readonly pool: string; readonly current: string }
   | { readonly kind: "other-addresses-requested"; readonly addresses: readonly Ip[]; readonly current: readonly Ip[] }
   | { readonly kind: "request-invalid"; readonly error: AddressRequestError }
   | {
       readonly kind: "pool-skipped"
       readonly pool: string
-      readonly cause: "auto-assign-off" | AllocationRefusal
+      readonly cause: "auto-assign-off" | AddressAllocationError
     }
   | {
       readonly kind: "assigned"
       readonly addresses: readonly Ip[]
       readonly pool: string
-      readonly method: AssignmentMethod
+      readonly method: AddressAssignmentMethod
     }
   /**
    * The Service did not get its previous address back. `cause` is either the pool's refusal or a text that says why the address
    * is unavailable, such as "the address of node n1".
    */
-  | { readonly kind: "not-restored"; readonly address: Ip; readonly cause: string | AllocationRefusal }
+  | { readonly kind: "not-restored"; readonly address: Ip; readonly cause: string | AddressAllocationError }
   | { readonly kind: "address-in-use"; readonly address: Ip; readonly use: string }
   | { readonly kind: "retention-overridden"; readonly address: Ip; readonly service: ServiceKey }
   | { readonly kind: "not-probed"; readonly address: Ip; readonly cause: "timed-out" | "simulated" }
-  | { readonly kind: "family-not-added"; readonly refusal: AllocationRefusal }
-  | { readonly kind: "not-assigned"; readonly refusal: AllocationRefusal }
+  | { readonly kind: "family-not-added"; readonly refusal: AddressAllocationError }
+  | { readonly kind: "not-assigned"; readonly refusal: AddressAllocationError }
 
 /** The IP family of a single-stack Service, or `dual`. */
 export type IpFamilyOrDualStack = IpFamily | "dual"
 /** How an address was chosen, in order of precedence. `pinned`: the pool's serviceAllocation selects this Service. */
-export type AssignmentMethod =
+export type AddressAssignmentMethod =
   | "requested-addresses"
   | "retained"
   | "requested-pool"
@@ -107,7 +107,7 @@ export type AssignmentMethod =
   | "added-family"
 
 /** Describes each assignment method, for conditions, `explain` and `plan`. */
-export const assignmentMethodDescriptions: Readonly<Record<AssignmentMethod, string>> = {
+export const assignmentMethodDescriptions: Readonly<Record<AddressAssignmentMethod, string>> = {
   "requested-addresses": "requested by address",
   retained: "retained for this Service",
   "requested-pool": "the Service requests this pool",
@@ -120,7 +120,7 @@ export const assignmentMethodDescriptions: Readonly<Record<AssignmentMethod, str
 export const ipFamilyNames: Readonly<Record<IpFamilyOrDualStack, string>> = { ipv4: "IPv4", ipv6: "IPv6", dual: "dual" }
 
 /** Describes a refusal, with MetalLB's text where it has one. */
-export function describeAllocationRefusal(refusal: AllocationRefusal): string {
+export function describeAddressAllocationError(refusal: AddressAllocationError): string {
   switch (refusal.kind) {
     case "not-in-a-pool":
       return `${quoteGoList(refusal.addresses)} is not allowed in config`
@@ -170,7 +170,10 @@ export function describeAllocationRefusal(refusal: AllocationRefusal): string {
 const maxListed = 5
 
 /** Describes the Services that a pool admits. Long lists are truncated. */
-function describeAdmitted({ cause, allocation }: Extract<AllocationRefusal, { kind: "pool-incompatible" }>): string {
+function describeAdmitted({
+  cause,
+  allocation,
+}: Extract<AddressAllocationError, { kind: "pool-incompatible" }>): string {
   const { namespaces, serviceSelectors } = allocation
   const all = cause === "namespace" ? [...namespaces].sort() : serviceSelectors.map(formatKubectlSelector)
   const more = all.length > maxListed ? ` and ${all.length - maxListed} more` : ""
@@ -200,13 +203,13 @@ export function describeAllocationReason(reason: AllocationReason): string {
     case "current-family-unknown":
     case "service-family-unknown":
     case "request-invalid":
-      return describeAllocationRefusal(reason.error)
+      return describeAddressAllocationError(reason.error)
     case "family-changed":
       return `cannot keep ${reason.current.join(", ")} because the Service's IP family is now ${ipFamilyNames[reason.wanted]}`
     case "kept":
       return `keeps ${reason.addresses.join(", ")} (pool ${reason.pool})`
     case "not-kept":
-      return `cannot keep ${reason.addresses.join(", ")}: ${describeAllocationRefusal(reason.refusal)}`
+      return `cannot keep ${reason.addresses.join(", ")}: ${describeAddressAllocationError(reason.refusal)}`
     case "other-pool-requested":
       return `requests pool ${reason.pool}, but has an address from pool ${reason.current}`
     case "other-addresses-requested":
@@ -214,7 +217,7 @@ export function describeAllocationReason(reason: AllocationReason): string {
     case "pool-skipped":
       return reason.cause === "auto-assign-off"
         ? `pool ${reason.pool} has autoAssign false`
-        : describeAllocationRefusal(reason.cause)
+        : describeAddressAllocationError(reason.cause)
     case "assigned":
       return `gets ${reason.addresses.join(", ")} (pool ${reason.pool}, ${assignmentMethodDescriptions[reason.method]})`
     case "not-restored":
@@ -228,19 +231,19 @@ export function describeAllocationReason(reason: AllocationReason): string {
         ? `${reason.address} was assigned without a conflict probe because no speaker returned a result in time`
         : `${reason.address} would first be probed by ARP or NDP, and skipped if another host uses it`
     case "family-not-added":
-      return `cannot assign additional IP in PreferDualStack: ${describeAllocationRefusal(reason.refusal)}`
+      return `cannot assign additional IP in PreferDualStack: ${describeAddressAllocationError(reason.refusal)}`
     case "not-assigned":
-      return describeAllocationRefusal(reason.refusal)
+      return describeAddressAllocationError(reason.refusal)
     default:
       return reason satisfies never
   }
 }
 
-function describeRestoreFailure(cause: string | AllocationRefusal): string {
+function describeRestoreFailure(cause: string | AddressAllocationError): string {
   if (typeof cause === "string") return `it is ${cause}`
   return cause.kind === "sharing-conflict"
     ? `the address is assigned to ${cause.others.join(", ")}`
-    : describeAllocationRefusal(cause)
+    : describeAddressAllocationError(cause)
 }
 
 /**

@@ -75,7 +75,7 @@ export function canAddSecondIpFamily(service: ServiceFacts, addresses: readonly 
  * Returns true if a PreferDualStack Service has two addresses and requests only one of them. Troupe then keeps the requested
  * address, whereas MetalLB removes both.
  */
-export const isOnlyOneDualStackIpRequested = (
+export const requestsOneOfTwoAssignedIps = (
   service: ServiceFacts,
   requested: readonly Ip[],
   current: readonly Ip[],

@@ -4,7 +4,7 @@ import { omitUndefined } from "../../common/omit-undefined.ts"
 import type { ServiceFacts, ServiceKey } from "../../config/facts.ts"
 import type { Pool } from "../../config/snapshot.ts"
 import type { Ip } from "../../protocols/ip.ts"
-import type { AddressConflictProbeResult, AddressReservation, PoolReservations } from "./address-candidate.ts"
+import type { AddressConflictProbeResult, AddressReservation, ReservationsByAddress } from "./address-candidate.ts"
 import type { AddressesInUse } from "./addresses-in-use.ts"
 import { findPoolContainingAddresses } from "./pool-index.ts"
 import { parseCurrentAddresses, getValidRequestedAddresses } from "./request.ts"
@@ -13,7 +13,7 @@ import { AddressRetentionTable } from "./retention-table.ts"
 type Pools = ReadonlyMap<string, Pool>
 
 /** The inputs of an allocation decision besides the Service and the pools. */
-export interface ExtraAllocationInputs {
+export interface RetentionAndConflictInputs {
   /** Addresses that a Service of this namespace and name had, in order of preference. */
   readonly retained?: readonly Ip[]
   /** The Service's previous, requested or current addresses that are also used elsewhere, for example by a node. */
@@ -69,7 +69,7 @@ export class AddressReservationTracker {
     this.#changed.add(address)
   }
 
-  getHints(service: ServiceFacts): ExtraAllocationInputs {
+  getHints(service: ServiceFacts): RetentionAndConflictInputs {
     const retained = this.retention.records.get(service.key)?.addresses
     const knownUses = new Map<Ip, string>()
     const named = [...getValidRequestedAddresses(service), ...parseCurrentAddresses(service)]
@@ -95,7 +95,7 @@ export class AddressReservationTracker {
   }
 
   /** Returns the address reservations that changed since the last call, grouped by pool name, and clears the list of changes. */
-  takeChanges(pools: Pools): ReadonlyMap<string, PoolReservations> {
+  takeChanges(pools: Pools): ReadonlyMap<string, ReservationsByAddress> {
     const byPool = new Map<string, Map<Ip, AddressReservation>>()
     for (const address of this.#changed) {
       const name = findPoolContainingAddresses(pools, [address])?.name

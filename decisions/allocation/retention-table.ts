@@ -9,7 +9,7 @@ import {
 import type { ServiceFacts, ServiceKey } from "../../config/facts.ts"
 import type { Pool } from "../../config/snapshot.ts"
 import type { Ip } from "../../protocols/ip.ts"
-import type { AddressRetention } from "./address-candidate.ts"
+import type { RetainedAddressOwner } from "./address-candidate.ts"
 import { pickFirstAddressPerIpFamily } from "./families.ts"
 import { findPoolContainingAddresses } from "./pool-index.ts"
 import { getAddressSharingConstraints } from "./request.ts"
@@ -28,7 +28,7 @@ export class AddressRetentionTable {
   /** The number of address retention records that were dropped because of the size limit. */
   evictions = 0
   readonly #records = new Map<ServiceKey, AddressRetentionRecord>()
-  readonly #byAddress = new Map<Ip, readonly AddressRetention[]>()
+  readonly #byAddress = new Map<Ip, readonly RetainedAddressOwner[]>()
   readonly #replacements = new Map<ServiceKey, { readonly addresses: readonly Ip[]; readonly sinceMs: number }>()
   readonly #onChange: (address: Ip) => void
 
@@ -46,7 +46,7 @@ export class AddressRetentionTable {
   }
 
   /** Released addresses. A shared address can be retained for several Services; the latest release comes first. */
-  get byAddress(): ReadonlyMap<Ip, readonly AddressRetention[]> {
+  get byAddress(): ReadonlyMap<Ip, readonly RetainedAddressOwner[]> {
     return this.#byAddress
   }
 

@@ -1,4 +1,4 @@
-import type { DownInterfaceSummary } from "../../cluster/node-meta.ts"
+import type { DownInterfacesAndSubnets } from "../../cluster/node-meta.ts"
 import type { NodeFacts } from "../../config/facts.ts"
 import type { ConfigurationSnapshot } from "../../config/snapshot.ts"
 import type { ElectionPolicyInputs } from "./policies.ts"
@@ -19,7 +19,7 @@ export interface ClusterView {
   /** True if a live gossip member is a MetalLB speaker. Only MetalLB's election rules apply then. */
   readonly mixedRing?: boolean
   /** By node, the links that its speaker reports as down. Absent if there are none, or while any MetalLB speaker is running. */
-  readonly downLinks?: ReadonlyMap<string, DownInterfaceSummary>
+  readonly downLinks?: ReadonlyMap<string, DownInterfacesAndSubnets>
   /** Nodes that no BGPPeer selects. Absent if there are none, or if there is no BGPPeer. */
   readonly nodesWithoutPeer?: ReadonlySet<string>
   /** The interfaces of this node that an L2Advertisement names. Absent until the layer 2 thread has listed them. */

@@ -1,13 +1,13 @@
-import { type DownInterfaceSummary, hashInterfaceName } from "../../cluster/node-meta.ts"
+import { type DownInterfacesAndSubnets, hashInterfaceName } from "../../cluster/node-meta.ts"
 import type { Ip } from "../../protocols/ip.ts"
 import { parsePrefix, prefixContains } from "../../protocols/prefix.ts"
 import type { ClusterView } from "./cluster-view.ts"
 
 /** Selects the down links that an L2Advertisement names or whose subnet overlaps a pool. Returns undefined if none does. */
 export function selectDownLinksAffectingLayer2(
-  down: { readonly interfaces: readonly string[]; readonly subnets: DownInterfaceSummary["subnets"] },
+  down: { readonly interfaces: readonly string[]; readonly subnets: DownInterfacesAndSubnets["subnets"] },
   view: ClusterView,
-): DownInterfaceSummary | undefined {
+): DownInterfacesAndSubnets | undefined {
   const interfaces = down.interfaces.filter((name) => view.interfaces?.has(name)).map(hashInterfaceName)
   const subnets = down.subnets.filter((subnet) => {
     const prefix = parsePrefix(subnet.prefix)
@@ -26,7 +26,7 @@ export function selectDownLinksAffectingLayer2(
 export function isLinkDownForAddress(
   ip: Ip,
   interfaces: "all" | readonly string[],
-  down: DownInterfaceSummary,
+  down: DownInterfacesAndSubnets,
 ): boolean {
   const tags = interfaces === "all" ? undefined : interfaces.map(hashInterfaceName)
   if (tags?.every((tag) => down.interfaces.includes(tag)) === true) return true

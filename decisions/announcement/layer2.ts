@@ -130,7 +130,7 @@ export const findLayer2Leader = ({
  * Returns the newly elected node to which this node hands the address over. Returns undefined if no other node is elected, or if
  * this node cannot keep answering ARP and NDP until the takeover.
  */
-export function findHandOverTarget(
+export function findNodeToHandAddressTo(
   verdict: Verdict<Layer2AnnouncementDecision, Layer2AnnouncementReason>,
   nodeName: string,
 ): string | undefined {

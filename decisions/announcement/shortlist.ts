@@ -51,7 +51,7 @@ export function buildElectionShortlist(input: Layer2ElectionInput): ElectionShor
   const considered = speakers === "off" ? nodes.keys() : (speakerNodes ?? speakers.union(nodes))
   for (const node of context.local?.isRequired === true ? context.local.byNode.keys() : considered) {
     const ranked = rankNode(context, node)
-    if (!isBefore(ranked, candidates[maxLiveSpeakersAheadOfStandby]) || !hasSpeaker(node, input.view)) continue
+    if (!isBefore(ranked, candidates[maxLiveSpeakersAheadOfStandby]) || !doesNodeHaveSpeaker(node, input.view)) continue
     const reason = findElectionExclusionIfAlive(node, context)
     if (reason === "drain-command") insert(drained, ranked, maxDeadSpeakersInFailoverRank)
     else if (reason !== undefined) continue
@@ -78,7 +78,7 @@ export function belongsOnElectionShortlist(
 }
 
 /** Returns true if the node has a speaker, alive or not. Without gossip, every Node counts. */
-export function hasSpeaker(node: string, { speakers, speakerNodes, nodes }: ClusterView): boolean {
+export function doesNodeHaveSpeaker(node: string, { speakers, speakerNodes, nodes }: ClusterView): boolean {
   return (speakerNodes ?? nodes).has(node) || (typeof speakers !== "string" && speakers.has(node))
 }
 

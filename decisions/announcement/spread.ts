@@ -2,7 +2,7 @@ import type { Ip } from "../../protocols/ip.ts"
 import { computeElectionDigest } from "./election.ts"
 
 /** An address that uses the election policy `spread`, with the nodes that can announce it. */
-export interface SpreadPolicyAddress {
+export interface AddressWithEligibleNodes {
   readonly ip: Ip
   /** The nodes that the configuration allows to announce the address, including dead ones, sorted by name. */
   readonly allowed: readonly string[]
@@ -32,13 +32,13 @@ type Loads = Map<string, number>
  * A failure therefore moves only the failed node's addresses, and they return when it recovers. Among addresses with
  * the same nodes, the counts of two nodes differ by at most one.
  */
-export function spreadAddressesOverNodes(entries: readonly SpreadPolicyAddress[]): SpreadPolicyAssignment {
+export function spreadAddressesOverNodes(entries: readonly AddressWithEligibleNodes[]): SpreadPolicyAssignment {
   const places = new Map<Ip, string>()
   layOut(entries, ({ allowed }) => allowed, new Map(), places)
 
   const holders = new Map<Ip, string>()
   const loads: Loads = new Map()
-  const orphans: SpreadPolicyAddress[] = []
+  const orphans: AddressWithEligibleNodes[] = []
   for (const entry of entries) {
     const place = places.get(entry.ip)
     if (place === undefined || !entry.candidates.includes(place)) orphans.push(entry)
@@ -67,8 +67,8 @@ export function spreadAddressesOverNodes(entries: readonly SpreadPolicyAddress[]
  * eligible nodes are placed first.
  */
 function layOut(
-  entries: readonly SpreadPolicyAddress[],
-  getNodes: (entry: SpreadPolicyAddress) => readonly string[],
+  entries: readonly AddressWithEligibleNodes[],
+  getNodes: (entry: AddressWithEligibleNodes) => readonly string[],
   loads: Loads,
   nodeByAddress: Map<Ip, string>,
 ): void {
@@ -85,7 +85,7 @@ function layOut(
  * of their election hash, so that a small change in the input moves only a few addresses.
  */
 function placeEvenly(
-  entries: readonly SpreadPolicyAddress[],
+  entries: readonly AddressWithEligibleNodes[],
   nodes: readonly string[],
   loads: Loads,
   nodeByAddress: Map<Ip, string>,

@@ -9,7 +9,7 @@ import type { NodeSubnets } from "./policies.ts"
 import {
   type Layer2ElectionInput,
   belongsOnElectionShortlist,
-  hasSpeaker,
+  doesNodeHaveSpeaker,
   type ElectionShortlist,
 } from "./shortlist.ts"
 
@@ -38,7 +38,7 @@ export function compareClusterViews(before: ClusterView, after: ClusterView): Cl
   const promoted: string[] = []
   for (const node of new Set([after.nodeName, ...listNodes(before), ...listNodes(after)])) {
     const isOwn = node === after.nodeName
-    if (!isOwn && !hasSpeaker(node, before) && !hasSpeaker(node, after)) continue
+    if (!isOwn && !doesNodeHaveSpeaker(node, before) && !doesNodeHaveSpeaker(node, after)) continue
     const [old, now] = [readBefore(node), readAfter(node)]
     const hasSameFacts = old.facts === now.facts
     if (hasSameFacts && old.isAlive === now.isAlive && old.ineligibleReason === now.ineligibleReason) continue
@@ -106,7 +106,7 @@ function createNodeReader(view: ClusterView) {
     ineligibleReason: findNodeIneligibleReason(view, node),
     facts: [
       nodes.has(node),
-      hasSpeaker(node, view),
+      doesNodeHaveSpeaker(node, view),
       nodesWithoutPeer?.has(node) === true,
       layer2.map((advertisement) => advertisement.nodes.has(node) && (advertisement.scores.get(node) ?? 0)),
       bgp.map((advertisement) => advertisement.nodes.has(node)),

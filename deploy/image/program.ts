@@ -156,7 +156,7 @@ export function buildImageLauncherScripts(): ImageLayerFile[] {
     content: Buffer.from(`#!${node.join(" ")}\n${script}\n`),
   })
   const formatDaemonScript = (name: string) =>
-    `import("/${bundleDirectory}/${name}.mjs").then(({ start }) => start(process.argv.slice(2)))`
+    `import("/${bundleDirectory}/${name}.mjs").then(({ main }) => main(process.argv.slice(2)))`
   const command = `import("${mainFile}")`
   // MetalLB has a separate image for each daemon, so its operator sets no `command`. Troupe has only one image, so this script
   // uses the environment variables to choose between controller and speaker.

@@ -18,7 +18,7 @@ import { loadApiServerClient } from "../../kubernetes/client/load.ts"
 import { isProgramInstalled } from "../../lab/run.ts"
 import { pollUntil } from "../../lab/wait.ts"
 import type { KubernetesApiCall } from "../roles.ts"
-import { writeAuditPolicyAndGetFlags, readAuditedApiCalls } from "./audit.ts"
+import { prepareApiServerAuditFlags, readAuditedApiCalls } from "./audit.ts"
 import { getClusterBinaryPath, findMissingGoBuildPrerequisite } from "./build.ts"
 import { killAndWait } from "../process.ts"
 
@@ -87,7 +87,7 @@ export async function startKubeApiServer(binaries: ApiServerBinaries): Promise<K
   try {
     children.push(startEtcd(binaries.etcd, directory))
     const [token = ""] = writeApiServerCredentials(directory, [apiServerAdminUser]).values()
-    const audit = writeAuditPolicyAndGetFlags(directory)
+    const audit = prepareApiServerAuditFlags(directory)
     // Retry with a new port, because another process may bind the free port before the API server does.
     for (let attempt = 1; ; attempt++) {
       const port = await findFreePort()

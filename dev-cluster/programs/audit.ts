@@ -10,7 +10,7 @@ const logFile = "audit.log"
 const accountPrefix = `system:serviceaccount:${labInstallNamespace}:`
 
 /** Writes the audit policy into the API server's directory, and returns the flags that enable it. */
-export function writeAuditPolicyAndGetFlags(directory: string): readonly string[] {
+export function prepareApiServerAuditFlags(directory: string): readonly string[] {
   const users = ["controller", "speaker"].map((account) => `${accountPrefix}${account}`)
   const policy = {
     apiVersion: "audit.k8s.io/v1",

@@ -1,6 +1,6 @@
 import { readFileSync, symlinkSync } from "node:fs"
 import path from "node:path"
-import { buildBinariesIfMainModule, getFastGoBuildFlags, createGoBinaryBuilder } from "./go-build.ts"
+import { buildGoBinariesIfRunAsScript, getFastGoBuildFlags, createGoBinaryBuilder } from "./go-build.ts"
 
 /** The Kubernetes binaries to build from source. To build ahead of time, run this file with `node bin/with-node.mjs`. */
 
@@ -44,4 +44,4 @@ export const areClusterBinariesBuilt = clusterBinaryBuilder.isBuilt
 export const getClusterBinaryPath = async (name: ClusterBinaryName): Promise<string> =>
   path.join(await clusterBinaryBuilder.directory(), name)
 
-await buildBinariesIfMainModule(import.meta.url, "Kubernetes", clusterBinaryBuilder)
+await buildGoBinariesIfRunAsScript(import.meta.url, "Kubernetes", clusterBinaryBuilder)

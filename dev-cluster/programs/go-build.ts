@@ -51,7 +51,7 @@ export function createGoBinaryBuilder(module: GoModule): GoBinaryBuilder {
   function findMissingPrerequisite(): string | undefined {
     if (existsSync(getCachePath())) return undefined
     const [, major = "1", minor = "0"] = /^go (\d+)\.(\d+)/m.exec(read("go.mod")) ?? []
-    const version = spawnSync(findGoBinary(), ["env", "GOVERSION"], { encoding: "utf8", env: getGoEnvironment() })
+    const version = spawnSync(getGoCommand(), ["env", "GOVERSION"], { encoding: "utf8", env: getGoEnvironment() })
     if (version.status !== 0) return `needs Go ${major}.${minor}`
     const [, haveMajor = "0", haveMinor = "0"] = /^go(\d+)\.(\d+)/.exec(version.stdout) ?? []
     const isRecentEnough = Number(haveMajor) * 1000 + Number(haveMinor) >= Number(major) * 1000 + Number(minor)
@@ -82,7 +82,7 @@ export function createGoBinaryBuilder(module: GoModule): GoBinaryBuilder {
 }
 
 /** Builds the Go binaries and prints their directory, but only if `moduleUrl` is the script that Node.js was started with. */
-export async function buildBinariesIfMainModule(
+export async function buildGoBinariesIfRunAsScript(
   moduleUrl: string,
   description: string,
   { findMissingPrerequisite, directory }: GoBinaryBuilder,
@@ -96,7 +96,7 @@ export async function buildBinariesIfMainModule(
 }
 
 /** Returns the Go command: `$GO`, or `go`. */
-export const findGoBinary = (): string => process.env["GO"] || "go"
+export const getGoCommand = (): string => process.env["GO"] || "go"
 /** Returns the environment for static builds with the installed toolchain. */
 export const getGoEnvironment = () => ({
   ...process.env,
@@ -107,7 +107,7 @@ export const getGoEnvironment = () => ({
 
 function runGo(directory: string, args: readonly string[]): Promise<void> {
   return new Promise((resolve, reject) => {
-    const child = spawn(findGoBinary(), args, {
+    const child = spawn(getGoCommand(), args, {
       cwd: directory,
       env: getGoEnvironment(),
       stdio: ["ignore", "ignore", "pipe"],

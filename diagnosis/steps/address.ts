@@ -2,7 +2,7 @@ import {
   type AllocationReason,
   describeAllocationReason,
   ipFamilyNames,
-  type AllocationRefusal,
+  type AddressAllocationError,
 } from "../../decisions/allocation/reasons.ts"
 import { getRequestedPool } from "../../decisions/allocation/request.ts"
 import { quoteUntrustedText } from "../../common/plain-text.ts"
@@ -186,7 +186,7 @@ const explainInvalidRequest = ({ service }: DiagnosisInput): FailureCauseExplana
 })
 
 /** Explains why a requested address or pool was refused. */
-function explainRefusal(input: DiagnosisInput, refusal: AllocationRefusal): FailureCauseExplanation {
+function explainRefusal(input: DiagnosisInput, refusal: AddressAllocationError): FailureCauseExplanation {
   const { installNamespace, service } = input
   const edit = `kubectl -n ${service.namespace} edit service ${service.name}`
   switch (refusal.kind) {
@@ -288,7 +288,7 @@ function explainRefusal(input: DiagnosisInput, refusal: AllocationRefusal): Fail
 /** Explains exhausted pools. Distinguishes a full pool from one that has no range of a required IP family. */
 function explainExhaustedPools(
   { installNamespace, pools, service }: DiagnosisInput,
-  refusals: readonly Extract<AllocationRefusal, { kind: "pool-exhausted" }>[],
+  refusals: readonly Extract<AddressAllocationError, { kind: "pool-exhausted" }>[],
 ): FailureCauseExplanation {
   const lacking = refusals.map(({ pool, wanted }) => {
     const blocks = pools.find(({ name }) => name === pool)?.blocks

@@ -24,7 +24,7 @@ import {
   formatPorts,
   describeUnreachableAddresses,
   deduplicate,
-  isAddressAnnouncedBy,
+  doesAddressUseProtocol,
 } from "../text.ts"
 import { isDroppedByRpFilter } from "./return-path.ts"
 import { groupProbeResultsByRouter } from "./routes.ts"
@@ -93,10 +93,10 @@ export function checkServicePortsReachable(
         (resolution) => resolution.address === address && resolution.byBroadcast.replies.length > 0,
       )
     return [
-      ...(leader === undefined || !isAddressAnnouncedBy(input, address, "layer2")
+      ...(leader === undefined || !doesAddressUseProtocol(input, address, "layer2")
         ? []
         : checkNode("layer2", leader, address, resolvers.filter(hasResolved))),
-      ...(isAddressAnnouncedBy(input, address, "bgp") ? nextHops : []).flatMap(({ node, prober }) => {
+      ...(doesAddressUseProtocol(input, address, "bgp") ? nextHops : []).flatMap(({ node, prober }) => {
         const canProbe = prober !== undefined && !isProbeInapplicable(input, prober, "nextHop")
         return checkNode("next-hop", node, address, canProbe ? [prober] : [])
       }),

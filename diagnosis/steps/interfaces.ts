@@ -45,7 +45,7 @@ function explainUnusableInterface(
   const canAnswer = ({ canAnnounce, restriction }: ObservedInterface) =>
     canAnnounce && restriction !== (address.includes(":") ? "no-link-local" : "no-broadcast")
   const selected = listNodeInterfaces(input, node).filter(({ name }) => names === "all" || names.includes(name))
-  if (names !== "all" && selected.length === 0) return describeMissingInterface(input, node, names)
+  if (names !== "all" && selected.length === 0) return buildMissingInterfaceFinding(input, node, names)
   const attached = selected.filter((link) => findInterfacesInSubnet(input, node, address).includes(link))
   const needed = attached.length > 0 ? attached : selected
   const [link] = needed
@@ -89,7 +89,7 @@ function explainUnusableInterface(
 }
 
 /** Builds the finding for an elected node that has none of the interfaces in `names`. */
-export const describeMissingInterface = (
+export const buildMissingInterfaceFinding = (
   { installNamespace }: DiagnosisInput,
   node: string,
   names: readonly string[],

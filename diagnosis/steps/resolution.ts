@@ -13,11 +13,15 @@ import {
   buildUntestableCheck,
 } from "../checks.ts"
 import { findInterfacesInSubnet, listNodeInterfaces, findSubnet, findAttachedSubnet } from "../subnets.ts"
-import { listServiceAddresses, formatList, deduplicate, isAddressAnnouncedBy } from "../text.ts"
+import { listServiceAddresses, formatList, deduplicate, doesAddressUseProtocol } from "../text.ts"
 import { findAddressConflict } from "./conflicts.ts"
 import { findInterfaceProblem } from "./interfaces.ts"
 import { explainNoLayer2Announcement } from "./unannounced/layer2.ts"
-import { explainUnreachableCondition, type NeighborResolutionAttempt, explainUnansweredRequests } from "./unanswered.ts"
+import {
+  explainUnreachableCondition,
+  type NeighborResolutionAttempt,
+  explainUnansweredArpNdpRequests,
+} from "./unanswered.ts"
 
 /** Checks for each address that clients on its segment can resolve it by ARP or NDP. */
 export function checkNeighborResolution(
@@ -33,7 +37,7 @@ export function checkNeighborResolution(
         .filter((attempt) => attempt.address === address)
         .map((attempt) => ({ ...attempt, node })),
     )
-    if (leader === undefined || !isAddressAnnouncedBy(input, address, "layer2"))
+    if (leader === undefined || !doesAddressUseProtocol(input, address, "layer2"))
       return [...missing, ...resolutions.flatMap((attempt) => checkBgpOnly(input, attempt))]
     return [...missing, ...checkLayer2(input, leader, address, resolutions)]
   })
@@ -86,7 +90,7 @@ function checkLayer2(
         `${node} answers ${protocol} requests from ${formatList(deduplicate(answered.map((attempt) => attempt.node)))}`,
       )
     const isNeeded = hasSubnet || input.announced.layer2?.interfaces !== "all" || !resolutions.some(isAnswered)
-    if (isNeeded) return buildFailedCheck(subject, explainUnansweredRequests(input, node, address, lost))
+    if (isNeeded) return buildFailedCheck(subject, explainUnansweredArpNdpRequests(input, node, address, lost))
     return buildInconclusiveCheck(
       subject,
       `${node} does not answer ${protocol} on ${name}, which may be the clients' segment. Set spec.interfaces in the L2Advertisement`,

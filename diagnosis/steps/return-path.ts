@@ -1,5 +1,5 @@
 import { apiGroup } from "../../common/api-group.ts"
-import { type DiagnosedClient, selectClientToDiagnose } from "../client.ts"
+import { type ReturnPathCheckClient, selectClientForReturnPathCheck } from "../client.ts"
 import type { DiagnosisFinding, ServiceDiagnosticCheck } from "../diagnosis.ts"
 import type { DiagnosisInput } from "../input.ts"
 import type { IngressInterface, ReturnPathObservation, ReturnRouteForPrefix } from "../observations.ts"
@@ -23,7 +23,7 @@ export function checkReturnPath(
   input: DiagnosisInput,
   { announcers, leader }: DiagnosisProbePlan,
 ): readonly ServiceDiagnosticCheck[] {
-  const client = selectClientToDiagnose(input)
+  const client = selectClientForReturnPathCheck(input)
   if (
     input.client !== undefined &&
     !listServiceAddresses(input).some((address) => isSameIpFamily(address, input.client ?? ""))
@@ -89,7 +89,7 @@ function checkClient(
   input: DiagnosisInput,
   node: string,
   links: readonly IngressInterface[],
-  { address, origin }: DiagnosedClient,
+  { address, origin }: ReturnPathCheckClient,
 ): ServiceDiagnosticCheck {
   if (links.some(({ omittedSources }) => omittedSources > 0))
     return buildUntestableCheck(

@@ -11,7 +11,7 @@ import {
   getProbeObservation,
   buildUntestableCheck,
 } from "../checks.ts"
-import { listServiceAddresses, describeUnreachableAddresses, deduplicate, isAddressAnnouncedBy } from "../text.ts"
+import { listServiceAddresses, describeUnreachableAddresses, deduplicate, doesAddressUseProtocol } from "../text.ts"
 
 /** The probes of one address that went through one router. */
 export interface RouterProbeResultsForAddress {
@@ -44,7 +44,7 @@ export function groupProbeResultsByRouter(
     return eligible.length > 0 ? eligible : peers
   }
   return listServiceAddresses(input).flatMap((address) =>
-    (isAddressAnnouncedBy(input, address, "bgp") ? selectPeers(address) : []).map((peer) => ({
+    (doesAddressUseProtocol(input, address, "bgp") ? selectPeers(address) : []).map((peer) => ({
       address,
       peer,
       probes: all.filter((probe) => probe.address === address && probe.peer === peer),

@@ -1,4 +1,4 @@
-import { formatElapsed } from "../../common/elapsed.ts"
+import { formatElapsedTime } from "../../common/elapsed.ts"
 import { icmpErrorTexts } from "../../protocols/tcp/answer.ts"
 import type { DiagnosisAdvice, DiagnosisFinding } from "../diagnosis.ts"
 import type { DiagnosisInput, NodeBgpSession } from "../input.ts"
@@ -31,7 +31,7 @@ export function explainBgpSessionsDown(input: DiagnosisInput, firstSession: Node
     ...reported,
     ...buildAdvice(edit)[reported.cause],
   }
-  const since = lostMs === undefined ? "" : ` (lost ${formatElapsed(nowMs - lostMs)} ago)`
+  const since = lostMs === undefined ? "" : ` (lost ${formatElapsedTime(nowMs - lostMs)} ago)`
   return {
     fix: [],
     commands: [{ run: `troupe status bgp ${peer}` }],
@@ -72,7 +72,7 @@ function describePasswordChange(
   if (passwordChangedMs === undefined) return []
   const beforeMs = lostMs === undefined ? Number.NaN : lostMs - passwordChangedMs
   const sequel = beforeMs >= 0 && beforeMs < soonMs ? ", and then the session was lost" : ""
-  return [`The password for ${peer} changed on ${node} ${formatElapsed(nowMs - passwordChangedMs)} ago${sequel}.`]
+  return [`The password for ${peer} changed on ${node} ${formatElapsedTime(nowMs - passwordChangedMs)} ago${sequel}.`]
 }
 
 const buildAdvice = (run: string): Record<BgpSessionErrorCause, Pick<SessionFinding, "candidates" | "fix">> => ({

@@ -17,7 +17,7 @@ export type NeighborResolutionAttempt = NeighborResolutionObservation & { readon
 type Loss = Omit<DiagnosisFinding, "measured">
 
 /** Explains why the announcing node did not answer the ARP or NDP requests in `attempts`. */
-export function explainUnansweredRequests(
+export function explainUnansweredArpNdpRequests(
   input: DiagnosisInput,
   leader: string,
   address: string,

@@ -7,7 +7,7 @@ import { isObject, type JsonObject, getObjectAt, asObjectArray } from "../client
 import { metallbFieldManagerQuery } from "./secret.ts"
 
 /** An object whose `caBundle` field must contain the CA certificate of Troupe's webhook server. */
-export interface CaBundleTarget {
+export interface WebhookCaInjectionTarget {
   readonly collection: ApiResourceCollection
   readonly name: string
   /** Returns the object with this CA bundle, or undefined if it has no webhook. */
@@ -17,7 +17,7 @@ export interface CaBundleTarget {
 export type CaBundleInjectionResult = "written" | "unchanged" | "missing" | "no-webhook"
 
 /** The objects that tell the API server which CA to trust for the webhooks. */
-export const caBundleTargets: readonly CaBundleTarget[] = [
+export const webhookCaInjectionTargets: readonly WebhookCaInjectionTarget[] = [
   {
     collection: defineApiCollection(
       "admissionregistration.k8s.io/v1",
@@ -52,7 +52,7 @@ export const caBundleTargets: readonly CaBundleTarget[] = [
 /** Writes the CA into the target's `caBundle` fields, unless it is already there. */
 export async function injectCaBundle(
   cluster: ApiServerClient,
-  { collection, name, withBundle }: CaBundleTarget,
+  { collection, name, withBundle }: WebhookCaInjectionTarget,
   caCert: string,
   signal: AbortSignal,
 ): Promise<Result<CaBundleInjectionResult, ApiFailure>> {

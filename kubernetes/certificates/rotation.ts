@@ -1,5 +1,5 @@
 import type { ApiServerClient } from "../client/cluster.ts"
-import { secretCollection, narrowCollectionToName } from "../client/collections.ts"
+import { secretCollection, withNameFieldSelector } from "../client/collections.ts"
 import { startInformer } from "../client/informer.ts"
 import type { ApiClientLogger } from "../client/log.ts"
 import { getResourceVersion } from "../client/metadata.ts"
@@ -11,8 +11,8 @@ import {
 } from "../client/reconciler.ts"
 import { systemClock, type ApiClientClock } from "../client/time.ts"
 import type { CertificateWithKey } from "./certificates.ts"
-import { injectCaBundle, type CaBundleTarget, caBundleTargets } from "./inject.ts"
-import { ensureCertificates } from "./secret.ts"
+import { injectCaBundle, type WebhookCaInjectionTarget, webhookCaInjectionTargets } from "./inject.ts"
+import { ensureWebhookCertificates } from "./secret.ts"
 
 export interface CertificateRotationOptions {
   readonly cluster: ApiServerClient
@@ -43,12 +43,12 @@ export function startCertificateRotation(options: CertificateRotationOptions): C
   const { cluster, namespace, secretName, dnsName, serve, log, time = systemClock } = options
   const secret = { cluster, namespace, name: secretName, dnsName, log }
   let served: CertificateWithKey | undefined
-  const lastOutcomes = new Map<CaBundleTarget, string>()
+  const lastOutcomes = new Map<WebhookCaInjectionTarget, string>()
 
   const reconciler = startReconciler({ description: "webhook certificates", workers: 1, reconcile, log, time })
-  const watched = [{ collection: secretCollection(namespace), name: secretName }, ...caBundleTargets]
+  const watched = [{ collection: secretCollection(namespace), name: secretName }, ...webhookCaInjectionTargets]
   const informers = watched.map((object) => {
-    const collection = narrowCollectionToName(object.collection, object.name)
+    const collection = withNameFieldSelector(object.collection, object.name)
     // Cache only the resourceVersion, because the object may be secret or large.
     const informer = startInformer({ cluster, collection, keep: getResourceVersion, log, time })
     informer.listen({ changed: () => reconciler.add(queueKey) })
@@ -57,12 +57,12 @@ export function startCertificateRotation(options: CertificateRotationOptions): C
   reconciler.add(queueKey)
 
   async function reconcile(_: string, signal: AbortSignal): Promise<ReconcileResult> {
-    const kept = await ensureCertificates(secret, time.wallMs(), signal)
+    const kept = await ensureWebhookCertificates(secret, time.wallMs(), signal)
     if (!kept.ok) return toReconcileResult(kept.error)
     const { certificates } = kept.value
     let hasWritten = kept.value.hasWritten
     let failed: ReconcileResult | undefined
-    for (const target of caBundleTargets) {
+    for (const target of webhookCaInjectionTargets) {
       const injected = await injectCaBundle(cluster, target, certificates.ca.cert, signal)
       if (!injected.ok) failed = toReconcileResult(injected.error)
       else {
@@ -80,7 +80,7 @@ export function startCertificateRotation(options: CertificateRotationOptions): C
     return failed ?? { kind: "done", hasWritten, requeueAfterMs: checkEveryMs }
   }
 
-  function logOutcome(target: CaBundleTarget, outcome: string): void {
+  function logOutcome(target: WebhookCaInjectionTarget, outcome: string): void {
     if (lastOutcomes.get(target) === outcome) return
     lastOutcomes.set(target, outcome)
     const { name, collection } = target

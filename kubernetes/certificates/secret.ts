@@ -18,7 +18,7 @@ export interface CertificateSecretOptions {
   readonly log: ApiClientLogger
 }
 
-export interface StoredCertificates {
+export interface EnsureCertificatesResult {
   readonly certificates: WebhookCertificates
   readonly hasWritten: boolean
 }
@@ -27,11 +27,11 @@ export interface StoredCertificates {
 export const metallbFieldManagerQuery = { fieldManager: "MetalLB" }
 
 /** Reads the certificates from the Secret, and renews them if necessary. Returns an error on a write conflict. */
-export async function ensureCertificates(
+export async function ensureWebhookCertificates(
   { cluster, namespace, name, dnsName, log }: CertificateSecretOptions,
   nowMs: number,
   signal: AbortSignal,
-): Promise<Result<StoredCertificates, ApiFailure>> {
+): Promise<Result<EnsureCertificatesResult, ApiFailure>> {
   const collection = `/api/v1/namespaces/${namespace}/secrets`
   const fetched = await cluster.request({ verb: "get", path: `${collection}/${name}`, resource: "secrets", signal })
   if (!fetched.ok && !isNotFound(fetched.error)) return fetched

@@ -4,9 +4,9 @@ import { compileConfiguration } from "../../config/compile.ts"
 import type { ConfigurationFacts } from "../../config/facts.ts"
 import type { ConfigurationKind } from "../../config/validation-error.ts"
 import type { ApiRequest, ApiServerClient } from "./cluster.ts"
-import { type ApiResourceCollection, secretCollection, narrowCollectionToName } from "./collections.ts"
+import { type ApiResourceCollection, secretCollection, withNameFieldSelector } from "./collections.ts"
 import { configurationCollections } from "./facts/configuration.ts"
-import { toResourceFacts } from "./facts/resource.ts"
+import { parseConfigurationResource } from "./facts/resource.ts"
 import type { ApiFailure } from "./failure.ts"
 import { type Informer, startInformer } from "./informer.ts"
 import { type JsonObject, getObjectAt, parseJson, asString, getListItems } from "./json.ts"
@@ -73,7 +73,7 @@ export class HelmResourceReconciler {
       log,
       time,
     })
-    const collection = narrowCollectionToName(secretCollection(namespace), secretName)
+    const collection = withNameFieldSelector(secretCollection(namespace), secretName)
     this.#secret = startInformer({ cluster, collection, keep: (secret) => secret, log, time })
     this.#secret.listen({ changed: () => this.#reconciler.enqueue(secretName) })
   }
@@ -178,7 +178,7 @@ export class HelmResourceReconciler {
       list,
       [...foreign, ...desired].flatMap(([id, { collection, object }]) => {
         if (collection.kind !== kind) return []
-        const facts = toResourceFacts(object, kind)
+        const facts = parseConfigurationResource(object, kind)
         if (!facts.ok && desired.has(id)) errors.push(...facts.error.map(({ path, rule }) => `${id}: ${path} ${rule}`))
         return facts.ok ? [facts.value] : []
       }),

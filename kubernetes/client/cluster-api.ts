@@ -1,4 +1,4 @@
-import type { ClusterApi, ClusterWatchHandlers, WatchedResourceSelection } from "../../config/cluster-api.ts"
+import type { ClusterApi, ClusterWatchHandlers, KubernetesResourcesToWatch } from "../../config/cluster-api.ts"
 import type { FrrBackendApi } from "../../config/frr-host.ts"
 import type { ApiServerClient } from "./cluster.ts"
 import { createServiceReportWriter, parseServiceReport } from "./service-reports.ts"
@@ -31,8 +31,8 @@ import { createFrrK8sBackend } from "./frr-k8s.ts"
 import { type Informer, type InformerOptions, startInformer } from "./informer.ts"
 import { type JsonObject, getObjectAt, asString } from "./json.ts"
 import type { ApiClientLogger } from "./log.ts"
-import { createOwnPodReferenceLookup } from "./own-pod.ts"
-import { type ServicePodSelectionFacts, createPodReadinessWriter } from "./pod-readiness.ts"
+import { createPodOwnerReferenceGetter } from "./own-pod.ts"
+import { type ServiceFactsForPodReadiness, createPodReadinessWriter } from "./pod-readiness.ts"
 import { createPoolStatusWriter } from "./pool-status.ts"
 import type { ReconcilerCounts } from "./reconciler.ts"
 import { createServiceConditionWriter } from "./service-conditions.ts"
@@ -88,7 +88,7 @@ type WrittenResource =
   | "pods/status"
   | "services/status"
 
-interface CachedService extends ServicePodSelectionFacts {
+interface CachedService extends ServiceFactsForPodReadiness {
   /** The complete Service object, kept for status updates. If undefined, the Service is fetched before an update. */
   readonly object: JsonObject | undefined
 }
@@ -108,7 +108,7 @@ export function createClusterApi(
   const writer = createLoadBalancerStatusWriter(cluster, time, getCachedService)
   const started: { service?: Informer<CachedService> } = {}
   const topics = new Map<string, ClusterChangeFeed>()
-  const getOwnPod = createOwnPodReferenceLookup(cluster, namespace, podName, log)
+  const getOwnPod = createPodOwnerReferenceGetter(cluster, namespace, podName, log)
   const context: ResourceWriterDependencies = { cluster, namespace, getOwnPod, startInformer: addInformer, log, time }
   const poolStatuses = createPoolStatusWriter(cluster, namespace, log, time)
   const states = createConfigurationStateWriter(context)
@@ -230,7 +230,7 @@ export function createClusterApi(
     return found
   }
 
-  function selectTopics(selection: WatchedResourceSelection): readonly ClusterChangeFeed[] {
+  function selectTopics(selection: KubernetesResourcesToWatch): readonly ClusterChangeFeed[] {
     const { services, endpoints, nodes, configuration, passwordSecrets = false } = selection
     const { serviceReports, silentNodes, speakerPods } = selection
     const configured = passwordSecrets ? "configuration with secrets" : "configuration"

@@ -7,7 +7,7 @@ import { type ApiFailure, toResponseFailure, toTransportFailure, toUnreachableFa
 import type { HttpResponse, HttpRequest } from "./exchange.ts"
 import { createConnectionPool } from "./http.ts"
 import { parseJson } from "./json.ts"
-import type { ClusterLogin, PortForwardTarget } from "./login.ts"
+import type { ApiServerAccessConfig, PortForwardTarget } from "./login.ts"
 import type { ApiClientClock } from "./time.ts"
 import { httpMethodsByKubernetesVerb, type ApiVerb } from "./verbs.ts"
 
@@ -51,7 +51,7 @@ export interface ApiRequest {
 const maxBodyBytes = 256 * 1024 * 1024
 
 /** Creates a client, which connects on its first request. */
-export function createApiServerClient(login: ClusterLogin, time: ApiClientClock): ApiServerClient {
+export function createApiServerClient(login: ApiServerAccessConfig, time: ApiClientClock): ApiServerClient {
   const { server, context, namespace } = login
   const connections = createConnectionPool(time)
   const counters = createApiRequestCounters()

@@ -26,7 +26,7 @@ export function defineApiCollection<Kind extends string>(
 }
 
 /** Narrows a collection to the object with this name. */
-export const narrowCollectionToName = (collection: ApiResourceCollection, name: string): ApiResourceCollection => ({
+export const withNameFieldSelector = (collection: ApiResourceCollection, name: string): ApiResourceCollection => ({
   ...collection,
   fieldSelector: `metadata.name=${name}`,
 })

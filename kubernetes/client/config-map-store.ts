@@ -1,8 +1,8 @@
 import { omitUndefined } from "../../common/omit-undefined.ts"
 import { err, ok } from "../../common/result.ts"
-import type { ConfigMapStore, StoredConfigMap } from "../../config/config-map-store.ts"
+import type { ConfigMapStore, VersionedConfigMapData } from "../../config/config-map-store.ts"
 import type { ApiRequest, ApiServerClient } from "./cluster.ts"
-import { type ApiResourceCollection, configMapCollection, narrowCollectionToName } from "./collections.ts"
+import { type ApiResourceCollection, configMapCollection, withNameFieldSelector } from "./collections.ts"
 import { startInformer } from "./informer.ts"
 import { type JsonObject, getObjectAt, asStringMap, getListItems } from "./json.ts"
 import type { ApiClientLogger } from "./log.ts"
@@ -18,7 +18,7 @@ export const controllerConfigMapCollection = (namespace: string): ApiResourceCol
   labelSelector: `${labelName}=${labelValue}`,
 })
 
-const toStored = (object: unknown): StoredConfigMap => ({
+const toStored = (object: unknown): VersionedConfigMapData => ({
   resourceVersion: getResourceVersion(object),
   data: asStringMap(getObjectAt(object)["data"]),
 })
@@ -33,7 +33,7 @@ export function openConfigMapStore(
   name: string,
   log: ApiClientLogger,
 ): ConfigMapStore {
-  const collection = narrowCollectionToName(configMapCollection(namespace), name)
+  const collection = withNameFieldSelector(configMapCollection(namespace), name)
   const { path, resource, apiVersion, kind, fieldSelector } = collection
 
   async function write(request: Pick<ApiRequest, "query" | "contentType" | "body">) {

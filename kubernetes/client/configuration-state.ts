@@ -1,6 +1,6 @@
 import type { ConfigurationCondition, ConfigurationStateReport } from "../../config/cluster-api.ts"
 import { ok } from "../../common/result.ts"
-import { metallbCollection, narrowCollectionToName } from "./collections.ts"
+import { metallbCollection, withNameFieldSelector } from "./collections.ts"
 import { type JsonObject, getObjectAt, asString, asObjectArray } from "./json.ts"
 import { getUid, getResourceVersion } from "./metadata.ts"
 import { type ReconcileResult, startReconciler } from "./reconciler.ts"
@@ -8,8 +8,8 @@ import { formatTimestamp } from "./time.ts"
 import {
   mergePatchContentType,
   type ApiObjectResult,
-  pickReconciledFields,
-  reconcileOwnedObject,
+  pickLabelsOwnersAndStatus,
+  reconcilePodOwnedObject,
   type ApiRequestSender,
   type ResourceWriterDependencies,
 } from "./writer.ts"
@@ -49,7 +49,7 @@ export function createConfigurationStateWriter(context: ResourceWriterDependenci
       const applied = await applyConditions(name, desired, object, send)
       return applied.ok ? updateSummary(name, applied.value, send) : applied
     }
-    return reconcileOwnedObject(context, { collection, name, labels: desired.labels, writeStatus }, signal)
+    return reconcilePodOwnedObject(context, { collection, name, labels: desired.labels, writeStatus }, signal)
   }
 
   /** Writes the conditions by server-side apply, which leaves the conditions of other field managers unchanged. */
@@ -108,7 +108,7 @@ export function createConfigurationStateWriter(context: ResourceWriterDependenci
     reconciler.enqueue(name)
     if (watchedNames.has(name)) return
     watchedNames.add(name)
-    startInformer(narrowCollectionToName(collection, name), pickReconciledFields).listen({
+    startInformer(withNameFieldSelector(collection, name), pickLabelsOwnersAndStatus).listen({
       changed: () => reconciler.add(name),
     })
   }

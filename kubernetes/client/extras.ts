@@ -1,4 +1,4 @@
-import { configMapCollection, narrowCollectionToName } from "./collections.ts"
+import { configMapCollection, withNameFieldSelector } from "./collections.ts"
 import { getObjectAt, asString } from "./json.ts"
 import type { ResourceWriterDependencies } from "./writer.ts"
 
@@ -11,7 +11,7 @@ export function watchBgpExtrasConfigMap(
   onText: ((text: string) => void) | undefined,
 ): void {
   const { namespace, log } = context
-  const collection = narrowCollectionToName(configMapCollection(namespace), "bgpextras")
+  const collection = withNameFieldSelector(configMapCollection(namespace), "bgpextras")
   const informer = context.startInformer(collection, (object) => asString(getObjectAt(object, "data")["extras"]))
   informer.listen({
     listed: () => onText?.([...informer.values.values()].join("")),

@@ -9,7 +9,7 @@ import { formatFrrNeighborId } from "../../protocols/frr/configuration.ts"
 import { toFrrConfigurationSpec, type FrrConfigurationSpec } from "../../protocols/frr/object.ts"
 import { omitUndefined } from "../../common/omit-undefined.ts"
 import { parseIp } from "../../protocols/ip.ts"
-import { frrK8sCollections, narrowCollectionToName } from "./collections.ts"
+import { frrK8sCollections, withNameFieldSelector } from "./collections.ts"
 import type { Informer } from "./informer.ts"
 import { type ApiFailure, isNotFound } from "./failure.ts"
 import { findConflictingFrrConfigurations } from "./frr-k8s-conflicts.ts"
@@ -107,13 +107,13 @@ export function createFrrK8sBackend(
   function startWatches(): void {
     if (watching !== undefined) return
     const own = startInformer(
-      narrowCollectionToName(frrK8sCollections.configurations(namespace), name),
+      withNameFieldSelector(frrK8sCollections.configurations(namespace), name),
       getResourceVersion,
     )
     own.listen({ changed: () => reconciler.add(name) })
     const labelSelector = `frrk8s.metallb.io/node=${nodeName}`
     const sessions = startInformer({ ...frrK8sCollections.sessionStates(namespace), labelSelector }, parseSessionState)
-    const nodes = startInformer(narrowCollectionToName(frrK8sCollections.nodeStates, nodeName), parseNodeState)
+    const nodes = startInformer(withNameFieldSelector(frrK8sCollections.nodeStates, nodeName), parseNodeState)
     watching = { sessions, nodes }
     sessions.listen({ changed: publish, listed: publish })
     nodes.listen({ changed: publish, listed: publish })

@@ -8,16 +8,16 @@ import { err, ok, type Result } from "../../common/result.ts"
 import { describeAuthenticationFailure } from "./authentication.ts"
 import type { ApiServerCredentials } from "./http.ts"
 import { describeKubeconfig } from "./default-config.ts"
-import type { ClusterLogin, PortForwardTarget } from "./login.ts"
+import type { ApiServerAccessConfig, PortForwardTarget } from "./login.ts"
 import { forwardPort } from "./port-forward.ts"
 import type { ApiClientClock } from "./time.ts"
 import { findProxyInEnvironment } from "./proxy.ts"
 
 /** Loads a login from kubeconfig files, merged as kubectl does. `contextName` overrides the current context. */
-export function loadKubeconfigLogin(
+export function loadAccessFromKubeconfig(
   files: readonly string[],
   contextName: string | undefined,
-): Result<ClusterLogin, string> {
+): Result<ApiServerAccessConfig, string> {
   const found = readConfigs(files)
   if (!found.ok) return found
   const config = found.value
@@ -43,7 +43,7 @@ export function forwardPortWithServiceAccount(
   root: string,
   time: ApiClientClock,
   podPort: PortForwardTarget,
-): ReturnType<ClusterLogin["forward"]> {
+): ReturnType<ApiServerAccessConfig["forward"]> {
   const config = new KubeConfig()
   config.loadFromCluster(root)
   return forwardPort(config, time, podPort)

@@ -25,7 +25,7 @@ export function parseLeaseRecord(lease: JsonObject): LeaseRecord {
   }
 }
 
-export interface LeaseHolderDetails {
+export interface HeldLeaseSpecOptions {
   readonly identity: string
   readonly durationMs: number
   readonly wallMs: number
@@ -41,7 +41,7 @@ export const buildHeldLeaseSpec = ({
   wallMs,
   term,
   acquireTime,
-}: LeaseHolderDetails): JsonObject => ({
+}: HeldLeaseSpecOptions): JsonObject => ({
   holderIdentity: identity,
   leaseDurationSeconds: Math.ceil(durationMs / 1000),
   acquireTime,

@@ -1,8 +1,8 @@
 import { err, ok, type Result } from "../../common/result.ts"
 import { type ApiServerClient, createApiServerClient } from "./cluster.ts"
-import type { ClusterLogin } from "./login.ts"
-import { loadStaticKubeconfigLogin } from "./plain-kubeconfig.ts"
-import { loadServiceAccountLogin } from "./service-account.ts"
+import type { ApiServerAccessConfig } from "./login.ts"
+import { loadAccessFromSimpleKubeconfig } from "./plain-kubeconfig.ts"
+import { loadInClusterAccessConfig } from "./service-account.ts"
 import { systemClock, type ApiClientClock, waitWithTimeout } from "./time.ts"
 import { getHomeKubeconfigPath, findDefaultKubeconfig, describeKubeconfig } from "./default-config.ts"
 import { findProxyInEnvironment } from "./proxy.ts"
@@ -40,7 +40,7 @@ export async function loadApiServerClient(
 }
 
 interface FoundLogin {
-  readonly login: ClusterLogin
+  readonly login: ApiServerAccessConfig
   /** Where the credentials came from, such as a kubeconfig path. Used in error messages. */
   readonly from: string
 }
@@ -55,7 +55,7 @@ async function findLogin({
   if (defaultFiles === "pod") {
     const from = "the Pod's service account"
     if (context !== undefined) return err(`context "${context}" cannot be selected without a kubeconfig`)
-    return ok({ login: loadServiceAccountLogin(process.env, root), from })
+    return ok({ login: loadInClusterAccessConfig(process.env, root), from })
   }
   if (defaultFiles !== undefined) return loadFromKubeconfig(defaultFiles, context)
   return err(
@@ -69,10 +69,10 @@ async function loadFromKubeconfig(
   context: string | undefined,
 ): Promise<Result<FoundLogin, string>> {
   const [file, ...others] = files
-  const plain = file === undefined || others.length > 0 ? undefined : loadStaticKubeconfigLogin(file, context)
+  const plain = file === undefined || others.length > 0 ? undefined : loadAccessFromSimpleKubeconfig(file, context)
   if (plain !== undefined && findProxyInEnvironment(plain.server) === undefined)
     return ok({ login: plain, from: describeKubeconfig(files) })
-  const { loadKubeconfigLogin } = await import("./kubeconfig.ts")
-  const login = loadKubeconfigLogin(files, context)
+  const { loadAccessFromKubeconfig } = await import("./kubeconfig.ts")
+  const login = loadAccessFromKubeconfig(files, context)
   return login.ok ? ok({ login: login.value, from: describeKubeconfig(files) }) : login
 }

@@ -5,7 +5,7 @@ import type { ApiServerCredentials } from "./http.ts"
 import type { ApiClientClock } from "./time.ts"
 
 /** An API server and its credentials, from a kubeconfig or the Pod's ServiceAccount. */
-export interface ClusterLogin {
+export interface ApiServerAccessConfig {
   readonly server: string
   readonly context: string
   /** The namespace of the kubeconfig context, or of this Pod. */

@@ -7,15 +7,15 @@ import { type OwnerReference, getUid } from "./metadata.ts"
 type OwnerResult = Result<OwnerReference | undefined, ApiFailure>
 
 /** Returns an owner reference to this Pod, or undefined outside a Pod. */
-export type OwnPodReferenceLookup = (signal: AbortSignal) => Promise<OwnerResult>
+export type PodOwnerReferenceGetter = (signal: AbortSignal) => Promise<OwnerResult>
 
 /** Returns a function that looks up the owner reference to this process's Pod. A successful result is cached. */
-export function createOwnPodReferenceLookup(
+export function createPodOwnerReferenceGetter(
   cluster: ApiServerClient,
   namespace: string,
   podName: string | undefined,
   log: ApiClientLogger,
-): OwnPodReferenceLookup {
+): PodOwnerReferenceGetter {
   if (podName === undefined || podName === "") return async () => ok(undefined)
   let known: Promise<OwnerResult> | undefined
   return async (signal) => {

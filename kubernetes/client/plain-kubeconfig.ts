@@ -4,7 +4,7 @@ import { parse } from "yaml"
 import { omitUndefined } from "../../common/omit-undefined.ts"
 import type { ApiServerCredentials } from "./http.ts"
 import { isObject, type JsonObject, getObjectAt, asString, asObjectArray } from "./json.ts"
-import type { ClusterLogin } from "./login.ts"
+import type { ApiServerAccessConfig } from "./login.ts"
 
 const plainCluster = [
   "server",
@@ -19,7 +19,10 @@ const plainUser = ["client-certificate", "client-certificate-data", "client-key"
  * Loads a kubeconfig that uses a static token or client certificate, without importing the slow Kubernetes client library.
  * Returns undefined if the kubeconfig is invalid or needs other features. The caller then uses the library.
  */
-export function loadStaticKubeconfigLogin(file: string, contextName: string | undefined): ClusterLogin | undefined {
+export function loadAccessFromSimpleKubeconfig(
+  file: string,
+  contextName: string | undefined,
+): ApiServerAccessConfig | undefined {
   const config = readObject(file)
   const name = contextName ?? asString(config?.["current-context"])
   const context = findEntry(config, "contexts", "context", name)
@@ -65,8 +68,8 @@ export function loadStaticKubeconfigLogin(file: string, contextName: string | un
       return `${at ?? file} is referenced in the kubeconfig but cannot be read (${code ?? "unknown error"})`
     },
     async forward(time, at) {
-      const { loadKubeconfigLogin } = await import("./kubeconfig.ts")
-      const login = loadKubeconfigLogin([file], contextName)
+      const { loadAccessFromKubeconfig } = await import("./kubeconfig.ts")
+      const login = loadAccessFromKubeconfig([file], contextName)
       // This is unexpected, because the same kubeconfig was loaded successfully before.
       if (!login.ok) throw new Error(login.error)
       return login.value.forward(time, at)

@@ -1,4 +1,4 @@
-import { matchesSelector } from "../../config/selector.ts"
+import { matchesLabelSelector } from "../../config/selector.ts"
 import type { ServiceFacts } from "../../config/facts.ts"
 import type { ApiServerClient } from "./cluster.ts"
 import { setEndpointReadiness } from "./endpoint-readiness.ts"
@@ -19,7 +19,7 @@ const maxParallelWrites = 16
 const headStartMs = 250
 
 /** The fields of a Service that are needed to remove the Pods of a dead node from its endpoints. */
-export interface ServicePodSelectionFacts {
+export interface ServiceFactsForPodReadiness {
   readonly facts: ServiceFacts
   readonly publishNotReadyAddresses: boolean
 }
@@ -33,7 +33,7 @@ type Change = (pod: JsonObject) => JsonObject | undefined
  */
 export function createPodReadinessWriter(
   cluster: ApiServerClient,
-  services: () => ReadonlyMap<string, ServicePodSelectionFacts>,
+  services: () => ReadonlyMap<string, ServiceFactsForPodReadiness>,
   log: ApiClientLogger,
   time: ApiClientClock,
 ) {
@@ -135,7 +135,7 @@ function isBehindLoadBalancer(pod: JsonObject, services: readonly ServiceFacts[]
       service.type === "LoadBalancer" &&
       service.namespace === namespace &&
       Object.keys(service.selector).length > 0 &&
-      matchesSelector({ matchLabels: service.selector }, own),
+      matchesLabelSelector({ matchLabels: service.selector }, own),
   )
 }
 

@@ -1,11 +1,11 @@
 import { readFileSync } from "node:fs"
 import { isIPv6 } from "node:net"
-import type { ClusterLogin } from "./login.ts"
+import type { ApiServerAccessConfig } from "./login.ts"
 
 const directory = "/var/run/secrets/kubernetes.io/serviceaccount"
 
 /** Returns the in-cluster login. The token rotates, so it is read for each request. `root` is a path prefix for tests. */
-export function loadServiceAccountLogin(environment: NodeJS.ProcessEnv, root: string): ClusterLogin {
+export function loadInClusterAccessConfig(environment: NodeJS.ProcessEnv, root: string): ApiServerAccessConfig {
   const { KUBERNETES_SERVICE_HOST: host = "", KUBERNETES_SERVICE_PORT: port = "443" } = environment
   const read = (name: string) => readFileSync(`${root}${directory}/${name}`, "utf8")
   return {
@@ -27,7 +27,7 @@ export function loadServiceAccountLogin(environment: NodeJS.ProcessEnv, root: st
 }
 
 /** Returns the ServiceAccount token of this Pod, or undefined outside a Pod. */
-export const readPodToken = (): string | undefined => readOptionalFile(`${directory}/token`)
+export const readServiceAccountToken = (): string | undefined => readOptionalFile(`${directory}/token`)
 
 function readOptionalFile(file: string): string | undefined {
   try {

@@ -13,8 +13,8 @@ import { toReconcileResult, type ReconcileResult, startReconciler } from "./reco
 import { formatTimestamp } from "./time.ts"
 import {
   mergePatchContentType,
-  pickReconciledFields,
-  reconcileOwnedObject,
+  pickLabelsOwnersAndStatus,
+  reconcilePodOwnedObject,
   type ApiRequestSender,
   type ResourceWriterDependencies,
 } from "./writer.ts"
@@ -42,7 +42,7 @@ export function createBgpSessionStateWriter(context: ResourceWriterDependencies)
     const labels = { [labelNames.node]: nodeName, [labelNames.peer]: peer }
     const writeStatus = (object: JsonObject, send: ApiRequestSender) =>
       replaceStatus(name, buildStatus(nodeName, peer, session), object, send)
-    return reconcileOwnedObject(context, { collection, name, labels, spec: {}, writeStatus }, signal)
+    return reconcilePodOwnedObject(context, { collection, name, labels, spec: {}, writeStatus }, signal)
   }
 
   async function replaceStatus(name: string, status: JsonObject, object: JsonObject, send: ApiRequestSender) {
@@ -70,7 +70,7 @@ export function createBgpSessionStateWriter(context: ResourceWriterDependencies)
   function start(nodeName: string): Informer<JsonObject> {
     const started = startInformer(
       { ...collection, labelSelector: `${labelNames.node}=${nodeName}` },
-      pickReconciledFields,
+      pickLabelsOwnersAndStatus,
     )
     started.listen({ changed: (key) => reconciler.add(getNameFromKey(key)), listed: enqueueAll })
     return started

@@ -11,15 +11,15 @@ export interface ClusterChangeFeed {
   isReady(): boolean
   getConnections(): readonly InformerConnectionState[]
   /** Returns the notifications that give a new subscriber the current state of the watched objects. */
-  replay(): Iterable<ChangeFeedNotification>
+  replay(): Iterable<WatchHandlerInvocation>
   listeners: Set<ChangeFeedListener>
 }
 
 /** A function that delivers one change to a subscriber's handlers. */
-export type ChangeFeedNotification = (handlers: ClusterWatchHandlers) => void
+export type WatchHandlerInvocation = (handlers: ClusterWatchHandlers) => void
 
 interface ChangeFeedListener {
-  notify(notification: ChangeFeedNotification): void
+  notify(notification: WatchHandlerInvocation): void
   onReady(): void
   onConnectionChange(): void
 }
@@ -27,7 +27,7 @@ interface ChangeFeedListener {
 /** Creates a `ClusterChangeFeed` that sends one notification for each changed object of the informer. */
 export function createPerObjectChangeFeed<T>(
   informer: Informer<T>,
-  toNotification: (key: string, value: T | undefined) => ChangeFeedNotification,
+  toNotification: (key: string, value: T | undefined) => WatchHandlerInvocation,
 ): ClusterChangeFeed {
   const topic: ClusterChangeFeed = {
     isReady: () => informer.isListed,
@@ -66,7 +66,7 @@ export function createEndpointsChangeFeed(
     listeners: new Set(),
   }
 
-  function toNotification(key: ServiceKey): ChangeFeedNotification {
+  function toNotification(key: ServiceKey): WatchHandlerInvocation {
     const slices = [...(slicesByService.get(key) ?? [])].sort()
     const endpoints = slices.flatMap((slice) => informer.values.get(slice)?.endpoints ?? [])
     return (on) => on.endpoints?.(key, { key, endpoints })
@@ -125,10 +125,10 @@ const burstMs = 25
 /** Creates a feed that sends the complete state after each burst of changes, once every informer has listed its collection. */
 export function createSnapshotChangeFeed(
   informers: readonly Informer<unknown>[],
-  toNotification: () => ChangeFeedNotification,
+  toNotification: () => WatchHandlerInvocation,
   time: ApiClientClock,
 ): ClusterChangeFeed {
-  let latest: ChangeFeedNotification | undefined
+  let latest: WatchHandlerInvocation | undefined
   let cancel: (() => void) | undefined
   const areAllListed = () => informers.every((informer) => informer.isListed)
   const topic: ClusterChangeFeed = {
@@ -162,7 +162,7 @@ export function createSnapshotChangeFeed(
   return topic
 }
 
-function notifyAll(topic: ClusterChangeFeed, notification: ChangeFeedNotification): void {
+function notifyAll(topic: ClusterChangeFeed, notification: WatchHandlerInvocation): void {
   for (const listener of topic.listeners) listener.notify(notification)
 }
 function notifyReady(topic: ClusterChangeFeed): void {

@@ -7,7 +7,7 @@ import type { Informer } from "./informer.ts"
 import { asStringMap, getObjectAt, type JsonObject } from "./json.ts"
 import type { ApiClientLogger } from "./log.ts"
 import { getResourceVersion, replacePodOwnerReference } from "./metadata.ts"
-import type { OwnPodReferenceLookup } from "./own-pod.ts"
+import type { PodOwnerReferenceGetter } from "./own-pod.ts"
 import { type ReconcileResult, toReconcileResult } from "./reconciler.ts"
 import type { ApiClientClock } from "./time.ts"
 
@@ -15,7 +15,7 @@ import type { ApiClientClock } from "./time.ts"
 export interface ResourceWriterDependencies {
   readonly cluster: ApiServerClient
   readonly namespace: string
-  readonly getOwnPod: OwnPodReferenceLookup
+  readonly getOwnPod: PodOwnerReferenceGetter
   /** Starts an informer. It is stopped when the `ClusterApi` is stopped. */
   readonly startInformer: <T>(
     collection: ApiResourceCollection,
@@ -45,7 +45,7 @@ interface OwnedObject {
  * Reconciles an object that this Pod owns. It creates the object if it is missing, corrects its labels and owner reference, and
  * then writes its status.
  */
-export async function reconcileOwnedObject(
+export async function reconcilePodOwnedObject(
   { cluster, namespace, getOwnPod }: ResourceWriterDependencies,
   { collection: { path, resource, apiVersion, kind }, name, labels, spec, writeStatus }: OwnedObject,
   signal: AbortSignal,
@@ -85,10 +85,10 @@ export async function reconcileOwnedObject(
 }
 
 /**
- * Returns the fields of a Kubernetes object that `reconcileOwnedObject` keeps up to date. Fields that change on every write are
+ * Returns the fields of a Kubernetes object that `reconcilePodOwnedObject` keeps up to date. Fields that change on every write are
  * omitted.
  */
-export function pickReconciledFields(object: JsonObject): JsonObject {
+export function pickLabelsOwnersAndStatus(object: JsonObject): JsonObject {
   const { labels, ownerReferences, uid } = getObjectAt(object, "metadata")
   return { metadata: { labels, ownerReferences, uid }, status: object["status"] }
 }

@@ -1,6 +1,6 @@
 import { omitUndefined } from "../../common/omit-undefined.ts"
 import { err, ok, type Result } from "../../common/result.ts"
-import { toResourceFacts } from "../client/facts/resource.ts"
+import { parseConfigurationResource } from "../client/facts/resource.ts"
 import { isObject, type JsonObject, getObjectAt, asString } from "../client/json.ts"
 import type { AdmissionDecision, WebhookValidationRequest } from "./review.ts"
 import type { AdmissionOperation, ValidatingWebhookRule } from "./rules.ts"
@@ -39,7 +39,7 @@ export function readWebhookValidationRequest(
   const apiVersion = `metallb.io/${version}`
   if (object["kind"] !== kind || object["apiVersion"] !== apiVersion)
     return err(`request.${field} is not a valid ${kind} of ${apiVersion}`)
-  const read = toResourceFacts(object, kind)
+  const read = parseConfigurationResource(object, kind)
   // Allow deleting an object that violates the schema. Only the object's name is needed to validate a deletion.
   const facts = read.ok ? read.value : { name: read.name, labels: {}, spec: {} }
   if (!read.ok && operation !== "DELETE") {

@@ -5,9 +5,9 @@ import type { ApiServerClient } from "../client/cluster.ts"
 import { type ApiResourceCollection, nodeCollection } from "../client/collections.ts"
 import { toNodeFacts } from "../client/facts/cluster.ts"
 import { configurationCollections } from "../client/facts/configuration.ts"
-import { toResourceFacts } from "../client/facts/resource.ts"
+import { parseConfigurationResource } from "../client/facts/resource.ts"
 import { type JsonObject, getObjectAt, asString, getListItems } from "../client/json.ts"
-import type { ConfigurationResourceListName } from "./review.ts"
+import type { ConfigurationFactsListKey } from "./review.ts"
 
 // The timeout for listing the configuration. The API server waits only ten seconds for a webhook.
 const listTimeoutMs = 8_000
@@ -21,11 +21,11 @@ const maxPages = 200
 export async function listExistingConfiguration(
   cluster: ApiServerClient,
   namespace: string,
-  needed: readonly ConfigurationResourceListName[],
+  needed: readonly ConfigurationFactsListKey[],
 ): Promise<Result<Partial<ConfigurationFacts>, string>> {
   const collections = { ...configurationCollections(namespace), nodes: nodeCollection }
   const lists = await Promise.all(needed.map((name) => list(cluster, collections[name])))
-  const found: Partial<Record<ConfigurationResourceListName, unknown>> = {}
+  const found: Partial<Record<ConfigurationFactsListKey, unknown>> = {}
   for (const [index, name] of needed.entries()) {
     const listed = lists[index]
     if (listed === undefined) continue
@@ -37,8 +37,8 @@ export async function listExistingConfiguration(
 }
 
 function formatListError(
-  name: ConfigurationResourceListName,
-  needed: readonly ConfigurationResourceListName[],
+  name: ConfigurationFactsListKey,
+  needed: readonly ConfigurationFactsListKey[],
   kind: string,
   inner: string,
 ): string {
@@ -51,7 +51,7 @@ function toValidFacts(
   { kind }: ApiResourceCollection<ConfigurationKind>,
 ): readonly ResourceFacts[] {
   return objects.flatMap((object) => {
-    const facts = toResourceFacts(object, kind)
+    const facts = parseConfigurationResource(object, kind)
     return facts.ok ? [facts.value] : []
   })
 }

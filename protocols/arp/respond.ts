@@ -1,4 +1,4 @@
-import { type AnnouncedAddressLookup, findArpNdpDropReason } from "../ethernet/answers.ts"
+import { type AnnouncedServiceIpLookup, findReasonToIgnoreArpOrNdp } from "../ethernet/answers.ts"
 import { decodeEthernetFrame, etherTypes, type TruncatedInputError } from "../ethernet/frame.ts"
 import { broadcastMac, isGroupMac, areBytesEqual } from "../ethernet/mac.ts"
 import type { Ip } from "../ip.ts"
@@ -42,7 +42,7 @@ const zeroMac = new Uint8Array(6)
 export function respondToArp(
   request: Uint8Array,
   mac: Uint8Array,
-  announcedAddresses: AnnouncedAddressLookup,
+  announcedAddresses: AnnouncedServiceIpLookup,
 ): ArpReplyDecision {
   const frame = decodeEthernetFrame(request)
   if (!frame.ok) return { decision: "drop", reason: "malformed", error: frame.error }
@@ -59,7 +59,7 @@ export function respondToArp(
   if (isGroupMac(senderMac) || areBytesEqual(senderMac, zeroMac)) {
     return { decision: "drop", reason: "group-sender", senderMac }
   }
-  const dropReason = findArpNdpDropReason(announcedAddresses, target)
+  const dropReason = findReasonToIgnoreArpOrNdp(announcedAddresses, target)
   if (dropReason !== undefined) return { decision: "drop", reason: dropReason, target }
   const reply = {
     operation: arpOperations.reply,

@@ -2,7 +2,7 @@ import { bfdDiagnostics } from "./iana.ts"
 import type { BfdPacket, BfdSessionState } from "./packet.ts"
 import type { BfdRemoteState, BfdSession, BfdSettings } from "./state.ts"
 import {
-  getBfdTxIntervalWhileNotUpUs,
+  getBfdSlowTxIntervalUs,
   computeDetectionTimeUs,
   computeEchoIntervalUs,
   computeJitteredBfdIntervalMs,
@@ -63,9 +63,9 @@ export const createBfdSession = (settings: BfdSettings, localDiscriminator: numb
   localDiscriminator,
   state: "admin-down",
   diagnostic: bfdDiagnostics.none,
-  desiredMinTxUs: getBfdTxIntervalWhileNotUpUs(settings),
+  desiredMinTxUs: getBfdSlowTxIntervalUs(settings),
   requiredMinRxUs: settings.requiredMinRxUs,
-  transmitUs: getBfdTxIntervalWhileNotUpUs(settings),
+  transmitUs: getBfdSlowTxIntervalUs(settings),
   receiveUs: settings.requiredMinRxUs,
   poll: "none",
   pacedUs: 0,
@@ -165,12 +165,12 @@ function changeState(session: BfdSession, to: BfdSessionState, diagnosticCode: n
   const next =
     to === "up"
       ? advertise(changed, settings.desiredMinTxUs, settings.requiredMinRxUs)
-      : advertise(changed, getBfdTxIntervalWhileNotUpUs(settings), settings.requiredMinRxUs)
+      : advertise(changed, getBfdSlowTxIntervalUs(settings), settings.requiredMinRxUs)
   return chain([next, [{ kind: "state-changed", from, to }]], (now) => transmit(now, random), adjustEcho)
 }
 
 function changeSettings(before: BfdSession, settings: BfdSettings, random: number): Step {
-  const desired = before.state === "up" ? settings.desiredMinTxUs : getBfdTxIntervalWhileNotUpUs(settings)
+  const desired = before.state === "up" ? settings.desiredMinTxUs : getBfdSlowTxIntervalUs(settings)
   // Turning echo mode off resets `hasReturned`, so that lost Echo packets are not a failure until one has returned again.
   const echo = settings.echoIntervalUs === undefined ? { ...before.echo, hasReturned: false } : before.echo
   const session = advertise({ ...before, settings, echo }, desired, settings.requiredMinRxUs)
@@ -296,7 +296,7 @@ function watchEchoes(session: BfdSession): readonly BfdFsmEffect[] {
 }
 
 /** Returns how long a closing session keeps sending AdminDown (RFC 5880 §6.8.16), or 0 if the peer is silent. */
-export const computeAdminDownLingerMs = (session: BfdSession): number =>
+export const computeBfdAdminDownDurationMs = (session: BfdSession): number =>
   (computeRemoteDetectionTimeUs(session) ?? 0) / 1000
 
 const cancel = (timer: BfdTimerName): BfdFsmEffect => ({ kind: "cancel-timer", timer })

@@ -6,7 +6,7 @@ const slowUs = 1_000_000
 const initialRemoteMinRxUs = 1
 const u32 = 2 ** 32
 
-export const getBfdTxIntervalWhileNotUpUs = (settings: BfdSettings): number => Math.max(settings.desiredMinTxUs, slowUs)
+export const getBfdSlowTxIntervalUs = (settings: BfdSettings): number => Math.max(settings.desiredMinTxUs, slowUs)
 
 /** Returns the negotiated transmit interval before jitter (RFC 5880 §6.8.7). */
 export const computeTransmitIntervalUs = ({ transmitUs, remote }: BfdSession): number =>

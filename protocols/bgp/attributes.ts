@@ -53,7 +53,7 @@ export interface UnknownPathAttribute {
 }
 
 /** The negotiated capabilities that affect attribute encoding. */
-export interface AttributeEncodingOptions {
+export interface PathAttributeEncodingOptions {
   /** True if both sides advertised support for 4-octet AS numbers (RFC 6793). */
   readonly fourOctet: boolean
 }
@@ -61,7 +61,7 @@ export interface AttributeEncodingOptions {
 export const OPTIONAL_ATTRIBUTE_FLAG = 0x80
 export const TRANSITIVE_ATTRIBUTE_FLAG = 0x40
 export const PARTIAL_ATTRIBUTE_FLAG = 0x20
-export const EXTENDED_LENGTH_FLAG = 0x10
+export const EXTENDED_LENGTH_ATTRIBUTE_FLAG = 0x10
 
 /** The codec of one attribute, and the handling of a malformed value (RFC 7606 §7). */
 export interface PathAttributeCodec<T> {
@@ -71,8 +71,8 @@ export interface PathAttributeCodec<T> {
   readonly malformed: "withdraw" | "discard" | "reset"
   /** Returns false if this value must be treated as an unknown attribute. If the function is absent, every value is supported. */
   readonly isSupported?: (bytes: Uint8Array) => boolean
-  encode(value: T, context: AttributeEncodingOptions): Uint8Array
-  decode(bytes: Uint8Array, context: AttributeEncodingOptions): Result<T, string>
+  encode(value: T, context: PathAttributeEncodingOptions): Uint8Array
+  decode(bytes: Uint8Array, context: PathAttributeEncodingOptions): Result<T, string>
 }
 
 type Known = Required<Omit<PathAttributes, "unknown">>
@@ -209,7 +209,7 @@ function decodeIpv4(bytes: Uint8Array): Result<Ip, string> {
  * Encodes attributes in ascending order of type code (RFC 4271 §4.3), with MP_REACH_NLRI and MP_UNREACH_NLRI first (RFC 7606
  * §5.1). A value of more than 255 octets uses the Extended Length flag.
  */
-export function encodePathAttributes(attributes: PathAttributes, context: AttributeEncodingOptions): Uint8Array {
+export function encodePathAttributes(attributes: PathAttributes, context: PathAttributeEncodingOptions): Uint8Array {
   const parts: { readonly code: number; readonly bytes: Uint8Array }[] = []
   const add = <T>(codec: PathAttributeCodec<T>, value: T | undefined): void => {
     if (value !== undefined) {
@@ -232,6 +232,6 @@ const getSortRank = (code: number): number => (code === 14 || code === 15 ? code
 
 export function prependAttributeHeader(flags: number, code: number, value: Uint8Array): Uint8Array {
   return value.length > 255
-    ? concatBytes([Uint8Array.of(flags | EXTENDED_LENGTH_FLAG, code), encodeUint16(value.length), value])
-    : concatBytes([Uint8Array.of(flags & ~EXTENDED_LENGTH_FLAG, code, value.length), value])
+    ? concatBytes([Uint8Array.of(flags | EXTENDED_LENGTH_ATTRIBUTE_FLAG, code), encodeUint16(value.length), value])
+    : concatBytes([Uint8Array.of(flags & ~EXTENDED_LENGTH_ATTRIBUTE_FLAG, code, value.length), value])
 }

@@ -1,11 +1,11 @@
 import { ipToNumber, type Ip } from "../ip.ts"
 import { countAsPathLength } from "./as-path.ts"
 import type { BgpOrigin } from "./attributes.ts"
-import type { ReceivedRoute } from "./rib-in.ts"
+import type { ImportedBgpRoute } from "./rib-in.ts"
 
 /** A route and the session on which it was received. */
 export interface BestPathCandidate {
-  readonly route: ReceivedRoute
+  readonly route: ImportedBgpRoute
   readonly peer: string
   readonly isExternal: boolean
   readonly peerRouterId: Ip

@@ -1,9 +1,9 @@
 import { ok, type Result } from "../../common/result.ts"
 import { mergeAs4Path } from "./as-path.ts"
 import {
-  type AttributeEncodingOptions,
+  type PathAttributeEncodingOptions,
   pathAttributeCodecs,
-  EXTENDED_LENGTH_FLAG,
+  EXTENDED_LENGTH_ATTRIBUTE_FLAG,
   OPTIONAL_ATTRIBUTE_FLAG,
   PARTIAL_ATTRIBUTE_FLAG,
   type PathAttributes,
@@ -51,7 +51,7 @@ const onceOnly: ReadonlySet<number> = new Set([14, 15])
  */
 export function decodePathAttributes(
   bytes: Uint8Array,
-  context: AttributeEncodingOptions,
+  context: PathAttributeEncodingOptions,
 ): Result<Decoded, BgpProtocolError> {
   const found: Record<string, unknown> = {}
   const unknown: UnknownPathAttribute[] = []
@@ -97,7 +97,7 @@ function* splitAttributes(bytes: Uint8Array, errors: PathAttributeError[]): Gene
   let at = 0
   while (at < bytes.length) {
     const flags = view.getUint8(at)
-    const header = (flags & EXTENDED_LENGTH_FLAG) === 0 ? 3 : 4
+    const header = (flags & EXTENDED_LENGTH_ATTRIBUTE_FLAG) === 0 ? 3 : 4
     if (bytes.length - at < header) {
       errors.push({ code: 0, treatment: "withdraw", reason: "the last path attribute has a truncated header" })
       return
@@ -126,7 +126,7 @@ function* splitAttributes(bytes: Uint8Array, errors: PathAttributeError[]): Gene
 /** Merges AS4_PATH into AS_PATH, but only for a peer without 4-octet AS support (RFC 6793 §4.2.3, §6). */
 function joinAsPaths(
   { as4Path, ...attributes }: PathAttributes,
-  { fourOctet }: AttributeEncodingOptions,
+  { fourOctet }: PathAttributeEncodingOptions,
 ): PathAttributes {
   if (as4Path === undefined || fourOctet || attributes.asPath === undefined) return attributes
   return { ...attributes, asPath: mergeAs4Path(attributes.asPath, as4Path) }

@@ -2,7 +2,7 @@ import { getAddressBits, type Prefix, parsePrefix, prefixContains } from "../pre
 import { err, ok, type Result } from "../../common/result.ts"
 
 /** A route filter that matches the prefixes inside `within` whose length is between `from` and `to`. */
-export interface PrefixRange {
+export interface PrefixFilter {
   readonly within: Prefix
   readonly from: number
   readonly to: number
@@ -12,7 +12,7 @@ export interface PrefixRange {
  * Parses BIRD's prefix syntax: `10.0.0.0/8` matches exactly, `10.0.0.0/8+` includes more specific prefixes, and
  * `10.0.0.0/8{16,24}` limits their length.
  */
-export function parsePrefixRange(text: string): Result<PrefixRange, string> {
+export function parsePrefixFilter(text: string): Result<PrefixFilter, string> {
   const match = /^([^+{]+)(\+|\{(\d{1,3}),(\d{1,3})\})?$/.exec(text)
   const [, cidr = "", suffix, low, high] = match ?? []
   const within = parsePrefix(cidr)
@@ -28,5 +28,5 @@ export function parsePrefixRange(text: string): Result<PrefixRange, string> {
   return ok({ within, from, to })
 }
 
-export const isInPrefixRange = ({ within, from, to }: PrefixRange, prefix: Prefix): boolean =>
+export const matchesPrefixFilter = ({ within, from, to }: PrefixFilter, prefix: Prefix): boolean =>
   prefix.length >= from && prefix.length <= to && prefixContains(within, prefix.address)

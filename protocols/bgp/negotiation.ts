@@ -5,7 +5,7 @@ import { afiSafiToFamily } from "./family.ts"
 import { afi, bgpErrorCode, openErrorSubcode } from "./iana.ts"
 import { type BgpProtocolError, type BgpErrorResult, toBgpErrorResult } from "./notification.ts"
 import {
-  getOpenAsn,
+  getAsnFromOpenMessage,
   findCapability,
   expectsEndOfRib,
   type OfferedBgpCapabilities,
@@ -46,11 +46,11 @@ interface NegotiatedGracefulRestart {
 }
 
 /** The AS number that a peer must have: a specific one, ours (`internal`), or any other (`external`). */
-export type ExpectedASN = number | "internal" | "external"
+export type ExpectedPeerAsn = number | "internal" | "external"
 
-export interface LocalOpenParameters {
+export interface LocalBgpOpenParameters {
   readonly myASN: number
-  readonly peerASN: ExpectedASN
+  readonly peerASN: ExpectedPeerAsn
   readonly holdSeconds: number
   readonly identifier: Ip | undefined
   /** The capabilities in our OPEN. Default: those of MetalLB's native speaker. */
@@ -60,9 +60,9 @@ export interface LocalOpenParameters {
 /** Validates the peer's OPEN and negotiates the session parameters (RFC 4271 §6.2, RFC 6793 §4.1, RFC 6286 §2.2). */
 export function validateOpenAndNegotiate(
   open: BgpOpenMessage,
-  local: LocalOpenParameters,
+  local: LocalBgpOpenParameters,
 ): Result<NegotiatedBgpParameters, BgpProtocolError> {
-  const asn = getOpenAsn(open)
+  const asn = getAsnFromOpenMessage(open)
   if (!isExpectedAsn(asn, local))
     return rejectOpen(openErrorSubcode.badPeerAs, `unexpected peer ASN ${asn}, want ${describeExpectedAsn(local)}`)
   if (open.holdSeconds === 1 || open.holdSeconds === 2) {
@@ -117,13 +117,13 @@ function listFamilies({ capabilities }: BgpOpenMessage): ReadonlySet<IpFamily> {
   return new Set(named.map(afiSafiToFamily).filter((family) => family !== undefined))
 }
 
-function isExpectedAsn(asn: number, { myASN, peerASN }: LocalOpenParameters): boolean {
+function isExpectedAsn(asn: number, { myASN, peerASN }: LocalBgpOpenParameters): boolean {
   if (peerASN === "internal") return asn === myASN
   if (peerASN === "external") return asn !== myASN
   return asn === peerASN
 }
 
-function describeExpectedAsn({ myASN, peerASN }: LocalOpenParameters): string {
+function describeExpectedAsn({ myASN, peerASN }: LocalBgpOpenParameters): string {
   if (peerASN === "internal") return `${myASN} (the local ASN)`
   if (peerASN === "external") return "any ASN except the local one"
   return String(peerASN)

@@ -69,7 +69,7 @@ export function buildOpenMessage(
 }
 
 /** Returns the sender's AS number, preferring the 4-octet capability (RFC 6793 §4.1). */
-export const getOpenAsn = (open: BgpOpenMessage): number => findFourOctetAs(open) ?? open.myAs
+export const getAsnFromOpenMessage = (open: BgpOpenMessage): number => findFourOctetAs(open) ?? open.myAs
 
 /** Returns true if the OPEN has the capability for 4-octet AS numbers (RFC 6793). */
 export const supportsFourOctetAs = (open: BgpOpenMessage): boolean => findFourOctetAs(open) !== undefined

@@ -1,7 +1,7 @@
 import type { IpFamily } from "../ip.ts"
 import type { Prefix } from "../prefix.ts"
 import {
-  type AttributeEncodingOptions,
+  type PathAttributeEncodingOptions,
   encodePathAttributes,
   OPTIONAL_ATTRIBUTE_FLAG,
   type PathAttributes,
@@ -34,7 +34,7 @@ export interface EncodedBgpUpdate {
 /** Lazily packs prefixes into as few UPDATEs as possible. `limit` is the maximum message size in octets. */
 export function* packPrefixesIntoBgpUpdates(
   groups: Iterable<PrefixesWithAttributes>,
-  context: AttributeEncodingOptions,
+  context: PathAttributeEncodingOptions,
   limit = maxBgpMessageLength,
 ): Generator<EncodedBgpUpdate> {
   for (const { attributes, mp, prefixes: all } of groups) {

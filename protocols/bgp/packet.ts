@@ -1,5 +1,5 @@
 import { ok, type Result } from "../../common/result.ts"
-import { type AttributeEncodingOptions } from "./attributes.ts"
+import { type PathAttributeEncodingOptions } from "./attributes.ts"
 import { bgpErrorCode, headerErrorSubcode, bgpMessageType } from "./iana.ts"
 import { type BgpProtocolError, type BgpErrorResult, toBgpErrorResult, type BgpNotification } from "./notification.ts"
 import { decodeOpenBody, encodeOpenBody, type BgpOpenMessage } from "./open.ts"
@@ -48,7 +48,7 @@ export const maxBgpMessageLength = 4096
 export const maxExtendedMessageLength = 65_535
 
 /** Encodes a message with its header (RFC 4271 §4). */
-export function encode(message: OutgoingBgpMessage, context: AttributeEncodingOptions): Uint8Array {
+export function encode(message: OutgoingBgpMessage, context: PathAttributeEncodingOptions): Uint8Array {
   switch (message.kind) {
     case "open":
       return withHeader(bgpMessageType.open, encodeOpenBody(message))
@@ -90,7 +90,7 @@ export function writeBgpHeader(message: Uint8Array, type: number): void {
 /** Decodes one complete message (RFC 4271 §4). The error is the NOTIFICATION to send. Never throws. */
 export function decode(
   bytes: Uint8Array,
-  context: AttributeEncodingOptions,
+  context: PathAttributeEncodingOptions,
 ): Result<ReceivedBgpMessage, BgpProtocolError> {
   const header = validateBgpHeader(bytes)
   if (!header.ok) return header

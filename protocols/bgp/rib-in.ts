@@ -2,20 +2,20 @@ import { type IpFamily, getIpFamily, type Ip } from "../ip.ts"
 import type { Prefix } from "../prefix.ts"
 import type { AsPath } from "./as-path.ts"
 import type { BgpOrigin, PathAttributes } from "./attributes.ts"
-import { isInPrefixRange, type PrefixRange } from "./import-filter.ts"
+import { matchesPrefixFilter, type PrefixFilter } from "./import-filter.ts"
 import { isMartianNextHop, isMartianPrefix } from "./martians.ts"
 import type { ReceivedBgpUpdate } from "./update.ts"
 
 /** The filter and limit for routes received from a peer. */
 export interface RouteImportPolicy {
   /** The import filter. A received prefix must match one of these ranges. */
-  readonly accept: readonly PrefixRange[]
+  readonly accept: readonly PrefixFilter[]
   /** Maximum number of routes across all families. */
   readonly maximum: number
 }
 
 /** A route that was received from a BGP peer and accepted by the import policy. */
-export interface ReceivedRoute {
+export interface ImportedBgpRoute {
   readonly prefix: Prefix
   readonly nextHop: Ip
   /** The link-local next hop, if the peer sent one (RFC 2545 §3). */
@@ -45,8 +45,8 @@ export type RouteRejectionReason = (typeof routeRejectionReasons)[number]
 export type RejectedRouteCounts = Record<RouteRejectionReason, number>
 
 /** The Adj-RIB-In of a session after import policy (RFC 4271 §3.2). Mutated in place. */
-export interface RibIn {
-  readonly routes: Map<string, ReceivedRoute>
+export interface AdjRibIn {
+  readonly routes: Map<string, ImportedBgpRoute>
   /** The number of rejected routes by reason. The counts may include earlier sessions with the same peer. */
   readonly rejected: RejectedRouteCounts
   /** True if routes were dropped at the prefix limit, so that the table may be incomplete. */
@@ -82,7 +82,7 @@ export const createRejectedRouteCounts = (): RejectedRouteCounts => ({
 })
 
 /** Creates an empty Adj-RIB-In. Pass `rejected` to continue the counts of an earlier session. */
-export const createRibIn = (rejected: RejectedRouteCounts = createRejectedRouteCounts()): RibIn => ({
+export const createAdjRibIn = (rejected: RejectedRouteCounts = createRejectedRouteCounts()): AdjRibIn => ({
   routes: new Map(),
   rejected,
   isOverLimit: false,
@@ -94,8 +94,8 @@ const defaultLocalPref = 100
  * Applies an UPDATE to the Adj-RIB-In. A rejected route also withdraws the earlier route to its prefix, as does
  * treat-as-withdraw (RFC 7606 §2).
  */
-export function applyUpdateToRibIn(
-  rib: RibIn,
+export function applyUpdateToAdjRibIn(
+  rib: AdjRibIn,
   update: ReceivedBgpUpdate,
   policy: RouteImportPolicy,
   context: RouteImportContext,
@@ -142,10 +142,10 @@ function checkRoute(
   { asPath = [], origin = "incomplete", multiExitDisc = 0, localPref }: PathAttributes,
   { accept }: RouteImportPolicy,
   { myASN, peerASN, local, families, extendedNextHop }: RouteImportContext,
-): ReceivedRoute | RouteRejectionReason {
+): ImportedBgpRoute | RouteRejectionReason {
   // A peer without a global IPv6 address sends `::` as the global next hop. Use its link-local next hop instead.
   const nextHop = globalNextHop === "::" ? linkLocal : globalNextHop
-  if (!accept.some((range) => isInPrefixRange(range, prefix))) return "filtered"
+  if (!accept.some((range) => matchesPrefixFilter(range, prefix))) return "filtered"
   if (isMartianPrefix(prefix)) return "martian"
   if (!families.includes(prefix.family)) return "family"
   // AS loop detection (RFC 4271 §9.1.2).

@@ -1,7 +1,7 @@
 import { omitUndefined } from "../../common/omit-undefined.ts"
 import { type IpFamily, getIpFamily } from "../ip.ts"
 import { type Prefix, parsePrefix } from "../prefix.ts"
-import { type AttributeEncodingOptions, encodePathAttributes, type PathAttributes } from "./attributes.ts"
+import { type PathAttributeEncodingOptions, encodePathAttributes, type PathAttributes } from "./attributes.ts"
 import { type BgpCommunities, parseCommunities } from "./communities.ts"
 import type { MultiprotocolNextHop } from "./mp-nlri.ts"
 import { parseCanonicalIpv4Prefix } from "./nlri.ts"
@@ -27,13 +27,13 @@ interface OutAttributes {
 }
 
 /** The routes sent to a peer. It maps each prefix to a string that identifies the path attributes that it was sent with. */
-export type SentRoutes = ReadonlyMap<string, string>
+export type SentAttributeKeysByPrefix = ReadonlyMap<string, string>
 
 /** The parameters of a BGP session that are needed to build UPDATE messages for its peer. */
-export interface OutgoingUpdateParameters extends AttributeEncodingOptions {
+export interface BgpUpdateEncodingParameters extends PathAttributeEncodingOptions {
   readonly myASN: number
   readonly peerASN: number
-  readonly nextHops: Readonly<Record<IpFamily, NextHop>>
+  readonly nextHops: Readonly<Record<IpFamily, BgpNextHopSelection>>
   /** Maximum message size in octets. */
   readonly limit: number
 }
@@ -42,7 +42,7 @@ export interface OutgoingUpdateParameters extends AttributeEncodingOptions {
  * The next hop for the routes of one IP family. `unreachable` gives the reason why there is no next hop. `unwanted` means that
  * the family is not enabled for this peer, so its routes are omitted without a warning.
  */
-export type NextHop =
+export type BgpNextHopSelection =
   | ({ readonly kind: "reachable" } & MultiprotocolNextHop)
   | { readonly kind: "unreachable"; readonly reason: string }
   | { readonly kind: "unwanted" }
@@ -58,17 +58,17 @@ export interface AdjRibOutDiff {
   /** The number of prefixes that should be advertised to the peer, including those that cannot be advertised. */
   readonly wanted: number
   /**
-   * A snapshot of the desired routes. Pass it to the next `diffRibOut` call, which then examines only what has changed. Absent if
+   * A snapshot of the desired routes. Pass it to the next `diffAdjRibOut` call, which then examines only what has changed. Absent if
    * a prefix cannot be advertised or is in several route groups.
    */
-  readonly baseline?: RibOutSnapshot
+  readonly baseline?: AdjRibOutSnapshot
 }
 
 /**
  * A snapshot of the desired route groups, against which later changes are compared. Every prefix in it can be advertised and is
  * in exactly one group.
  */
-export interface RibOutSnapshot {
+export interface AdjRibOutSnapshot {
   readonly groups: readonly OutgoingRouteGroup[]
   readonly wanted: number
 }
@@ -99,21 +99,21 @@ export interface OutgoingBgpUpdate {
  * Computes the announcements and withdrawals that lead from the routes already `sent` to the desired `groups`. With a
  * `baseline` snapshot, only the changes since that snapshot are examined.
  */
-export function diffRibOut(
+export function diffAdjRibOut(
   groups: readonly OutgoingRouteGroup[],
-  sent: SentRoutes,
-  context: OutgoingUpdateParameters,
-  baseline?: RibOutSnapshot,
+  sent: SentAttributeKeysByPrefix,
+  context: BgpUpdateEncodingParameters,
+  baseline?: AdjRibOutSnapshot,
 ): AdjRibOutDiff {
   const quick = baseline === undefined ? undefined : diffFromBaseline(baseline, groups, sent, context)
   return quick ?? diffAllRoutes(groups, sent, context)
 }
 
 function diffFromBaseline(
-  { groups: before, wanted }: RibOutSnapshot,
+  { groups: before, wanted }: AdjRibOutSnapshot,
   groups: readonly OutgoingRouteGroup[],
-  sent: SentRoutes,
-  context: OutgoingUpdateParameters,
+  sent: SentAttributeKeysByPrefix,
+  context: BgpUpdateEncodingParameters,
 ): AdjRibOutDiff | undefined {
   // If the number of prefixes has fallen by more than half, comparing all routes is cheaper than processing each change.
   if (2 * countPrefixes(groups) < wanted) return undefined
@@ -139,8 +139,8 @@ function diffFromBaseline(
 
 function diffAllRoutes(
   groups: readonly OutgoingRouteGroup[],
-  sent: SentRoutes,
-  context: OutgoingUpdateParameters,
+  sent: SentAttributeKeysByPrefix,
+  context: BgpUpdateEncodingParameters,
 ): AdjRibOutDiff {
   const wanted = indexWantedRoutes(groups)
   const byKeyed = new Map<Keyed, Map<IpFamily, Group | Omission>>()
@@ -186,7 +186,7 @@ function getOrCreateGroup(
   groups: Map<Keyed, Map<IpFamily, Group | Omission>>,
   keyed: Keyed,
   { family }: Prefix,
-  context: OutgoingUpdateParameters,
+  context: BgpUpdateEncodingParameters,
 ): Group | Omission {
   let families = groups.get(keyed)
   if (families === undefined) groups.set(keyed, (families = new Map()))
@@ -195,7 +195,11 @@ function getOrCreateGroup(
   return group
 }
 
-function findWithdrawals(sent: SentRoutes, wanted: Wanted, omitted: ReadonlyMap<string, Omission>): Prefix[] {
+function findWithdrawals(
+  sent: SentAttributeKeysByPrefix,
+  wanted: Wanted,
+  omitted: ReadonlyMap<string, Omission>,
+): Prefix[] {
   const withdraw: Prefix[] = []
   for (const text of sent.keys()) {
     if (wanted.has(text) && !omitted.has(text)) continue
@@ -209,7 +213,10 @@ function findWithdrawals(sent: SentRoutes, wanted: Wanted, omitted: ReadonlyMap<
  * Lazily builds the UPDATEs for a set of route changes. Announcements come before withdrawals, so that an address stays
  * reachable when an aggregate route replaces its own route. A changed route needs no withdrawal (RFC 4271 §3.1).
  */
-export function* buildBgpUpdates(diff: AdjRibOutDiff, context: OutgoingUpdateParameters): Generator<OutgoingBgpUpdate> {
+export function* buildBgpUpdates(
+  diff: AdjRibOutDiff,
+  context: BgpUpdateEncodingParameters,
+): Generator<OutgoingBgpUpdate> {
   for (const group of diff.announce) {
     for (const packed of packPrefixesIntoBgpUpdates([group], context, context.limit))
       yield { ...packed, key: group.key }
@@ -294,7 +301,7 @@ function toAttributeKey({ localPref, communities, med, prepend }: OutAttributes)
  * Creates an empty route group for routes with these path attributes. If such routes cannot be advertised, returns the reason
  * instead.
  */
-function createGroup(route: Keyed, family: IpFamily, context: OutgoingUpdateParameters): Group | Omission {
+function createGroup(route: Keyed, family: IpFamily, context: BgpUpdateEncodingParameters): Group | Omission {
   const hop = context.nextHops[family]
   if (hop.kind === "unwanted") return {}
   if (hop.kind === "unreachable") return { reason: hop.reason }
@@ -318,7 +325,7 @@ function createGroup(route: Keyed, family: IpFamily, context: OutgoingUpdatePara
 function buildPathAttributes(
   { localPref, med, prepend = 0 }: OutAttributes,
   communities: BgpCommunities,
-  { myASN, peerASN, fourOctet }: OutgoingUpdateParameters,
+  { myASN, peerASN, fourOctet }: BgpUpdateEncodingParameters,
 ): PathAttributes {
   const isInternal = myASN === peerASN
   const asns = Array.from({ length: 1 + Math.min(prepend, prependLimit) }, () => myASN)

@@ -1,7 +1,7 @@
-import { indexAttributesByPrefix, type OutgoingRouteGroup, type SentRoutes } from "./rib-out.ts"
+import { indexAttributesByPrefix, type OutgoingRouteGroup, type SentAttributeKeysByPrefix } from "./rib-out.ts"
 
 /** Routes with the same attributes, split into those sent to a peer and those pending. */
-export interface SentAndPendingRouteGroup extends Omit<OutgoingRouteGroup, "prefixes"> {
+export interface RouteGroupSendStatus extends Omit<OutgoingRouteGroup, "prefixes"> {
   readonly sent: readonly string[]
   readonly waiting: readonly string[]
 }
@@ -12,9 +12,9 @@ export interface SentAndPendingRouteGroup extends Omit<OutgoingRouteGroup, "pref
  */
 export function groupSentAndPendingRoutes(
   groups: readonly OutgoingRouteGroup[],
-  sent: SentRoutes,
+  sent: SentAttributeKeysByPrefix,
   isSkipped: (prefix: string) => boolean,
-): readonly SentAndPendingRouteGroup[] {
+): readonly RouteGroupSendStatus[] {
   const byKey = new Map<string, { sent: string[]; waiting: string[] } & Omit<OutgoingRouteGroup, "prefixes">>()
   for (const [prefix, { key, ...attributes }] of indexAttributesByPrefix(groups)) {
     if (isSkipped(prefix)) continue
@@ -24,10 +24,10 @@ export function groupSentAndPendingRoutes(
       byKey.set(key, (group = { ...attributes, communities, sent: [], waiting: [] }))
     }
     const previous = sent.get(prefix)
-    ;(previous === key || previous === routeNeedsResendMarker ? group.sent : group.waiting).push(prefix)
+    ;(previous === key || previous === resendRouteMarker ? group.sent : group.waiting).push(prefix)
   }
   return [...byKey.values()]
 }
 
 /** Replaces the recorded attributes of a sent route after a ROUTE-REFRESH, so that the route looks changed and is resent. */
-export const routeNeedsResendMarker = "?"
+export const resendRouteMarker = "?"

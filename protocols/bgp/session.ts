@@ -2,7 +2,7 @@ import { omitUndefined } from "../../common/omit-undefined.ts"
 import { type IpFamily, getIpFamily, type Ip } from "../ip.ts"
 import { afiSafiToFamily } from "./family.ts"
 import { ceaseSubcode, bgpErrorCode, fsmErrorSubcode, routeRefreshSubtype } from "./iana.ts"
-import { validateOpenAndNegotiate, type NegotiatedBgpParameters, type ExpectedASN } from "./negotiation.ts"
+import { validateOpenAndNegotiate, type NegotiatedBgpParameters, type ExpectedPeerAsn } from "./negotiation.ts"
 import {
   type BgpProtocolError,
   wrapInHardResetNotification,
@@ -40,7 +40,7 @@ export type BgpFsmState = "idle" | "connect" | "active" | "open-sent" | "open-co
 /** The settings of one BGP session. */
 export interface BgpSessionConfig {
   readonly myASN: number
-  readonly peerASN: ExpectedASN
+  readonly peerASN: ExpectedPeerAsn
   /** The proposed hold time. 0 disables the hold timer and KEEPALIVEs. */
   readonly holdSeconds: number
   /** The KEEPALIVE interval. It is capped at a third of the negotiated hold time. */
@@ -146,7 +146,7 @@ type Table = { readonly [S in BgpFsmState]: { readonly [K in BgpFsmEvent["kind"]
 /** Timeout for the peer's OPEN. RFC 4271 suggests four minutes. */
 export const openMessageTimeoutMs = 10_000
 /** The reconnect backoff is reset after a session has been established this long. */
-export const bgpUptimeToResetBackoffMs = 10_000
+export const bgpStableSessionUptimeMs = 10_000
 
 /** Creates a session in the Idle state. It stays there until a `start` event. */
 export const createBgpSession = (config: BgpSessionConfig): BgpSession => ({
@@ -311,7 +311,7 @@ const table: Table = {
   },
 }
 
-const stableTimer: BgpFsmEffect = { kind: "set-timer", timer: "stable", afterMs: bgpUptimeToResetBackoffMs }
+const stableTimer: BgpFsmEffect = { kind: "set-timer", timer: "stable", afterMs: bgpStableSessionUptimeMs }
 const sendKeepalive: BgpFsmEffect = { kind: "send", message: { kind: "keepalive" } }
 
 const buildStateChange = (from: BgpSession, to: BgpSession, reason?: BgpSessionDownReason): BgpFsmEffect =>

@@ -1,7 +1,7 @@
 import type { IpFamily } from "../ip.ts"
 import type { Prefix } from "../prefix.ts"
 import { ok, type Result } from "../../common/result.ts"
-import { type AttributeEncodingOptions, encodePathAttributes, type PathAttributes } from "./attributes.ts"
+import { type PathAttributeEncodingOptions, encodePathAttributes, type PathAttributes } from "./attributes.ts"
 import { type PathAttributeError, decodePathAttributes } from "./decode-attributes.ts"
 import { bgpErrorCode, updateErrorSubcode } from "./iana.ts"
 import { decodeNlri, encodeNlri } from "./nlri.ts"
@@ -48,7 +48,7 @@ export function extractPrefixesFromBgpUpdate({
 }
 
 /** Encodes an UPDATE without the header. The caller must respect the message size limit, as `packPrefixesIntoBgpUpdates` does. */
-export function encodeUpdateBody(update: BgpUpdateMessage, context: AttributeEncodingOptions): Uint8Array {
+export function encodeUpdateBody(update: BgpUpdateMessage, context: PathAttributeEncodingOptions): Uint8Array {
   const withdrawn = encodeNlri(update.withdrawn)
   const attributes = encodePathAttributes(update.attributes, context)
   return concatBytes([
@@ -63,7 +63,7 @@ export function encodeUpdateBody(update: BgpUpdateMessage, context: AttributeEnc
 /** Decodes an UPDATE (RFC 4271 §4.3, §6.3) with the revised error handling of RFC 7606. */
 export function decodeUpdateBody(
   body: Uint8Array,
-  context: AttributeEncodingOptions,
+  context: PathAttributeEncodingOptions,
 ): Result<ReceivedBgpUpdate, BgpProtocolError> {
   const fields = splitBody(body)
   if (fields === undefined) {

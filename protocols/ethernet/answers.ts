@@ -4,11 +4,11 @@ import type { Ip } from "../ip.ts"
  * Tells, for one interface, which Service addresses this node announces. `here` means that this interface answers ARP or NDP
  * requests for the address. `elsewhere` means that only other interfaces of this node do.
  */
-export type AnnouncedAddressLookup = Pick<ReadonlyMap<Ip, "here" | "elsewhere">, "get">
+export type AnnouncedServiceIpLookup = Pick<ReadonlyMap<Ip, "here" | "elsewhere">, "get">
 
 /** Returns the reason for ignoring an ARP or NDP request for `target`, or undefined if it is to be answered. */
-export function findArpNdpDropReason(
-  announcedAddresses: AnnouncedAddressLookup,
+export function findReasonToIgnoreArpOrNdp(
+  announcedAddresses: AnnouncedServiceIpLookup,
   target: Ip,
 ): "announce-ip" | "not-match-interface" | undefined {
   const answer = announcedAddresses.get(target)

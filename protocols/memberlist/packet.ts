@@ -15,7 +15,7 @@ import {
   compressGossipMessage,
   encodeGossipLabelHeader,
   readGossipLabelHeaderLength,
-  type GossipUnwrapError,
+  type GossipEnvelopeDecodeError,
 } from "./wrapping.ts"
 
 /**
@@ -44,7 +44,7 @@ export interface GossipDecryptionOptions {
 
 export type GossipPacketDecodeError =
   | GossipMessageDecodeError
-  | GossipUnwrapError
+  | GossipEnvelopeDecodeError
   | GossipDecryptionError
   | { readonly kind: "wrong-label" }
   | { readonly kind: "nested-too-deep" }

@@ -26,7 +26,7 @@ import {
   compressGossipMessage,
   encodeGossipLabelHeader,
   readGossipLabelHeaderLength,
-  type GossipUnwrapError,
+  type GossipEnvelopeDecodeError,
 } from "./wrapping.ts"
 
 /**
@@ -45,7 +45,7 @@ export interface GossipStreamEncodingOptions {
 
 export type GossipStreamDecodeError =
   | GossipMessageDecodeError
-  | GossipUnwrapError
+  | GossipEnvelopeDecodeError
   | GossipDecryptionError
   | { readonly kind: "wrong-label" }
   | { readonly kind: "encrypted-unexpectedly" }
@@ -57,13 +57,13 @@ export type GossipStreamDecodeError =
  * Encodes a gossip message for TCP, and optionally compresses it. This is separate from encryption, so that callers can cache the
  * result.
  */
-export function encodeAndCompressGossipStream(message: GossipTcpMessage, shouldCompress: boolean): Uint8Array {
+export function encodeAndCompressGossipTcpMessage(message: GossipTcpMessage, shouldCompress: boolean): Uint8Array {
   const plain = encodeGossipTcpMessage(message)
   return shouldCompress ? compressGossipMessage(plain) : plain
 }
 
-/** Encrypts the result of `encodeAndCompressGossipStream` if `options` has a key. A request also gets memberlist's label header. */
-export function encryptAndLabelGossipStream(packed: Uint8Array, options: GossipStreamEncodingOptions): Uint8Array {
+/** Encrypts the result of `encodeAndCompressGossipTcpMessage` if `options` has a key. A request also gets memberlist's label header. */
+export function encryptAndLabelGossipTcpMessage(packed: Uint8Array, options: GossipStreamEncodingOptions): Uint8Array {
   const { direction, label, encryption } = options
   const header = direction === "request" ? encodeGossipLabelHeader(label) : new Uint8Array()
   if (!encryption) return Buffer.concat([header, packed])

@@ -6,7 +6,7 @@ import { MsgpackWriter } from "./msgpack-writer.ts"
 import { memberlistMessageType } from "./numbers.ts"
 import { msgpackBytesFieldCodec, defineMsgpackStruct, msgpackUint8FieldCodec } from "./struct.ts"
 
-export type GossipUnwrapError =
+export type GossipEnvelopeDecodeError =
   | MsgpackError
   | LzwError
   | { readonly kind: "compound-truncated"; readonly actual: number }
@@ -31,11 +31,11 @@ export function encodeCompoundMessage(messages: readonly Uint8Array[]): Uint8Arr
 }
 
 /** A decoded bundle of gossip messages: the complete messages, and the number of messages that were cut off. */
-export interface CompoundMessage {
+export interface GossipCompoundMessage {
   readonly parts: readonly Uint8Array[]
   readonly truncated: number
 }
-export function decodeCompoundMessage(bytes: Uint8Array): Result<CompoundMessage, GossipUnwrapError> {
+export function decodeCompoundMessage(bytes: Uint8Array): Result<GossipCompoundMessage, GossipEnvelopeDecodeError> {
   const count = bytes[1]
   if (count === undefined || bytes.length < 2 + 2 * count)
     return err({ kind: "compound-truncated", actual: bytes.length })
@@ -61,7 +61,10 @@ export function compressGossipMessage(message: Uint8Array): Uint8Array {
   return writer.finish()
 }
 
-export function decompressGossipMessage(bytes: Uint8Array, limit: number): Result<Uint8Array, GossipUnwrapError> {
+export function decompressGossipMessage(
+  bytes: Uint8Array,
+  limit: number,
+): Result<Uint8Array, GossipEnvelopeDecodeError> {
   const reader = new MsgpackReader(bytes, 1)
   const { algo, buf } = compressed.read(reader)
   if (reader.error) return err(reader.error)
@@ -81,7 +84,7 @@ export function prependGossipChecksum(message: Uint8Array): Uint8Array {
 }
 
 /** Verifies the CRC-32 of a gossip message and removes it. A message without a checksum is returned unchanged. */
-export function verifyAndStripGossipChecksum(bytes: Uint8Array): Result<Uint8Array, GossipUnwrapError> {
+export function verifyAndStripGossipChecksum(bytes: Uint8Array): Result<Uint8Array, GossipEnvelopeDecodeError> {
   if (bytes[0] !== memberlistMessageType.hasCrc || bytes.length < 5) return ok(bytes)
   const actual = new DataView(bytes.buffer, bytes.byteOffset, bytes.byteLength).getUint32(1)
   const message = bytes.subarray(5)
@@ -102,7 +105,7 @@ export function encodeGossipLabelHeader(label: Uint8Array): Uint8Array {
  * Returns the length of the header that carries the gossip label (memberlist's cluster name). Returns 0 if there is no such
  * header, and undefined if more bytes are needed.
  */
-export function readGossipLabelHeaderLength(bytes: Uint8Array): Result<number | undefined, GossipUnwrapError> {
+export function readGossipLabelHeaderLength(bytes: Uint8Array): Result<number | undefined, GossipEnvelopeDecodeError> {
   if (bytes[0] !== memberlistMessageType.label) return ok(bytes.length === 0 ? undefined : 0)
   const length = bytes[1]
   if (length === 0) return err({ kind: "bad-label-header" })

@@ -2,7 +2,7 @@ import { encodeEthernetFrame, etherTypes } from "../ethernet/frame.ts"
 import { type Ip, ipToBytes } from "../ip.ts"
 import { computeIcmpv6Checksum } from "./checksum.ts"
 import { allNodesMulticast, toMulticastMac } from "./groups.ts"
-import { headerLengthIpv6, ndpMessageTypes, nextHeaderIcmpv6, ndpOptionTypes } from "./iana.ts"
+import { ipv6HeaderLength, ndpMessageTypes, icmpv6NextHeaderValue, ndpOptionTypes } from "./iana.ts"
 
 /** A Neighbor Advertisement with the Target Link-Layer Address option (RFC 4861 §4.4). The Router flag is never set. */
 export interface NeighborAdvertisement {
@@ -21,23 +21,23 @@ const messageLength = 32
 /** Encodes a Neighbor Advertisement as a 72-byte IPv6 packet. */
 function encodeNeighborAdvertisement(advertisement: NeighborAdvertisement): Uint8Array {
   const { source, destination, target, targetMac, solicited, override } = advertisement
-  const packet = new Uint8Array(headerLengthIpv6 + messageLength)
+  const packet = new Uint8Array(ipv6HeaderLength + messageLength)
   const view = new DataView(packet.buffer)
   view.setUint8(0, 6 << 4)
   view.setUint16(4, messageLength)
-  view.setUint8(6, nextHeaderIcmpv6)
+  view.setUint8(6, icmpv6NextHeaderValue)
   view.setUint8(7, 255)
   const [from, to] = [ipToBytes(source), ipToBytes(destination)]
   packet.set(from, 8)
   packet.set(to, 24)
-  const message = packet.subarray(headerLengthIpv6)
+  const message = packet.subarray(ipv6HeaderLength)
   message[0] = ndpMessageTypes.neighborAdvertisement
   message[4] = (solicited ? 0x40 : 0) | (override ? 0x20 : 0)
   message.set(ipToBytes(target), 8)
   message[24] = ndpOptionTypes.targetLinkLayerAddress
   message[25] = 1
   message.set(targetMac, 26)
-  view.setUint16(headerLengthIpv6 + 2, computeIcmpv6Checksum(from, to, message))
+  view.setUint16(ipv6HeaderLength + 2, computeIcmpv6Checksum(from, to, message))
   return packet
 }
 

@@ -4,7 +4,7 @@ import { getIpFamily, type Ip, ipToBytes } from "../ip.ts"
 import { err, ok, type Result } from "../../common/result.ts"
 import { computeIcmpv6Checksum } from "./checksum.ts"
 import { toMulticastMac, getSolicitedNodeGroup } from "./groups.ts"
-import { headerLengthIpv6, ndpMessageTypes, nextHeaderIcmpv6, ndpOptionTypes } from "./iana.ts"
+import { ipv6HeaderLength, ndpMessageTypes, icmpv6NextHeaderValue, ndpOptionTypes } from "./iana.ts"
 import {
   neighborSolicitationBaseLength,
   extractNdpMessage,
@@ -32,7 +32,7 @@ export function decodeNdpIpMacBinding(bytes: Uint8Array): Result<IpMacBinding, N
   const body = extractNdpMessage(packet, ndpMessageTypes.neighborAdvertisement)
   if (!body.ok) return body
   const message = body.value
-  const destination = packet.subarray(24, headerLengthIpv6)
+  const destination = packet.subarray(24, ipv6HeaderLength)
   const option = findLinkLayerOption(
     message.subarray(neighborSolicitationBaseLength),
     ndpOptionTypes.targetLinkLayerAddress,
@@ -62,16 +62,16 @@ export function buildNeighborSolicitationFrame(request: {
   // The nonce follows the Source Link-Layer Address option, which must be left out if the source is `::` (RFC 4861 §4.3).
   const nonceOffset = neighborSolicitationBaseLength + (request.senderIp === "::" ? 0 : 8)
   const messageLength = nonceOffset + (request.nonce === undefined ? 0 : 8)
-  const packet = new Uint8Array(headerLengthIpv6 + messageLength)
+  const packet = new Uint8Array(ipv6HeaderLength + messageLength)
   const view = new DataView(packet.buffer)
   view.setUint8(0, 6 << 4)
   view.setUint16(4, messageLength)
-  view.setUint8(6, nextHeaderIcmpv6)
+  view.setUint8(6, icmpv6NextHeaderValue)
   view.setUint8(7, 255)
   const [from, to] = [ipToBytes(request.senderIp), ipToBytes(request.to === undefined ? group : request.target)]
   packet.set(from, 8)
   packet.set(to, 24)
-  const message = packet.subarray(headerLengthIpv6)
+  const message = packet.subarray(ipv6HeaderLength)
   message[0] = ndpMessageTypes.neighborSolicitation
   message.set(ipToBytes(request.target), 8)
   if (nonceOffset > neighborSolicitationBaseLength) {
@@ -84,7 +84,7 @@ export function buildNeighborSolicitationFrame(request: {
     message[nonceOffset + 1] = 1
     message.set(request.nonce, nonceOffset + 2)
   }
-  view.setUint16(headerLengthIpv6 + 2, computeIcmpv6Checksum(from, to, message))
+  view.setUint16(ipv6HeaderLength + 2, computeIcmpv6Checksum(from, to, message))
   return encodeEthernetFrame({
     destination: request.to ?? toMulticastMac(group),
     source: request.mac,

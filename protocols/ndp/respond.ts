@@ -1,4 +1,4 @@
-import { type AnnouncedAddressLookup, findArpNdpDropReason } from "../ethernet/answers.ts"
+import { type AnnouncedServiceIpLookup, findReasonToIgnoreArpOrNdp } from "../ethernet/answers.ts"
 import { decodeEthernetFrame, etherTypes, type TruncatedInputError } from "../ethernet/frame.ts"
 import { isGroupMac, areBytesEqual } from "../ethernet/mac.ts"
 import type { Ip } from "../ip.ts"
@@ -39,7 +39,7 @@ export type NdpReplyDecision =
 export function respondToNdp(
   request: Uint8Array,
   mac: Uint8Array,
-  announcedAddresses: AnnouncedAddressLookup,
+  announcedAddresses: AnnouncedServiceIpLookup,
 ): NdpReplyDecision {
   const frame = decodeEthernetFrame(request)
   if (!frame.ok) return { decision: "drop", reason: "malformed", error: frame.error }
@@ -59,7 +59,7 @@ export function respondToNdp(
   const senderMac = sourceLinkLayer ?? source
   if (isGroupMac(senderMac)) return { decision: "drop", reason: "group-sender", senderMac }
   if (areBytesEqual(senderMac, mac)) return { decision: "drop", reason: "own-frame" }
-  const dropReason = findArpNdpDropReason(announcedAddresses, target)
+  const dropReason = findReasonToIgnoreArpOrNdp(announcedAddresses, target)
   if (dropReason !== undefined) return { decision: "drop", reason: dropReason, target }
   return { decision: "reply", target, senderIp, senderMac, frame: buildReplyFrame(solicitation, senderMac, mac) }
 }

@@ -3,7 +3,7 @@ import { getIpFamily, type Ip, ipFromBytes } from "../ip.ts"
 import { err, ok, type Result } from "../../common/result.ts"
 import { computeIcmpv6Checksum } from "./checksum.ts"
 import { getSolicitedNodeGroup } from "./groups.ts"
-import { headerLengthIpv6, ndpMessageTypes, nextHeaderIcmpv6, ndpOptionTypes } from "./iana.ts"
+import { ipv6HeaderLength, ndpMessageTypes, icmpv6NextHeaderValue, ndpOptionTypes } from "./iana.ts"
 
 /** A Neighbor Solicitation (RFC 4861 §4.3). `source` is `::` for duplicate address detection (RFC 4862 §5.4.2). */
 export interface NeighborSolicitation {
@@ -57,17 +57,17 @@ export function decodeNeighborSolicitation(packet: Uint8Array): Result<NeighborS
  * type, code, length and checksum (RFC 4861 §7.1.1, §7.1.2).
  */
 export function extractNdpMessage(packet: Uint8Array, expectedType: number): Result<Uint8Array, NdpDecodeError> {
-  if (packet.length < headerLengthIpv6) return err({ kind: "truncated", need: headerLengthIpv6, actual: packet.length })
+  if (packet.length < ipv6HeaderLength) return err({ kind: "truncated", need: ipv6HeaderLength, actual: packet.length })
   const view = new DataView(packet.buffer, packet.byteOffset, packet.byteLength)
   const version = view.getUint8(0) >> 4
   if (version !== 6) return err({ kind: "ip-version", actual: version })
-  const end = headerLengthIpv6 + view.getUint16(4)
+  const end = ipv6HeaderLength + view.getUint16(4)
   if (packet.length < end) return err({ kind: "truncated", need: end, actual: packet.length })
   const nextHeader = view.getUint8(6)
-  if (nextHeader !== nextHeaderIcmpv6) return err({ kind: "next-header", actual: nextHeader })
+  if (nextHeader !== icmpv6NextHeaderValue) return err({ kind: "next-header", actual: nextHeader })
   const hopLimit = view.getUint8(7)
   if (hopLimit !== 255) return err({ kind: "hop-limit", actual: hopLimit })
-  const message = packet.subarray(headerLengthIpv6, end)
+  const message = packet.subarray(ipv6HeaderLength, end)
   const [type = 0, code = 0] = message
   if (type !== expectedType) return err({ kind: "type", actual: type })
   if (code !== 0) return err({ kind: "code", actual: code })
@@ -82,7 +82,7 @@ export function extractNdpMessage(packet: Uint8Array, expectedType: number): Res
  * `buildNeighborSolicitationFrame`. The frame must contain a valid solicitation.
  */
 export const hasNdpNonceOption = (frame: Uint8Array): boolean =>
-  frame[ethernetHeaderLength + headerLengthIpv6 + neighborSolicitationBaseLength + 8] === ndpOptionTypes.nonce
+  frame[ethernetHeaderLength + ipv6HeaderLength + neighborSolicitationBaseLength + 8] === ndpOptionTypes.nonce
 
 /** Returns the MAC in the first option of this type, if any. Fails for an invalid option length (RFC 4861 §4.6). */
 export function findLinkLayerOption(bytes: Uint8Array, type: number): Result<Uint8Array | undefined, NdpDecodeError> {

@@ -1,4 +1,9 @@
-import { type SimulatedNetworkTopology, type SimulatedHost, toNetworkFailure, getWildcardAddress } from "./network.ts"
+import {
+  type SimulatedNetworkTopology,
+  type SimulatedHost,
+  createNetworkErrorResult,
+  getWildcardAddress,
+} from "./network.ts"
 import type { SimulatedProcess } from "./schedule.ts"
 import type { SimulatedEthernetSegments } from "./segment.ts"
 import type {
@@ -33,16 +38,17 @@ export class SimulatedDatagramSockets {
       open: (at, on) => {
         const key = `${host.name} ${at.address} ${at.port} ${at.interface ?? ""}`
         if (this.#fabric.selectSource(host, at.address) === undefined && !isWildcard(at.address))
-          return toNetworkFailure("EADDRNOTAVAIL", `${at.address} is not an address of ${host.name}`)
+          return createNetworkErrorResult("EADDRNOTAVAIL", `${at.address} is not an address of ${host.name}`)
         if (this.#sockets.get(key)?.process.isDead === false)
-          return toNetworkFailure("EADDRINUSE", `UDP ${at.address} port ${at.port} is in use`)
+          return createNetworkErrorResult("EADDRINUSE", `UDP ${at.address} port ${at.port} is in use`)
         const socket: Socket = { host, process: host.process, at, on }
         this.#sockets.set(key, socket)
         const isOpen = () => this.#sockets.get(key) === socket && !socket.process.isDead
         const value: DatagramSocket = {
           send: (bytes, to) => {
             const source = this.#fabric.selectSource(host, at.address, to.address)
-            if (!isOpen() || source === undefined) return toNetworkFailure("ENETUNREACH", `no route to ${to.address}`)
+            if (!isOpen() || source === undefined)
+              return createNetworkErrorResult("ENETUNREACH", `no route to ${to.address}`)
             this.#send(socket, bytes.slice(), { address: source, port: at.port }, to)
             return { ok: true, value: undefined }
           },

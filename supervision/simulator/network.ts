@@ -152,7 +152,7 @@ function toPairKey(a: string, b: string): string {
   return a < b ? `${a}|${b}` : `${b}|${a}`
 }
 
-export const toNetworkFailure = (code: string, message: string) => err<NetworkError>({ code, message })
+export const createNetworkErrorResult = (code: string, message: string) => err<NetworkError>({ code, message })
 
 /** Returns the wildcard address of the same family as `address`. */
 export const getWildcardAddress = (address: string): string => (address.includes(":") ? "::" : "0.0.0.0")
@@ -171,11 +171,11 @@ export class SimulatedPortBindings<Handlers> {
   /** Binds a port. Port 0 selects a free one. */
   bind(host: SimulatedHost, { address, port }: Endpoint, on: Handlers): Result<BoundPort<Handlers>, NetworkError> {
     if (this.#fabric.selectSource(host, address) === undefined)
-      return toNetworkFailure("EADDRNOTAVAIL", `${address} is not an address of ${host.name}`)
+      return createNetworkErrorResult("EADDRNOTAVAIL", `${address} is not an address of ${host.name}`)
     const local = { address, port: port === 0 ? host.nextPort++ : port }
     const key = `${host.name} ${address} ${local.port}`
     if (this.#sockets.get(key)?.isOpen())
-      return toNetworkFailure("EADDRINUSE", `${this.#protocol} ${address} port ${local.port} is in use`)
+      return createNetworkErrorResult("EADDRINUSE", `${this.#protocol} ${address} port ${local.port} is in use`)
     const isOpen = () => this.#sockets.get(key) === socket && !host.process.isDead
     const close = () => void (isOpen() && this.#sockets.delete(key))
     const socket: BoundPort<Handlers> = { host, local, on, isOpen, close }

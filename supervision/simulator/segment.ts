@@ -1,5 +1,5 @@
 import { isIPv6 } from "node:net"
-import { type SimulatedNetworkTopology, type SimulatedHost, toNetworkFailure } from "./network.ts"
+import { type SimulatedNetworkTopology, type SimulatedHost, createNetworkErrorResult } from "./network.ts"
 import type { SimulatedProcess } from "./schedule.ts"
 import type {
   CancelFunction,
@@ -78,14 +78,14 @@ export class SimulatedEthernetSegments {
       open: (at, on) => {
         const nic = listNics().find(({ index }) => index === at.interfaceIndex)
         if (nic === undefined)
-          return toNetworkFailure("ENODEV", `${host.name} has no interface with index ${at.interfaceIndex}`)
+          return createNetworkErrorResult("ENODEV", `${host.name} has no interface with index ${at.interfaceIndex}`)
         const socket: Socket = { nic, process: host.process, filter: at.frames, on, groups: new Set() }
         this.#sockets.add(socket)
         return {
           ok: true,
           value: {
             send: (frame) => {
-              if (!nic.up) return toNetworkFailure("ENETDOWN", `${nic.name} is down`)
+              if (!nic.up) return createNetworkErrorResult("ENETDOWN", `${nic.name} is down`)
               if (this.#sockets.has(socket)) this.#send(nic, frame.slice())
               return { ok: true, value: undefined }
             },

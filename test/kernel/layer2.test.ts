@@ -6,7 +6,7 @@ import { createDualStackLabService, waitForGossipConvergence } from "../../lab/a
 import { getLabNode, type Lab, startLab } from "../../lab/lab.ts"
 import { type LabHost, createLabLayout as layoutOf } from "../../lab/layout.ts"
 import { setSysctls } from "../../lab/network.ts"
-import { buildLayer2Pool } from "../../lab/objects.ts"
+import { buildPoolWithL2Advertisement } from "../../lab/objects.ts"
 import { pollUntil } from "../../lab/wait.ts"
 import { measureOutageMs, servingNodes } from "./client.ts"
 import { addVlan, bondNodes, cards, raiseVlan, setCables, shell, vlanPool } from "./wiring.ts"
@@ -46,7 +46,7 @@ test.afterEach.always((t) => {
 
 async function addService(name: string, pool: readonly string[], device: string): Promise<Service> {
   const spec = { ipAddressPools: [name], interfaces: [device] }
-  for (const object of buildLayer2Pool(name, pool))
+  for (const object of buildPoolWithL2Advertisement(name, pool))
     await lab.kube.apply(object.kind === "L2Advertisement" ? { ...object, spec } : object)
   const { ipv4, ipv6 } = await createDualStackLabService(lab, name, name)
   await sleep(announcementsMs)

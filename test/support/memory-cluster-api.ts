@@ -13,7 +13,7 @@ import type {
   KubernetesServiceEvent,
   ServiceStatusUpdateRequest,
   SilentNodeReport,
-  WatchedResourceSelection,
+  KubernetesResourcesToWatch,
   ServiceStatusWriteResult,
 } from "../../config/cluster-api.ts"
 import type {
@@ -129,7 +129,7 @@ export class MemoryClusterApi implements ClusterApi {
     }
   }
 
-  watch(wanted: WatchedResourceSelection, handlers: ClusterWatchHandlers): { stop(): void } {
+  watch(wanted: KubernetesResourcesToWatch, handlers: ClusterWatchHandlers): { stop(): void } {
     const all = [
       ...[...this.nodes.keys()].map((name) => `node ${name}`),
       "configuration",
@@ -273,7 +273,7 @@ export class MemoryClusterApi implements ClusterApi {
     watcher.handlers.synced()
   }
 
-  #configurationFor({ passwordSecrets }: WatchedResourceSelection): ConfigurationFacts {
+  #configurationFor({ passwordSecrets }: KubernetesResourcesToWatch): ConfigurationFacts {
     const { passwordSecrets: secrets, ...others } = this.configuration
     const nodes = this.nodes.size > 0 ? [...this.nodes.values()] : others.nodes
     return { ...others, nodes, ...(passwordSecrets && { passwordSecrets: secrets ?? [] }) }
@@ -301,7 +301,7 @@ function merged<T>(present: Readonly<Record<string, T>>, wanted: Readonly<Record
 }
 
 interface Watcher {
-  readonly wanted: WatchedResourceSelection
+  readonly wanted: KubernetesResourcesToWatch
   readonly handlers: ClusterWatchHandlers
   readonly dirty: Set<string>
   synced: boolean

@@ -1,5 +1,5 @@
 import { buildDesiredServiceStatus, applyPendingStatusWrite } from "../../decisions/allocation/pending-write.ts"
-import type { AllocationOutcome } from "../../decisions/allocation/outcome.ts"
+import type { AllocationDecision } from "../../decisions/allocation/outcome.ts"
 import type { ServiceFacts } from "../../config/facts.ts"
 
 /** Returns a LoadBalancer Service, by default single-stack IPv4. */
@@ -36,7 +36,7 @@ export const holding = (...addresses: string[]): Pick<ServiceFacts, "ingress"> =
 })
 
 /** Returns the Service after the decision has been written. */
-export function asWritten(facts: ServiceFacts, decision: AllocationOutcome): ServiceFacts {
+export function asWritten(facts: ServiceFacts, decision: AllocationDecision): ServiceFacts {
   const desired = buildDesiredServiceStatus(facts, facts, decision, false)
   return desired === undefined ? facts : applyPendingStatusWrite(facts, { desired })
 }

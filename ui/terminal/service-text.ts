@@ -1,4 +1,4 @@
-import { formatElapsed } from "../../common/elapsed.ts"
+import { formatElapsedTime } from "../../common/elapsed.ts"
 import type { ServiceViewModel } from "../model/view-model.ts"
 
 /** Returns the value of the STATUS column. It is `Unknown` if the speakers' status objects cannot be read. */
@@ -18,4 +18,4 @@ export const formatAnnouncingNodes = ({ layer2, bgp }: ServiceViewModel): string
 
 /** Returns the age of a Service in the largest fitting time unit, such as `41d`. */
 export const formatServiceAge = ({ createdMs }: ServiceViewModel, nowMs: number): string | undefined =>
-  createdMs === undefined ? undefined : /^\d+\D/.exec(formatElapsed(nowMs - createdMs))?.[0]
+  createdMs === undefined ? undefined : /^\d+\D/.exec(formatElapsedTime(nowMs - createdMs))?.[0]

@@ -14,7 +14,7 @@ import type { Diagnosis } from "../../diagnosis/diagnosis.ts"
 import { getObjectAt, parseJson } from "../../kubernetes/client/json.ts"
 import { authorizeDashboardRequest } from "./guard.ts"
 import { loadDashboardAssets } from "./page-files.ts"
-import type { InjectableFault, EventTimeline, ClusterViewModel, BgpSessionHistory } from "../model/view-model.ts"
+import type { LabFaultToggle, EventTimeline, ClusterViewModel, BgpSessionHistory } from "../model/view-model.ts"
 
 /** The functions that answer the requests of the dashboard's HTTP API. */
 export interface DashboardApiHandlers {
@@ -35,7 +35,7 @@ export interface DashboardApiHandlers {
   /** Returns the estimated milliseconds until a pool has no free address, for each pool whose usage is growing. */
   readonly fullInMs: () => Readonly<Record<string, number>>
   /** Injects or repairs a fault in a lab, and describes the result. */
-  readonly experiment: (wanted: InjectableFault) => Promise<string>
+  readonly experiment: (wanted: LabFaultToggle) => Promise<string>
   /** Computes the effect of applying the manifests. */
   readonly plan: (manifests: string) => ManifestChangePlan | { readonly errors: readonly ManifestFileError[] }
 }
@@ -139,7 +139,7 @@ async function handleApiRequest(
   }
 }
 
-function parseExperiment(body: string): InjectableFault {
+function parseExperiment(body: string): LabFaultToggle {
   const { target, node, isBroken } = getObjectAt(parseJson(body))
   if (
     (target !== "speaker" && target !== "link" && target !== "gossip") ||

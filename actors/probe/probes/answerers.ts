@@ -9,7 +9,7 @@ import { getIpFamily, type Ip, parseIp } from "../../../protocols/ip.ts"
 import {
   toProbeFailure,
   type ProbeNetworkInterface,
-  type ProbeContext,
+  type DiagnosticProbeContext,
   sleepOnActorClock,
   toProbeFailureFromErrno,
   toProbeSuccess,
@@ -19,7 +19,7 @@ import {
 import {
   type NeighborResolver,
   openNeighborResolver,
-  findSourceAddress,
+  findOwnAddressInSameSubnet,
   type SentNeighborRequest,
 } from "../resolver.ts"
 import { findLeaderAddress, selectProbeInterfaces } from "../segments.ts"
@@ -30,21 +30,23 @@ const proxyDelayMs = 850
 const promptMs = 20
 const replyTimeoutMs = 400
 
-const results = new WeakMap<ProbeContext, Promise<ProbeResult<readonly NeighborResolutionObservation[]>>>()
+const results = new WeakMap<DiagnosticProbeContext, Promise<ProbeResult<readonly NeighborResolutionObservation[]>>>()
 
 /**
  * Finds the hosts that answer ARP or NDP for the Service's addresses. If an address works, this takes one request per segment.
- * The result is cached for each `ProbeContext`, so that `probePortsViaLayer2` does not repeat the requests.
+ * The result is cached for each `DiagnosticProbeContext`, so that `probePortsViaLayer2` does not repeat the requests.
  */
 export function probeAddressResolution(
-  context: ProbeContext,
+  context: DiagnosticProbeContext,
 ): Promise<ProbeResult<readonly NeighborResolutionObservation[]>> {
   const result = results.get(context) ?? probeAll(context)
   results.set(context, result)
   return result
 }
 
-async function probeAll(context: ProbeContext): Promise<ProbeResult<readonly NeighborResolutionObservation[]>> {
+async function probeAll(
+  context: DiagnosticProbeContext,
+): Promise<ProbeResult<readonly NeighborResolutionObservation[]>> {
   const { addresses, leader } = context.subject
   // The announcing node must not probe its own address. It would treat any reply as an address conflict (RFC 5227 §2.4).
   if (leader?.isThisNode === true)
@@ -71,7 +73,7 @@ async function probeLink(
   link: ProbeNetworkInterface,
   address: Ip,
   resolver: NeighborResolver,
-  { subject: { leader }, environment }: ProbeContext,
+  { subject: { leader }, environment }: DiagnosticProbeContext,
 ): Promise<NeighborResolutionObservation> {
   async function collect(
     target: Ip,
@@ -88,7 +90,7 @@ async function probeLink(
 
   // Give the first request a sender IP address, as a client would. Hosts with proxy ARP ignore requests without one.
   const first = await collect(address, await resolver.request(address, undefined, true), proxyDelayMs)
-  const isInSubnet = findSourceAddress(link, address) !== undefined
+  const isInSubnet = findOwnAddressInSameSubnet(link, address) !== undefined
   const common = { address, interface: link.name, ownMac: formatMac(link.mac), isInSubnet }
   // Ignore late replies from the announcing node, because they may answer an unrelated ARP or NDP request from this node.
   const replies = first.replies.filter(({ mac, afterMs }) => afterMs < promptMs || !leader?.macs.includes(mac))

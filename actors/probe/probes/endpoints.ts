@@ -1,11 +1,11 @@
 import type {
-  ConnectionAttempt,
+  ConnectionProbeResult,
   EndpointConnectionResult,
   EndpointsObservation,
   ProbeResult,
 } from "../../../diagnosis/observations.ts"
 import type { NetworkError, ActorEnvironment } from "../../../supervision/environment.ts"
-import { toProbeFailure, type ProbeContext, toProbeSuccess, roundMs } from "../context.ts"
+import { toProbeFailure, type DiagnosticProbeContext, toProbeSuccess, roundMs } from "../context.ts"
 import type { EndpointProbeTarget } from "../messages.ts"
 
 /** The timeout for each of the two TCP connection attempts. Reconnecting is faster than the kernel's SYN retransmission (1 s). */
@@ -15,7 +15,7 @@ const attemptTimeoutMs = 500
 export async function probeEndpoints({
   environment,
   subject,
-}: ProbeContext): Promise<ProbeResult<EndpointsObservation>> {
+}: DiagnosticProbeContext): Promise<ProbeResult<EndpointsObservation>> {
   const { endpoints, omittedEndpoints } = subject
   if (!subject.ports.some(({ protocol }) => protocol === "TCP"))
     return toProbeFailure("not-applicable", "the Service has no TCP port")
@@ -32,10 +32,10 @@ export async function probeEndpoints({
 function connect(
   { network, clock, timers }: ActorEnvironment,
   { address, port }: EndpointProbeTarget,
-): Promise<ConnectionAttempt> {
+): Promise<ConnectionProbeResult> {
   const fromMs = clock.monotonicMs()
   return new Promise((resolve) => {
-    const end = (outcome: Pick<ConnectionAttempt, "outcome" | "unreachable">) => {
+    const end = (outcome: Pick<ConnectionProbeResult, "outcome" | "unreachable">) => {
       cancel()
       resolve({ ...outcome, afterMs: roundMs(clock.monotonicMs() - fromMs) })
       connection.destroy()
@@ -53,7 +53,7 @@ function connect(
   })
 }
 
-function classifyConnectError(error: NetworkError | undefined): Pick<ConnectionAttempt, "outcome" | "unreachable"> {
+function classifyConnectError(error: NetworkError | undefined): Pick<ConnectionProbeResult, "outcome" | "unreachable"> {
   if (error === undefined) return { outcome: "accepted" }
   if (error.code === "ECONNREFUSED" || error.code === "ECONNRESET") return { outcome: "refused" }
   if (error.code === "ETIMEDOUT") return { outcome: "silent" }

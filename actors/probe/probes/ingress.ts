@@ -5,11 +5,11 @@ import { probePorts } from "../handshakes.ts"
 import {
   toProbeFailure,
   type ProbeNetworkInterface,
-  type ProbeContext,
+  type DiagnosticProbeContext,
   toProbeSuccess,
   combineProbeResults,
 } from "../context.ts"
-import { openNeighborResolver, findSourceAddress } from "../resolver.ts"
+import { openNeighborResolver, findOwnAddressInSameSubnet } from "../resolver.ts"
 import { resolveNextHopMac, findNextHopToBgpPeer, selectSourceAddress } from "../router-path.ts"
 import { probeAddressResolution } from "./answerers.ts"
 
@@ -22,7 +22,9 @@ interface NextHop {
 }
 
 /** Probes each port of the Service through each MAC that answers ARP or NDP, because a client may cache any of them. */
-export async function probePortsViaLayer2(context: ProbeContext): Promise<ProbeResult<readonly PortProbeResult[]>> {
+export async function probePortsViaLayer2(
+  context: DiagnosticProbeContext,
+): Promise<ProbeResult<readonly PortProbeResult[]>> {
   const answerers = await probeAddressResolution(context)
   if (!("observation" in answerers)) return answerers
   const nextHops = answerers.observation.flatMap((answer): NextHop[] => {
@@ -39,7 +41,9 @@ export async function probePortsViaLayer2(context: ProbeContext): Promise<ProbeR
  * Probes each port of the Service directly on one node that announces it by BGP. A probe through a router with ECMP could reach
  * any of the announcing nodes.
  */
-export async function probePortsViaBgpNextHop(context: ProbeContext): Promise<ProbeResult<readonly PortProbeResult[]>> {
+export async function probePortsViaBgpNextHop(
+  context: DiagnosticProbeContext,
+): Promise<ProbeResult<readonly PortProbeResult[]>> {
   const { sessions, nextHopAddresses, addresses } = context.subject
   // Probe only through the interfaces of BGP sessions. Other interfaces carry no client traffic and may drop the probe.
   const links = sessions
@@ -48,7 +52,7 @@ export async function probePortsViaBgpNextHop(context: ProbeContext): Promise<Pr
   const [path] = nextHopAddresses
     .flatMap((text) => parseIp(text) ?? [])
     .flatMap((peer) =>
-      links.filter((link) => findSourceAddress(link, peer) !== undefined).map((link) => ({ link, peer })),
+      links.filter((link) => findOwnAddressInSameSubnet(link, peer) !== undefined).map((link) => ({ link, peer })),
     )
   if (path === undefined)
     return toProbeFailure(
@@ -66,7 +70,7 @@ export async function probePortsViaBgpNextHop(context: ProbeContext): Promise<Pr
 
 async function probeThrough(
   nextHops: readonly NextHop[],
-  context: ProbeContext,
+  context: DiagnosticProbeContext,
 ): Promise<ProbeResult<readonly PortProbeResult[]>> {
   const probes = nextHops.map(async ({ address, link, mac }): Promise<ProbeResult<readonly PortProbeResult[]>> => {
     const source = selectSourceAddress(link, getIpFamily(address), address)

@@ -2,19 +2,19 @@ import type {
   ObservedInterface,
   InterfacesObservation,
   ProbeResult,
-  ObservedNeighbor,
+  ObservedNeighborCacheEntry,
 } from "../../../diagnosis/observations.ts"
 import { formatMac } from "../../../protocols/ethernet/mac.ts"
 import { omitUndefined } from "../../../common/omit-undefined.ts"
 import { parseIp } from "../../../protocols/ip.ts"
 import {
   type ProbeNetworkInterface,
-  type ProbeContext,
+  type DiagnosticProbeContext,
   toProbeFailureFromErrno,
   toProbeSuccess,
   maxNeighborEntriesToRead,
 } from "../context.ts"
-import { findSourceAddress } from "../resolver.ts"
+import { findOwnAddressInSameSubnet } from "../resolver.ts"
 
 const maxInterfaces = 32
 /** The maximum number of addresses reported per interface. In IPVS mode, one interface has all Service addresses. */
@@ -22,12 +22,13 @@ const maxAddresses = 32
 const maxNeighbors = 1_000
 
 /** Reads the settings and neighbor entries of the interfaces that may carry the Service's traffic. */
-export function probeInterfaces({ host, links, subject }: ProbeContext): ProbeResult<InterfacesObservation> {
+export function probeInterfaces({ host, links, subject }: DiagnosticProbeContext): ProbeResult<InterfacesObservation> {
   const own = new Set(subject.addresses)
   const ips = subject.addresses.flatMap((text) => parseIp(text) ?? [])
   const relevant = links.filter(
     (link) =>
-      subject.leader?.interfaces?.includes(link.name) || ips.some((ip) => findSourceAddress(link, ip) !== undefined),
+      subject.leader?.interfaces?.includes(link.name) ||
+      ips.some((ip) => findOwnAddressInSameSubnet(link, ip) !== undefined),
   )
   const reported = [...new Set([...relevant, ...links.filter(({ canAnnounce }) => canAnnounce)])].slice(
     0,
@@ -47,7 +48,7 @@ export function probeInterfaces({ host, links, subject }: ProbeContext): ProbeRe
   const neighbors = host.neighbors(maxNeighborEntriesToRead)
   if (!neighbors.ok) return toProbeFailureFromErrno(neighbors.error)
   const names = new Map(reported.map(({ index, name }) => [index, name]))
-  const entries = neighbors.value.flatMap(({ address, interfaceIndex, mac, state }): ObservedNeighbor[] => {
+  const entries = neighbors.value.flatMap(({ address, interfaceIndex, mac, state }): ObservedNeighborCacheEntry[] => {
     const name = names.get(interfaceIndex)
     // NOARP entries are multicast and loopback addresses.
     return name === undefined || state === "noarp" ? [] : [{ address, interface: name, mac: formatMac(mac), state }]

@@ -10,7 +10,7 @@ import type { HostRoutingTableEntry } from "../../../supervision/environment.ts"
 import {
   toProbeFailure,
   type ProbeNetworkInterface,
-  type ProbeContext,
+  type DiagnosticProbeContext,
   sleepOnActorClock,
   toProbeFailureFromErrno,
   toProbeSuccess,
@@ -31,7 +31,7 @@ export async function probeReturnPath({
   host,
   links,
   subject,
-}: ProbeContext): Promise<ProbeResult<ReturnPathObservation>> {
+}: DiagnosticProbeContext): Promise<ProbeResult<ReturnPathObservation>> {
   if (subject.addresses.every((address) => address.includes(":")))
     return toProbeFailure("not-applicable", "rp_filter applies only to IPv4, and the Service has no IPv4 address")
   const before = host.tcpCounters().get(dropCounter) ?? 0
@@ -64,7 +64,7 @@ export async function probeReturnPath({
 /** Returns true for a link that can announce by layer 2 or that carries a BGP session. */
 const isIngressLink = (
   { canAnnounce, addresses }: ProbeNetworkInterface,
-  { sessions }: ProbeContext["subject"],
+  { sessions }: DiagnosticProbeContext["subject"],
 ): boolean =>
   canAnnounce || sessions.some(({ transport }) => addresses.some(({ address }) => address === transport.local?.address))
 
@@ -72,7 +72,7 @@ function listSourceRoutes(
   routes: readonly HostRoutingTableEntry[],
   names: ReadonlyMap<number, string>,
   own: ReadonlySet<string>,
-  checkReversePath: (from: string) => ReturnType<ProbeContext["host"]["accepts"]>,
+  checkReversePath: (from: string) => ReturnType<DiagnosticProbeContext["host"]["accepts"]>,
 ): readonly ReturnRouteForPrefix[] {
   // The kernel lists the routes to a prefix by ascending metric. Reverse them, so that the Map keeps the preferred one.
   const known = new Map(routes.toReversed().map((route) => [route.prefix, route]))

@@ -3,14 +3,14 @@ import { formatMac } from "../../../protocols/ethernet/mac.ts"
 import { getIpFamily, parseIp } from "../../../protocols/ip.ts"
 import type { BgpSessionReport } from "../../session/messages.ts"
 import { probePortsWithRetry } from "./ingress.ts"
-import { toProbeFailure, type ProbeContext, toProbeSuccess, combineProbeResults } from "../context.ts"
+import { toProbeFailure, type DiagnosticProbeContext, toProbeSuccess, combineProbeResults } from "../context.ts"
 import { resolveNextHopMac, findNextHopToBgpPeer, selectSourceAddress } from "../router-path.ts"
 
 const maxRouters = 16
 
 /** Probes each port of the Service through each BGP peer. A router may keep a session up and still reject its routes. */
 export async function probePortsViaBgpPeers(
-  context: ProbeContext,
+  context: DiagnosticProbeContext,
 ): Promise<ProbeResult<readonly RouterPortProbeResult[]>> {
   const sessions = context.subject.sessions.filter(({ state }) => state === "established")
   if (sessions.length === 0) return toProbeFailure("not-applicable", "this node has no established BGP session")
@@ -18,7 +18,7 @@ export async function probePortsViaBgpPeers(
 }
 
 async function probeRouter(
-  context: ProbeContext,
+  context: DiagnosticProbeContext,
   session: BgpSessionReport,
 ): Promise<ProbeResult<readonly RouterPortProbeResult[]>> {
   const path = findNextHopToBgpPeer(session, context)

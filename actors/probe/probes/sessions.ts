@@ -1,5 +1,5 @@
 import type {
-  ConnectionAttempt,
+  ConnectionProbeResult,
   ProbeResult,
   BgpConnectionAttempts,
   ObservedBgpSession,
@@ -13,26 +13,26 @@ import { openHandshakeProber, type HandshakeProbeTarget } from "../handshakes.ts
 import {
   toProbeFailure,
   type ProbeNetworkInterface,
-  type ProbeContext,
+  type DiagnosticProbeContext,
   toProbeFailureFromErrno,
   toProbeSuccess,
 } from "../context.ts"
 import { resolveNextHopMac, findNextHopToBgpPeer, type NextHopToBgpPeer, selectSourceAddress } from "../router-path.ts"
-import { findAddressPairWithoutBgpNeighbor, type SourceDestinationPair } from "../alternate-source.ts"
+import { findAlternateBgpProbeAddresses, type SourceAndDestinationIps } from "../alternate-source.ts"
 
 const maxSessions = 16
 /** A port on which routers do not listen. */
 const closedPort = 1790
 
 /** Reports each BGP session, and probes the peers of those that are down. */
-export async function probeBgpSessions(context: ProbeContext): Promise<ProbeResult<BgpSessionsObservation>> {
+export async function probeBgpSessions(context: DiagnosticProbeContext): Promise<ProbeResult<BgpSessionsObservation>> {
   const { sessions } = context.subject
   if (sessions.length === 0) return toProbeFailure("not-applicable", "this node has no BGP peer")
   const observed = await Promise.all(sessions.slice(0, maxSessions).map((session) => probeSession(session, context)))
   return toProbeSuccess({ sessions: observed })
 }
 
-async function probeSession(session: BgpSessionReport, context: ProbeContext): Promise<ObservedBgpSession> {
+async function probeSession(session: BgpSessionReport, context: DiagnosticProbeContext): Promise<ObservedBgpSession> {
   const { name, address, port, state, sinceMs, lostMs, passwordChangedMs, lastError, transport } = session
   return omitUndefined({
     peer: name,
@@ -53,7 +53,7 @@ async function probeSession(session: BgpSessionReport, context: ProbeContext): P
 async function probePeer(
   path: ProbeResult<NextHopToBgpPeer>,
   port: number,
-  context: ProbeContext,
+  context: DiagnosticProbeContext,
 ): Promise<BgpConnectionAttempts> {
   const failAll = (reason: ProbeResult<never>): BgpConnectionAttempts => ({
     unsigned: reason,
@@ -69,22 +69,20 @@ async function probePeer(
     return failAll(
       toProbeFailure("not-known", `interface ${link.name} has no source address from which to probe the BGP peer`),
     )
-  const tryPort = (from: SourceDestinationPair, destinationPort: number) =>
+  const tryPort = (from: SourceAndDestinationIps, destinationPort: number) =>
     tryHandshake(link, { ...from, port: destinationPort, mac: mac.observation }, context.environment)
   const [unsigned, toClosedPort, fromOtherAddress] = await Promise.all([
     tryPort({ source, destination: peer }, port),
     tryPort({ source, destination: peer }, closedPort),
-    findAddressPairWithoutBgpNeighbor(path.observation, { source, mac: mac.observation }, context).then(
-      async (pair) => {
-        if (pair === undefined)
-          return toProbeFailure(
-            "not-applicable",
-            "this node has no second source address from which to test the connection to the BGP peer",
-          )
-        const result = await tryPort(pair, port)
-        return "observation" in result ? toProbeSuccess({ ...result.observation, from: pair.source }) : result
-      },
-    ),
+    findAlternateBgpProbeAddresses(path.observation, { source, mac: mac.observation }, context).then(async (pair) => {
+      if (pair === undefined)
+        return toProbeFailure(
+          "not-applicable",
+          "this node has no second source address from which to test the connection to the BGP peer",
+        )
+      const result = await tryPort(pair, port)
+      return "observation" in result ? toProbeSuccess({ ...result.observation, from: pair.source }) : result
+    }),
   ])
   return {
     unsigned,
@@ -98,7 +96,7 @@ async function tryHandshake(
   link: ProbeNetworkInterface,
   target: HandshakeProbeTarget,
   environment: ActorEnvironment,
-): Promise<ProbeResult<ConnectionAttempt>> {
+): Promise<ProbeResult<ConnectionProbeResult>> {
   const handshakes = openHandshakeProber(link, getIpFamily(target.destination), environment)
   if (!handshakes.ok) return toProbeFailureFromErrno(handshakes.error)
   const { mac: _, outcome, ...rest } = await handshakes.value.probe(target)

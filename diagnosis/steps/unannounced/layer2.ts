@@ -6,7 +6,7 @@ import type { AnnouncementVerdict } from "../../../decisions/announcement/servic
 import type { DiagnosisFinding } from "../../diagnosis.ts"
 import type { DiagnosisInput } from "../../input.ts"
 import { formatList } from "../../text.ts"
-import { describeMissingInterface } from "../interfaces.ts"
+import { buildMissingInterfaceFinding } from "../interfaces.ts"
 import { explainIneligibleNodes } from "./nodes.ts"
 import { listLayer2AnnouncementReasons } from "./reasons.ts"
 
@@ -20,7 +20,7 @@ export function explainMissingInterface(input: DiagnosisInput): Omit<DiagnosisFi
   if (found === undefined) return undefined
   const { node, missing } = found
   return {
-    ...describeMissingInterface(input, node, missing),
+    ...buildMissingInterfaceFinding(input, node, missing),
     measured: `${node} is elected but cannot answer ARP or NDP requests`,
   }
 }

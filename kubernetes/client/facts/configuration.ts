@@ -11,7 +11,7 @@ import { type ApiResourceCollection, metallbCollection } from "../collections.ts
 import type { Informer } from "../informer.ts"
 import type { JsonObject } from "../json.ts"
 import type { ApiClientLogger } from "../log.ts"
-import { toResourceFacts } from "./resource.ts"
+import { parseConfigurationResource } from "./resource.ts"
 
 /** Returns the API collections of MetalLB's configuration resources. The keys match the fields of `ConfigurationFacts`. */
 export const configurationCollections = (namespace: string) =>
@@ -36,7 +36,7 @@ export type ConfigurationInformers = { readonly [K in keyof Resources]: Informer
  */
 export function createCustomResourceParser({ kind }: ApiResourceCollection<ConfigurationKind>, log: ApiClientLogger) {
   return (object: JsonObject, previous: ResourceFacts | undefined): ResourceFacts | undefined => {
-    const facts = toResourceFacts(object, kind)
+    const facts = parseConfigurationResource(object, kind)
     if (facts.ok) return facts.value
     for (const { path, rule } of facts.error.slice(0, 10))
       log.error(

@@ -11,7 +11,7 @@ import { type JsonObject, getObjectAt, asStringMap, asString } from "../json.ts"
  * Extracts the fields that Troupe uses from a custom resource. Validates `spec` against Troupe's schema, because the installed
  * CRD may differ. Never throws.
  */
-export function toResourceFacts(
+export function parseConfigurationResource(
   object: JsonObject,
   kind: ConfigurationKind,
 ):

@@ -26,7 +26,7 @@ test("real speakers and a real router behave as explain and plan predict", async
   t.timeout(300_000)
   const lab = await startLab(createLabLayout(`plan${process.pid}`, 3), { report: (line) => t.log(line) })
   try {
-    await actions.applyLabPoolsAndPeer(lab)
+    await actions.applyLabMetalLbResources(lab)
     await actions.waitForGossipConvergence(lab)
     const web = await actions.createLabService(lab, "web")
     const shop = await actions.createLabService(lab, "shop", "routed")

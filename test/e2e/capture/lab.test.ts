@@ -2,7 +2,7 @@ import { spawnSync } from "node:child_process"
 import fs from "node:fs"
 import {
   createLabService,
-  applyLabPoolsAndPeer,
+  applyLabMetalLbResources,
   waitForArpReply,
   waitForGossipConvergence,
 } from "../../../lab/actions.ts"
@@ -17,7 +17,7 @@ live("capture records an ARP request and reply on the announcing node, and BGP m
   t.timeout(180_000)
   const lab = await startLab(createLabLayout(`capture-${process.pid}`, 2), { report: () => undefined })
   t.teardown(() => lab.stop())
-  await applyLabPoolsAndPeer(lab)
+  await applyLabMetalLbResources(lab)
   const ip = await createLabService(lab, "web")
   await waitForGossipConvergence(lab)
   const leader = await waitForArpReply(lab, ip)

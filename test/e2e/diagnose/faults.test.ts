@@ -20,7 +20,7 @@ test("diagnose names each injected fault", async (t) => {
   t.timeout(300_000)
   const lab = await startLab(createLabLayout(`diagnose${process.pid}`, 3), { report: (line) => t.log(line) })
   try {
-    await actions.applyLabPoolsAndPeer(lab)
+    await actions.applyLabMetalLbResources(lab)
     await actions.waitForGossipConvergence(lab)
     const web = await actions.createLabService(lab, "web")
     const shop = await actions.createLabService(lab, "shop", "routed")

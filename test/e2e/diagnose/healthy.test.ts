@@ -8,8 +8,8 @@ import type { LabKubernetesObject } from "../../../lab/kube.ts"
 import { type Lab, startLab } from "../../../lab/lab.ts"
 import { getLabDebugSocketPath } from "../../../admin/connect/local-labs.ts"
 import { createLabLayout } from "../../../lab/layout.ts"
-import { buildLayer2Pool, buildLabServiceManifest, labInstallNamespace } from "../../../lab/objects.ts"
-import { runIpBatch, runProgram } from "../../../lab/run.ts"
+import { buildPoolWithL2Advertisement, buildLabServiceManifest, labInstallNamespace } from "../../../lab/objects.ts"
+import { runIpCommandsInNamespace, runProgram } from "../../../lab/run.ts"
 import { pollUntil } from "../../../lab/wait.ts"
 import { podGateway } from "../../support/cli/pod-gateway.ts"
 import { kubeconfig, temporaryDirectory } from "../../support/kubernetes/client/fake-api.ts"
@@ -25,7 +25,7 @@ test("diagnose raises no alarm on a healthy single node", async (t) => {
   t.timeout(60_000)
   const lab = await startLab(createLabLayout(`alone${process.pid}`, 1), { report: (line) => t.log(line) })
   try {
-    await actions.applyLabPoolsAndPeer(lab)
+    await actions.applyLabMetalLbResources(lab)
     await actions.waitForArpReply(lab, await actions.createLabService(lab, "web"))
     await actions.waitForBgpRoute(lab, `${await actions.createLabService(lab, "shop", "routed")}/32`, ["node-1"])
     await isQuiet(t, lab, 2)
@@ -38,7 +38,7 @@ test("diagnose raises no alarm for varied Services on three nodes, before and af
   t.timeout(180_000)
   const lab = await startLab(createLabLayout(`healthy${process.pid}`, 3), { report: (line) => t.log(line) })
   try {
-    await actions.applyLabPoolsAndPeer(lab)
+    await actions.applyLabMetalLbResources(lab)
     await actions.waitForGossipConvergence(lab)
     const web = await actions.createLabService(lab, "web")
     const shop = await actions.createLabService(lab, "shop", "routed")
@@ -65,8 +65,8 @@ test("diagnose raises no alarm for varied Services on three nodes, before and af
 
     const routes = Array.from({ length: 231 }, (_, i) => `route replace local 192.0.2.${20 + i} dev lo`)
     const ours = routes.filter((route) => !route.includes(lab.layout.client.address))
-    for (const { namespace } of lab.layout.nodes) await runIpBatch(namespace, ours)
-    for (const object of buildLayer2Pool("wide", wide)) await lab.kube.apply(object)
+    for (const { namespace } of lab.layout.nodes) await runIpCommandsInNamespace(namespace, ours)
+    for (const object of buildPoolWithL2Advertisement("wide", wide)) await lab.kube.apply(object)
     await Promise.all(
       Array.from({ length: 42 - all }, (_, i) => lab.kube.apply(buildLabServiceManifest(`many-${i}`, "wide"))),
     )

@@ -19,7 +19,7 @@ test("each reported fault gets the right verdict in the first run", async (t) =>
   t.timeout(240_000)
   const lab = await startLab(createLabLayout(`reported${process.pid}`, 3), { report: () => undefined })
   t.teardown(() => lab.stop())
-  await actions.applyLabPoolsAndPeer(lab)
+  await actions.applyLabMetalLbResources(lab)
   await actions.waitForGossipConvergence(lab)
   const faults = Object.entries(reportedFaults(lab.layout))
   t.true(faults.filter(([, { report }]) => report !== undefined).length >= 20)

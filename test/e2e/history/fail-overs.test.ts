@@ -5,7 +5,7 @@ import type { HistoryEntryWithSource } from "../../../actors/history/merge.ts"
 import { reconstructStateFromHistory } from "../../../actors/history/historical-state.ts"
 import { debugStatus } from "../../support/lab/speaker-status.ts"
 import { monotonicMs, type Prober, probe } from "../../support/lab/arp-watch.ts"
-import { createLabService, applyLabPoolsAndPeer } from "../../../lab/actions.ts"
+import { createLabService, applyLabMetalLbResources } from "../../../lab/actions.ts"
 import { type Lab, startLab } from "../../../lab/lab.ts"
 import { createLabLayout } from "../../../lab/layout.ts"
 import { pollUntil } from "../../../lab/wait.ts"
@@ -17,7 +17,7 @@ live("the history records the node and time of three fail-overs, and survives ki
   t.timeout(300_000)
   const lab = await startLab(createLabLayout(`history-${process.pid}`, 3), { report: () => undefined })
   t.teardown(() => lab.stop())
-  await applyLabPoolsAndPeer(lab)
+  await applyLabMetalLbResources(lab)
   const ip = await createLabService(lab, "web")
   const client = probe(lab, ip)
   t.teardown(() => client.stop())

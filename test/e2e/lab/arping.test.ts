@@ -11,7 +11,7 @@ test("arping gets exactly one MAC for each address; after kill -9 of the leader'
   t.timeout(180_000)
   const lab = await startLab(createLabLayout(`arping${process.pid}`, 3), { report: () => undefined })
   try {
-    await actions.applyLabPoolsAndPeer(lab)
+    await actions.applyLabMetalLbResources(lab)
     await actions.waitForGossipConvergence(lab)
     const leaders = new Map<string, string>()
     for (const name of ["web", "mail", "files"]) {

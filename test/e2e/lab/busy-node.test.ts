@@ -5,7 +5,7 @@ import { setTimeout } from "node:timers/promises"
 import {
   createLabService,
   waitForHttpResponse,
-  applyLabPoolsAndPeer,
+  applyLabMetalLbResources,
   waitForGossipConvergence,
 } from "../../../lab/actions.ts"
 import { startLab } from "../../../lab/lab.ts"
@@ -35,7 +35,7 @@ test("three speakers and two busy programs share one CPU without starvation", as
   const hogs: ChildProcess[] = []
   const lab = await startLab(createLabLayout(`busy-${process.pid}`, 3), { report: () => undefined })
   try {
-    await applyLabPoolsAndPeer(lab)
+    await applyLabMetalLbResources(lab)
     const ip = await createLabService(lab, "web")
     await waitForGossipConvergence(lab)
     await waitForHttpResponse(lab, ip)

@@ -17,7 +17,7 @@ test("a lab's archive has the daemons' status, their logs, and the host's state"
   t.teardown(() => fs.rmSync(directory, { recursive: true }))
   const lab = await startLab(createLabLayout(name, 1), { report: (line) => t.log(line) })
   try {
-    await actions.applyLabPoolsAndPeer(lab)
+    await actions.applyLabMetalLbResources(lab)
     const web = await actions.createLabService(lab, "web")
     t.is(await actions.waitForArpReply(lab, web), "node-1")
     const file = path.join(directory, "lab.tar.gz")

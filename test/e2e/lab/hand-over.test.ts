@@ -3,7 +3,7 @@ import { load } from "../../support/lab/load.ts"
 import { requestDrain, fetchSpeakerStatus } from "../../../admin/connect/debug-client.ts"
 import {
   createLabService,
-  applyLabPoolsAndPeer,
+  applyLabMetalLbResources,
   waitForArpReply,
   waitForBgpRoute,
   waitForGossipConvergence,
@@ -20,7 +20,7 @@ test("no new request is lost under load when the leader is drained and its succe
   t.timeout(240_000)
   const lab = await startLab(createLabLayout(`handover${process.pid}`, 3), { report: () => undefined })
   try {
-    await applyLabPoolsAndPeer(lab)
+    await applyLabMetalLbResources(lab)
     const [ip, routed] = [await createLabService(lab, "web"), `${await createLabService(lab, "routed", "routed")}/32`]
     await waitForGossipConvergence(lab)
     const leader = await waitForArpReply(lab, ip)

@@ -3,9 +3,9 @@ import * as actions from "../../../lab/actions.ts"
 import { type Lab, startLab } from "../../../lab/lab.ts"
 import { getLabDebugSocketPath } from "../../../admin/connect/local-labs.ts"
 import { type LabHost, createLabLayout } from "../../../lab/layout.ts"
-import { speakerSelector, labInstallNamespace } from "../../../lab/objects.ts"
+import { speakerPodLabelSelector, labInstallNamespace } from "../../../lab/objects.ts"
 import type { SupervisedProgram } from "../../../lab/processes.ts"
-import { runIpBatch, runProgram } from "../../../lab/run.ts"
+import { runIpCommandsInNamespace, runProgram } from "../../../lab/run.ts"
 import { pollUntil } from "../../../lab/wait.ts"
 import { labTest } from "../../support/lab/support.ts"
 
@@ -118,13 +118,13 @@ async function answersFor({ layout }: Lab, ip: string, macs: ReadonlyMap<string,
 /** Adds `eth1` to the client and to each node. */
 async function addSecondSegment({ layout }: Lab): Promise<void> {
   const { namespace } = layout.switch
-  await runIpBatch(namespace, ["link add lan2 type bridge stp_state 0", "link set lan2 up"])
+  await runIpCommandsInNamespace(namespace, ["link add lan2 type bridge stp_state 0", "link set lan2 up"])
   for (const [i, host] of [layout.client, ...layout.nodes].entries()) {
-    await runIpBatch(namespace, [
+    await runIpCommandsInNamespace(namespace, [
       `link add ${host.name}-2 type veth peer name eth1 netns ${host.namespace}`,
       `link set ${host.name}-2 master lan2 up`,
     ])
-    await runIpBatch(host.namespace, [`addr add 203.0.113.${65 + i}/26 dev eth1`, "link set eth1 up"])
+    await runIpCommandsInNamespace(host.namespace, [`addr add 203.0.113.${65 + i}/26 dev eth1`, "link set eth1 up"])
   }
 }
 
@@ -165,7 +165,7 @@ function metallbSpeaker({ layout }: Lab, { name, namespace, address }: LabHost, 
       `--node-name=${name}`,
       `--pod-name=speaker-${name}`,
       `--ml-bindaddr=${address}`,
-      `--ml-labels=${speakerSelector}`,
+      `--ml-labels=${speakerPodLabelSelector}`,
       "--port=0",
     ],
   }

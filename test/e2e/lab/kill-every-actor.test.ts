@@ -15,7 +15,7 @@ test("killing any actor or thread leaves every address where it was and traffic 
   t.timeout(400_000)
   const lab = await startLab(createLabLayout(`kill${process.pid}`, 3), { report: (line) => t.log(line) })
   try {
-    await actions.applyLabPoolsAndPeer(lab)
+    await actions.applyLabMetalLbResources(lab)
     await actions.waitForGossipConvergence(lab)
     const web = await actions.createLabService(lab, "web")
     const { ipv4: shop, ipv6: shop6 } = await actions.createDualStackLabService(lab, "shop", "routed")

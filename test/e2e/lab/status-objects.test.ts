@@ -11,7 +11,7 @@ test("status objects match the network, also after the leader is killed", async 
   t.timeout(240_000)
   const lab = await startLab(createLabLayout(`status${process.pid}`, 3), { report: (line) => t.log(line) })
   try {
-    await actions.applyLabPoolsAndPeer(lab)
+    await actions.applyLabMetalLbResources(lab)
     await actions.waitForGossipConvergence(lab)
     const web = await actions.createLabService(lab, "web")
     const shop = await actions.createLabService(lab, "shop", "routed")

@@ -4,7 +4,7 @@ import * as actions from "../../../lab/actions.ts"
 import { createFaultInjector } from "../../../lab/experiments.ts"
 import { type Lab, startLab } from "../../../lab/lab.ts"
 import { createLabLayout } from "../../../lab/layout.ts"
-import { buildLayer2Pool, labInstallNamespace } from "../../../lab/objects.ts"
+import { buildPoolWithL2Advertisement, labInstallNamespace } from "../../../lab/objects.ts"
 import { getServiceIps } from "../../../lab/observe.ts"
 import { pollUntil } from "../../../lab/wait.ts"
 import { runDashboard } from "../../../ui/web/run.ts"
@@ -24,7 +24,7 @@ test("the page shows an address move with its history, explains a Service, and f
     startBrowser(),
   ])
   try {
-    await actions.applyLabPoolsAndPeer(lab)
+    await actions.applyLabMetalLbResources(lab)
     await actions.waitForGossipConvergence(lab)
     const { ipv4 } = await actions.createDualStackLabService(lab, "web")
     for (const other of ["api", "mail"]) await actions.createDualStackLabService(lab, other)
@@ -81,7 +81,10 @@ test("the page shows an address move with its history, explains a Service, and f
     await screenshot(page, "dashboard-timeline")
 
     await page.keyboard.press("6")
-    const change = buildLayer2Pool("segment", ["192.0.2.201-192.0.2.219", "2001:db8:1::200-2001:db8:1::21f"])
+    const change = buildPoolWithL2Advertisement("segment", [
+      "192.0.2.201-192.0.2.219",
+      "2001:db8:1::200-2001:db8:1::21f",
+    ])
     await drop(page, change.map((object) => stringify(object)).join("---\n"))
     await page.getByText("1 Service would change").waitFor()
     t.deepEqual(await accessibilityViolations(page), [])

@@ -20,7 +20,7 @@ test("each probe gives the right result in a healthy cluster and with a fault", 
   const options = { speakerFlags: ["--layer2-liveness=false"] }
   const lab = await startLab(createLabLayout(`probe${process.pid}`, 3), { report: () => undefined }, options)
   try {
-    await actions.applyLabPoolsAndPeer(lab)
+    await actions.applyLabMetalLbResources(lab)
     await actions.waitForGossipConvergence(lab)
     const { ipv4: web, ipv6: web6 } = await actions.createDualStackLabService(lab, "web", "segment")
     const shop = await actions.createLabService(lab, "shop", "routed")

@@ -3,11 +3,11 @@ import http from "node:http"
 import fs from "node:fs"
 import test from "ava"
 import type { SpeakerStatus } from "../../../actors/announcer/messages.ts"
-import { createLabService, applyLabPoolsAndPeer } from "../../../lab/actions.ts"
+import { createLabService, applyLabMetalLbResources } from "../../../lab/actions.ts"
 import { type Lab, startLab } from "../../../lab/lab.ts"
 import { getLabDebugSocketPath } from "../../../admin/connect/local-labs.ts"
 import { createLabLayout } from "../../../lab/layout.ts"
-import { runIpBatch } from "../../../lab/run.ts"
+import { runIpCommandsInNamespace } from "../../../lab/run.ts"
 import { pollUntil } from "../../../lab/wait.ts"
 import { labTest } from "../../support/lab/support.ts"
 import { RedisServer } from "../../support/witness/redis-server.ts"
@@ -51,7 +51,7 @@ live("in a partition both nodes announce and Events name them, and one is left a
   const speakerFlags = [`--witness=${redis.url}`, `--witness-password-file=${password}`, "--witness-prefix=lab:"]
   const it = await startLab(createLabLayout(`witness-${process.pid}`, 3), { report: () => undefined }, { speakerFlags })
   lab = it
-  await applyLabPoolsAndPeer(it)
+  await applyLabMetalLbResources(it)
   const address = await createLabService(it, "web")
   const nodes = it.layout.nodes.map(({ name }) => name)
   const witnesses = async () =>
@@ -74,7 +74,7 @@ live("in a partition both nodes announce and Events name them, and one is left a
   t.true((await witnesses()).every(({ up }) => up === true))
 
   const { namespace } = it.layout.switch
-  await runIpBatch(namespace, [
+  await runIpCommandsInNamespace(namespace, [
     "link add other type bridge stp_state 0",
     "link set other up",
     `link set ${leader} master other`,
@@ -104,7 +104,7 @@ live("in a partition both nodes announce and Events name them, and one is left a
     "each goes on serving its side",
   )
 
-  await runIpBatch(namespace, [`link set ${leader} master lan`])
+  await runIpCommandsInNamespace(namespace, [`link set ${leader} master lan`])
   const after = await settled()
   t.is(await redis.cli("-a", "for-this-test", "--no-auth-warning", "HKEYS", `lab:claims:${address}`), after)
 

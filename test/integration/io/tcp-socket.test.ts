@@ -2,16 +2,21 @@ import type { ExecutionContext } from "ava"
 import type { Socket } from "node:net"
 import { setTimeout as sleep } from "node:timers/promises"
 import { encodeTcpAoKey, encodeTcpAoKeyRemoval, encodeTcpMd5Key } from "../../../io/tcp-options.ts"
-import { explainConnectTimeout, parseTcpExtCounters } from "../../../io/tcp-counters.ts"
-import { listenTcpWithOptions, prepareTcpSocket, type TcpListener, type TcpTarget } from "../../../io/tcp-socket.ts"
+import { explainTcpConnectTimeout, parseTcpExtCounters } from "../../../io/tcp-counters.ts"
+import {
+  listenTcpWithOptions,
+  createUnconnectedTcpSocket,
+  type TcpListenerWithPeerKeys,
+  type TcpDestinationAndOptions,
+} from "../../../io/tcp-socket.ts"
 import { condition, linux } from "../../support/prerequisites.ts"
 import { requires } from "../../support/requires.ts"
 
 const test = requires(linux)
 
 /** Returns the result of a connection attempt within the time: connected, an error code, or none. */
-function tryTo(t: ExecutionContext, to: TcpTarget, withinMs: number): Promise<string> {
-  const prepared = prepareTcpSocket(to)
+function tryTo(t: ExecutionContext, to: TcpDestinationAndOptions, withinMs: number): Promise<string> {
+  const prepared = createUnconnectedTcpSocket(to)
   if (!prepared.ok) return Promise.resolve(prepared.error.message)
   const { socket, host } = prepared.value
   t.teardown(() => socket.destroy())
@@ -27,7 +32,7 @@ function tryTo(t: ExecutionContext, to: TcpTarget, withinMs: number): Promise<st
   })
 }
 
-async function listener(t: ExecutionContext, address: string): Promise<TcpListener> {
+async function listener(t: ExecutionContext, address: string): Promise<TcpListenerWithPeerKeys> {
   const listening = await listenTcpWithOptions({ address, port: 0 })
   if (!listening.ok) throw new Error(listening.error.message)
   const accepted = new Set<Socket>()
@@ -84,7 +89,7 @@ for (const address of ["127.0.0.1", "::1"])
       socket.on("data", (bytes) => received.set(from, `${received.get(from)}${bytes.toString()}`))
     })
     const sendWithTtl = async (ttl: number): Promise<number> => {
-      const prepared = prepareTcpSocket({ address, port, ttl })
+      const prepared = createUnconnectedTcpSocket({ address, port, ttl })
       if (!prepared.ok) throw new Error(prepared.error.message)
       const { socket } = prepared.value
       t.teardown(() => socket.destroy())
@@ -153,14 +158,14 @@ for (const [what, target, text] of [
     { unnumbered: true, device: "nosuch0" },
     `network device "nosuch0" doesn't exist on this host`,
   ],
-] as const satisfies readonly (readonly [string, Partial<TcpTarget>, string])[])
+] as const satisfies readonly (readonly [string, Partial<TcpDestinationAndOptions>, string])[])
   test(`a descriptive error is returned: ${what}`, (t) => {
-    const prepared = prepareTcpSocket({ ...to, ...target })
+    const prepared = createUnconnectedTcpSocket({ ...to, ...target })
     t.is(prepared.ok ? undefined : prepared.error.message, text)
   })
 
 test("errors contain no secret", (t) => {
-  const prepared = prepareTcpSocket({ ...to, md5Password: "hunter2".repeat(20), device: "nosuch0" })
+  const prepared = createUnconnectedTcpSocket({ ...to, md5Password: "hunter2".repeat(20), device: "nosuch0" })
   t.notRegex(JSON.stringify(prepared), /hunter2/)
 })
 
@@ -204,7 +209,7 @@ test("a listener's struct tcp_ao_add has no current key, and struct tcp_ao_del h
 
 const authentication = { key: "geheim", algorithm: "hmac-sha-1-96", sendId: 1, receiveId: 2 } as const
 const without = "this kernel has no TCP-AO (Linux 6.7 or later with CONFIG_TCP_AO)"
-const signed = prepareTcpSocket({ ...to, authentication })
+const signed = createUnconnectedTcpSocket({ ...to, authentication })
 if (signed.ok) signed.value.socket.destroy()
 const withAo = requires(linux, condition(signed.ok, without)).serial
 
@@ -263,7 +268,10 @@ for (const [signedWith, minimumTtl, values, text] of [
 ] as const)
   test(`a timeout is explained: ${signedWith ?? "unsigned"}, ${minimumTtl ?? "any TTL"}, ${values}`, (t) => {
     const before = parseTcpExtCounters(netstat("0 0 0 0 0"))
-    t.is(explainConnectTimeout({ signed: signedWith, minimumTtl }, before, parseTcpExtCounters(netstat(values))), text)
+    t.is(
+      explainTcpConnectTimeout({ signed: signedWith, minimumTtl }, before, parseTcpExtCounters(netstat(values))),
+      text,
+    )
   })
 
 test("unreadable counters give no explanation and no error", (t) => {

@@ -13,7 +13,7 @@ test("links and gossip can be cut on the simulated network", async (t) => {
     { isSimulated: true },
   )
   t.teardown(() => lab.stop())
-  await actions.applyLabPoolsAndPeer(lab)
+  await actions.applyLabMetalLbResources(lab)
   await actions.waitForGossipConvergence(lab)
   const ip = await actions.createLabService(lab, "web")
   const leader = getLabNode(lab.layout, await actions.waitForArpReply(lab, ip))

@@ -1,5 +1,5 @@
 import { deadNodeDetectorActor } from "../../../actors/dead-nodes/dead-nodes.ts"
-import type { Layer2Command, MonitoredNodesReport } from "../../../actors/layer2/messages.ts"
+import type { Layer2Command, NodeHeartbeatReport } from "../../../actors/layer2/messages.ts"
 import { nodeWatchActor } from "../../../actors/node-watch/node-watch.ts"
 import type { GossipCommand } from "../../../cluster/messages.ts"
 import type { ClusterApi, SilentNodeReport } from "../../../config/cluster-api.ts"
@@ -18,7 +18,7 @@ const graceMs = 40_000
 const startMs = Date.UTC(2026, 0, 1)
 
 interface Layer2Thread {
-  readonly to: ActorRef<MonitoredNodesReport> | undefined
+  readonly to: ActorRef<NodeHeartbeatReport> | undefined
   /** For each node that has ever replied, the number of unanswered requests since its last reply. */
   readonly missed: Map<string, number>
 }

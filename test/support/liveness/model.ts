@@ -4,7 +4,7 @@ import { SegmentLivenessMonitor } from "../../../cluster/liveness/segment.ts"
 import type {
   ElectionOverrides,
   LivenessEvent,
-  SegmentGossipMember,
+  PeerSpeakerGossipInfo,
   SegmentLivenessEnvironment,
   AddressElectionRank,
 } from "../../../cluster/liveness/state.ts"
@@ -53,7 +53,7 @@ export class Model {
   readonly cache = new Map<string, string>()
   readonly events: (LivenessEvent & { readonly at: string; readonly atMs: number })[] = []
   readonly byMac: ReadonlyMap<string, ModelNode>
-  readonly members: readonly SegmentGossipMember[]
+  readonly members: readonly PeerSpeakerGossipInfo[]
   readonly random: () => number
   nowMs = 0
   /** Observes every frame that a node sends. */
@@ -238,7 +238,7 @@ export class ModelNode implements SegmentLivenessEnvironment {
     const members =
       this.dead.size === 0
         ? all
-        : all.map((each, i): SegmentGossipMember => (this.dead.has(i) ? { ...each, state: "dead" } : each))
+        : all.map((each, i): PeerSpeakerGossipInfo => (this.dead.has(i) ? { ...each, state: "dead" } : each))
     this.run((segment) => {
       this.#own = new Set(addresses.filter(({ role }) => role === "own").map(({ ip }) => ip))
       this.#hasChanged = true
@@ -286,7 +286,7 @@ export class ModelNode implements SegmentLivenessEnvironment {
       })
   }
 
-  probePort({ name, macs: [mac = ""] }: SegmentGossipMember): void {
+  probePort({ name, macs: [mac = ""] }: PeerSpeakerGossipInfo): void {
     const model = this.#model
     const peer = model.byMac.get(mac)
     if (peer === undefined || !model.routes(this, peer) || !model.routes(peer, this)) return

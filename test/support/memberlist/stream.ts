@@ -1,7 +1,7 @@
 import type { GossipTcpMessage } from "../../../protocols/memberlist/message.ts"
 import {
-  encodeAndCompressGossipStream,
-  encryptAndLabelGossipStream,
+  encodeAndCompressGossipTcpMessage,
+  encryptAndLabelGossipTcpMessage,
   type GossipStreamEncodingOptions,
 } from "../../../protocols/memberlist/stream.ts"
 
@@ -9,4 +9,5 @@ import {
 export const encodeStream = (
   message: GossipTcpMessage,
   options: GossipStreamEncodingOptions & { readonly shouldCompress: boolean },
-): Uint8Array => encryptAndLabelGossipStream(encodeAndCompressGossipStream(message, options.shouldCompress), options)
+): Uint8Array =>
+  encryptAndLabelGossipTcpMessage(encodeAndCompressGossipTcpMessage(message, options.shouldCompress), options)

@@ -1,10 +1,10 @@
 import { sendIcmpv6ToAllNodes } from "../../../io/link-messages.ts"
 import { nativeTcpSocketApi } from "../../../io/tcp-socket.ts"
-import { createTcpConnector, createTcpListenFunction } from "../../../supervision/real-tcp.ts"
+import { createTcpConnectFunction, createTcpListenFunction } from "../../../supervision/real-tcp.ts"
 import type { SocketApi } from "../../../supervision/environment.ts"
 
 const { prepare, prepareListener, ...abilities } = nativeTcpSocketApi
-const connect = createTcpConnector(prepare)
+const connect = createTcpConnectFunction(prepare)
 
 /** The BGP thread's TCP implementation, with a shorter connect timeout. */
 export const network: Partial<SocketApi> = {

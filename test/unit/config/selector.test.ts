@@ -3,7 +3,7 @@ import { formatDuration, parseDurationMs } from "../../../common/duration.ts"
 import { omitUndefined } from "../../../common/omit-undefined.ts"
 import type { LabelSelector } from "../../../config/facts.ts"
 import { quoteGoString } from "../../../config/go-text.ts"
-import { canonicalizeSelector, matchesSelector, validateSelector } from "../../../config/selector.ts"
+import { formatCanonicalLabelSelector, matchesLabelSelector, validateLabelSelector } from "../../../config/selector.ts"
 
 const expression = (operator: string, values?: string[]): LabelSelector => ({
   matchExpressions: [omitUndefined({ key: "k", operator, values })],
@@ -20,28 +20,28 @@ for (const [name, selector, with1, with2, without] of [
 ] as const)
   test(`selector: ${name}`, (t) =>
     t.deepEqual(
-      [{ k: "1" }, { k: "2" }, { constructor: "1" }].map((labels) => matchesSelector(selector, labels)),
+      [{ k: "1" }, { k: "2" }, { constructor: "1" }].map((labels) => matchesLabelSelector(selector, labels)),
       [with1, with2, without],
     ))
 
 test("selector errors use Kubernetes' messages", (t) => {
-  t.is(validateSelector(expression("In", ["a"])), undefined)
-  t.is(validateSelector(expression("Is", ["a"])), '"Is" is not a valid label selector operator')
+  t.is(validateLabelSelector(expression("In", ["a"])), undefined)
+  t.is(validateLabelSelector(expression("Is", ["a"])), '"Is" is not a valid label selector operator')
   t.is(
-    validateSelector(expression("Exists", ["a"])),
+    validateLabelSelector(expression("Exists", ["a"])),
     'values: Invalid value: ["a"]: values set must be empty for exists and does not exist',
   )
   t.regex(
-    validateSelector({ matchLabels: { "": "x" } }) ?? "",
+    validateLabelSelector({ matchLabels: { "": "x" } }) ?? "",
     /^key: Invalid value: "": name part must be non-empty; /,
   )
-  t.regex(validateSelector({ matchLabels: { "A_/b": "x" } }) ?? "", /prefix part a lowercase RFC 1123 subdomain/)
-  t.is(validateSelector({ matchLabels: { "example.com/b": "" } }), undefined)
+  t.regex(validateLabelSelector({ matchLabels: { "A_/b": "x" } }) ?? "", /prefix part a lowercase RFC 1123 subdomain/)
+  t.is(validateLabelSelector({ matchLabels: { "example.com/b": "" } }), undefined)
 })
 
 test("canonical text orders terms by key", (t) => {
   t.is(
-    canonicalizeSelector({
+    formatCanonicalLabelSelector({
       matchLabels: { z: "1" },
       matchExpressions: [
         { key: "b", operator: "In", values: ["y", "x"] },

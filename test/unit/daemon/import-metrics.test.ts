@@ -1,7 +1,7 @@
 import test from "ava"
 import type { BgpSessionReport } from "../../../actors/session/messages.ts"
-import { exportRouteImportMetrics } from "../../../daemon/metrics/import.ts"
-import { scrapeMetrics } from "../../../daemon/metrics/metrics.ts"
+import { exportBgpRouteImportMetrics } from "../../../daemon/metrics/import.ts"
+import { collectPrometheusMetrics } from "../../../daemon/metrics/metrics.ts"
 import { createRejectedRouteCounts } from "../../../protocols/bgp/rib-in.ts"
 import { omitUndefined } from "../../../common/omit-undefined.ts"
 
@@ -16,7 +16,9 @@ test("metrics cover imported routes, listeners and kernel routes", async (t) => 
     { address: "::", port: 1790, vrf: "red", peers: 1, accepted: 0, refused: 0, error: "address already in use" },
   ]
   const kernel = { routes: 3, rules: 2, unreachable: 1, failed: 0 }
-  const lines = (await scrapeMetrics((to) => exportRouteImportMetrics(to, sessions, { listeners, kernel }))).split("\n")
+  const lines = (
+    await collectPrometheusMetrics((to) => exportBgpRouteImportMetrics(to, sessions, { listeners, kernel }))
+  ).split("\n")
   for (const line of [
     'troupe_bgp_imported_prefixes{peer="192.0.2.1:179",vrf="default"} 3',
     'troupe_bgp_import_rejected_total{peer="192.0.2.1:179",vrf="default",reason="filtered"} 7',

@@ -6,9 +6,12 @@ import {
   type DeadNodeReason,
   describeDeadNodeReason,
 } from "../../../decisions/dead-node.ts"
-import type { NodeProbeFindings } from "../../../cluster/node-watch/watch.ts"
+import type { UnresponsiveNodeFindings } from "../../../cluster/node-watch/watch.ts"
 
-const report = (silent: Readonly<Record<string, number>>, ...answered: readonly string[]): NodeProbeFindings => ({
+const report = (
+  silent: Readonly<Record<string, number>>,
+  ...answered: readonly string[]
+): UnresponsiveNodeFindings => ({
   silentForMs: new Map(Object.entries(silent)),
   answered,
 })
@@ -30,7 +33,7 @@ const evidence: DeadNodeEvidence = {
   limits: { afterMs: 0, atOnce: 1 },
 }
 const with_ = (name: string, is: Partial<typeof fine>) => new Map([...nodes, [name, { ...fine, ...is }]])
-const reports = (...all: readonly (readonly [string, NodeProbeFindings])[]) => new Map(all)
+const reports = (...all: readonly (readonly [string, UnresponsiveNodeFindings])[]) => new Map(all)
 
 type Row = readonly [string, Partial<DeadNodeEvidence>, DeadNodeReason["rule"] | "dead"]
 const rows: readonly Row[] = [

@@ -2,14 +2,14 @@ import test from "ava"
 import fc from "fast-check"
 import { combineDiagnosisAttempts } from "../../../diagnosis/attempts.ts"
 import { planDiagnosisProbes } from "../../../diagnosis/plan.ts"
-import { buildDiagnosisInputIndex } from "../../../admin/diagnose/diagnosis-index.ts"
+import { buildServiceDiagnosisInputs } from "../../../admin/diagnose/diagnosis-index.ts"
 import type { DiagnosisCause } from "../../../diagnosis/diagnosis.ts"
 import { diagnose } from "../../../diagnosis/diagnose.ts"
 import type { DiagnosisInput, NetworkProbeResults } from "../../../diagnosis/input.ts"
 import type {
   ProbeObservationsByName,
   NeighborResolutionObservation,
-  ConnectionAttempt,
+  ConnectionProbeResult,
   EndpointConnectionResult,
   ObservedInterface,
   NodeProbeResults,
@@ -60,11 +60,11 @@ const answerers = (
   ...more,
 })
 
-const accepted: ConnectionAttempt = { outcome: "accepted", afterMs: 0.4 }
-const refused: ConnectionAttempt = { outcome: "refused", afterMs: 0.4 }
-const silent: ConnectionAttempt = { outcome: "silent", afterMs: 500 }
+const accepted: ConnectionProbeResult = { outcome: "accepted", afterMs: 0.4 }
+const refused: ConnectionProbeResult = { outcome: "refused", afterMs: 0.4 }
+const silent: ConnectionProbeResult = { outcome: "silent", afterMs: 500 }
 
-const pods = (outcomes: readonly ConnectionAttempt[]): ProbeObservationsByName["endpoints"] => ({
+const pods = (outcomes: readonly ConnectionProbeResult[]): ProbeObservationsByName["endpoints"] => ({
   endpoints: nodes.map(
     (node, i): EndpointConnectionResult => ({
       address: `10.1.0.${i + 1}`,
@@ -133,7 +133,7 @@ function verdictOf(objects: readonly JsonObject[], network: NetworkProbeResults,
 const http = { address, protocol: "TCP", port: 80, source: "192.0.2.11", interface: "eth0" }
 
 function knownOf(objects: readonly JsonObject[], client?: string): DiagnosisInput {
-  const index = buildDiagnosisInputIndex({
+  const index = buildServiceDiagnosisInputs({
     objects: set(...objects),
     installNamespace,
     loadBalancerClass: "",
@@ -165,9 +165,9 @@ const {
 function segment(
   changes: {
     readonly found?: Partial<NeighborResolutionObservation>
-    readonly ingress?: ConnectionAttempt & { readonly protocol?: string }
-    readonly pods?: readonly ConnectionAttempt[]
-    readonly localPods?: readonly ConnectionAttempt[]
+    readonly ingress?: ConnectionProbeResult & { readonly protocol?: string }
+    readonly pods?: readonly ConnectionProbeResult[]
+    readonly localPods?: readonly ConnectionProbeResult[]
     readonly received?: { readonly requests: number; readonly replies: number }
     readonly interfaces?: ProbeObservationsByName["interfaces"]
     readonly own?: ProbeObservationsByName["interfaces"]
@@ -322,12 +322,12 @@ const routed = [
   endpoints("web", ...nodes),
   web,
 ]
-const unreachable: ConnectionAttempt = {
+const unreachable: ConnectionProbeResult = {
   outcome: "unreachable",
   afterMs: 1,
   unreachable: { by: "192.0.2.1", reason: "no route to the network" },
 }
-const byRouter = (outcome: ConnectionAttempt, back = returnPath(true)): NetworkProbeResults => ({
+const byRouter = (outcome: ConnectionProbeResult, back = returnPath(true)): NetworkProbeResults => ({
   kind: "probed",
   observations: nodes.map((node) =>
     by(node, {
@@ -471,7 +471,7 @@ test("a Service that could not be probed is unknown", (t) => {
   )
 })
 
-type Tries = readonly [unsigned: ConnectionAttempt, other: ConnectionAttempt, closed: ConnectionAttempt]
+type Tries = readonly [unsigned: ConnectionProbeResult, other: ConnectionProbeResult, closed: ConnectionProbeResult]
 const sessionFaults: Readonly<Record<string, readonly [DiagnosisCause, "none" | "md5", Tries]>> = {
   "a wrong password": ["bgp-wrong-password", "md5", [silent, accepted, refused]],
   "a password that the BGPPeer lacks": ["bgp-password-missing", "none", [silent, accepted, refused]],

@@ -1,5 +1,5 @@
 import test from "ava"
-import { type ObservedClusterState, buildDiagnosisInputIndex } from "../../../admin/diagnose/diagnosis-index.ts"
+import { type ObservedClusterState, buildServiceDiagnosisInputs } from "../../../admin/diagnose/diagnosis-index.ts"
 import { describeDiagnoses, describeDiagnosis } from "../../../admin/diagnose/text.ts"
 import { explainService } from "../../../admin/planning/explain.ts"
 import type { DiagnosisCause } from "../../../diagnosis/diagnosis.ts"
@@ -23,7 +23,7 @@ import {
 /** Diagnoses from the cluster's objects alone, without speakers. */
 
 const verdictOf = (objects: readonly JsonObject[], more: Partial<ObservedClusterState> = {}) => {
-  const index = buildDiagnosisInputIndex({
+  const index = buildServiceDiagnosisInputs({
     objects: set(...objects),
     installNamespace,
     loadBalancerClass: "",

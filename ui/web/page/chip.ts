@@ -5,7 +5,7 @@ import { formatShortServiceName } from "./format.ts"
 import { toDashboardHref } from "./route.ts"
 
 /** The Services that the dashboard's cluster map highlights, and how much detail the map shows. */
-export interface ClusterMapHighlightOptions {
+export interface ClusterMapDisplayOptions {
   /** The current dashboard view. Links to a Service open the Service's details within this view. */
   readonly view: string
   /** The `namespace/name` of the Service whose details are open. */
@@ -18,7 +18,7 @@ export interface ClusterMapHighlightOptions {
 
 interface AddressesProps {
   readonly services: readonly ServiceViewModel[]
-  readonly focus: ClusterMapHighlightOptions
+  readonly focus: ClusterMapDisplayOptions
   readonly protocol: "layer 2" | "BGP"
   /** The name of the node or router whose addresses are shown. */
   readonly owner: string

@@ -2,7 +2,7 @@ import { html } from "htm/preact"
 import { useState } from "preact/hooks"
 import type { ClusterHealth, ClusterHealthSummaryItem } from "../../model/view-model.ts"
 import { toDashboardHref } from "./route.ts"
-import { problemServicesSearchQuery as onlyProblems } from "./services.ts"
+import { unhealthyServicesSearchTerm as onlyProblems } from "./services.ts"
 
 const maxCollapsed = 5
 

@@ -1,13 +1,13 @@
 import { html } from "htm/preact"
 import type { ClusterViewModel, NodeViewModel } from "../../model/view-model.ts"
-import type { ClusterMapHighlightOptions } from "./chip.ts"
+import type { ClusterMapDisplayOptions } from "./chip.ts"
 import { FaultInjectionButtons } from "./experiments.ts"
 import { BgpSessionLines } from "./lines.ts"
 import { useAddressMoveAnimation } from "./moves.ts"
 import { NodeCard, NodeTile } from "./node.ts"
 import { RouterCard } from "./router.ts"
 
-interface MapProps extends Omit<ClusterMapHighlightOptions, "isCompact"> {
+interface MapProps extends Omit<ClusterMapDisplayOptions, "isCompact"> {
   readonly model: ClusterViewModel
   /** The nodes that can announce the selected Service by layer 2, in fail-over order. The announcing node comes first. */
   readonly order?: readonly string[]
@@ -27,7 +27,7 @@ const maxDetailed = { nodes: 4, services: 12 }
 export function ClusterMapView({ model, order = [], report, view, selected, highlighted }: MapProps) {
   const { nodes, services, routers, sessions, experiments = [] } = model
   const isCompact = nodes.length > maxDetailed.nodes || services.length > maxDetailed.services
-  const focus: ClusterMapHighlightOptions = {
+  const focus: ClusterMapDisplayOptions = {
     view,
     isCompact,
     ...(selected && { selected }),

@@ -1,7 +1,7 @@
 import { html } from "htm/preact"
 import type { ComponentChildren } from "preact"
 import type { NodeViewModel, ServiceViewModel, BgpSessionViewModel } from "../../model/view-model.ts"
-import { AddressChips, type ClusterMapHighlightOptions } from "./chip.ts"
+import { AddressChips, type ClusterMapDisplayOptions } from "./chip.ts"
 import { toDashboardHref } from "./route.ts"
 import { formatCount } from "./format.ts"
 
@@ -26,7 +26,7 @@ function describeNodeState({ speaker, problem }: NodeViewModel): { readonly seve
 }
 
 interface CardProps extends NodeProps {
-  readonly focus: ClusterMapHighlightOptions
+  readonly focus: ClusterMapDisplayOptions
   readonly children?: ComponentChildren
 }
 

@@ -1,6 +1,6 @@
 import { html } from "htm/preact"
 import type { BgpRouterViewModel, ServiceViewModel, BgpSessionViewModel } from "../../model/view-model.ts"
-import { AddressChips, type ClusterMapHighlightOptions } from "./chip.ts"
+import { AddressChips, type ClusterMapDisplayOptions } from "./chip.ts"
 import { formatCount } from "./format.ts"
 
 interface RouterProps {
@@ -8,7 +8,7 @@ interface RouterProps {
   /** The sessions of all routers. */
   readonly sessions: readonly BgpSessionViewModel[]
   readonly services: readonly ServiceViewModel[]
-  readonly focus: ClusterMapHighlightOptions
+  readonly focus: ClusterMapDisplayOptions
 }
 
 /** Shows a BGP router and the Service addresses that nodes announce to it. */

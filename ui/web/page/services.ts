@@ -11,7 +11,7 @@ interface ServicesProps {
 }
 
 /** The search term for Services with a problem. */
-export const problemServicesSearchQuery = "is:problem"
+export const unhealthyServicesSearchTerm = "is:problem"
 
 /** Lists the Services. Only the visible rows are rendered. */
 export function ServicesView({ model: { services }, selected, search = "" }: ServicesProps) {
@@ -33,7 +33,7 @@ export function ServicesView({ model: { services }, selected, search = "" }: Ser
         value=${search}
         onInput=${({ currentTarget }: { readonly currentTarget: HTMLInputElement }) => find(currentTarget.value)}
       />
-      <button type="button" aria-pressed=${search === problemServicesSearchQuery} onClick=${() => find(search === problemServicesSearchQuery ? "" : problemServicesSearchQuery)}>
+      <button type="button" aria-pressed=${search === unhealthyServicesSearchTerm} onClick=${() => find(search === unhealthyServicesSearchTerm ? "" : unhealthyServicesSearchTerm)}>
         Only problems
       </button>
       <span class="muted">${formatCount(found.length, "Service")}</span>
@@ -47,7 +47,7 @@ function matches(
   wanted: string,
 ): boolean {
   if (wanted === "") return true
-  if (wanted === problemServicesSearchQuery) return problem !== undefined
+  if (wanted === unhealthyServicesSearchTerm) return problem !== undefined
   return [key, ...addresses, pool ?? "", ...layer2, ...bgp, ...routers, ...ports].some((text) =>
     text.toLowerCase().includes(wanted),
   )

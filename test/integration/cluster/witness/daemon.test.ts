@@ -5,11 +5,11 @@ import path from "node:path"
 import ava from "ava"
 import type { SpeakerMetrics, SplitBrainWitnessStatus } from "../../../../actors/announcer/messages.ts"
 import { UserError } from "../../../../common/user-error.ts"
-import { scrapeMetrics } from "../../../../daemon/metrics/metrics.ts"
+import { collectPrometheusMetrics } from "../../../../daemon/metrics/metrics.ts"
 import { exportSpeakerMetrics } from "../../../../daemon/metrics/speaker.ts"
 import { speakerFlags } from "../../../../daemon/flags/daemon.ts"
 import { parseFlags } from "../../../../daemon/flags/parse.ts"
-import { openSplitBrainWitness, redisPasswordEnvVariable } from "../../../../daemon/witness/open.ts"
+import { createSplitBrainWitnessClient, redisPasswordEnvVariable } from "../../../../daemon/witness/open.ts"
 import { requires } from "../../../support/requires.ts"
 import { RedisServer, until } from "../../../support/witness/redis-server.ts"
 
@@ -21,7 +21,7 @@ ava.after.always(() => fs.rmSync(directory, { recursive: true }))
 async function opened(args: readonly string[], env: Readonly<Record<string, string>> = {}) {
   const flags = parseFlags(speakerFlags, args, env)
   if (!flags.ok) throw new Error(flags.error)
-  const witness = openSplitBrainWitness(flags.value, env)
+  const witness = createSplitBrainWitnessClient(flags.value, env)
   witness?.store.close()
   return witness
 }
@@ -112,7 +112,7 @@ const witness: SplitBrainWitnessStatus = {
   yielded: ["192.0.2.2"],
 }
 const lines = async (of: SpeakerMetrics): Promise<string[]> => {
-  const text = await scrapeMetrics((to) => exportSpeakerMetrics(to, of))
+  const text = await collectPrometheusMetrics((to) => exportSpeakerMetrics(to, of))
   return text.split("\n").filter((line) => /^troupe_(witness|layer2_(election|sticky))/.test(line))
 }
 

@@ -8,7 +8,7 @@ import { errno, socketLevel } from "../../../../io/linux.ts"
 import { assembleBpf } from "../../../../io/packet-filters.ts"
 import { openPacketSocket } from "../../../../io/packet-socket.ts"
 import type { PollLoop } from "../../../../io/poll-loop.ts"
-import { getBufferAddress } from "../../../../io/system-calls.ts"
+import { getBufferMemoryAddress } from "../../../../io/system-calls.ts"
 
 const setsockopt = process.arch === "x64" ? 54 : 208
 const ignoreOutgoing = 23
@@ -25,7 +25,7 @@ const refusing = assembleBpf([
 ])
 const program = Buffer.alloc(16)
 program.writeUInt16LE(refusing.length / 8, 0)
-program.writeBigUInt64LE(getBufferAddress(refusing), 8)
+program.writeBigUInt64LE(getBufferMemoryAddress(refusing), 8)
 const prctl = koffi.load(null).func("int prctl(int what, unsigned long a, void *b, unsigned long c, unsigned long d)")
 const [noNewPrivileges, seccomp, byFilter] = [38, 22, 2]
 if (prctl(noNewPrivileges, 1, null, 0, 0) !== 0 || prctl(seccomp, byFilter, program, 0, 0) !== 0)

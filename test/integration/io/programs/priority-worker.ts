@@ -3,7 +3,7 @@
 // loop.
 import { readdirSync, readFileSync } from "node:fs"
 import { parentPort, workerData } from "node:worker_threads"
-import { ThreadPriority, type ThreadPriorityChange } from "../../../../io/priority.ts"
+import { RealTimePriorityController, type ThreadPriorityChange } from "../../../../io/priority.ts"
 import { createPollLoop } from "../../../../io/poll-loop.ts"
 
 /** Field 41 of proc_pid_stat(5); the name in field 2 may hold anything but ends with the last parenthesis. */
@@ -21,7 +21,9 @@ export type PriorityReport =
 
 const post = (report: PriorityReport) => parentPort?.postMessage(report, [])
 const loop = createPollLoop()
-const priority = new ThreadPriority(loop.timers, (change) => post({ kind: "changed", change, policies: policies() }))
+const priority = new RealTimePriorityController(loop.timers, (change) =>
+  post({ kind: "changed", change, policies: policies() }),
+)
 post({ kind: "started", ok: priority.preferThisThread().ok, policies: policies() })
 
 const usedMs = () => {

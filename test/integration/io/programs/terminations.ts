@@ -2,7 +2,7 @@
 import { once } from "node:events"
 import { readdirSync } from "node:fs"
 import { Worker } from "node:worker_threads"
-import { createFileDescriptorTable, closeLeakedDescriptors } from "../../../../io/descriptors.ts"
+import { createFileDescriptorTable, closeLeakedFileDescriptors } from "../../../../io/descriptors.ts"
 
 const [times = "50", interfaceIndex = "1"] = process.argv.slice(2)
 const sockets = () => readdirSync("/proc/self/fd").length
@@ -19,11 +19,11 @@ async function live(end: (worker: Worker) => Promise<unknown>): Promise<boolean>
 const terminate = (worker: Worker) => worker.terminate()
 // The first worker also opens descriptors that the process keeps for its lifetime.
 let opened = await live(terminate)
-const leftByOne = closeLeakedDescriptors(descriptors)
+const leftByOne = closeLeakedFileDescriptors(descriptors)
 const before = sockets()
 for (let i = 0; i < Number(times); i++) opened = (await live(terminate)) && opened
 const leftByLast = sockets() - before
-const reclaimed = closeLeakedDescriptors(descriptors)
+const reclaimed = closeLeakedFileDescriptors(descriptors)
 process.stdout.write(
   `${JSON.stringify({ kind: "counted", opened, leftByOne, leftByLast, reclaimed, before, after: sockets() })}\n`,
 )

@@ -2,9 +2,9 @@ import { spawnSync } from "node:child_process"
 import { chmodSync, cpSync } from "node:fs"
 import path from "node:path"
 import {
-  buildBinariesIfMainModule,
+  buildGoBinariesIfRunAsScript,
   getFastGoBuildFlags,
-  findGoBinary,
+  getGoCommand,
   getGoEnvironment,
   createGoBinaryBuilder,
 } from "../../../../dev-cluster/programs/go-build.ts"
@@ -18,7 +18,7 @@ export const frrK8sPrograms = createGoBinaryBuilder({
   packages: ["github.com/metallb/frr-k8s/cmd/frr-k8s-controller", "github.com/metallb/frr-k8s/cmd/status"],
   finish(directory) {
     const where = ["list", "-m", "-f", "{{.Dir}}", "github.com/metallb/frr-k8s"]
-    const { stdout } = spawnSync(findGoBinary(), where, {
+    const { stdout } = spawnSync(getGoCommand(), where, {
       cwd: import.meta.dirname,
       env: getGoEnvironment(),
       encoding: "utf8",
@@ -32,4 +32,4 @@ export const frrK8sPrograms = createGoBinaryBuilder({
   },
 })
 
-await buildBinariesIfMainModule(import.meta.url, "frr-k8s", frrK8sPrograms)
+await buildGoBinariesIfRunAsScript(import.meta.url, "frr-k8s", frrK8sPrograms)

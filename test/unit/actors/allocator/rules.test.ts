@@ -1,13 +1,13 @@
 import test from "ava"
 import { AllocationTable } from "../../../../decisions/allocation/allocation-table.ts"
-import { sortServicesForAddressRestore } from "../../../../actors/allocator/allocator-state.ts"
+import { sortServicesByAddressCount } from "../../../../actors/allocator/allocator-state.ts"
 import { countPoolCapacity } from "../../../../decisions/allocation/capacity.ts"
 import { needsAllocationReconcile } from "../../../../actors/allocator/allocator.ts"
 import { addressAssignedConditionType } from "../../../../decisions/allocation/condition.ts"
 import { decideAllocation } from "../../../../decisions/allocation/decide.ts"
 import { getIpFamilyOrDualStack } from "../../../../decisions/allocation/families.ts"
 import { buildAllocationLogLines } from "../../../../actors/allocator/log-lines.ts"
-import { describeAllocationRefusal } from "../../../../decisions/allocation/reasons.ts"
+import { describeAddressAllocationError } from "../../../../decisions/allocation/reasons.ts"
 import {
   parseRequestedAddresses,
   getRequestedPool,
@@ -198,7 +198,7 @@ for (const [addresses, want] of [
 ] as const)
   test(`family of [${addresses.join(" ")}]`, (t) => {
     const family = getIpFamilyOrDualStack(addresses)
-    t.is(family.ok ? family.value : describeAllocationRefusal(family.error), want)
+    t.is(family.ok ? family.value : describeAddressAllocationError(family.error), want)
   })
 
 const v4 = ["10.0.0.0/30"]
@@ -310,7 +310,7 @@ for (const [what, facts, want] of [
 ] as const satisfies readonly (readonly [string, Partial<ServiceFacts>, string])[])
   test(`requested addresses: ${what}`, (t) => {
     const requested = parseRequestedAddresses(service("ns/web", facts))
-    t.is(requested.ok ? requested.value.join(" ") : describeAllocationRefusal(requested.error), want)
+    t.is(requested.ok ? requested.value.join(" ") : describeAddressAllocationError(requested.error), want)
   })
 
 for (const [annotations, want] of [
@@ -444,7 +444,7 @@ for (const [addresses, avoidBuggyIPs, want] of [
 
 test("of two Services with the same address, the one with more addresses keeps it, then the first by name", (t) => {
   const entry = (...addresses: string[]) => ({ facts: service("ns/x", holding(...addresses)), last: undefined })
-  const order = sortServicesForAddressRestore([
+  const order = sortServicesByAddressCount([
     ["ns/waits", entry()],
     ["ns/b", entry("10.0.0.1")],
     ["ns/a", entry("10.0.0.1")],

@@ -1,10 +1,10 @@
 import test from "ava"
 import {
-  receiveGossipMembers,
-  type GossipMembership,
-  initialGossipMembership,
+  storeGossipMemberList,
+  type Layer2ElectionMembership,
+  initialLayer2ElectionMembership,
   useGossipMembersForElections,
-  restartGossipMembershipWait,
+  restartWaitForGossipMembers,
 } from "../../../../actors/announcer/members.ts"
 import type { GossipMember } from "../../../../cluster/messages.ts"
 
@@ -17,42 +17,51 @@ const ring = (states: Partial<Record<keyof typeof addresses, GossipMember["state
     port: 7946,
     state,
   }))
-const inForce = ({ speakers }: GossipMembership) => (speakers === "unknown" ? speakers : [...speakers].join(""))
+const inForce = ({ speakers }: Layer2ElectionMembership) => (speakers === "unknown" ? speakers : [...speakers].join(""))
 
 test("alive and suspect members count, dead and departed ones do not", (t) => {
   t.is(
-    inForce(receiveGossipMembers(initialGossipMembership, ring({ a: "alive", b: "suspect", c: "dead" }), pods)),
+    inForce(
+      storeGossipMemberList(initialLayer2ElectionMembership, ring({ a: "alive", b: "suspect", c: "dead" }), pods),
+    ),
     "ab",
   )
-  t.is(inForce(receiveGossipMembers(initialGossipMembership, ring({ a: "alive", b: "left" }), [])), "a")
+  t.is(inForce(storeGossipMemberList(initialLayer2ElectionMembership, ring({ a: "alive", b: "left" }), [])), "a")
 })
 
 test("an incomplete member list is accepted only after the start-up wait", (t) => {
-  const alone = receiveGossipMembers(initialGossipMembership, ring({ a: "alive" }), pods)
+  const alone = storeGossipMemberList(initialLayer2ElectionMembership, ring({ a: "alive" }), pods)
   t.is(inForce(alone), "unknown")
   t.is(inForce(useGossipMembersForElections(alone)), "a")
-  t.is(inForce(receiveGossipMembers(alone, ring({ a: "alive", b: "alive", c: "alive" }), pods)), "abc")
+  t.is(inForce(storeGossipMemberList(alone, ring({ a: "alive", b: "alive", c: "alive" }), pods)), "abc")
 })
 
 test("no member list is accepted before the Pods are listed", (t) => {
-  t.is(inForce(receiveGossipMembers(initialGossipMembership, ring({ a: "alive", b: "alive" }), undefined)), "unknown")
+  t.is(
+    inForce(storeGossipMemberList(initialLayer2ElectionMembership, ring({ a: "alive", b: "alive" }), undefined)),
+    "unknown",
+  )
 })
 
 test("after the start-up wait, every member list is accepted", (t) => {
-  const settled = receiveGossipMembers(initialGossipMembership, ring({ a: "alive", b: "alive", c: "alive" }), pods)
-  t.is(inForce(receiveGossipMembers(settled, ring({ a: "alive" }), pods)), "a")
+  const settled = storeGossipMemberList(
+    initialLayer2ElectionMembership,
+    ring({ a: "alive", b: "alive", c: "alive" }),
+    pods,
+  )
+  t.is(inForce(storeGossipMemberList(settled, ring({ a: "alive" }), pods)), "a")
 })
 
 test("restarted gossip must list all previous speakers, alive or dead", (t) => {
-  const before = restartGossipMembershipWait(
-    receiveGossipMembers(initialGossipMembership, ring({ a: "alive", b: "alive" }), []),
+  const before = restartWaitForGossipMembers(
+    storeGossipMemberList(initialLayer2ElectionMembership, ring({ a: "alive", b: "alive" }), []),
   )
-  const alone = receiveGossipMembers(before, ring({ a: "alive" }), [])
+  const alone = storeGossipMemberList(before, ring({ a: "alive" }), [])
   t.is(inForce(alone), "ab")
-  t.is(inForce(receiveGossipMembers(alone, ring({ a: "alive", b: "dead" }), [])), "a")
+  t.is(inForce(storeGossipMemberList(alone, ring({ a: "alive", b: "dead" }), [])), "a")
 })
 
 test("the start-up wait does not end without a member list", (t) => {
-  t.is(inForce(useGossipMembersForElections(initialGossipMembership)), "unknown")
-  t.false(useGossipMembersForElections(initialGossipMembership).isSettled)
+  t.is(inForce(useGossipMembersForElections(initialLayer2ElectionMembership)), "unknown")
+  t.false(useGossipMembersForElections(initialLayer2ElectionMembership).isSettled)
 })

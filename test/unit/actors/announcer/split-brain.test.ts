@@ -1,15 +1,24 @@
 import test from "ava"
-import { describeWitnessSplitBrain, describeGossipSplitBrain } from "../../../../actors/reports/split-texts.ts"
+import {
+  describeSplitBrainSeenByWitness,
+  describeSplitBrainSeenByGossip,
+} from "../../../../actors/reports/split-texts.ts"
 
 const [macA, macB] = ["02:00:00:00:00:0a", "02:00:00:00:00:0b"]
 
 test("Event and condition name both nodes, both MACs and the address", (t) => {
   t.is(
-    describeGossipSplitBrain("alpha", { ip: "192.0.2.10", node: "bravo", mac: macB, interface: "eth0", ownMac: macA }),
+    describeSplitBrainSeenByGossip("alpha", {
+      ip: "192.0.2.10",
+      node: "bravo",
+      mac: macB,
+      interface: "eth0",
+      ownMac: macA,
+    }),
     `split brain: node "bravo" announces 192.0.2.10 on eth0 with MAC ${macB}, although node "alpha" (${macA}) considers it dead`,
   )
   t.is(
-    describeWitnessSplitBrain("alpha", [macA], {
+    describeSplitBrainSeenByWitness("alpha", [macA], {
       ip: "192.0.2.10",
       node: "bravo",
       macs: [macB],

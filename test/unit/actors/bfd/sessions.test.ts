@@ -2,7 +2,7 @@ import test from "ava"
 import {
   findBfdEchoDropReason,
   buildBfdSessionLookupTable,
-  type BfdPacketInfo,
+  type ReceivedBfdPacketMetadata,
   findSessionForBfdPacket,
   type BfdSessionLookupEntry,
 } from "../../../../actors/bfd/demultiplex.ts"
@@ -44,7 +44,7 @@ const packet = (yourDiscriminator: number): BfdPacket => ({
   requiredMinRxUs: 50_000,
   requiredMinEchoRxUs: 0,
 })
-const envelope = (more: Partial<BfdPacketInfo> = {}): BfdPacketInfo => ({
+const envelope = (more: Partial<ReceivedBfdPacketMetadata> = {}): ReceivedBfdPacketMetadata => ({
   from: "192.0.2.1",
   to: "192.0.2.2",
   ttl: 255,
@@ -53,12 +53,17 @@ const envelope = (more: Partial<BfdPacketInfo> = {}): BfdPacketInfo => ({
   multihop: false,
   ...more,
 })
-const find = (discriminator: number, more: Partial<BfdPacketInfo> = {}): string => {
+const find = (discriminator: number, more: Partial<ReceivedBfdPacketMetadata> = {}): string => {
   const found = findSessionForBfdPacket(directory, packet(discriminator), envelope(more))
   return typeof found === "string" ? found : found.owner
 }
 
-const rows: readonly (readonly [what: string, discriminator: number, more: Partial<BfdPacketInfo>, owner: string])[] = [
+const rows: readonly (readonly [
+  what: string,
+  discriminator: number,
+  more: Partial<ReceivedBfdPacketMetadata>,
+  owner: string,
+])[] = [
   ["RFC 5880 §6.3: by our discriminator, wherever it comes from", 1, { from: "203.0.113.9" }, "plain"],
   ["Down with the discriminator of an earlier session, by its source", 9, {}, "plain"],
   ["Down with an unknown discriminator and source", 9, { from: "203.0.113.9" }, "no-session"],

@@ -10,7 +10,7 @@ import {
   ArpNdpFrameCounter,
   mergeLayer2Reports,
   emptyArpNdpFrameCounts,
-  ArpNdpFrameTotals,
+  NodeWideArpNdpFrameCounter,
 } from "../../../../actors/layer2/counts.ts"
 import type { Layer2Report } from "../../../../actors/layer2/messages.ts"
 import type { Ip } from "../../../../protocols/ip.ts"
@@ -92,7 +92,7 @@ test("counts are taken once, and the next count triggers the callback", (t) => {
   ledger.add("requestsReceived", a)
   ledger.add("responsesSent", a)
   t.is(started, 1)
-  const totals = new ArpNdpFrameTotals(new Map())
+  const totals = new NodeWideArpNdpFrameCounter(new Map())
   totals.add(ledger.take() ?? emptyArpNdpFrameCounts)
   t.is(ledger.take(), undefined)
   ledger.add("responsesSent", a)
@@ -106,7 +106,7 @@ test("counts are taken once, and the next count triggers the callback", (t) => {
 })
 
 test("above the limit, removed addresses are evicted and announced ones are kept", (t) => {
-  const all = new ArpNdpFrameTotals(new Map([[ip("10.0.0.0"), "all"]]))
+  const all = new NodeWideArpNdpFrameCounter(new Map([[ip("10.0.0.0"), "all"]]))
   const totals = all.counts
   let merged: Layer2Report | undefined
   let reported = 0

@@ -1,5 +1,5 @@
 import test from "ava"
-import { mergeMonitoredNodes, updateMonitoredNodesByInterface } from "../../../../actors/layer2/report.ts"
+import { mergeHeartbeatResultsOfInterfaces, updateMonitoredNodesByInterface } from "../../../../actors/layer2/report.ts"
 import type { Layer2State } from "../../../../actors/layer2/state.ts"
 
 test("a removed interface leaves no entry behind", (t) => {
@@ -18,5 +18,5 @@ test("a removed interface leaves no entry behind", (t) => {
     report(`pod${i}`, [])
   }
   t.deepEqual([...nodes.keys()], ["eth0"])
-  t.deepEqual(mergeMonitoredNodes(nodes), { kind: "monitored-nodes", responsive: ["bravo"], silent: [] })
+  t.deepEqual(mergeHeartbeatResultsOfInterfaces(nodes), { kind: "monitored-nodes", responsive: ["bravo"], silent: [] })
 })

@@ -1,6 +1,6 @@
 import test from "ava"
-import { getAnnouncementLocation } from "../../../../actors/layer2/answers.ts"
-import { compileInterfacePattern, decideInterfaceArpNdpSupport } from "../../../../actors/layer2/selection.ts"
+import { locateAnnouncingInterface } from "../../../../actors/layer2/answers.ts"
+import { compileInterfaceNamePattern, decideInterfaceArpNdpSupport } from "../../../../actors/layer2/selection.ts"
 import type { NetworkInterface } from "../../../../supervision/environment.ts"
 
 const linkLocal = { address: "fe80::1", prefixLength: 64, tentative: false }
@@ -37,7 +37,7 @@ const shipped = [
   .join("|")
 
 function judge(change: Partial<NetworkInterface>, pattern?: string) {
-  const exclude = compileInterfacePattern("excludeInterfaces", pattern)
+  const exclude = compileInterfaceNamePattern("excludeInterfaces", pattern)
   if (!exclude.ok) throw new Error(exclude.error.message)
   const { decision, reasons } = decideInterfaceArpNdpSupport({ ...ethernet, ...change }, exclude.value)
   return { ...decision, reasons: reasons.map(({ rule }) => rule).join() }
@@ -106,19 +106,19 @@ test("Go's own syntax matches the same names as in MetalLB", (t) => {
     t.false(judge({ name: matches }, pattern).isPresent, pattern)
     t.true(judge({ name: other }, pattern).isPresent, pattern)
   }
-  t.false(compileInterfacePattern("excludeInterfaces", "eth(?!0)").ok, "Go has no lookahead")
+  t.false(compileInterfaceNamePattern("excludeInterfaces", "eth(?!0)").ok, "Go has no lookahead")
 })
 
 test("the error for an invalid pattern names the field and the pattern", (t) => {
-  const compiled = compileInterfacePattern("excludeInterfaces", "^(eth")
+  const compiled = compileInterfaceNamePattern("excludeInterfaces", "^(eth")
   if (compiled.ok) return t.fail()
   t.is(compiled.error.field, "excludeInterfaces")
   t.is(compiled.error.pattern, "^(eth")
 })
 
 test("an interface answers only for own addresses that select it", (t) => {
-  t.is(getAnnouncementLocation("eth0", { role: "own", interfaces: "all" }), "here")
-  t.is(getAnnouncementLocation("eth0", { role: "own", interfaces: ["eth0", "eth1"] }), "here")
-  t.is(getAnnouncementLocation("eth2", { role: "own", interfaces: ["eth0", "eth1"] }), "elsewhere")
-  t.is(getAnnouncementLocation("eth0", { role: "standby", interfaces: "all" }), undefined)
+  t.is(locateAnnouncingInterface("eth0", { role: "own", interfaces: "all" }), "here")
+  t.is(locateAnnouncingInterface("eth0", { role: "own", interfaces: ["eth0", "eth1"] }), "here")
+  t.is(locateAnnouncingInterface("eth2", { role: "own", interfaces: ["eth0", "eth1"] }), "elsewhere")
+  t.is(locateAnnouncingInterface("eth0", { role: "standby", interfaces: "all" }), undefined)
 })

@@ -6,9 +6,9 @@ import {
   type ArpNdpFrameCounts,
   ArpNdpFrameCounter,
   emptyArpNdpFrameCounts,
-  ArpNdpFrameTotals,
+  NodeWideArpNdpFrameCounter,
 } from "../../../../actors/layer2/counts.ts"
-import { countArpNdpRequests } from "../../../../actors/layer2/request-counts.ts"
+import { listArpNdpCountersByAddress } from "../../../../actors/layer2/request-counts.ts"
 import type { Ip } from "../../../../protocols/ip.ts"
 import { ip, node } from "../../../support/announcer/facts.ts"
 
@@ -29,7 +29,7 @@ function after(
 }
 
 function sum(...counts: readonly ArpNdpFrameCounts[]): ArpNdpFrameCounts {
-  const totals = new ArpNdpFrameTotals(new Map())
+  const totals = new NodeWideArpNdpFrameCounter(new Map())
   for (const more of counts) totals.add(more)
   return totals.counts
 }
@@ -66,7 +66,7 @@ test("requests for `troupe diagnose` are counted for each sender, and none is fo
     return sum(known, ledger.take() ?? emptyArpNdpFrameCounts)
   }
   const counts = addRequests(addRequests(addRequests(emptyArpNdpFrameCounts, 11, 200), 12, 3), 11, 200)
-  const [received] = countArpNdpRequests(counts, [web], 500_000)
+  const [received] = listArpNdpCountersByAddress(counts, [web], 500_000)
   t.deepEqual(
     received?.probes.map(({ mac, byBroadcast, repliesSent }) => [mac, byBroadcast, repliesSent]),
     [

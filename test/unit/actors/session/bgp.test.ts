@@ -2,7 +2,7 @@ import test from "ava"
 import type {
   BgpCommand,
   DesiredBgpPeer,
-  RouteGroup,
+  BgpRouteGroup,
   AdvertisedRoutesReport,
   BgpPeerSettings,
 } from "../../../../actors/session/messages.ts"
@@ -15,14 +15,14 @@ import { requires } from "../../../support/requires.ts"
 import { type FakePeer, startFakePeer } from "../../../support/session/fake-peer.ts"
 import { startSpeaker, until } from "../../../support/session/system.ts"
 
-const route = (prefix: string, localPref = 0): RouteGroup => ({ localPref, communities: [], prefixes: [prefix] })
-const hosts = (count: number): RouteGroup[] =>
+const route = (prefix: string, localPref = 0): BgpRouteGroup => ({ localPref, communities: [], prefixes: [prefix] })
+const hosts = (count: number): BgpRouteGroup[] =>
   Array.from({ length: count }, (_, i) => route(`10.${i >> 16}.${(i >> 8) & 255}.${i & 255}/32`))
 
 function peer(
   name: string,
   fake: FakePeer,
-  routes: RouteGroup[],
+  routes: BgpRouteGroup[],
   settings: Partial<BgpPeerSettings> = {},
 ): DesiredBgpPeer {
   const { port } = fake

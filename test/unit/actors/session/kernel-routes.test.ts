@@ -1,14 +1,14 @@
 import test, { type ExecutionContext } from "ava"
 import type { DesiredBgpPeer } from "../../../../actors/session/messages.ts"
 import {
-  diffKernelRoutingState,
+  diffKernelRoutesAndRules,
   type ImportedPeerRoutes,
   planKernelRoutes,
   type NextHopResolver,
 } from "../../../../actors/session/kernel-plan.ts"
 import { buildEndOfRib, type BgpUpdateMessage } from "../../../../protocols/bgp/update.ts"
 import { buildOpenMessage, defaultOfferedBgpCapabilities } from "../../../../protocols/bgp/open.ts"
-import type { ReceivedRoute } from "../../../../protocols/bgp/rib-in.ts"
+import type { ImportedBgpRoute } from "../../../../protocols/bgp/rib-in.ts"
 import type { Ip } from "../../../../protocols/ip.ts"
 import { parsePrefix, type Prefix } from "../../../../protocols/prefix.ts"
 import type {
@@ -25,7 +25,7 @@ const prefix = (text: string): Prefix => {
   if (parsed === undefined) throw new Error(text)
   return parsed
 }
-const route = (text: string, nextHop: string, more: Partial<ReceivedRoute> = {}): ReceivedRoute => ({
+const route = (text: string, nextHop: string, more: Partial<ImportedBgpRoute> = {}): ImportedBgpRoute => ({
   prefix: prefix(text),
   nextHop: nextHop as Ip,
   asPath: [],
@@ -34,7 +34,7 @@ const route = (text: string, nextHop: string, more: Partial<ReceivedRoute> = {})
   localPref: 100,
   ...more,
 })
-const from = (peer: string, ...routes: ReceivedRoute[]): ImportedPeerRoutes => ({
+const from = (peer: string, ...routes: ImportedBgpRoute[]): ImportedPeerRoutes => ({
   peer,
   table: 1,
   isExternal: true,
@@ -111,11 +111,11 @@ test("the diff adds routes before it removes any, and skips unchanged ones", (t)
     [kernelRoute("a", "2", "1"), kernelRoute("b", "2"), kernelRoute("d", "1")],
     [rule("y"), rule("z")],
   )
-  const changes = diffKernelRoutingState(now, wanted).map(
+  const changes = diffKernelRoutesAndRules(now, wanted).map(
     (change) => `${change.kind} ${"route" in change ? change.route.prefix : change.rule.from}`,
   )
   t.deepEqual(changes, ["set-route b", "set-route d", "set-rule z", "remove-rule x", "remove-route c"])
-  t.deepEqual(diffKernelRoutingState(now, now), [])
+  t.deepEqual(diffKernelRoutesAndRules(now, now), [])
 })
 
 /** An in-memory kernel that can reject selected changes. */

@@ -2,7 +2,7 @@ import test from "ava"
 import { toBfdSessionKey, type BfdSessionId, type BfdSessionReport } from "../../../../actors/bfd/messages.ts"
 import type { BgpReport, BgpSessionReport } from "../../../../actors/session/messages.ts"
 import type { SpeakerMessage } from "../../../../actors/speaker.ts"
-import { scrapeMetrics } from "../../../../daemon/metrics/metrics.ts"
+import { collectPrometheusMetrics } from "../../../../daemon/metrics/metrics.ts"
 import { exportSpeakerMetrics } from "../../../../daemon/metrics/speaker.ts"
 import { peerNamed } from "../../../support/configuration.ts"
 import { plain, put, speaker } from "../../../support/speaker/harness.ts"
@@ -176,7 +176,7 @@ test("status and metrics have the sessions under MetalLB's names", async (t) => 
     ],
   )
   const metrics = await speaker.metrics()
-  const lines = (await scrapeMetrics((to) => exportSpeakerMetrics(to, metrics))).split("\n")
+  const lines = (await collectPrometheusMetrics((to) => exportSpeakerMetrics(to, metrics))).split("\n")
   for (const line of [
     'metallb_bfd_session_up{peer="10.0.0.254",vrf="default"} 1',
     'metallb_bfd_session_up{peer="10.0.0.254",vrf="red"} 0',

@@ -10,7 +10,7 @@ import {
   countNeededSuspicionConfirmations,
   computePushPullDelayMs,
   computeRemainingSuspicionMs,
-  computeRetransmitLimit,
+  computeGossipRetransmitLimit,
   computeSuspicionTimeoutRange,
 } from "../../../../cluster/swim/formulas.ts"
 import { swimProfiles } from "../../../../cluster/swim/settings.ts"
@@ -52,7 +52,7 @@ test("a suspicion of one interval uses that timeout and not the maximum", (t) =>
 
 test("the retransmit limit and the push/pull scale match memberlist", (t) => {
   for (const { mult, n, limit } of formulas.retransmitLimit)
-    t.is(computeRetransmitLimit(mult, n), limit, `${mult}, ${n}`)
+    t.is(computeGossipRetransmitLimit(mult, n), limit, `${mult}, ${n}`)
   for (const { intervalMs, n, scaledMs } of formulas.pushPullScale)
     t.is(computePushPullDelayMs(intervalMs, n), scaledMs, `${n}`)
 })

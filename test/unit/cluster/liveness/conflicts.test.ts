@@ -1,12 +1,12 @@
 import test from "ava"
 import { SegmentLivenessMonitor } from "../../../../cluster/liveness/segment.ts"
-import type { SegmentLivenessConfig, SegmentGossipMember } from "../../../../cluster/liveness/state.ts"
+import type { SegmentLivenessConfig, PeerSpeakerGossipInfo } from "../../../../cluster/liveness/state.ts"
 import { ip } from "../../../support/arp/frames.ts"
 import { RecordingHost } from "../../../support/liveness/recording-host.ts"
 
 const address = ip("192.0.2.200")
 const mac = "02:00:00:00:00:ee"
-const member: SegmentGossipMember = { name: "other", address: ip("10.0.0.2"), port: 7946, macs: [mac], state: "dead" }
+const member: PeerSpeakerGossipInfo = { name: "other", address: ip("10.0.0.2"), port: 7946, macs: [mac], state: "dead" }
 
 function start(change: Partial<SegmentLivenessConfig>, ahead: readonly string[] = []) {
   const host = new RecordingHost()

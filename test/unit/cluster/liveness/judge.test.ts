@@ -1,10 +1,10 @@
 import test from "ava"
-import { type PeerSilenceEvidence, diagnosePeerFailureCause } from "../../../../cluster/liveness/silence.ts"
+import { type MissedHeartbeatEvidence, diagnosePeerFailureCause } from "../../../../cluster/liveness/silence.ts"
 
-const gone: PeerSilenceEvidence = { missedPings: 6, silentMs: 90, timeoutMs: 15, port: "no-answer", wasSeen: true }
+const gone: MissedHeartbeatEvidence = { missedPings: 6, silentMs: 90, timeoutMs: 15, port: "no-answer", wasSeen: true }
 
 /** Each case lists the weakest evidence that suffices. */
-const cases: readonly (readonly [string, Partial<PeerSilenceEvidence>, string])[] = [
+const cases: readonly (readonly [string, Partial<MissedHeartbeatEvidence>, string])[] = [
   ["a silent kernel", {}, "node-gone"],
   ["a silent kernel behind a slow link", { timeoutMs: 600, silentMs: 1700 }, "node-gone"],
   ["a port that accepts", { port: "accepts", silentMs: 400 }, "heartbeat-timeout"],

@@ -1,6 +1,6 @@
 import test from "ava"
 import type { SpeakerMetrics } from "../../../../actors/announcer/messages.ts"
-import { scrapeMetrics } from "../../../../daemon/metrics/metrics.ts"
+import { collectPrometheusMetrics } from "../../../../daemon/metrics/metrics.ts"
 import { exportSpeakerMetrics } from "../../../../daemon/metrics/speaker.ts"
 
 const counts = {
@@ -29,7 +29,7 @@ const handOvers = [
   'troupe_layer2_handovers_total{outcome="timeout"} 9',
 ]
 const lines = async (of: SpeakerMetrics): Promise<string[]> => {
-  const text = await scrapeMetrics((to) => exportSpeakerMetrics(to, of))
+  const text = await collectPrometheusMetrics((to) => exportSpeakerMetrics(to, of))
   return text.split("\n").filter((line) => line.startsWith("troupe_layer2_"))
 }
 
@@ -58,7 +58,7 @@ test("without liveness, only hand-overs are counted", async (t) => {
 
 test("the metrics show whether and why this node is drained", async (t) => {
   const draining = async (fault?: SpeakerMetrics["ineligibleReason"]) => {
-    const text = await scrapeMetrics((to) =>
+    const text = await collectPrometheusMetrics((to) =>
       exportSpeakerMetrics(to, fault === undefined ? metrics : { ...metrics, ineligibleReason: fault }),
     )
     return text.split("\n").filter((line) => line.startsWith("troupe_draining{") && line.endsWith(" 1"))

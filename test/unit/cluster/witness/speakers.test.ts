@@ -1,10 +1,7 @@
 // Tests whole speakers with a witness. In a layer 2 partition both sides announce and the split brain is detected. Nothing
 // else depends on the witness.
 import test from "ava"
-import {
-  selectSplitBrainAddressesToYield,
-  type SplitBrainAction,
-} from "../../../../actors/announcer/yield-to-witness.ts"
+import { selectSplitBrainWithdrawals, type SplitBrainAction } from "../../../../actors/announcer/yield-to-witness.ts"
 import type { SplitBrainWitnessConflict } from "../../../../cluster/witness/messages.ts"
 import { omitUndefined } from "../../../../common/omit-undefined.ts"
 import { type Cluster, cluster, web } from "../../../support/liveness/cluster.ts"
@@ -204,16 +201,16 @@ const rows: readonly (readonly [string, SplitBrainWitnessConflict, SplitBrainAct
 for (const [name, input, onSplit, aliveMs, left] of rows) {
   test(`yielded addresses: ${name}`, (t) => {
     const about = { self: "charlie", onSplit, getAliveMs: () => aliveMs }
-    t.deepEqual([...selectSplitBrainAddressesToYield(new Set(), [input], about)], left ? [web] : [])
+    t.deepEqual([...selectSplitBrainWithdrawals(new Set(), [input], about)], left ? [web] : [])
   })
 }
 
 test("an address stays yielded while the other node's claim is valid", (t) => {
   const about = { self: "charlie", onSplit: "settle", getAliveMs: () => 0 } as const
   const { ownEpoch: _, ...watched } = conflict()
-  t.deepEqual([...selectSplitBrainAddressesToYield(new Set([web]), [watched], about)], [web])
-  t.deepEqual([...selectSplitBrainAddressesToYield(new Set(), [watched], about)], [])
-  t.deepEqual([...selectSplitBrainAddressesToYield(new Set([web]), [], about)], [])
+  t.deepEqual([...selectSplitBrainWithdrawals(new Set([web]), [watched], about)], [web])
+  t.deepEqual([...selectSplitBrainWithdrawals(new Set(), [watched], about)], [])
+  t.deepEqual([...selectSplitBrainWithdrawals(new Set([web]), [], about)], [])
   const cut = { ...about, getAliveMs: () => undefined }
-  t.deepEqual([...selectSplitBrainAddressesToYield(new Set([web]), [watched], cut)], [], "nor when it is cut off since")
+  t.deepEqual([...selectSplitBrainWithdrawals(new Set([web]), [watched], cut)], [], "nor when it is cut off since")
 })

@@ -7,7 +7,7 @@ import {
   findPoolSelectionReason,
 } from "../../../../decisions/allocation/condition.ts"
 import { decideAllocation } from "../../../../decisions/allocation/decide.ts"
-import type { AssignmentMethod } from "../../../../decisions/allocation/reasons.ts"
+import type { AddressAssignmentMethod } from "../../../../decisions/allocation/reasons.ts"
 import type { ServiceFacts } from "../../../../config/facts.ts"
 import { omitUndefined } from "../../../../common/omit-undefined.ts"
 import { type PoolSpecs, poolsOf } from "../../../support/pools.ts"
@@ -133,7 +133,7 @@ for (const [name, { pools = both, before = [], facts, reported }] of Object.entr
   })
 
 test("the condition names the rule that chose the pool", (t) => {
-  const rules: Partial<Record<AssignmentMethod, string>> = {
+  const rules: Partial<Record<AddressAssignmentMethod, string>> = {
     "requested-addresses": "RequestedAddresses",
     "requested-pool": "RequestedPool",
     pinned: "PinnedPool",

@@ -1,6 +1,6 @@
 import test from "ava"
 import { type AddressSharingConstraints, PoolAllocator } from "../../../../decisions/allocation/pool-allocator.ts"
-import { describeAllocationRefusal } from "../../../../decisions/allocation/reasons.ts"
+import { describeAddressAllocationError } from "../../../../decisions/allocation/reasons.ts"
 import type { IPAddressPoolSpec } from "../../../../config/facts.ts"
 import type { IpFamily, Ip } from "../../../../protocols/ip.ts"
 import { poolsOf } from "../../../support/pools.ts"
@@ -19,11 +19,11 @@ const terms = (key: string, more: Partial<AddressSharingConstraints> = {}): Addr
 })
 const take = (table: PoolAllocator, c: AddressSharingConstraints, ...families: IpFamily[]): string => {
   const answer = table.take(c, families.length > 0 ? families : ["ipv4"])
-  return answer.ok ? answer.value.join(" ") : describeAllocationRefusal(answer.error)
+  return answer.ok ? answer.value.join(" ") : describeAddressAllocationError(answer.error)
 }
 const assign = (table: PoolAllocator, c: AddressSharingConstraints, ...addresses: string[]): string => {
   const answer = table.assign(c, addresses as Ip[])
-  return answer.ok ? answer.value.join(" ") : describeAllocationRefusal(answer.error)
+  return answer.ok ? answer.value.join(" ") : describeAddressAllocationError(answer.error)
 }
 
 test("the lowest free address of the first block is used, then the next block", (t) => {

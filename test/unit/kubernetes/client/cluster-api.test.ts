@@ -1,5 +1,5 @@
 import test, { type ExecutionContext } from "ava"
-import type { WatchedResourceSelection } from "../../../../config/cluster-api.ts"
+import type { KubernetesResourcesToWatch } from "../../../../config/cluster-api.ts"
 import type { ConfigurationFacts } from "../../../../config/facts.ts"
 import { createClusterApi } from "../../../../kubernetes/client/cluster-api.ts"
 import {
@@ -46,7 +46,7 @@ async function start(t: ExecutionContext, prepare: (api: FakeApi) => void = () =
     await fake.close()
   })
   /** Starts a watch and records its notifications. */
-  const listen = (wanted: WatchedResourceSelection) => {
+  const listen = (wanted: KubernetesResourcesToWatch) => {
     const calls: string[] = []
     const configurations: ConfigurationFacts[] = []
     const watch = api.watch(wanted, {

@@ -1,7 +1,7 @@
 import test, { type ExecutionContext } from "ava"
 import { writeFileSync } from "node:fs"
 import path from "node:path"
-import type { WatchedResourceSelection } from "../../../../config/cluster-api.ts"
+import type { KubernetesResourcesToWatch } from "../../../../config/cluster-api.ts"
 import type { ConfigurationFacts, ServiceFacts } from "../../../../config/facts.ts"
 import { createClusterApi } from "../../../../kubernetes/client/cluster-api.ts"
 import { getObjectAt, asString } from "../../../../kubernetes/client/json.ts"
@@ -41,7 +41,7 @@ async function start(t: ExecutionContext, more: Partial<EmbeddedApiServerOptions
   })
   const services = new Map<string, ServiceFacts>()
   let configuration: ConfigurationFacts | undefined
-  const watch = (wanted: WatchedResourceSelection) =>
+  const watch = (wanted: KubernetesResourcesToWatch) =>
     new Promise<void>((synced) => {
       api.watch(wanted, {
         service(key, facts) {

@@ -2,7 +2,7 @@ import test from "ava"
 import fc from "fast-check"
 import { toNamespaceFacts, toNodeFacts, toSpeakerPodFacts } from "../../../../kubernetes/client/facts/cluster.ts"
 import { toEndpointSliceFacts } from "../../../../kubernetes/client/facts/endpoints.ts"
-import { toResourceFacts } from "../../../../kubernetes/client/facts/resource.ts"
+import { parseConfigurationResource } from "../../../../kubernetes/client/facts/resource.ts"
 import { toServiceFacts } from "../../../../kubernetes/client/facts/service.ts"
 import { isObject } from "../../../../kubernetes/client/json.ts"
 
@@ -139,7 +139,7 @@ test("malformed objects never throw", (t) => {
       const value = isObject(object) ? object : {}
       for (const translate of [toServiceFacts, toEndpointSliceFacts, toNodeFacts, toNamespaceFacts, toSpeakerPodFacts])
         translate(value)
-      toResourceFacts(value, "IPAddressPool")
+      parseConfigurationResource(value, "IPAddressPool")
     }),
     { numRuns: 2000 },
   )

@@ -2,7 +2,7 @@ import { readFileSync } from "node:fs"
 import test from "ava"
 import { parseAllDocuments } from "yaml"
 import { asArray, getObjectAt } from "../../../../kubernetes/client/json.ts"
-import { caBundleTargets } from "../../../../kubernetes/certificates/inject.ts"
+import { webhookCaInjectionTargets } from "../../../../kubernetes/certificates/inject.ts"
 import { validatingWebhookRules } from "../../../../kubernetes/webhooks/rules.ts"
 import { embeddedCluster } from "../../../support/kubernetes/client/embedded-cluster.ts"
 
@@ -31,7 +31,7 @@ test("deploy/webhooks.yaml matches the served webhooks", (t) => {
     operations: [...operations],
   }))
   t.deepEqual(declared, answered as unknown as typeof declared)
-  t.true(caBundleTargets.some(({ name }) => name === getObjectAt(configuration, "metadata")["name"]))
+  t.true(webhookCaInjectionTargets.some(({ name }) => name === getObjectAt(configuration, "metadata")["name"]))
 })
 
 test("an API server accepts the manifest", async (t) => {

@@ -3,14 +3,14 @@ import fc from "fast-check"
 import { buildGratuitousArpFrames } from "../../../../protocols/arp/gratuitous.ts"
 import { buildArpFrame, decodeArp, arpOperations } from "../../../../protocols/arp/packet.ts"
 import { type ArpReplyDecision, respondToArp } from "../../../../protocols/arp/respond.ts"
-import type { AnnouncedAddressLookup } from "../../../../protocols/ethernet/answers.ts"
+import type { AnnouncedServiceIpLookup } from "../../../../protocols/ethernet/answers.ts"
 import { decodeEthernetFrame } from "../../../../protocols/ethernet/frame.ts"
 import { broadcastMac } from "../../../../protocols/ethernet/mac.ts"
 import { bytes, captured, ip, mac } from "../../../support/arp/frames.ts"
 
 const clientMac = mac("02:00:00:00:00:0a")
 const ours = mac("02:00:00:00:00:0c")
-const answers: AnnouncedAddressLookup = new Map([
+const answers: AnnouncedServiceIpLookup = new Map([
   [ip("10.9.0.2"), "here"],
   [ip("10.9.0.3"), "elsewhere"],
 ])

@@ -4,7 +4,7 @@ import type { BfdPacket, BfdSessionState } from "../../../../protocols/bfd/packe
 import {
   type BfdFsmEffect,
   type BfdFsmEvent,
-  computeAdminDownLingerMs,
+  computeBfdAdminDownDurationMs,
   createBfdSession,
   step,
 } from "../../../../protocols/bfd/session.ts"
@@ -248,8 +248,8 @@ test("unchanged settings send nothing, and a new multiplier is sent immediately 
 })
 
 test("§6.8.16: AdminDown is sent immediately with diagnostic 7, and for the peer's detection time", (t) => {
-  t.is(computeAdminDownLingerMs(up()), 150)
-  t.is(computeAdminDownLingerMs(started()), 0)
+  t.is(computeBfdAdminDownDurationMs(up()), 150)
+  t.is(computeBfdAdminDownDurationMs(started()), 0)
   const { did, session } = run(up(), { kind: "disable" })
   t.deepEqual(did, [
     "up -> admin-down",

@@ -1,13 +1,13 @@
 import test from "ava"
 import fc from "fast-check"
 import { selectBestPaths, type BestPathCandidate } from "../../../../protocols/bgp/best-path.ts"
-import type { ReceivedRoute } from "../../../../protocols/bgp/rib-in.ts"
+import type { ImportedBgpRoute } from "../../../../protocols/bgp/rib-in.ts"
 import type { Ip } from "../../../../protocols/ip.ts"
 import { parsePrefix } from "../../../../protocols/prefix.ts"
 
 const prefix = parsePrefix("10.0.0.0/8")
 if (prefix === undefined) throw new Error("no prefix")
-const base: ReceivedRoute = {
+const base: ImportedBgpRoute = {
   prefix,
   nextHop: "192.0.2.2" as Ip,
   asPath: [{ type: "sequence", asns: [64513] }],
@@ -17,7 +17,7 @@ const base: ReceivedRoute = {
 }
 const by = (
   peer: string,
-  route: Partial<ReceivedRoute> = {},
+  route: Partial<ImportedBgpRoute> = {},
   more: Partial<BestPathCandidate> = {},
 ): BestPathCandidate => ({
   route: { ...base, ...route },
@@ -26,7 +26,7 @@ const by = (
   peerRouterId: "192.0.2.9" as Ip,
   ...more,
 })
-const through = (...asns: number[]): ReceivedRoute["asPath"] => [{ type: "sequence", asns }]
+const through = (...asns: number[]): ImportedBgpRoute["asPath"] => [{ type: "sequence", asns }]
 
 for (const [rule, candidates, want] of [
   ["no peer has it", [], []],
@@ -75,7 +75,7 @@ test("the result does not depend on the order of the paths", (t) => {
       ([all, other]) => {
         const made = (list: typeof all) =>
           selectBestPaths(
-            list.map(({ peer, route, isExternal }) => by(peer, route as Partial<ReceivedRoute>, { isExternal })),
+            list.map(({ peer, route, isExternal }) => by(peer, route as Partial<ImportedBgpRoute>, { isExternal })),
           )
         const names = (list: typeof all) => made(list).map(({ peer }) => peer)
         t.deepEqual(names(all), names(other))

@@ -1,11 +1,11 @@
 import test from "ava"
 import fc from "fast-check"
-import { isInPrefixRange, parsePrefixRange, type PrefixRange } from "../../../../protocols/bgp/import-filter.ts"
+import { matchesPrefixFilter, parsePrefixFilter, type PrefixFilter } from "../../../../protocols/bgp/import-filter.ts"
 import { decode } from "../../../../protocols/bgp/packet.ts"
 import {
-  createRibIn,
+  createAdjRibIn,
   type RouteImportContext,
-  applyUpdateToRibIn,
+  applyUpdateToAdjRibIn,
   type RouteRejectionReason,
   routeRejectionReasons,
 } from "../../../../protocols/bgp/rib-in.ts"
@@ -14,8 +14,8 @@ import type { PathAttributes } from "../../../../protocols/bgp/attributes.ts"
 import type { Ip } from "../../../../protocols/ip.ts"
 import { parsePrefix, type Prefix } from "../../../../protocols/prefix.ts"
 
-const range = (text: string): PrefixRange => {
-  const parsed = parsePrefixRange(text)
+const range = (text: string): PrefixFilter => {
+  const parsed = parsePrefixFilter(text)
   if (!parsed.ok) throw new Error(parsed.error)
   return parsed.value
 }
@@ -54,8 +54,8 @@ for (const [text, inside, outside] of [
   ["2001:db8::/32+", ["2001:db8::/32", "2001:db8:1::/48"], ["2001:db9::/32", "2000::/3"]],
 ] as const)
   test(`filter ${text}`, (t) => {
-    for (const one of inside) t.true(isInPrefixRange(range(text), prefix(one)), one)
-    for (const one of outside) t.false(isInPrefixRange(range(text), prefix(one)), one)
+    for (const one of inside) t.true(matchesPrefixFilter(range(text), prefix(one)), one)
+    for (const one of outside) t.false(matchesPrefixFilter(range(text), prefix(one)), one)
   })
 
 for (const [text, error] of [
@@ -69,13 +69,13 @@ for (const [text, error] of [
   ["10.0.0.0/8 le 24", '"10.0.0.0/8 le 24" is not a prefix'],
 ] as const)
   test(`an invalid filter is rejected: ${text}`, (t) => {
-    const parsed = parsePrefixRange(text)
+    const parsed = parsePrefixFilter(text)
     t.is(parsed.ok ? "" : parsed.error, error)
   })
 
 test("UPDATEs add, replace and withdraw routes", (t) => {
-  const rib = createRibIn()
-  t.true(applyUpdateToRibIn(rib, update(["10.0.0.0/8", "0.0.0.0/0"]), everything, context).hasChanged)
+  const rib = createAdjRibIn()
+  t.true(applyUpdateToAdjRibIn(rib, update(["10.0.0.0/8", "0.0.0.0/0"]), everything, context).hasChanged)
   t.deepEqual(rib.routes.get("10.0.0.0/8"), {
     prefix: prefix("10.0.0.0/8"),
     nextHop: "192.0.2.2" as Ip,
@@ -84,28 +84,28 @@ test("UPDATEs add, replace and withdraw routes", (t) => {
     med: 0,
     localPref: 100,
   })
-  applyUpdateToRibIn(
+  applyUpdateToAdjRibIn(
     rib,
     update(["10.0.0.0/8"], { attributes: { ...plain, multiExitDisc: 7, localPref: 500 } }),
     everything,
     context,
   )
   t.like(rib.routes.get("10.0.0.0/8"), { med: 7, localPref: 100 }, "LOCAL_PREF of an external peer is ignored")
-  t.true(applyUpdateToRibIn(rib, update([], { withdrawn: [prefix("10.0.0.0/8")] }), everything, context).hasChanged)
+  t.true(applyUpdateToAdjRibIn(rib, update([], { withdrawn: [prefix("10.0.0.0/8")] }), everything, context).hasChanged)
   t.deepEqual([...rib.routes.keys()], ["0.0.0.0/0"])
-  t.false(applyUpdateToRibIn(rib, update([], { withdrawn: [prefix("10.0.0.0/8")] }), everything, context).hasChanged)
+  t.false(applyUpdateToAdjRibIn(rib, update([], { withdrawn: [prefix("10.0.0.0/8")] }), everything, context).hasChanged)
 })
 
 test("an internal peer's LOCAL_PREF counts; without one it is 100", (t) => {
-  const rib = createRibIn()
+  const rib = createAdjRibIn()
   const internal = { ...context, peerASN: 64512 }
-  applyUpdateToRibIn(
+  applyUpdateToAdjRibIn(
     rib,
     update(["10.0.0.0/8"], { attributes: { ...plain, asPath: [], localPref: 5 } }),
     everything,
     internal,
   )
-  applyUpdateToRibIn(rib, update(["10.0.0.0/9"], { attributes: { ...plain, asPath: [] } }), everything, internal)
+  applyUpdateToAdjRibIn(rib, update(["10.0.0.0/9"], { attributes: { ...plain, asPath: [] } }), everything, internal)
   t.deepEqual(
     [...rib.routes.values()].map(({ localPref }) => localPref),
     [5, 100],
@@ -113,7 +113,7 @@ test("an internal peer's LOCAL_PREF counts; without one it is 100", (t) => {
 })
 
 test("an IPv6 route is stored with its link-local next hop, and withdrawn", (t) => {
-  const rib = createRibIn()
+  const rib = createAdjRibIn()
   const mpReach = {
     family: "ipv6",
     nextHop: "2001:db8::2" as Ip,
@@ -121,10 +121,10 @@ test("an IPv6 route is stored with its link-local next hop, and withdrawn", (t) 
     nlri: [prefix("2001:db8:7::/48"), prefix("::/0")],
   } as const
   const { nextHop: _, ...rest } = plain
-  applyUpdateToRibIn(rib, update([], { attributes: { ...rest, mpReach } }), everything, context)
+  applyUpdateToAdjRibIn(rib, update([], { attributes: { ...rest, mpReach } }), everything, context)
   t.like(rib.routes.get("::/0"), { nextHop: "2001:db8::2", linkLocal: "fe80::2" })
   const mpUnreach = { family: "ipv6", withdrawn: [prefix("::/0")] } as const
-  applyUpdateToRibIn(rib, update([], { attributes: { mpUnreach } }), everything, context)
+  applyUpdateToAdjRibIn(rib, update([], { attributes: { mpUnreach } }), everything, context)
   t.deepEqual([...rib.routes.keys()], ["2001:db8:7::/48"])
 })
 
@@ -150,12 +150,12 @@ for (const [reason, input, change] of [
   ["maximum", update(["10.0.0.0/8"]), { policy: { ...everything, maximum: 0 } }],
 ] as const satisfies readonly (readonly [RouteRejectionReason, ReceivedBgpUpdate, object])[])
   test(`rejected, ${reason}: ${JSON.stringify([...input.nlri, ...(input.attributes.mpReach?.nlri ?? [])].map(({ text }) => text))} by ${input.attributes.nextHop ?? input.attributes.mpReach?.nextHop}`, (t) => {
-    const rib = createRibIn()
+    const rib = createAdjRibIn()
     const { policy = everything, context: around = context } = change as {
       policy?: typeof everything
       context?: RouteImportContext
     }
-    t.false(applyUpdateToRibIn(rib, input, policy, around).hasChanged)
+    t.false(applyUpdateToAdjRibIn(rib, input, policy, around).hasChanged)
     t.is(rib.routes.size, 0)
     t.deepEqual(
       routeRejectionReasons.filter((one) => rib.rejected[one] > 0),
@@ -164,10 +164,10 @@ for (const [reason, input, change] of [
   })
 
 test("a route that is no longer accepted is removed", (t) => {
-  const rib = createRibIn()
-  applyUpdateToRibIn(rib, update(["10.0.0.0/8"]), everything, context)
+  const rib = createAdjRibIn()
+  applyUpdateToAdjRibIn(rib, update(["10.0.0.0/8"]), everything, context)
   t.true(
-    applyUpdateToRibIn(rib, update(["10.0.0.0/8"], { attributes: { ...plain, asPath: loop } }), everything, context)
+    applyUpdateToAdjRibIn(rib, update(["10.0.0.0/8"], { attributes: { ...plain, asPath: loop } }), everything, context)
       .hasChanged,
   )
   t.is(rib.routes.size, 0)
@@ -176,36 +176,39 @@ test("a route that is no longer accepted is removed", (t) => {
 test("an IPv4 route with an IPv6 next hop is accepted only if that was negotiated (RFC 8950)", (t) => {
   const mpReach = { family: "ipv4", nextHop: "fe80::2" as Ip, nlri: [prefix("10.0.0.0/8")] } as const
   const input = update([], { attributes: { origin: "igp", asPath: [], mpReach } })
-  const rib = createRibIn()
-  applyUpdateToRibIn(rib, input, everything, context)
+  const rib = createAdjRibIn()
+  applyUpdateToAdjRibIn(rib, input, everything, context)
   t.is(rib.rejected["next-hop"], 1)
-  applyUpdateToRibIn(rib, input, everything, { ...context, extendedNextHop: true })
+  applyUpdateToAdjRibIn(rib, input, everything, { ...context, extendedNextHop: true })
   t.is(rib.routes.get("10.0.0.0/8")?.nextHop, "fe80::2" as Ip)
 })
 
 test("at the prefix limit, new routes are dropped, existing ones can change, and withdrawals free capacity", (t) => {
-  const rib = createRibIn()
+  const rib = createAdjRibIn()
   const policy = { ...everything, maximum: 2 }
-  t.deepEqual(applyUpdateToRibIn(rib, update(["10.0.0.0/8", "11.0.0.0/8"]), policy, context), { hasChanged: true })
-  t.deepEqual(applyUpdateToRibIn(rib, update(["12.0.0.0/8"]), policy, context), { hasChanged: false, exceeded: "ipv4" })
+  t.deepEqual(applyUpdateToAdjRibIn(rib, update(["10.0.0.0/8", "11.0.0.0/8"]), policy, context), { hasChanged: true })
+  t.deepEqual(applyUpdateToAdjRibIn(rib, update(["12.0.0.0/8"]), policy, context), {
+    hasChanged: false,
+    exceeded: "ipv4",
+  })
   t.true(rib.isOverLimit)
   t.true(
-    applyUpdateToRibIn(rib, update(["11.0.0.0/8"], { attributes: { ...plain, multiExitDisc: 3 } }), policy, context)
+    applyUpdateToAdjRibIn(rib, update(["11.0.0.0/8"], { attributes: { ...plain, multiExitDisc: 3 } }), policy, context)
       .hasChanged,
   )
-  applyUpdateToRibIn(rib, update(["13.0.0.0/8"], { withdrawn: [prefix("10.0.0.0/8")] }), policy, context)
+  applyUpdateToAdjRibIn(rib, update(["13.0.0.0/8"], { withdrawn: [prefix("10.0.0.0/8")] }), policy, context)
   t.deepEqual([...rib.routes.keys()], ["11.0.0.0/8", "13.0.0.0/8"])
 })
 
 test("a malformed UPDATE withdraws its routes (RFC 7606)", (t) => {
-  const rib = createRibIn()
-  applyUpdateToRibIn(rib, update(["10.0.0.0/8"]), everything, context)
+  const rib = createAdjRibIn()
+  applyUpdateToAdjRibIn(rib, update(["10.0.0.0/8"]), everything, context)
   // ORIGIN 7, AS_PATH empty, NEXT_HOP, 10.0.0.0/8.
   const body = [0, 0, 0, 14, 0x40, 1, 1, 7, 0x40, 2, 0, 0x40, 3, 4, 192, 0, 2, 2, 8, 10]
   const message = Uint8Array.from([...Array.from({ length: 16 }, () => 255), 0, 19 + body.length, 2, ...body])
   const decoded = decode(message, { fourOctet: true })
   if (!decoded.ok || decoded.value.kind !== "update") return t.fail()
-  t.true(applyUpdateToRibIn(rib, decoded.value, everything, context).hasChanged)
+  t.true(applyUpdateToAdjRibIn(rib, decoded.value, everything, context).hasChanged)
   t.is(rib.routes.size, 0)
   t.is(rib.rejected.malformed, 1)
 })
@@ -218,12 +221,12 @@ test("no UPDATE bypasses the prefix limit or the filter", (t) => {
   const policy = { accept: [range("0.0.0.0/1+")], maximum: 5 }
   fc.assert(
     fc.property(fc.array(fc.tuple(some, some), { maxLength: 8 }), (updates) => {
-      const rib = createRibIn()
+      const rib = createAdjRibIn()
       for (const [nlri, withdrawn] of updates)
-        applyUpdateToRibIn(rib, { ...update([]), nlri, withdrawn }, policy, context)
+        applyUpdateToAdjRibIn(rib, { ...update([]), nlri, withdrawn }, policy, context)
       return (
         rib.routes.size <= 5 &&
-        rib.routes.values().every((route) => policy.accept.some((a) => isInPrefixRange(a, route.prefix)))
+        rib.routes.values().every((route) => policy.accept.some((a) => matchesPrefixFilter(a, route.prefix)))
       )
     }),
   )

@@ -4,15 +4,15 @@ import { decode, maxBgpMessageLength } from "../../../../protocols/bgp/packet.ts
 import { extractPrefixesFromBgpUpdate } from "../../../../protocols/bgp/update.ts"
 import {
   type AdjRibOutDiff,
-  diffRibOut,
+  diffAdjRibOut,
   type OutgoingRouteGroup,
   buildBgpUpdates,
-  type OutgoingUpdateParameters,
-  type RibOutSnapshot,
+  type BgpUpdateEncodingParameters,
+  type AdjRibOutSnapshot,
 } from "../../../../protocols/bgp/rib-out.ts"
 import { ip, toHex } from "./goldens.ts"
 
-const ebgp: OutgoingUpdateParameters = {
+const ebgp: BgpUpdateEncodingParameters = {
   myASN: 64512,
   peerASN: 64513,
   fourOctet: true,
@@ -22,7 +22,7 @@ const ebgp: OutgoingUpdateParameters = {
     ipv6: { kind: "unreachable", reason: "the peer does not support IPv6 unicast" },
   },
 }
-const ibgp: OutgoingUpdateParameters = { ...ebgp, peerASN: 64512 }
+const ibgp: BgpUpdateEncodingParameters = { ...ebgp, peerASN: 64512 }
 const route = (prefix: string, localPref = 0, communities: readonly string[] = []): OutgoingRouteGroup => ({
   localPref,
   communities,
@@ -33,10 +33,10 @@ const route = (prefix: string, localPref = 0, communities: readonly string[] = [
 function send(
   routes: readonly OutgoingRouteGroup[],
   sent: Map<string, string>,
-  context: OutgoingUpdateParameters,
+  context: BgpUpdateEncodingParameters,
 ): string[] {
   const summary: string[] = []
-  for (const update of buildBgpUpdates(diffRibOut(routes, sent, context), context)) {
+  for (const update of buildBgpUpdates(diffAdjRibOut(routes, sent, context), context)) {
     for (const { text } of update.prefixes) {
       if (update.key === undefined) sent.delete(text)
       else sent.set(text, update.key)
@@ -55,8 +55,8 @@ function send(
 }
 
 test("MetalLB's routes encode to its golden bytes", (t) => {
-  const bytes = (context: OutgoingUpdateParameters, ...routes: OutgoingRouteGroup[]): string[] =>
-    [...buildBgpUpdates(diffRibOut(routes, new Map(), context), context)].map((update) => toHex(update.bytes))
+  const bytes = (context: BgpUpdateEncodingParameters, ...routes: OutgoingRouteGroup[]): string[] =>
+    [...buildBgpUpdates(diffAdjRibOut(routes, new Map(), context), context)].map((update) => toHex(update.bytes))
   const marker = "ff".repeat(16)
   t.deepEqual(bytes(ebgp, route("198.51.100.7/32", 100, ["65535:65281"])), [
     `${marker}0037020000001b4001010040020602010000fc00400304c0000201c00804ffffff0120c6336407`,
@@ -76,7 +76,7 @@ test("RFC 4271 §5.1.5: LOCAL_PREF always goes to internal peers, even if 0, and
 
 test("RFC 6793 §4.2.2: a large AS number to an old peer is AS_TRANS with AS4_PATH", (t) => {
   const context = { ...ebgp, myASN: 4200000000, fourOctet: false }
-  const [update] = buildBgpUpdates(diffRibOut([route("10.0.0.0/24")], new Map(), context), context)
+  const [update] = buildBgpUpdates(diffAdjRibOut([route("10.0.0.0/24")], new Map(), context), context)
   t.true(toHex(update?.bytes ?? new Uint8Array(0)).includes("400204 02015ba0".replace(" ", "")))
   t.true(toHex(update?.bytes ?? new Uint8Array(0)).includes("c011060201fa56ea00"))
 })
@@ -112,7 +112,7 @@ test("a prefix of several advertisements gets the union of communities and the f
 test("an invalid route is rejected with a reason and withdrawn, and other routes are sent", (t) => {
   const sent = new Map([["10.0.0.9/32", "0 "]])
   const many = Array.from({ length: 1100 }, (_, i) => `65000:${i}`)
-  const { refused, announce, withdraw } = diffRibOut(
+  const { refused, announce, withdraw } = diffAdjRibOut(
     [
       route("2001:db8::1/128"),
       route("10.0.0.1/24"),
@@ -154,14 +154,14 @@ test("comparing whole groups gives the same result as comparing each prefix", (t
   fc.assert(
     fc.property(
       fc.array(someSet, { minLength: 2, maxLength: 6 }),
-      fc.constantFrom<OutgoingUpdateParameters["nextHops"]["ipv6"]>(ebgp.nextHops.ipv6, { kind: "unwanted" }),
+      fc.constantFrom<BgpUpdateEncodingParameters["nextHops"]["ipv6"]>(ebgp.nextHops.ipv6, { kind: "unwanted" }),
       (sets, ipv6) => {
         const context = { ...ebgp, nextHops: { ...ebgp.nextHops, ipv6 } }
         const sent = new Map<string, string>()
-        let whole: RibOutSnapshot | undefined
+        let whole: AdjRibOutSnapshot | undefined
         for (const groups of sets) {
-          const slow = diffRibOut(groups, sent, context)
-          const diff = diffRibOut(groups, sent, context, whole)
+          const slow = diffAdjRibOut(groups, sent, context)
+          const diff = diffAdjRibOut(groups, sent, context, whole)
           if (whole !== undefined) quick++
           const send = ({ announce, withdraw }: AdjRibOutDiff): string =>
             JSON.stringify([
@@ -192,9 +192,9 @@ test("the single-group fast path matches the table for unsorted, duplicate and e
     fc.property(someHosts, someHosts, fc.boolean(), (before, after, sort) => {
       const sent = new Map(before.map((host) => [`10.0.0.${host}/32`, host % 2 === 0 ? "1 1:1" : "another"]))
       const one = group(after, sort)
-      const quick = diffRibOut([one], sent, ebgp)
+      const quick = diffAdjRibOut([one], sent, ebgp)
       // A second group, even an empty one, disables the fast path.
-      const table = diffRibOut([one, { localPref: 2, communities: [], prefixes: [] }], sent, ebgp)
+      const table = diffAdjRibOut([one, { localPref: 2, communities: [], prefixes: [] }], sent, ebgp)
       const plain = ({ announce, withdraw, refused, wanted }: AdjRibOutDiff) => ({
         announce,
         withdraw,

@@ -9,7 +9,7 @@ import {
   openMessageTimeoutMs,
   type BgpSession,
   type BgpSessionConfig,
-  bgpUptimeToResetBackoffMs,
+  bgpStableSessionUptimeMs,
   type BgpFsmState,
   step,
 } from "../../../../protocols/bgp/session.ts"
@@ -202,7 +202,7 @@ const cells: readonly [state: BgpFsmState, event: BgpFsmEvent, next: BgpFsmState
     "open-confirm",
     { kind: "keepalive" },
     "established",
-    ["hold in 30000", `stable in ${bgpUptimeToResetBackoffMs}`, "established"],
+    ["hold in 30000", `stable in ${bgpStableSessionUptimeMs}`, "established"],
   ],
   ["open-confirm", { kind: "keepalive-timer" }, "open-confirm", ["send KEEPALIVE", "keepalive in 10000"]],
   [
@@ -461,7 +461,7 @@ test("RFC 4271 §4.4: with a hold time of 0 there is no KEEPALIVE and no hold ti
   const start = createBgpSession({ ...config, holdSeconds: 0 })
   const [session, effects] = run(upTo["open-confirm"], start)
   t.deepEqual(effects, ["send KEEPALIVE", "cancel-timers", "open-confirm"])
-  t.deepEqual(run([{ kind: "keepalive" }], session)[1], [`stable in ${bgpUptimeToResetBackoffMs}`, "established"])
+  t.deepEqual(run([{ kind: "keepalive" }], session)[1], [`stable in ${bgpStableSessionUptimeMs}`, "established"])
 })
 
 test("the OPEN carries the configured router id, else the local address", (t) => {

@@ -1,6 +1,6 @@
 import test from "ava"
 import fc from "fast-check"
-import type { AnnouncedAddressLookup } from "../../../../protocols/ethernet/answers.ts"
+import type { AnnouncedServiceIpLookup } from "../../../../protocols/ethernet/answers.ts"
 import { buildUnsolicitedAdvertisementFrame } from "../../../../protocols/ndp/advertisement.ts"
 import { computeIcmpv6Checksum } from "../../../../protocols/ndp/checksum.ts"
 import { type NdpReplyDecision, respondToNdp } from "../../../../protocols/ndp/respond.ts"
@@ -8,7 +8,7 @@ import { bytes, ip, mac } from "../../../support/arp/frames.ts"
 import { captured } from "./frames.ts"
 
 const ours = mac("02:00:00:00:00:0b")
-const answers = (entries: Record<string, "here" | "elsewhere">): AnnouncedAddressLookup =>
+const answers = (entries: Record<string, "here" | "elsewhere">): AnnouncedServiceIpLookup =>
   new Map(Object.entries(entries).map(([text, where]) => [ip(text), where]))
 
 test("a captured solicitation gets the same reply bytes as from a Linux host", (t) => {
@@ -70,7 +70,7 @@ const drops: readonly [
   name: string,
   frame: Uint8Array,
   mac: Uint8Array,
-  answers: AnnouncedAddressLookup,
+  answers: AnnouncedServiceIpLookup,
   verdict: NdpReplyDecision,
 ][] = [
   [

@@ -1,11 +1,11 @@
 import type { Actor } from "../../../../supervision/actor.ts"
 import { createRealActorEnvironment } from "../../../../supervision/real-environment.ts"
 import { runActorInThisThread } from "../../../../supervision/thread.ts"
-import type { ThreadStartData } from "../../../../supervision/thread-host.ts"
+import type { WorkerThreadStartupData } from "../../../../supervision/thread-host.ts"
 import { workerData } from "node:worker_threads"
 
 /** Signals when it starts to load native code. */
-const { loading } = (workerData as ThreadStartData).config as { readonly loading: SharedArrayBuffer }
+const { loading } = (workerData as WorkerThreadStartupData).config as { readonly loading: SharedArrayBuffer }
 Atomics.store(new Int32Array(loading), 0, 1)
 await import("../../../../io/system-calls.ts")
 
