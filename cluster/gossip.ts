@@ -1,9 +1,10 @@
+import type { NetworkError } from "../common/host-network.ts"
 import { omitUndefined } from "../common/omit-undefined.ts"
 import { decodeGossipPacket, encodeGossipPacket, type GossipDecryptionOptions } from "../protocols/memberlist/packet.ts"
 import { deriveMetallbGossipKeys, type GossipEncryptionParameters } from "../protocols/memberlist/encryption.ts"
 import type { Actor, Context } from "../supervision/actor.ts"
 import type { ActorRef } from "../supervision/reference.ts"
-import type { NetworkError, TcpListener, BoundUdpSocket } from "../supervision/environment.ts"
+import type { TcpListener, BoundUdpSocket } from "../supervision/environment.ts"
 import {
   type GossipConfig,
   parseGossipEndpoint,

@@ -1,5 +1,5 @@
+import type { Endpoint } from "../common/host-network.ts"
 import type {
-  Endpoint,
   TcpListenerHandlers,
   SocketApi,
   TcpListener,

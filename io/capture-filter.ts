@@ -1,15 +1,7 @@
+import type { PacketCaptureFilter } from "../common/host-network.ts"
 import { omitUndefined } from "../common/omit-undefined.ts"
 import { parseIpAddressBytes } from "./ip-address.ts"
 import { assembleBpf, type BpfInstruction } from "./packet-filters.ts"
-
-/** Selects gossip, and the ARP, NDP, BGP and BFD packets that concern one address. */
-export interface CaptureFilter {
-  readonly interfaceIndex: number
-  /** The IPv4 or IPv6 address whose packets are captured, as text. */
-  readonly address: string
-  /** The socket of this speaker's gossip. Undefined if gossip is off. */
-  readonly gossip: { readonly address: string; readonly port: number } | undefined
-}
 
 /** A BPF instruction with labels as jump targets. Without `yes` or `no`, it falls through. */
 interface LabeledInstruction {
@@ -36,7 +28,7 @@ const bgpPort = 179
 const bfdPorts = [3784, 3785, 4784]
 
 /** Compiles a capture filter to classic BPF. Returns undefined if the address is invalid. */
-export function compileCaptureFilter({ address, gossip }: CaptureFilter): Buffer | undefined {
+export function compileCaptureFilter({ address, gossip }: PacketCaptureFilter): Buffer | undefined {
   const bytes = parseIpAddressBytes(address)
   if (bytes === undefined) return undefined
   return resolveLabels(bytes.length === 4 ? buildIpv4Program(bytes, gossip) : buildIpv6Program(bytes, gossip))
@@ -79,7 +71,7 @@ const ipv6Layout: Layout = {
 /** Accepts packets from or to the speaker's own gossip socket. Other programs use the same port on other addresses. */
 function acceptGossip(
   layout: Layout,
-  gossip: CaptureFilter["gossip"],
+  gossip: PacketCaptureFilter["gossip"],
   otherwise: string,
 ): readonly LabeledInstruction[] {
   const bytes = gossip && parseIpAddressBytes(gossip.address)
@@ -98,7 +90,7 @@ function acceptGossip(
  * Returns BPF instructions that accept gossip packets. For BGP and BFD packets, they jump to the address check at the label
  * `source`.
  */
-const matchPorts = (layout: Layout, gossip: CaptureFilter["gossip"]): readonly LabeledInstruction[] => [
+const matchPorts = (layout: Layout, gossip: PacketCaptureFilter["gossip"]): readonly LabeledInstruction[] => [
   loadAt("byte", layout.protocol),
   jumpIfEqual(tcp, "ports"),
   jumpIfEqual(udp, "ports", "refuse"),
@@ -114,7 +106,7 @@ const matchPorts = (layout: Layout, gossip: CaptureFilter["gossip"]): readonly L
   ...bfdPorts.map((port, i) => jumpIfEqual(port, "source", i === bfdPorts.length - 1 ? "refuse" : undefined)),
 ]
 
-const buildIpv4Program = (bytes: Uint8Array, gossip: CaptureFilter["gossip"]): readonly LabeledInstruction[] => [
+const buildIpv4Program = (bytes: Uint8Array, gossip: PacketCaptureFilter["gossip"]): readonly LabeledInstruction[] => [
   loadAt("halfWord", 12),
   jumpIfEqual(arp, "sender"),
   jumpIfEqual(ipv4, undefined, "refuse"),
@@ -131,7 +123,7 @@ const buildIpv4Program = (bytes: Uint8Array, gossip: CaptureFilter["gossip"]): r
 ]
 
 /** Builds the IPv6 filter, including Neighbor Discovery (RFC 4861 §4). Extension headers are not supported. */
-const buildIpv6Program = (bytes: Uint8Array, gossip: CaptureFilter["gossip"]): readonly LabeledInstruction[] => [
+const buildIpv6Program = (bytes: Uint8Array, gossip: PacketCaptureFilter["gossip"]): readonly LabeledInstruction[] => [
   loadAt("halfWord", 12),
   jumpIfEqual(ipv6, undefined, "refuse"),
   loadAt("byte", 20),

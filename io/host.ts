@@ -1,34 +1,12 @@
 import { readFileSync } from "node:fs"
+import type { HostNetworkReader } from "../common/host-network.ts"
 import { errno, addressFamily, netlinkMessageType } from "./linux.ts"
-import { listKernelNeighbors, type KernelNeighbor } from "./neighbors.ts"
+import { listKernelNeighbors } from "./neighbors.ts"
 import { queryNetlink, dumpNetlink, enableNetlinkStrictChecking, withNetlinkSocket } from "./netlink-socket.ts"
-import {
-  encodeInboundPacketRouteLookup,
-  decodeNetlinkUnicastRoute,
-  encodeRouteDumpRequest,
-  type UnicastRoute,
-} from "./netlink-routes.ts"
+import { encodeInboundPacketRouteLookup, decodeNetlinkUnicastRoute, encodeRouteDumpRequest } from "./netlink-routes.ts"
 import { type SyscallResult, toSyscallFailureWithoutErrnoName } from "./outcome.ts"
-import { type RouteLookupResult, createKernelRoutingApi } from "./routing.ts"
+import { createKernelRoutingApi } from "./routing.ts"
 import { readKernelTcpCounters } from "./tcp-counters.ts"
-
-/** The effective IPv4 sysctls of an interface, including `conf.all`. */
-interface InterfaceSysctls {
-  readonly arpIgnore: number
-  readonly arpAnnounce: number
-  readonly rpFilter: number
-  readonly proxyArp: boolean
-}
-
-/** Reads the node's network configuration. Its methods are documented at `ActorEnvironment.host` in `supervision/environment.ts`. */
-export interface HostNetworkReader {
-  settings(interfaceName: string): SyscallResult<InterfaceSysctls>
-  neighbors(limit: number): SyscallResult<readonly KernelNeighbor[]>
-  listRoutes(limit: number): SyscallResult<readonly UnicastRoute[]>
-  accepts(from: string, to: string, interfaceIndex: number): SyscallResult<boolean>
-  reach(address: string, vrf?: string): SyscallResult<RouteLookupResult>
-  tcpCounters(): ReadonlyMap<string, number>
-}
 
 /** Reads the host's network configuration. Needs no capability. */
 export const hostNetworkReader: HostNetworkReader = {

@@ -1,3 +1,4 @@
+import type { CancelFunction } from "../common/host-network.ts"
 import {
   errno,
   addressFamily,
@@ -10,7 +11,7 @@ import {
 import { bindNetlink } from "./netlink-socket.ts"
 import { readDeletedLinkIndex, readNetlinkInterfaceIndex, splitNetlinkMessages } from "./netlink.ts"
 import { toSyscallFailure, type SyscallResult } from "./outcome.ts"
-import type { CancelFunction, PollLoop } from "./poll-loop.ts"
+import type { PollLoop } from "./poll-loop.ts"
 import { openSocket } from "./socket.ts"
 import { receiveFromSocket } from "./system-calls.ts"
 

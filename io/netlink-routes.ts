@@ -1,3 +1,4 @@
+import type { HostRoutingTableEntry, KernelNextHop, KernelRoute, KernelRoutingRule } from "../common/host-network.ts"
 import { omitUndefined } from "../common/omit-undefined.ts"
 import { parseIpAddressBytes, formatIpAddressBytes } from "./ip-address.ts"
 import {
@@ -10,32 +11,6 @@ import {
   routingRuleAttribute,
 } from "./linux.ts"
 import { decodeNetlinkAttributes } from "./netlink.ts"
-
-/** A next hop of a kernel route, as in rtnetlink(7). */
-interface KernelNextHop {
-  /** The address of the next hop. If its family differs from the route's, it is encoded as RTA_VIA. */
-  readonly gateway: string
-  readonly interfaceIndex: number
-}
-
-/** A unicast route in one of the kernel's routing tables. */
-export interface KernelRoute {
-  readonly table: number
-  /** The destination prefix, in canonical CIDR notation. */
-  readonly prefix: string
-  readonly metric: number
-  /** One next hop, or several for ECMP, in the kernel's order. */
-  readonly nextHops: readonly KernelNextHop[]
-}
-
-/** A policy rule that selects a table by source prefix. */
-export interface KernelRoutingRule {
-  readonly from: string
-  readonly table: number
-  readonly priority: number
-  /** The prefix length up to which the rule ignores routes. With 0, it ignores only the default route. */
-  readonly suppressPrefixLength?: number
-}
 
 const headerLength = 16
 /** The size of the structs rtmsg and fib_rule_hdr, in bytes. */
@@ -174,17 +149,8 @@ export function encodeInboundPacketRouteLookup(
   ])
 }
 
-/** A unicast route with its first next hop. */
-export interface UnicastRoute {
-  /** The destination prefix, in canonical CIDR notation. */
-  readonly prefix: string
-  readonly interfaceIndex: number
-  /** The address of the next hop. Absent for a directly connected prefix. */
-  readonly gateway?: string
-}
-
 /** Decodes a unicast route. Returns undefined for other types, such as local routes. */
-export function decodeNetlinkUnicastRoute(body: DataView): UnicastRoute | undefined {
+export function decodeNetlinkUnicastRoute(body: DataView): HostRoutingTableEntry | undefined {
   const route = decodeNetlinkRoute(body)
   if (route?.type !== routeType.unicast) return undefined
   const [hop] = route.nextHops

@@ -1,14 +1,10 @@
 import { getSystemErrorMessage, getSystemErrorName } from "node:util"
+import type { NetworkError } from "../common/host-network.ts"
 import { err } from "../common/result.ts"
 
-/** A failed system call. `code` is the errno name, such as `ENODEV`. */
-export interface SystemError {
-  readonly code: string
-  readonly message: string
-}
 export interface SyscallFailure {
   readonly ok: false
-  readonly error: SystemError
+  readonly error: NetworkError
 }
 
 /** The value of a successful system call, or its error. */
@@ -21,7 +17,7 @@ export function toSyscallFailure(operation: string, result: number): SyscallFail
   return err(toSystemError(operation, result))
 }
 
-export function toSystemError(operation: string, result: number): SystemError {
+export function toSystemError(operation: string, result: number): NetworkError {
   const code = getSystemErrorName(result)
   return { code, message: `${operation}: ${getSystemErrorMessage(result)} (${code})` }
 }

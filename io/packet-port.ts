@@ -1,22 +1,15 @@
-import type { CaptureFilter } from "./capture-filter.ts"
-import { InterfaceCache, listInterfaces, type NetlinkInterfaceWithAddresses } from "./interfaces.ts"
+import type {
+  CancelFunction,
+  PacketCaptureFilter,
+  PacketFilter,
+  PacketSocketApi,
+  PacketSocketHandlers,
+} from "../common/host-network.ts"
+import { InterfaceCache, listInterfaces } from "./interfaces.ts"
 import { watchInterfaceChanges } from "./link-monitor.ts"
 import { syscallSuccess, type SyscallResult } from "./outcome.ts"
-import {
-  openPacketSocket,
-  type PacketSocketFilter,
-  type PacketSocketHandlers,
-  type AfPacketSocket,
-} from "./packet-socket.ts"
-import type { CancelFunction, PollLoop } from "./poll-loop.ts"
-
-/** The API for packet sockets. Its methods are documented at `ActorEnvironment.packets` in `supervision/environment.ts`. */
-export interface PacketSocketApi {
-  interfaces(source?: "cached"): SyscallResult<readonly NetlinkInterfaceWithAddresses[]>
-  watchInterfaces(changed: () => void): SyscallResult<CancelFunction>
-  open(filter: PacketSocketFilter, handlers: PacketSocketHandlers): SyscallResult<AfPacketSocket>
-  capture(filter: CaptureFilter, handlers: PacketSocketHandlers): SyscallResult<AfPacketSocket>
-}
+import { openPacketSocket, type AfPacketSocket } from "./packet-socket.ts"
+import type { PollLoop } from "./poll-loop.ts"
 
 /** Creates the API that opens packet sockets and lists interfaces on the thread that runs `loop`. */
 export function createPacketSocketApi(loop: PollLoop): PacketSocketApi {
@@ -52,7 +45,7 @@ export function createPacketSocketApi(loop: PollLoop): PacketSocketApi {
   }
 
   const open = (
-    filter: PacketSocketFilter | CaptureFilter,
+    filter: PacketFilter | PacketCaptureFilter,
     handlers: PacketSocketHandlers,
   ): SyscallResult<AfPacketSocket> => {
     const monitor = ensureMonitor()

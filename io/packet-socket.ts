@@ -1,4 +1,5 @@
-import { type CaptureFilter, compileCaptureFilter } from "./capture-filter.ts"
+import type { PacketCaptureFilter, PacketFilter, PacketSocketHandlers } from "../common/host-network.ts"
+import { compileCaptureFilter } from "./capture-filter.ts"
 import {
   errno,
   etherType,
@@ -10,34 +11,11 @@ import {
   socketType,
 } from "./linux.ts"
 import { MulticastMemberships, encodePacketMembershipRequest } from "./memberships.ts"
-import {
-  syscallSuccess,
-  toSyscallFailure,
-  type SyscallFailure,
-  type SyscallResult,
-  type SystemError,
-  toSystemError,
-} from "./outcome.ts"
-import { buildBpfFilterProgram, type PacketFilterKind } from "./packet-filters.ts"
+import { syscallSuccess, toSyscallFailure, type SyscallFailure, type SyscallResult, toSystemError } from "./outcome.ts"
+import { buildBpfFilterProgram } from "./packet-filters.ts"
 import type { PollLoop } from "./poll-loop.ts"
 import { openSocket } from "./socket.ts"
 import { getBufferMemoryAddress, bind, receiveFromSocket, setsockopt, sendOnSocket } from "./system-calls.ts"
-
-/** Selects the interface and the frames that a packet socket receives. */
-export interface PacketSocketFilter {
-  readonly interfaceIndex: number
-  readonly frames: PacketFilterKind
-  readonly receive?: "all-multicast" | "promiscuous"
-}
-
-/** The callbacks of a packet socket. */
-export interface PacketSocketHandlers {
-  /** Called for each received frame. The bytes are valid only during the call. */
-  frame(bytes: Uint8Array): void
-  /** Called after the pending frames have been read, or after `maxFramesPerRead` frames during a flood. */
-  allRead?(): void
-  error(error: SystemError): void
-}
 
 /** The length at which received frames are truncated. */
 const maxFrameBytes = 2048
@@ -132,7 +110,7 @@ export class AfPacketSocket {
  */
 export function openPacketSocket(
   loop: PollLoop,
-  filter: PacketSocketFilter | CaptureFilter,
+  filter: PacketFilter | PacketCaptureFilter,
   handlers: PacketSocketHandlers,
   onClosed: (socket: AfPacketSocket) => void,
 ): SyscallResult<AfPacketSocket> {
@@ -164,7 +142,7 @@ function attachFilter(fd: number, program: Buffer | undefined): SyscallFailure |
 }
 
 /** Enables promiscuous or all-multicast mode on the interface. The kernel withdraws the request when the socket is closed. */
-function setReceiveMode(fd: number, { interfaceIndex, receive }: PacketSocketFilter): SyscallFailure | undefined {
+function setReceiveMode(fd: number, { interfaceIndex, receive }: PacketFilter): SyscallFailure | undefined {
   if (receive === undefined) return undefined
   const request = encodePacketMembershipRequest(interfaceIndex, receive)
   const result = setsockopt(fd, socketLevel.packet, packetSocketOption.addMembership, request, request.length)

@@ -1,11 +1,9 @@
+import type { CancelFunction } from "../common/host-network.ts"
 import { FileDescriptorTable, createFileDescriptorTable, closeLeakedFileDescriptors } from "./descriptors.ts"
 import { errno, pollEvent } from "./linux.ts"
 import { toSystemError } from "./outcome.ts"
 import { EpollSet } from "./poll-set.ts"
 import { getEventLoopFileDescriptor, poll } from "./system-calls.ts"
-
-/** Cancels a timer or a subscription. */
-export type CancelFunction = () => void
 
 interface Entry {
   readonly fd: number

@@ -1,7 +1,8 @@
 import v8 from "node:v8"
+import type { CancelFunction } from "../common/host-network.ts"
 import { rlimitRtTime, schedulingPolicy } from "./linux.ts"
 import { syscallSuccess, toSyscallFailure, type SyscallResult } from "./outcome.ts"
-import type { CancelFunction, PollLoop } from "./poll-loop.ts"
+import type { PollLoop } from "./poll-loop.ts"
 import { setResourceLimit, setScheduler } from "./system-calls.ts"
 
 /** The share of a core that the thread may use in one second. If it uses more, it loses real-time priority. */

@@ -1,10 +1,15 @@
+import type {
+  KernelRoute,
+  KernelRoutingApi,
+  KernelRoutingRule,
+  RouteLookupResult,
+  RoutingChange,
+} from "../common/host-network.ts"
 import { errno, addressFamily, socketMessageFlag, netlinkMessageType, routeType } from "./linux.ts"
 import { readNetlinkError, splitNetlinkMessages } from "./netlink.ts"
 import {
   decodeNetlinkRoute,
   decodeNetlinkRoutingRule,
-  type KernelRoute,
-  type KernelRoutingRule,
   readNetlinkErrorSequenceNumber,
   encodeNetlinkRouteLookup,
   setNetlinkSequenceNumber,
@@ -23,31 +28,6 @@ import {
 } from "./netlink-socket.ts"
 import { syscallSuccess, type SyscallResult, toSyscallFailureWithoutErrnoName } from "./outcome.ts"
 import { getInterfaceIndexByName, receiveFromSocket, sendOnSocket } from "./system-calls.ts"
-
-/** One change to the kernel's routes or policy rules. */
-export type RoutingChange =
-  /** Adds a route, and replaces any with the same table, prefix and metric. */
-  | { readonly kind: "set-route"; readonly route: KernelRoute }
-  | { readonly kind: "remove-route"; readonly route: KernelRoute }
-  | { readonly kind: "set-rule"; readonly rule: KernelRoutingRule }
-  | { readonly kind: "remove-rule"; readonly rule: KernelRoutingRule }
-
-/** The result of a route lookup. */
-export interface RouteLookupResult {
-  readonly interfaceIndex: number
-  /** The address of the next hop. Absent if the destination is directly connected. */
-  readonly gateway?: string
-}
-
-/** Reads and changes the kernel's routes and policy rules. Changes need CAP_NET_ADMIN. */
-export interface KernelRoutingApi {
-  /** Lists the routes and rules of both families that carry Troupe's routing protocol number. */
-  listOwned(): SyscallResult<{ readonly routes: readonly KernelRoute[]; readonly rules: readonly KernelRoutingRule[] }>
-  /** Applies the changes in order and returns one result for each. The changes are idempotent. */
-  apply(changes: readonly RoutingChange[]): readonly SyscallResult<void>[]
-  /** Looks up the route to an address, like `ip route get`. Fails for a local address. */
-  reach(address: string, device?: string): SyscallResult<RouteLookupResult>
-}
 
 /** Creates synchronous access to the kernel's routes and rules. `protocol` tags the entries that it manages. */
 export const createKernelRoutingApi = (protocol: number): KernelRoutingApi => ({

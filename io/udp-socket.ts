@@ -1,3 +1,10 @@
+import type {
+  DatagramBindOptions,
+  DatagramHandlers,
+  DatagramMetadata,
+  DatagramSocketApi,
+  Endpoint,
+} from "../common/host-network.ts"
 import { encodeSocketAddress, formatIpAddressBytes } from "./ip-address.ts"
 import {
   errno,
@@ -9,47 +16,10 @@ import {
   socketOption,
   socketType,
 } from "./linux.ts"
-import {
-  syscallSuccess,
-  toSyscallFailure,
-  type SyscallFailure,
-  type SyscallResult,
-  type SystemError,
-  toSystemError,
-} from "./outcome.ts"
+import { syscallSuccess, toSyscallFailure, type SyscallFailure, type SyscallResult, toSystemError } from "./outcome.ts"
 import type { PollLoop } from "./poll-loop.ts"
 import { openSocket } from "./socket.ts"
 import { getBufferMemoryAddress, bind, receiveMessage, setsockopt, sendToSocketAddress } from "./system-calls.ts"
-
-export interface UdpEndpoint {
-  readonly address: string
-  readonly port: number
-}
-
-/** The local address and options of a UDP socket. `supervision/environment.ts` documents the fields. */
-interface DatagramBindOptions extends UdpEndpoint {
-  readonly ttl: number
-  readonly interface?: string
-  readonly shared?: true
-}
-
-/** The destination address, TTL and interface with which a datagram arrived. */
-interface DatagramMetadata {
-  readonly to: string
-  readonly ttl: number
-  readonly interfaceIndex: number
-}
-
-/** The callbacks of a UDP socket. */
-export interface DatagramHandlers {
-  /** Called for each received datagram. The bytes are valid only during the call. */
-  datagram(bytes: Uint8Array, from: UdpEndpoint, arrival: DatagramMetadata): void
-  error(error: SystemError): void
-}
-/** The API for UDP sockets. Its methods are documented at `ActorEnvironment.datagrams` in `supervision/environment.ts`. */
-export interface DatagramSocketApi {
-  open(options: DatagramBindOptions, handlers: DatagramHandlers): SyscallResult<UdpSocket>
-}
 
 /** Creates the API that opens UDP sockets on the thread that runs `loop`. */
 export const createDatagramSocketApi = (loop: PollLoop): DatagramSocketApi => ({
@@ -80,7 +50,7 @@ export class UdpSocket {
   readonly #incoming: ReceiveBuffer
   readonly #out = new Uint8Array(maxDatagramBytes)
   /** Caches the sockaddr of the last destination. */
-  #target: { readonly to: UdpEndpoint; readonly address: Uint8Array } | undefined
+  #target: { readonly to: Endpoint; readonly address: Uint8Array } | undefined
   #isOpen = true
 
   /** Do not call this directly. Use `createDatagramSocketApi`. */
@@ -93,7 +63,7 @@ export class UdpSocket {
     this.#unwatch = loop.add(fd, () => this.#read())
   }
 
-  send(bytes: Uint8Array, to: UdpEndpoint, scopeId = 0): SyscallResult<void> {
+  send(bytes: Uint8Array, to: Endpoint, scopeId = 0): SyscallResult<void> {
     if (!this.#isOpen) return toSyscallFailure("sending a datagram", errno.badDescriptor)
     if (bytes.length > maxDatagramBytes) return toSyscallFailure("sending a datagram", errno.messageSize)
     const address = this.#encodeTarget(to)
@@ -112,7 +82,7 @@ export class UdpSocket {
     this.#loop.descriptors.close(this.#fd)
   }
 
-  #encodeTarget(to: UdpEndpoint): Uint8Array | undefined {
+  #encodeTarget(to: Endpoint): Uint8Array | undefined {
     const before = this.#target
     if (before?.to.address === to.address && before.to.port === to.port) return before.address
     const address = encodeSocketAddress(to.address, to.port)
@@ -201,7 +171,7 @@ function bindToDevice(fd: number, name: string | undefined): SyscallFailure | un
   return result < 0 ? toSyscallFailure(`binding to interface ${name}`, result) : undefined
 }
 
-function bindTo(fd: number, { address, port }: UdpEndpoint, bytes: Uint8Array): SyscallFailure | undefined {
+function bindTo(fd: number, { address, port }: Endpoint, bytes: Uint8Array): SyscallFailure | undefined {
   const result = bind(fd, bytes, bytes.length)
   return result < 0 ? toSyscallFailure(`binding to ${address} port ${port}`, result) : undefined
 }
@@ -242,7 +212,7 @@ class ReceiveBuffer {
     return this.#memory.subarray(dataAt, dataAt + length)
   }
 
-  getSource(): UdpEndpoint {
+  getSource(): Endpoint {
     return { address: this.#readAddress(this.#version === 4 ? 4 : 8), port: this.#memory.readUInt16BE(2) }
   }
 

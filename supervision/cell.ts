@@ -1,4 +1,5 @@
 import { Actor as NactActor } from "nact/lib/actor.js"
+import type { CancelFunction } from "../common/host-network.ts"
 import { omitUndefined } from "../common/omit-undefined.ts"
 import type { Actor, ActorExit, MailboxLimits, ActorRestartPolicy } from "./actor.ts"
 import { ActorContext } from "./context.ts"
@@ -10,7 +11,6 @@ import { type ActorRuntimeNotification, Mailbox, cancelledMessageMarker } from "
 import type { ActorRef } from "./reference.ts"
 import type { RunnableTask } from "./run-queue.ts"
 import { snapshotActor } from "./tree-node.ts"
-import type { CancelFunction } from "./environment.ts"
 
 type AnyActor = Actor<unknown, unknown, unknown>
 

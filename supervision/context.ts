@@ -1,8 +1,9 @@
+import type { CancelFunction } from "../common/host-network.ts"
 import type { ChildActorSpec, Context, ActorExit, Log, ThreadActorSpec, ActorRequestResult } from "./actor.ts"
 import type { ActorInstance } from "./cell.ts"
 import { NamedActorTimers } from "./named-timers.ts"
 import type { ActorRef } from "./reference.ts"
-import type { CancelFunction, ActorEnvironment } from "./environment.ts"
+import type { ActorEnvironment } from "./environment.ts"
 
 interface Watch {
   isActive: boolean

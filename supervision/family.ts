@@ -1,3 +1,4 @@
+import type { CancelFunction } from "../common/host-network.ts"
 import type { ActorInstance, ResolvedChildActorSpec } from "./cell.ts"
 import { Fifo } from "./fifo.ts"
 import {
@@ -7,7 +8,6 @@ import {
   type SupervisedChildActor,
   type ActorSupervisorState,
 } from "./policy.ts"
-import type { CancelFunction } from "./environment.ts"
 
 /**
  * How long a supervisor waits for one child actor to start before it starts the next one anyway. This limit applies only to the

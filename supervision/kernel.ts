@@ -1,6 +1,7 @@
 import type { System as NactSystem } from "nact/lib/actor.js"
 import { find as findNact } from "nact/lib/system-map.js"
 import { start as startNact } from "nact/lib/system.js"
+import type { CancelFunction } from "../common/host-network.ts"
 import type { ChildActorSpec, ActorExit, Log, ThreadActorSpec, ActorRequestResult } from "./actor.ts"
 import { ActorInstance, type ResolvedChildActorSpec } from "./cell.ts"
 import {
@@ -14,7 +15,7 @@ import { NactLibraryAdapter } from "./nact-adapter.ts"
 import type { ActorRef } from "./reference.ts"
 import { ActorRunQueue } from "./run-queue.ts"
 import { defaultThreadLivenessCheck, createWorkerThreadActorSpec } from "./thread-host.ts"
-import type { CancelFunction, ActorEnvironment } from "./environment.ts"
+import type { ActorEnvironment } from "./environment.ts"
 import { omitUndefined } from "../common/omit-undefined.ts"
 import { err, ok } from "../common/result.ts"
 

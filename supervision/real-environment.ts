@@ -1,14 +1,8 @@
 import { randomFillSync } from "node:crypto"
+import type { CancelFunction, DatagramSocketApi, PacketSocketApi } from "../common/host-network.ts"
 import { connectTcp, listenTcp } from "./real-tcp.ts"
 import { openUdp } from "./real-udp.ts"
-import type {
-  CancelFunction,
-  DatagramSocketApi,
-  ActorEnvironment,
-  SocketApi,
-  PacketSocketApi,
-  RandomNumberSource,
-} from "./environment.ts"
+import type { ActorEnvironment, SocketApi, RandomNumberSource } from "./environment.ts"
 import { err } from "../common/result.ts"
 
 /** Overrides for parts of the environment, such as the packet sockets and timers of a packet thread. */

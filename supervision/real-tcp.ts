@@ -1,11 +1,10 @@
 import net from "node:net"
 import { networkInterfaces } from "node:os"
+import type { Endpoint, NetworkError } from "../common/host-network.ts"
 import { toEndpoint, toNetworkError, validateEndpoint } from "./real-udp.ts"
 import type {
-  Endpoint,
   TcpListenerHandlers,
   SocketApi,
-  NetworkError,
   TcpConnection,
   TcpHandlers,
   TcpListenOptions,

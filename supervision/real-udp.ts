@@ -1,6 +1,7 @@
 import dgram from "node:dgram"
 import { isIPv4, isIPv6 } from "node:net"
-import type { Endpoint, SocketApi, NetworkError, BoundUdpSocket } from "./environment.ts"
+import type { Endpoint, NetworkError } from "../common/host-network.ts"
+import type { SocketApi, BoundUdpSocket } from "./environment.ts"
 import { err, ok } from "../common/result.ts"
 
 /** Opens a UDP socket. On `::` it also receives IPv4 and reports those peers with their IPv4 address. */

@@ -1,10 +1,11 @@
 import type { Ref } from "nact"
+import type { CancelFunction } from "../common/host-network.ts"
 import type { ChildActorSpec, ActorExit, Log, ActorRequestResult } from "./actor.ts"
 import type { ActorSystemCounters, ActorTreeNode } from "./introspection.ts"
 import type { UndeliveredMessageReason } from "./counters.ts"
 import { type UndeliveredActorMessage, ActorRuntime } from "./kernel.ts"
 import type { ActorRef } from "./reference.ts"
-import type { CancelFunction, ActorEnvironment } from "./environment.ts"
+import type { ActorEnvironment } from "./environment.ts"
 
 export type { UndeliveredActorMessage } from "./kernel.ts"
 

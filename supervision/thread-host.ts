@@ -1,4 +1,5 @@
 import { Worker } from "node:worker_threads"
+import type { CancelFunction } from "../common/host-network.ts"
 import { omitUndefined } from "../common/omit-undefined.ts"
 import type { ActorExit, ActorRestartPolicy, ThreadActorSpec } from "./actor.ts"
 import { ActorInstance, isPromise, type ResolvedChildActorSpec } from "./cell.ts"
@@ -7,7 +8,6 @@ import type { ActorTreeNode } from "./introspection.ts"
 import type { ActorRuntime } from "./kernel.ts"
 import type { ActorRef } from "./reference.ts"
 import { type ThreadControlMessage, ThreadChannelEndpoint, type InterThreadMessage } from "./thread-port.ts"
-import type { CancelFunction } from "./environment.ts"
 
 /** The data that a new worker thread receives from its parent, as Node's `workerData`. */
 export interface WorkerThreadStartupData {

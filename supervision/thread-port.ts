@@ -1,9 +1,9 @@
+import type { CancelFunction } from "../common/host-network.ts"
 import type { ActorExit } from "./actor.ts"
 import type { ThreadActorCounters } from "./counters.ts"
 import type { ActorTreeNode } from "./introspection.ts"
 import type { ActorRuntime, InterThreadChannel } from "./kernel.ts"
 import type { ActorRef } from "./reference.ts"
-import type { CancelFunction } from "./environment.ts"
 
 /** The flow control window: the maximum number of unacknowledged messages in one direction. */
 const window = 8_192

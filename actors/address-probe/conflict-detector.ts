@@ -1,3 +1,4 @@
+import type { NetworkInterface } from "../../common/host-network.ts"
 import type { AddressProbeResult } from "../../config/address-probes.ts"
 import { buildArpRequestFrame, decodeArpIpMacBinding } from "../../protocols/arp/claim.ts"
 import { formatMac } from "../../protocols/ethernet/mac.ts"
@@ -5,7 +6,7 @@ import { getIpFamily, type Ip, parseIp } from "../../protocols/ip.ts"
 import { decodeNdpIpMacBinding, buildNeighborSolicitationFrame } from "../../protocols/ndp/claim.ts"
 import { parsePrefix, prefixContains } from "../../protocols/prefix.ts"
 import type { Actor } from "../../supervision/actor.ts"
-import type { ActorEnvironment, NetworkInterface } from "../../supervision/environment.ts"
+import type { ActorEnvironment } from "../../supervision/environment.ts"
 import type { ActorRef } from "../../supervision/reference.ts"
 import { compileInterfaceNamePattern, decideInterfaceArpNdpSupport } from "../layer2/selection.ts"
 

@@ -1,7 +1,7 @@
+import type { CancelFunction, NetworkInterface } from "../../common/host-network.ts"
 import { omitUndefined } from "../../common/omit-undefined.ts"
 import type { Actor, Context, ActorExit } from "../../supervision/actor.ts"
 import type { ActorRef } from "../../supervision/reference.ts"
-import type { CancelFunction, NetworkInterface } from "../../supervision/environment.ts"
 import { syncBfdReceiverWithSessions, getBfdControlSocketSpec } from "./sync-receiver.ts"
 import { zeroBfdCounters, sumBfdCounters } from "./counters.ts"
 import { selectBfdSingleOrMultihop } from "./hops.ts"

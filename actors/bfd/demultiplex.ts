@@ -1,5 +1,5 @@
+import type { DatagramMetadata } from "../../common/host-network.ts"
 import type { BfdDecodeError, BfdPacket } from "../../protocols/bfd/packet.ts"
-import type { DatagramMetadata } from "../../supervision/environment.ts"
 
 /** The fields that are used to find the BFD session to which a received packet belongs. */
 export interface BfdSessionLookupEntry<Owner> {

@@ -1,7 +1,8 @@
+import type { PacketSocket } from "../../common/host-network.ts"
 import { encodeBfdEchoFrame, decodeBfdFrame } from "../../protocols/bfd/echo.ts"
 import { getIpFamily, type Ip } from "../../protocols/ip.ts"
 import { err, ok, type Result } from "../../common/result.ts"
-import type { PacketSocket, ActorEnvironment } from "../../supervision/environment.ts"
+import type { ActorEnvironment } from "../../supervision/environment.ts"
 
 export interface BfdEchoSenderConfig {
   readonly peer: Ip

@@ -1,6 +1,6 @@
+import type { NetworkInterface } from "../../common/host-network.ts"
 import { parseIp } from "../../protocols/ip.ts"
 import { toEnclosingPrefix, prefixContains } from "../../protocols/prefix.ts"
-import type { NetworkInterface } from "../../supervision/environment.ts"
 import type { DesiredBfdSession } from "./messages.ts"
 
 type Link = Pick<NetworkInterface, "name" | "index" | "masterIndex" | "addresses">

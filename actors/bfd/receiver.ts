@@ -1,16 +1,11 @@
+import type { DatagramBindOptions, DatagramMetadata, DatagramSocket, Endpoint } from "../../common/host-network.ts"
 import { bfdPorts } from "../../protocols/bfd/iana.ts"
 import { decode, type BfdPacket } from "../../protocols/bfd/packet.ts"
 import { omitUndefined } from "../../common/omit-undefined.ts"
 import type { IpFamily } from "../../protocols/ip.ts"
 import type { Log } from "../../supervision/actor.ts"
 import type { ActorRef } from "../../supervision/reference.ts"
-import type {
-  DatagramMetadata,
-  DatagramBindOptions,
-  DatagramSocket,
-  Endpoint,
-  ActorEnvironment,
-} from "../../supervision/environment.ts"
+import type { ActorEnvironment } from "../../supervision/environment.ts"
 import {
   findBfdEchoDropReason,
   type BfdSessionLookupTable,

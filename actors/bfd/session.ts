@@ -1,3 +1,4 @@
+import type { DatagramBindOptions, DatagramSocket } from "../../common/host-network.ts"
 import { bfdPorts } from "../../protocols/bfd/iana.ts"
 import { encode, type BfdPacket } from "../../protocols/bfd/packet.ts"
 import {
@@ -13,7 +14,6 @@ import { omitUndefined } from "../../common/omit-undefined.ts"
 import { type Ip, parseIp } from "../../protocols/ip.ts"
 import type { Actor, Context } from "../../supervision/actor.ts"
 import type { ActorRef } from "../../supervision/reference.ts"
-import type { DatagramBindOptions, DatagramSocket } from "../../supervision/environment.ts"
 import { incrementBfdCounters, zeroBfdCounters } from "./counters.ts"
 import { BfdEchoSender, type BfdEchoSenderConfig } from "./echo-link.ts"
 import type { BfdCounters, BfdSessionReport, DesiredBfdSession } from "./messages.ts"

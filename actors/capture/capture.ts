@@ -1,9 +1,9 @@
+import type { NetworkInterface, PacketCaptureFilter, PacketSocket } from "../../common/host-network.ts"
 import { omitUndefined } from "../../common/omit-undefined.ts"
 import { parseIp } from "../../protocols/ip.ts"
 import { toEnclosingPrefix, prefixContains } from "../../protocols/prefix.ts"
 import type { Actor, Context, ThreadEntryPoint } from "../../supervision/actor.ts"
 import type { ActorRef } from "../../supervision/reference.ts"
-import type { NetworkInterface, PacketSocket, PacketCaptureFilter } from "../../supervision/environment.ts"
 import type { FrameCaptureCommand, CapturedFrames, CapturedFrame } from "./messages.ts"
 
 /** The idle time after which the capture thread stops. The thread uses about 14 MB. */

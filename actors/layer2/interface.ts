@@ -1,3 +1,4 @@
+import type { NetworkInterface } from "../../common/host-network.ts"
 import type { ElectionOverrides, AddressElectionRank } from "../../cluster/liveness/state.ts"
 import { setOrDelete } from "../../common/collections.ts"
 import { omitUndefined } from "../../common/omit-undefined.ts"
@@ -5,7 +6,6 @@ import { formatMac, areBytesEqual } from "../../protocols/ethernet/mac.ts"
 import { getIpFamily, type Ip } from "../../protocols/ip.ts"
 import type { Actor, Context } from "../../supervision/actor.ts"
 import type { ActorRef } from "../../supervision/reference.ts"
-import type { NetworkInterface } from "../../supervision/environment.ts"
 import {
   type AnnouncingInterfaceLocation,
   locateAnnouncingInterface,

@@ -1,9 +1,10 @@
+import type { NetworkInterface } from "../../common/host-network.ts"
 import { SlidingWindowRateLimiter } from "../../common/rate-window.ts"
 import { formatMac } from "../../protocols/ethernet/mac.ts"
 import type { HeartbeatKeys } from "../../protocols/heartbeat/frame.ts"
 import type { Ip } from "../../protocols/ip.ts"
 import { parsePrefix, type Prefix, prefixContains } from "../../protocols/prefix.ts"
-import type { ActorEnvironment, NetworkInterface } from "../../supervision/environment.ts"
+import type { ActorEnvironment } from "../../supervision/environment.ts"
 import { getLinkSubnets } from "./subnets.ts"
 
 /** The maximum number of ARP requests and Neighbor Solicitations per second, for all interfaces of this thread together. */

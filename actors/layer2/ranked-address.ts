@@ -1,7 +1,7 @@
+import type { NetworkInterface } from "../../common/host-network.ts"
 import type { AddressElectionRank } from "../../cluster/liveness/state.ts"
 import { omitUndefined } from "../../common/omit-undefined.ts"
 import { getIpFamily, type Ip } from "../../protocols/ip.ts"
-import type { NetworkInterface } from "../../supervision/environment.ts"
 import { includesInterface } from "./answers.ts"
 import type { Layer2AddressRole, Layer2LivenessConfig } from "./messages.ts"
 

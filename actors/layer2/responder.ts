@@ -1,3 +1,4 @@
+import type { NetworkError, NetworkInterface, PacketFilter, PacketSocket } from "../../common/host-network.ts"
 import { ObjectNamesByKeyIndex, takeAllFromSet } from "../../common/collections.ts"
 import { omitUndefined } from "../../common/omit-undefined.ts"
 import { buildGratuitousArpFrames } from "../../protocols/arp/gratuitous.ts"
@@ -10,13 +11,7 @@ import { toMulticastMac, getSolicitedNodeGroup } from "../../protocols/ndp/group
 import { respondToNdp } from "../../protocols/ndp/respond.ts"
 import { hasNdpNonceOption } from "../../protocols/ndp/solicitation.ts"
 import type { Log } from "../../supervision/actor.ts"
-import type {
-  NetworkError,
-  NetworkInterface,
-  PacketFilter,
-  PacketSocket,
-  ActorEnvironment,
-} from "../../supervision/environment.ts"
+import type { ActorEnvironment } from "../../supervision/environment.ts"
 import type { ArpNdpFrameCounter } from "./counts.ts"
 import type { ArpNdpReceiveTracker } from "./link-activity.ts"
 import type { Layer2KeysAndRateLimits } from "./node-resources.ts"

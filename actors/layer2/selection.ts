@@ -1,7 +1,7 @@
 import { RE2JS } from "re2js"
+import type { NetworkInterface } from "../../common/host-network.ts"
 import { isIpv6LinkLocal, parseIp } from "../../protocols/ip.ts"
 import { err, ok, type Result } from "../../common/result.ts"
-import type { NetworkInterface } from "../../supervision/environment.ts"
 import type { Verdict } from "../../decisions/verdict.ts"
 
 /** The protocols that this node answers on one interface. */

@@ -1,8 +1,8 @@
+import type { NetworkInterface } from "../../common/host-network.ts"
 import { hashInterfaceName, type NodeInterfaceSubnets } from "../../cluster/node-meta.ts"
 import { memoize } from "../../common/collections.ts"
 import { getIpFamily, parseIp } from "../../protocols/ip.ts"
 import { getAddressBits, type Prefix, toEnclosingPrefix } from "../../protocols/prefix.ts"
-import type { NetworkInterface } from "../../supervision/environment.ts"
 
 /**
  * Returns the subnets of these interfaces, except link-local subnets and single addresses (/32, /128).

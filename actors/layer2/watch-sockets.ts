@@ -1,3 +1,4 @@
+import type { NetworkInterface, PacketFilter, PacketSocket, PacketSocketApi } from "../../common/host-network.ts"
 import type { ArpNdpAddressClaim } from "../../cluster/liveness/state.ts"
 import { buildArpRequestFrame, decodeArpIpMacBinding } from "../../protocols/arp/claim.ts"
 import { formatMac, isGroupMac, parseMac } from "../../protocols/ethernet/mac.ts"
@@ -6,7 +7,6 @@ import { decodeNdpIpMacBinding, buildNeighborSolicitationFrame } from "../../pro
 import { allNodesMulticast, toMulticastMac } from "../../protocols/ndp/groups.ts"
 import { toEnclosingPrefix, prefixContains } from "../../protocols/prefix.ts"
 import type { Log } from "../../supervision/actor.ts"
-import type { NetworkInterface, PacketFilter, PacketSocketApi, PacketSocket } from "../../supervision/environment.ts"
 
 export interface FailureDetectionSocketHandlers {
   onClaim(claim: ArpNdpAddressClaim): void

@@ -1,4 +1,5 @@
 import { isDeepStrictEqual } from "node:util"
+import type { CancelFunction, NetworkInterface } from "../../common/host-network.ts"
 import type { ArpNdpReachabilityResult } from "../../cluster/liveness/reachability.ts"
 import { type HeartbeatStatus, SegmentLivenessMonitor } from "../../cluster/liveness/segment.ts"
 import type {
@@ -15,7 +16,6 @@ import { decodeHeartbeats, encodeHeartbeats } from "../../protocols/heartbeat/fr
 import type { Heartbeat } from "../../protocols/heartbeat/message.ts"
 import type { Ip } from "../../protocols/ip.ts"
 import type { Actor, Context } from "../../supervision/actor.ts"
-import type { CancelFunction, NetworkInterface } from "../../supervision/environment.ts"
 import type { ActorRef } from "../../supervision/reference.ts"
 import { logLivenessEvent } from "./log-event.ts"
 import type { Layer2OwnershipEvent } from "./messages.ts"

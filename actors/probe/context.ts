@@ -1,3 +1,4 @@
+import type { HostNetworkReader, NetworkError, NetworkInterface } from "../../common/host-network.ts"
 import type {
   ProbeError,
   ProbeErrorReason,
@@ -6,12 +7,7 @@ import type {
   NodeProbeResults,
   ProbeName,
 } from "../../diagnosis/observations.ts"
-import type {
-  HostNetworkReader,
-  NetworkError,
-  NetworkInterface,
-  ActorEnvironment,
-} from "../../supervision/environment.ts"
+import type { ActorEnvironment } from "../../supervision/environment.ts"
 import { decideInterfaceArpNdpSupport, type InterfaceNamePattern } from "../layer2/selection.ts"
 import type { ServiceProbeTargets } from "./messages.ts"
 import type { ProbeRateLimiter } from "./request-budget.ts"

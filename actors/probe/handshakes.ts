@@ -1,9 +1,10 @@
+import type { NetworkError, PacketSocket } from "../../common/host-network.ts"
 import type { ConnectionProbeResult, PortProbeResult, ProbeResult } from "../../diagnosis/observations.ts"
 import { formatMac } from "../../protocols/ethernet/mac.ts"
 import { getIpFamily, type Ip } from "../../protocols/ip.ts"
 import { type PortProbeResponse, decodePortProbeResponse, type TcpFlow } from "../../protocols/tcp/answer.ts"
 import { buildEmptyUdpFrame, type TcpSegment, buildTcpFrame } from "../../protocols/tcp/packet.ts"
-import type { NetworkError, PacketSocket, ActorEnvironment } from "../../supervision/environment.ts"
+import type { ActorEnvironment } from "../../supervision/environment.ts"
 import {
   type ProbeNetworkInterface,
   type DiagnosticProbeContext,

@@ -1,9 +1,10 @@
+import type { NetworkError, PacketSocket } from "../../common/host-network.ts"
 import { buildArpRequestFrame, decodeArpIpMacBinding } from "../../protocols/arp/claim.ts"
 import { formatMac, parseMac } from "../../protocols/ethernet/mac.ts"
 import { getIpFamily, type Ip, ipFromBytes, parseIp } from "../../protocols/ip.ts"
 import { decodeNdpIpMacBinding, buildNeighborSolicitationFrame } from "../../protocols/ndp/claim.ts"
 import { parsePrefix, prefixContains } from "../../protocols/prefix.ts"
-import type { NetworkError, PacketSocket, ActorEnvironment } from "../../supervision/environment.ts"
+import type { ActorEnvironment } from "../../supervision/environment.ts"
 import { type ProbeNetworkInterface, type DiagnosticProbeContext, sleepOnActorClock } from "./context.ts"
 import type { Result } from "../../common/result.ts"
 

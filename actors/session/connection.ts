@@ -1,3 +1,4 @@
+import type { Endpoint, NetworkError } from "../../common/host-network.ts"
 import { BgpMessageSplitter } from "../../protocols/bgp/framing.ts"
 import type { BgpNotification } from "../../protocols/bgp/notification.ts"
 import { supportsFourOctetAs } from "../../protocols/bgp/open.ts"
@@ -5,14 +6,7 @@ import { decode, encode, type OutgoingBgpMessage, type ReceivedBgpMessage } from
 import type { BgpFsmEvent } from "../../protocols/bgp/session.ts"
 import { omitUndefined } from "../../common/omit-undefined.ts"
 import { getIpFamily, type Ip, parseIp } from "../../protocols/ip.ts"
-import type {
-  Endpoint,
-  NetworkError,
-  TcpConnection,
-  TcpHandlers,
-  TcpConnectOptions,
-  ActorEnvironment,
-} from "../../supervision/environment.ts"
+import type { TcpConnection, TcpHandlers, TcpConnectOptions, ActorEnvironment } from "../../supervision/environment.ts"
 import type { BgpSentAndReceivedCounters } from "./counters.ts"
 import type { InboundBgpConnection } from "./incoming.ts"
 import { describeNetworkError } from "./network-error.ts"

@@ -1,12 +1,7 @@
+import type { Endpoint, NetworkError } from "../../common/host-network.ts"
 import { encode } from "../../protocols/bgp/packet.ts"
 import type { BgpNotification } from "../../protocols/bgp/notification.ts"
-import type {
-  Endpoint,
-  NetworkError,
-  TcpConnection,
-  TcpHandlers,
-  ActorEnvironment,
-} from "../../supervision/environment.ts"
+import type { TcpConnection, TcpHandlers, ActorEnvironment } from "../../supervision/environment.ts"
 
 /** An accepted connection. It buffers input until a session adopts it. */
 export interface InboundBgpConnection {

@@ -1,3 +1,4 @@
+import type { KernelRoute, KernelRoutingRule, RoutingChange } from "../../common/host-network.ts"
 import { selectBestPaths, type BestPathCandidate } from "../../protocols/bgp/best-path.ts"
 import type { ImportedBgpRoute } from "../../protocols/bgp/rib-in.ts"
 import { omitUndefined } from "../../common/omit-undefined.ts"
@@ -5,7 +6,6 @@ import type { Ip } from "../../protocols/ip.ts"
 import { aggregatePrefixes } from "../../protocols/prefix-cover.ts"
 import { parsePrefix } from "../../protocols/prefix.ts"
 import type { Result } from "../../common/result.ts"
-import type { KernelRoute, KernelRoutingRule, RoutingChange } from "../../supervision/environment.ts"
 
 /** The routing protocol number (rtm_protocol, FRA_PROTOCOL) that marks routes and rules of Troupe. No other program uses it. */
 export const kernelRouteProtocolId = 179

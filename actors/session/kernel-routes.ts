@@ -1,10 +1,10 @@
 import { isDeepStrictEqual } from "node:util"
+import type { KernelRoute, KernelRoutingApi, KernelRoutingRule, RoutingChange } from "../../common/host-network.ts"
 import { omitUndefined } from "../../common/omit-undefined.ts"
 import { err, ok } from "../../common/result.ts"
 import { isIpv6LinkLocal } from "../../protocols/ip.ts"
 import type { Actor, Context } from "../../supervision/actor.ts"
 import type { ActorRef } from "../../supervision/reference.ts"
-import type { KernelRoute, KernelRoutingRule, RoutingChange, KernelRoutingApi } from "../../supervision/environment.ts"
 import {
   type PolicyRoutingSourcePrefixes,
   diffKernelRoutesAndRules,

@@ -1,4 +1,4 @@
-import type { NetworkError } from "../../supervision/environment.ts"
+import type { NetworkError } from "../../common/host-network.ts"
 
 /** Texts of `strerror`. Node's own message only repeats the code: `connect ECONNREFUSED 192.0.2.1:179`. */
 const errorTexts: Readonly<Record<string, string>> = {

@@ -1,3 +1,4 @@
+import type { Endpoint } from "../../common/host-network.ts"
 import { describeNotification } from "../../protocols/bgp/notification.ts"
 import { getCapabilityCode } from "../../protocols/bgp/capability.ts"
 import { describeCapability } from "../../protocols/bgp/capability-text.ts"
@@ -6,7 +7,6 @@ import { getKeepaliveSeconds, type BgpSession } from "../../protocols/bgp/sessio
 import type { BgpSessionDownReason } from "../../protocols/bgp/down-reason.ts"
 import { omitUndefined } from "../../common/omit-undefined.ts"
 import { buildRouteImportReport } from "./import-state.ts"
-import type { Endpoint } from "../../supervision/environment.ts"
 import type {
   BgpCapabilityReport,
   DesiredBgpPeer,

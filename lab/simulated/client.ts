@@ -1,9 +1,10 @@
 import { setTimeout } from "node:timers/promises"
+import type { NetworkInterface } from "../../common/host-network.ts"
 import { buildArpRequestFrame, decodeArpIpMacBinding } from "../../protocols/arp/claim.ts"
 import { formatMac } from "../../protocols/ethernet/mac.ts"
 import { getIpFamily, parseIp } from "../../protocols/ip.ts"
 import { decodeNdpIpMacBinding, buildNeighborSolicitationFrame } from "../../protocols/ndp/claim.ts"
-import type { ActorEnvironment, NetworkInterface } from "../../supervision/environment.ts"
+import type { ActorEnvironment } from "../../supervision/environment.ts"
 import type { LabClient } from "../client.ts"
 import type { LabHost } from "../layout.ts"
 

@@ -1,3 +1,11 @@
+import type {
+  DatagramBindOptions,
+  DatagramHandlers,
+  DatagramSocket,
+  DatagramSocketApi,
+  Endpoint,
+  NetworkInterface,
+} from "../../common/host-network.ts"
 import {
   type SimulatedNetworkTopology,
   type SimulatedHost,
@@ -6,14 +14,6 @@ import {
 } from "./network.ts"
 import type { SimulatedProcess } from "./schedule.ts"
 import type { SimulatedEthernetSegments } from "./segment.ts"
-import type {
-  DatagramBindOptions,
-  DatagramHandlers,
-  DatagramSocketApi,
-  DatagramSocket,
-  Endpoint,
-  NetworkInterface,
-} from "../environment.ts"
 
 interface Socket {
   readonly host: SimulatedHost

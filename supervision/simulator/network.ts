@@ -1,6 +1,6 @@
 import { isIPv6 } from "node:net"
+import type { Endpoint, NetworkError } from "../../common/host-network.ts"
 import type { SimulatedProcess, SimulationScheduler } from "./schedule.ts"
-import type { NetworkError, Endpoint } from "../environment.ts"
 import { err, ok, type Result } from "../../common/result.ts"
 
 export interface SimulatedDelayAndLoss {

@@ -1,5 +1,6 @@
 import { xoroshiro128plus } from "pure-rand/generator/xoroshiro128plus"
-import type { CancelFunction, RandomNumberSource } from "../environment.ts"
+import type { CancelFunction } from "../../common/host-network.ts"
+import type { RandomNumberSource } from "../environment.ts"
 
 /** A process on a simulated host. Its callbacks are delayed while it is paused, and discarded when it dies. */
 export interface SimulatedProcess {

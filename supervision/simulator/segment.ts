@@ -1,13 +1,13 @@
 import { isIPv6 } from "node:net"
-import { type SimulatedNetworkTopology, type SimulatedHost, createNetworkErrorResult } from "./network.ts"
-import type { SimulatedProcess } from "./schedule.ts"
 import type {
   CancelFunction,
   NetworkInterface,
   PacketFilter,
-  PacketSocketHandlers,
   PacketSocketApi,
-} from "../environment.ts"
+  PacketSocketHandlers,
+} from "../../common/host-network.ts"
+import { type SimulatedNetworkTopology, type SimulatedHost, createNetworkErrorResult } from "./network.ts"
+import type { SimulatedProcess } from "./schedule.ts"
 
 export interface SimulatedInterface {
   readonly name: string

@@ -1,3 +1,4 @@
+import type { Endpoint, NetworkError } from "../../common/host-network.ts"
 import {
   type SimulatedNetworkTopology,
   type SimulatedHost,
@@ -5,14 +6,7 @@ import {
   getWildcardAddress,
 } from "./network.ts"
 import type { SimulatedProcess } from "./schedule.ts"
-import type {
-  Endpoint,
-  TcpListenerHandlers,
-  SocketApi,
-  NetworkError,
-  TcpConnection,
-  TcpHandlers,
-} from "../environment.ts"
+import type { TcpListenerHandlers, SocketApi, TcpConnection, TcpHandlers } from "../environment.ts"
 import { ok } from "../../common/result.ts"
 
 const retryMs = 200

@@ -1,5 +1,6 @@
+import type { Endpoint } from "../../common/host-network.ts"
 import { type SimulatedNetworkTopology, type SimulatedHost, SimulatedPortBindings } from "./network.ts"
-import type { Endpoint, SocketApi, UdpHandlers } from "../environment.ts"
+import type { SocketApi, UdpHandlers } from "../environment.ts"
 import { ok } from "../../common/result.ts"
 
 /** Simulates UDP between hosts. Datagrams can be delayed, reordered or lost, but not corrupted or duplicated. */

@@ -1,10 +1,11 @@
+import type { NetworkError } from "../../../common/host-network.ts"
 import type {
   ConnectionProbeResult,
   EndpointConnectionResult,
   EndpointsObservation,
   ProbeResult,
 } from "../../../diagnosis/observations.ts"
-import type { NetworkError, ActorEnvironment } from "../../../supervision/environment.ts"
+import type { ActorEnvironment } from "../../../supervision/environment.ts"
 import { toProbeFailure, type DiagnosticProbeContext, toProbeSuccess, roundMs } from "../context.ts"
 import type { EndpointProbeTarget } from "../messages.ts"
 

@@ -1,3 +1,4 @@
+import type { HostRoutingTableEntry } from "../../../common/host-network.ts"
 import type {
   IngressInterface,
   ProbeResult,
@@ -6,7 +7,6 @@ import type {
 } from "../../../diagnosis/observations.ts"
 import { omitUndefined } from "../../../common/omit-undefined.ts"
 import { parsePrefix } from "../../../protocols/prefix.ts"
-import type { HostRoutingTableEntry } from "../../../supervision/environment.ts"
 import {
   toProbeFailure,
   type ProbeNetworkInterface,

@@ -51,7 +51,7 @@ test("interrupting a starting cluster cleans up, and the next start cleans up af
 test("each invalid option gets a one-line error", async (t) => {
   for (const [args, message] of [
     [["--script", "tragedy"], /Unknown script "tragedy"/],
-    [["--nodes", "many"], /--nodes takes a number from 1 to 9/],
+    [["--nodes", "many"], /--nodes must be a number from 1 to 9/],
     [["--name", "../x"], /lowercase letters, digits and dashes/],
   ] as const) {
     const wrong = command(...args)

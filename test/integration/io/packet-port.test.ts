@@ -1,5 +1,5 @@
 import test from "ava"
-import type { NetworkInterface, PacketFilter } from "../../../supervision/environment.ts"
+import type { NetworkInterface, PacketFilter } from "../../../common/host-network.ts"
 import { type Program, until, Wire } from "../../support/io/namespaces.ts"
 import { namespaces } from "../../support/prerequisites.ts"
 import { requires } from "../../support/requires.ts"

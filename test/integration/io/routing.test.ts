@@ -1,7 +1,6 @@
 import test from "ava"
+import type { KernelRoute, KernelRoutingRule, RouteLookupResult, RoutingChange } from "../../../common/host-network.ts"
 import type { SyscallResult } from "../../../io/outcome.ts"
-import type { KernelRoute, KernelRoutingRule } from "../../../io/netlink-routes.ts"
-import type { RouteLookupResult, RoutingChange } from "../../../io/routing.ts"
 import { omitUndefined } from "../../../common/omit-undefined.ts"
 import { type Program, Wire } from "../../support/io/namespaces.ts"
 import { namespaces } from "../../support/prerequisites.ts"

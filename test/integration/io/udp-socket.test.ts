@@ -1,8 +1,8 @@
 import { networkInterfaces } from "node:os"
 import ava from "ava"
+import type { DatagramMetadata, DatagramSocket, DatagramSocketApi, Endpoint } from "../../../common/host-network.ts"
 import { createPollLoop } from "../../../io/poll-loop.ts"
 import { createDatagramSocketApi } from "../../../io/udp-socket.ts"
-import type { DatagramMetadata, DatagramSocketApi, DatagramSocket, Endpoint } from "../../../supervision/environment.ts"
 import { linux } from "../../support/prerequisites.ts"
 import { requires } from "../../support/requires.ts"
 

@@ -1,4 +1,5 @@
 // Whole speakers behind a managed switch, and a client with a neighbor cache. All frames are real ARP, NDP and heartbeats.
+import type { PacketSocketApi, PacketSocketHandlers } from "../../../common/host-network.ts"
 import { buildArpRequestFrame, decodeArpIpMacBinding } from "../../../protocols/arp/claim.ts"
 import { respondToArp } from "../../../protocols/arp/respond.ts"
 import { formatMac, parseMac } from "../../../protocols/ethernet/mac.ts"
@@ -6,7 +7,7 @@ import { getIpFamily, type Ip, ipFromBytes } from "../../../protocols/ip.ts"
 import { decodeNdpIpMacBinding, buildNeighborSolicitationFrame } from "../../../protocols/ndp/claim.ts"
 import { allNodesMulticast, toMulticastMac } from "../../../protocols/ndp/groups.ts"
 import { respondToNdp } from "../../../protocols/ndp/respond.ts"
-import type { ActorEnvironment, PacketSocketHandlers, PacketSocketApi } from "../../../supervision/environment.ts"
+import type { ActorEnvironment } from "../../../supervision/environment.ts"
 import {
   type ArpOrNdpPacket,
   SimulatedSwitch,

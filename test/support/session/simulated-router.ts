@@ -1,10 +1,11 @@
+import type { CancelFunction } from "../../../common/host-network.ts"
 import { splitBgpMessages } from "../../../protocols/bgp/framing.ts"
 import { type NegotiatedBgpParameters, validateOpenAndNegotiate } from "../../../protocols/bgp/negotiation.ts"
 import { buildOpenMessage } from "../../../protocols/bgp/open.ts"
 import { decode, encode, type OutgoingBgpMessage, type ReceivedBgpMessage } from "../../../protocols/bgp/packet.ts"
 import { extractPrefixesFromBgpUpdate } from "../../../protocols/bgp/update.ts"
 import type { Ip } from "../../../protocols/ip.ts"
-import type { CancelFunction, TcpConnection, TcpHandlers, ActorEnvironment } from "../../../supervision/environment.ts"
+import type { TcpConnection, TcpHandlers, ActorEnvironment } from "../../../supervision/environment.ts"
 
 /** A simulated router that accepts sessions, keeps their routes while they are up, and enforces its hold timer. */
 export interface SimulatedRouter {

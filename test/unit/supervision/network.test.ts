@@ -1,13 +1,8 @@
 import test from "ava"
+import type { Endpoint } from "../../../common/host-network.ts"
 import { findInterfaceAddresses } from "../../../supervision/real-tcp.ts"
 import { createRealActorEnvironment } from "../../../supervision/real-environment.ts"
-import type {
-  Endpoint,
-  TcpConnection,
-  TcpHandlers,
-  TcpListener,
-  TcpConnectOptions,
-} from "../../../supervision/environment.ts"
+import type { TcpConnection, TcpHandlers, TcpListener, TcpConnectOptions } from "../../../supervision/environment.ts"
 import { ipv6Loopback, linux } from "../../support/prerequisites.ts"
 import { requires } from "../../support/requires.ts"
 import { until } from "../../support/supervision/harness.ts"

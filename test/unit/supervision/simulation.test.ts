@@ -1,10 +1,11 @@
 import test from "ava"
 import fc from "fast-check"
+import type { PacketSocket } from "../../../common/host-network.ts"
 import type { Actor } from "../../../supervision/actor.ts"
 import type { ActorTreeNode } from "../../../supervision/introspection.ts"
 import { type NetworkSimulator, createSimulator } from "../../../supervision/simulator/environment.ts"
 import { createActorRef, startActorSystem, type ActorSystem } from "../../../supervision/system.ts"
-import type { PacketSocket, TcpConnection, BoundUdpSocket, ActorEnvironment } from "../../../supervision/environment.ts"
+import type { TcpConnection, BoundUdpSocket, ActorEnvironment } from "../../../supervision/environment.ts"
 import { recordingLog } from "../../support/supervision/harness.ts"
 
 const withinMs = 600_000

@@ -1,8 +1,8 @@
 // Runs a packet port on the main thread. Commands and events are JSON lines.
 import { createInterface } from "node:readline"
+import type { PacketFilter, PacketSocket, PacketSocketApi } from "../../../../common/host-network.ts"
 import { createPacketSocketApi } from "../../../../io/packet-port.ts"
 import { createPollLoop } from "../../../../io/poll-loop.ts"
-import type { PacketFilter, PacketSocketApi, PacketSocket } from "../../../../supervision/environment.ts"
 
 export type PortCommand =
   | { readonly kind: "interfaces" }

@@ -1,6 +1,7 @@
 // Runs the routing port of this network namespace. Each JSON line on standard input gets one line in response.
 import { createInterface } from "node:readline"
-import { type RoutingChange, createKernelRoutingApi } from "../../../../io/routing.ts"
+import type { RoutingChange } from "../../../../common/host-network.ts"
+import { createKernelRoutingApi } from "../../../../io/routing.ts"
 
 export type RoutingCommand =
   | { readonly kind: "ours" }

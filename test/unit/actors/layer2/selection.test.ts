@@ -1,7 +1,7 @@
 import test from "ava"
+import type { NetworkInterface } from "../../../../common/host-network.ts"
 import { locateAnnouncingInterface } from "../../../../actors/layer2/answers.ts"
 import { compileInterfaceNamePattern, decideInterfaceArpNdpSupport } from "../../../../actors/layer2/selection.ts"
-import type { NetworkInterface } from "../../../../supervision/environment.ts"
 
 const linkLocal = { address: "fe80::1", prefixLength: 64, tentative: false }
 const ethernet: NetworkInterface = {

@@ -1,4 +1,10 @@
 import test, { type ExecutionContext } from "ava"
+import type {
+  KernelRoute,
+  KernelRoutingApi,
+  KernelRoutingRule,
+  RoutingChange,
+} from "../../../../common/host-network.ts"
 import type { DesiredBgpPeer } from "../../../../actors/session/messages.ts"
 import {
   diffKernelRoutesAndRules,
@@ -11,12 +17,6 @@ import { buildOpenMessage, defaultOfferedBgpCapabilities } from "../../../../pro
 import type { ImportedBgpRoute } from "../../../../protocols/bgp/rib-in.ts"
 import type { Ip } from "../../../../protocols/ip.ts"
 import { parsePrefix, type Prefix } from "../../../../protocols/prefix.ts"
-import type {
-  KernelRoute,
-  KernelRoutingRule,
-  RoutingChange,
-  KernelRoutingApi,
-} from "../../../../supervision/environment.ts"
 import { type FakeConnection, startFakePeer } from "../../../support/session/fake-peer.ts"
 import { startSpeaker, until } from "../../../support/session/system.ts"
 

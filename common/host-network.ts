@@ -1,0 +1,224 @@
+// The interfaces to the host's network that `io/` implements with system calls and the simulator implements in memory.
+import type { Result } from "./result.ts"
+
+/** Cancels a timer, watch or subscription. */
+export type CancelFunction = () => void
+
+/** An IP address and a port. */
+export interface Endpoint {
+  /** The IPv4 or IPv6 address, as text. */
+  readonly address: string
+  readonly port: number
+}
+
+/** A socket error. `code` is the errno name, such as `ECONNREFUSED`. */
+export interface NetworkError {
+  readonly code: string
+  readonly message: string
+}
+
+type Outcome<T> = Result<T, NetworkError>
+
+/** Lists network interfaces and opens packet sockets on them. */
+export interface PacketSocketApi {
+  /**
+   * Lists the network interfaces. After `watchInterfaces`, pass `cached` to read only the interfaces that have changed. For
+   * the other interfaces, the same objects as before are returned.
+   */
+  interfaces(source?: "cached"): Outcome<readonly NetworkInterface[]>
+  /** Calls `changed` after any change of links or addresses. The caller should then read `interfaces` again. */
+  watchInterfaces(changed: () => void): Outcome<CancelFunction>
+  open(at: PacketFilter, on: PacketSocketHandlers): Outcome<PacketSocket>
+  /** Opens a socket for `troupe capture`, which sees received and sent frames. Absent if unsupported. */
+  readonly capture?: (at: PacketCaptureFilter, on: PacketSocketHandlers) => Outcome<PacketSocket>
+}
+
+/** Selects the packets to capture: this speaker's gossip, and the ARP, NDP, BGP and BFD packets that concern `address`. */
+export interface PacketCaptureFilter {
+  readonly interfaceIndex: number
+  /** The IPv4 or IPv6 address whose packets are captured, as text. */
+  readonly address: string
+  /** The address and port on which this speaker listens for gossip. Undefined if gossip is off. */
+  readonly gossip: Endpoint | undefined
+}
+
+/** A network interface with its addresses. Its flags are named after the kernel's `IFF_*` and `IFA_F_*` flags. */
+export interface NetworkInterface {
+  readonly name: string
+  readonly index: number
+  /** The interface's MAC: six bytes, or empty if the link has none. */
+  readonly mac: Uint8Array
+  /** True if the interface is administratively up and has carrier. */
+  readonly up: boolean
+  readonly broadcast: boolean
+  /** True if the link does not use ARP (IFF_NOARP). */
+  readonly noArp: boolean
+  readonly loopback: boolean
+  /** True for a member of a bridge, bond, team or VRF. */
+  readonly hasMaster: boolean
+  /** The interface index of the bridge, bond, team or VRF that this interface is a member of. */
+  readonly masterIndex?: number
+  readonly addresses: readonly {
+    readonly address: string
+    readonly prefixLength: number
+    readonly tentative: boolean
+  }[]
+}
+
+/** Selects the frames that a packet socket receives. The kernel drops all others. */
+export interface PacketFilter {
+  readonly interfaceIndex: number
+  /**
+   * The kind of frames to receive:
+   * - `arp`: ARP requests.
+   * - `arp-claim`: ARP replies and gratuitous ARP requests.
+   * - `bfd`: single-hop BFD control and echo packets over IPv4.
+   * - `connection`: ICMP errors, and TCP on the ports 61440 to 61503, which diagnostic probes use.
+   */
+  readonly frames:
+    | "arp"
+    | "arp-claim"
+    | "neighbor-solicitation"
+    | "neighbor-advertisement"
+    | "heartbeat"
+    | "bfd"
+    | "connection"
+    | "connection-ipv6"
+  /** The receive mode that the interface is put into while the socket is open. */
+  readonly receive?: "all-multicast" | "promiscuous"
+}
+/** Callbacks for a packet socket. */
+export interface PacketSocketHandlers {
+  /** Called for each received frame. `bytes` is valid only during the call. Copy it to keep it. */
+  frame(bytes: Uint8Array): void
+  /** Called when the socket's receive queue is empty. During a flood, it is also called every few hundred frames. */
+  allRead?(): void
+  /** Reports `ENETDOWN` while the link is down, and `ENODEV` when the interface is deleted, which also closes the socket. */
+  error(error: NetworkError): void
+}
+/** A socket for raw Ethernet frames on one interface. */
+export interface PacketSocket {
+  send(frame: Uint8Array): Outcome<void>
+  /** Joins an Ethernet multicast group, such as `33:33:…`. `mac` has six bytes. */
+  joinGroup(mac: Uint8Array): Outcome<void>
+  leaveGroup(mac: Uint8Array): void
+  close(): void
+}
+
+/** Opens UDP sockets that report the TTL and interface of each datagram, as BFD requires. */
+export interface DatagramSocketApi {
+  open(at: DatagramBindOptions, on: DatagramHandlers): Outcome<DatagramSocket>
+}
+/** The local address and options of a `DatagramSocket`. */
+export interface DatagramBindOptions extends Endpoint {
+  /** The outgoing TTL or hop limit, from 1 to 255. */
+  readonly ttl: number
+  /** Binds the socket to this interface or VRF. */
+  readonly interface?: string
+  /** Sets SO_REUSEADDR, so that sockets on other interfaces can use the same port. */
+  readonly shared?: true
+}
+export interface DatagramHandlers {
+  /** Called for each received datagram. `bytes` is valid only during the call. Copy it to keep it. */
+  datagram(bytes: Uint8Array, from: Endpoint, arrival: DatagramMetadata): void
+  error(error: NetworkError): void
+}
+/** The ancillary data of a received datagram. */
+export interface DatagramMetadata {
+  /** The destination address of the datagram. */
+  readonly to: string
+  /** The TTL or hop limit with which the datagram arrived. */
+  readonly ttl: number
+  readonly interfaceIndex: number
+}
+/** A UDP socket that was opened with `DatagramSocketApi`. */
+export interface DatagramSocket {
+  /** Sends a datagram. `scopeId` is the index of the interface through which a link-local IPv6 address is reached. */
+  send(bytes: Uint8Array, to: Endpoint, scopeId?: number): Outcome<void>
+  close(): void
+}
+
+/**
+ * Manages kernel routes and policy rules. Troupe marks its entries with its own routing protocol number, so that it can find them
+ * again after a crash.
+ */
+export interface KernelRoutingApi {
+  /** Lists Troupe's routes and rules of both address families. */
+  listOwned(): Outcome<{ readonly routes: readonly KernelRoute[]; readonly rules: readonly KernelRoutingRule[] }>
+  /** Applies the changes in order and returns one result for each. The changes are idempotent. */
+  apply(changes: readonly RoutingChange[]): readonly Outcome<void>[]
+  /** Looks up the route to an address, like `ip route get`. Fails for a local address. */
+  reach(address: string, device?: string): Outcome<RouteLookupResult>
+}
+/** A route in a kernel routing table. */
+export interface KernelRoute {
+  readonly table: number
+  /** The destination prefix, in canonical CIDR notation. */
+  readonly prefix: string
+  readonly metric: number
+  /** One next hop, or several for ECMP. An IPv4 route may have an IPv6 gateway. */
+  readonly nextHops: readonly KernelNextHop[]
+}
+/** A next hop of a kernel route. */
+export interface KernelNextHop {
+  readonly gateway: string
+  readonly interfaceIndex: number
+}
+/** The result of a route lookup. */
+export interface RouteLookupResult {
+  readonly interfaceIndex: number
+  /** The address of the next hop. Absent if the destination is directly connected. */
+  readonly gateway?: string
+}
+/** A policy rule that selects a table by source prefix. Rules with a lower `priority` are evaluated first. */
+export interface KernelRoutingRule {
+  readonly from: string
+  readonly table: number
+  readonly priority: number
+  /** The prefix length up to which the rule ignores routes. With 0, it ignores only the default route. */
+  readonly suppressPrefixLength?: number
+}
+/** One change to the kernel's routes or policy rules. */
+export type RoutingChange =
+  /** Adds a route, and replaces any with the same table, prefix and metric. */
+  | { readonly kind: "set-route"; readonly route: KernelRoute }
+  | { readonly kind: "remove-route"; readonly route: KernelRoute }
+  | { readonly kind: "set-rule"; readonly rule: KernelRoutingRule }
+  | { readonly kind: "remove-rule"; readonly rule: KernelRoutingRule }
+
+/** Read-only access to the host's network configuration. */
+export interface HostNetworkReader {
+  /** Returns the effective IPv4 sysctls of an interface, including `conf.all`. */
+  settings(interfaceName: string): Outcome<{
+    readonly arpIgnore: number
+    readonly arpAnnounce: number
+    readonly rpFilter: number
+    readonly proxyArp: boolean
+  }>
+  /** Lists entries of the ARP and NDP tables. */
+  neighbors(limit: number): Outcome<readonly NeighborTableEntry[]>
+  /** Lists IPv4 unicast routes of all tables. */
+  listRoutes(limit: number): Outcome<readonly HostRoutingTableEntry[]>
+  /** Returns true if a packet from `from` to the local address `to` passes the interface's reverse path filter (rp_filter). */
+  accepts(from: string, to: string, interfaceIndex: number): Outcome<boolean>
+  /** Looks up the route to an address, like `ip route get`. Fails for a local address. */
+  reach(address: string, vrf?: string): Outcome<RouteLookupResult>
+  /** Returns the kernel's `TcpExt` counters by name. */
+  tcpCounters(): ReadonlyMap<string, number>
+}
+/** An entry of the kernel's ARP or NDP table. */
+interface NeighborTableEntry {
+  readonly address: string
+  readonly interfaceIndex: number
+  /** The neighbor's MAC: six bytes, or empty if the entry is unresolved. */
+  readonly mac: Uint8Array
+  readonly state: "incomplete" | "reachable" | "stale" | "delay" | "probe" | "failed" | "noarp" | "permanent"
+}
+/** A unicast route with its first next hop. */
+export interface HostRoutingTableEntry {
+  /** The destination prefix, in canonical CIDR notation. */
+  readonly prefix: string
+  readonly interfaceIndex: number
+  /** The address of the next hop. Absent for a directly connected prefix. */
+  readonly gateway?: string
+}
