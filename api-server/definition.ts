@@ -23,6 +23,7 @@ export interface ServedCrd {
   }
 }
 
+/** An entry of `spec.versions` in a CustomResourceDefinition. */
 export interface ServedCrdVersion {
   readonly name: string
   readonly served: boolean
@@ -34,6 +35,7 @@ export interface ServedCrdVersion {
   readonly additionalPrinterColumns?: readonly AdditionalPrinterColumn[]
 }
 
+/** A column that a CustomResourceDefinition adds to the output of `kubectl get`. */
 export interface AdditionalPrinterColumn {
   readonly name: string
   readonly type: string
@@ -83,6 +85,7 @@ export interface OpenApiSchema {
   readonly "x-kubernetes-patch-strategy"?: string | undefined
 }
 
+/** An entry of `x-kubernetes-validations` in a CRD schema. */
 export interface CelValidationRule {
   readonly rule: string
   readonly message?: string

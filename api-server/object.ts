@@ -3,6 +3,7 @@ import { stringifyLosslessJson } from "../common/exact-json.ts"
 /** A JSON object from the Kubernetes API. Its content is checked at run time against a schema, not by TypeScript. */
 export type JsonObject = Record<string, unknown>
 
+/** An entry of `metadata.managedFields`: the fields that one manager owns. */
 export interface ManagedFieldsEntry {
   manager?: string
   operation?: string
@@ -40,6 +41,7 @@ export interface KubeObject {
   [field: string]: unknown
 }
 
+/** Returns true for a JSON object. Arrays and null are not objects. */
 export function isObject(value: unknown): value is JsonObject {
   return typeof value === "object" && value !== null && !Array.isArray(value)
 }

@@ -40,6 +40,7 @@ function formatResourceName(kind: ServedResourceKind): string {
 export const buildStatusDetails = (kind: ServedResourceKind, name: string, extraFields: JsonObject = {}): JsonObject =>
   omitUndefined({ name, group: kind.group || undefined, kind: kind.resource, ...extraFields })
 
+/** Builds an API error with status 400. */
 export function badRequestError(message: string): ApiError {
   return new ApiError(400, "BadRequest", message)
 }
@@ -138,6 +139,7 @@ export function resourceVersionTooLargeError(requested: number, current: number)
   })
 }
 
+/** Builds the validation error for a missing field, as Kubernetes' `field.Required` does. */
 export const requiredFieldError = (field: string, detail = ""): StatusCause => ({
   reason: "FieldValueRequired",
   message: detail === "" ? "Required value" : `Required value: ${detail}`,
@@ -149,12 +151,14 @@ function formatInvalidFieldValue(value: unknown): string {
   return typeof value === "string" ? JSON.stringify(value) : formatJsonValue(value)
 }
 
+/** Builds the validation error for an invalid value, as Kubernetes' `field.Invalid` does. */
 export const invalidValueFieldError = (field: string, value: unknown, detail: string): StatusCause => ({
   reason: "FieldValueInvalid",
   message: `Invalid value: ${formatInvalidFieldValue(value)}: ${detail}`,
   field,
 })
 
+/** Builds the validation error for a value that is not in `allowed`, as Kubernetes' `field.NotSupported` does. */
 export const unsupportedValueFieldError = (
   field: string,
   value: unknown,
@@ -165,12 +169,14 @@ export const unsupportedValueFieldError = (
   field,
 })
 
+/** Builds the validation error for a repeated list item, as Kubernetes' `field.Duplicate` does. */
 export const duplicateValueFieldError = (field: string, value: unknown): StatusCause => ({
   reason: "FieldValueDuplicate",
   message: `Duplicate value: ${formatInvalidFieldValue(value)}`,
   field,
 })
 
+/** Builds the validation error for a field that must not be set, as Kubernetes' `field.Forbidden` does. */
 export const forbiddenFieldError = (field: string, detail: string): StatusCause => ({
   reason: "FieldValueForbidden",
   message: `Forbidden: ${detail}`,

@@ -118,6 +118,7 @@ export interface DatagramBindOptions extends Endpoint {
   /** Sets SO_REUSEADDR, so that sockets on other interfaces can use the same port. */
   readonly shared?: true
 }
+/** Callbacks for a `DatagramSocket`. */
 export interface DatagramHandlers {
   /** Called for each received datagram. `bytes` is valid only during the call. Copy it to keep it. */
   datagram(bytes: Uint8Array, from: Endpoint, arrival: DatagramMetadata): void

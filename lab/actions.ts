@@ -55,6 +55,7 @@ export async function createDualStackLabService(lab: Lab, name: string, pool?: s
   })
 }
 
+/** An IPv4 and an IPv6 address, as text. */
 export interface DualStackAddresses {
   readonly ipv4: string
   readonly ipv6: string

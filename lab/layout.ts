@@ -43,6 +43,7 @@ const subnets = {
   wan6: { client: "2001:db8:3::2", router: "2001:db8:3::1", length: 64, cidr: "2001:db8:3::/64" },
 } as const
 
+/** memberlist's default port, for TCP and UDP. */
 export const gossipPort = 7946
 /** The AS number of the nodes. */
 export const labNodeAsn = 64512
@@ -75,4 +76,5 @@ export function createLabLayout(name: string, nodes: number): LabLayout {
 /** Returns all hosts of the lab: the switch, the client, the router and the nodes. */
 export const listLabHosts = (lab: LabLayout): readonly LabHost[] => [lab.switch, lab.client, lab.router, ...lab.nodes]
 
+/** Returns the path of the kubeconfig file for a lab's API server. */
 export const getKubeconfigPath = (lab: LabLayout): string => `${lab.directory}/kubeconfig`

@@ -82,6 +82,7 @@ export interface SocketApi {
   readonly interfaceIndex?: (device: string) => number
 }
 
+/** Callbacks for a `BoundUdpSocket`. */
 export interface UdpHandlers {
   /** Called for each datagram. The handler may keep `bytes`. */
   datagram(bytes: Uint8Array, from: Endpoint): void
@@ -104,6 +105,7 @@ export interface TcpListenOptions extends Endpoint {
   /** The TTL or hop limit of outgoing segments, including the SYN-ACK. */
   readonly ttl?: number
 }
+/** Callbacks for a TCP listener. `connection` is called for each accepted connection. */
 export interface TcpListenerHandlers {
   connection(connection: TcpConnection): TcpHandlers
   error(error: NetworkError): void

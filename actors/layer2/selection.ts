@@ -55,6 +55,7 @@ function isUsableLinkLocal({ address, tentative }: NetworkInterface["addresses"]
 /** A compiled regular expression for interface names. */
 export type InterfaceNamePattern = Pick<RegExp, "source" | "test">
 
+/** The settings that hold a regular expression for interface names. */
 export type InterfaceNamePatternField = "excludeInterfaces" | "promiscuousInterfaces" | "allMulticastInterfaces"
 export interface InterfaceNamePatternError {
   readonly field: InterfaceNamePatternField

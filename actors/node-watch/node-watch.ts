@@ -40,6 +40,7 @@ export interface NodeProbeTcpPorts {
   readonly others: readonly number[]
 }
 
+/** The messages of the actor that reports unreachable nodes to the controller. */
 export type NodeWatchMessage =
   /** The layer 2 thread has started or restarted. */
   { readonly kind: "layer2-started" }

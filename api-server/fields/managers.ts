@@ -19,6 +19,7 @@ interface Manager {
 
 type Managers = Map<string, Manager>
 
+/** The details of a write that are recorded in `metadata.managedFields`. */
 export interface ManagedFieldsWriteContext {
   readonly manager: string
   readonly apiVersion: string

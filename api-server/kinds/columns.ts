@@ -22,6 +22,7 @@ export const createStringCellRenderer =
   (object) =>
     getStringAt(object, ...path)
 
+/** The first column of `kubectl get`. */
 export const nameColumn: TableColumn = {
   name: "Name",
   type: "string",

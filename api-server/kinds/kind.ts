@@ -65,6 +65,7 @@ export interface KindApiBehavior {
   readonly encode?: (object: KubeObject) => KubeObject
 }
 
+/** A column of the table that `kubectl get` prints. */
 export interface TableColumn {
   readonly name: string
   readonly type: string
@@ -74,6 +75,7 @@ export interface TableColumn {
   readonly cell: (object: KubeObject, nowMs: number) => unknown
 }
 
+/** Returns a kind's `apiVersion`, such as `v1` or `apps/v1`. */
 export function getApiVersion(kind: Pick<ServedResourceKind, "group" | "version">): string {
   return kind.group === "" ? kind.version : `${kind.group}/${kind.version}`
 }

@@ -33,6 +33,7 @@ export function toKeyedListItemPathElement(schema: OpenApiSchema | undefined, it
   return `k:${stringifyLosslessJson(keys)}`
 }
 
+/** Returns the `managedFields` key (`v:<JSON>`) for an item of a list with `x-kubernetes-list-type: set`. */
 export function toSetItemPathElement(value: unknown): string {
   return `v:${stringifyLosslessJson(value)}`
 }

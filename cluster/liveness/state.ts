@@ -139,6 +139,7 @@ export interface SegmentLivenessContext {
   members: ReadonlyMap<string, PeerSpeakerGossipInfo>
 }
 
+/** The failure detection counters, all set to zero. */
 export const emptyFailureDetectionCounts: FailureDetectionCounts = {
   takeovers: {},
   yields: 0,

@@ -33,6 +33,7 @@ export interface SwimSettings {
   readonly gossipVerifyOutgoing: boolean
 }
 
+/** Selects one of memberlist's default timing profiles. */
 export type SwimProfileName = "lan" | "wan" | "local"
 
 const lan: SwimSettings = {

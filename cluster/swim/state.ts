@@ -7,6 +7,7 @@ import { decodeNodeMeta } from "../node-meta.ts"
 import type { GossipBroadcast } from "./broadcasts.ts"
 import type { SwimSettings } from "./settings.ts"
 
+/** The IP address and port on which a member listens for gossip. */
 export interface GossipEndpoint {
   readonly address: string
   readonly port: number
@@ -94,6 +95,7 @@ export interface SwimConfig {
   readonly meta?: Uint8Array | undefined
 }
 
+/** The state of this node's gossip membership protocol (SWIM). */
 export interface SwimState extends SwimConfig {
   readonly nodes: ReadonlyMap<string, SwimNode>
   /** Member names in probe order. */
@@ -136,6 +138,7 @@ export interface SwimState extends SwimConfig {
   readonly failedRounds: number
 }
 
+/** An input of the gossip state machine (SWIM). */
 export type SwimEvent =
   | { readonly kind: "start" }
   | { readonly kind: "packet"; readonly messages: readonly GossipUdpMessage[]; readonly from: GossipEndpoint }
@@ -177,6 +180,7 @@ export type GossipRejectionReason =
   /** This node's incarnation number has reached its maximum. The node has to leave, and rejoin with incarnation 1. */
   | "incarnations-used-up"
 
+/** An action that the gossip state machine (SWIM) requests, such as sending a packet. */
 export type SwimEffect =
   | { readonly kind: "send"; readonly to: GossipEndpoint; readonly payload: Uint8Array; readonly hasChecksum: boolean }
   | {
@@ -272,7 +276,9 @@ export function listGossipMembers({ nodes }: SwimState): GossipMember[] {
     .sort((a, b) => (a.name < b.name ? -1 : 1))
 }
 
+/** Formats the 4 or 16 bytes of an IP address as text. Returns an empty string for any other length. */
 export const formatGossipNodeAddress = (addr: Uint8Array): string => ipFromBytes(addr) ?? ""
+/** Returns the IP address, as text, and the port on which a member listens for gossip. */
 export const getNodeGossipEndpoint = (node: Pick<SwimNode, "addr" | "port">): GossipEndpoint => ({
   address: formatGossipNodeAddress(node.addr),
   port: node.port,

@@ -29,6 +29,7 @@ export interface FrrSidecarOptions {
   readonly time: ApiClientClock
 }
 
+/** The BGP backend that configures FRR in a sidecar container of the speaker's Pod. */
 export interface FrrSidecarClient extends FrrBackendApi {
   /**
    * Sets the raw FRR configuration from the `bgpextras` ConfigMap, which is appended to `frr.conf`. The file is not written

@@ -5,6 +5,7 @@ import type { HttpHandlerResponse, HttpHandler, HttpRequestHead } from "../http/
 /** The histogram buckets for webhook latency, in seconds. They are Prometheus' default buckets, as in controller-runtime. */
 const bounds: readonly number[] = [0.005, 0.01, 0.025, 0.05, 0.1, 0.25, 0.5, 1, 2.5, 5, 10]
 
+/** The HTTP handlers of the webhooks, and a function that exports their request metrics. */
 export interface WebhookHandlersWithMetrics {
   readonly handler: HttpHandler
   readonly refuse: (head: HttpRequestHead) => HttpHandlerResponse | undefined

@@ -12,6 +12,7 @@ export interface WorkQueueMetrics {
   readonly isUnqueued?: boolean
 }
 
+/** Converts a reconciler's counters to the metrics of the work queue `name`. */
 export const toWorkQueueMetrics = (name: string, { work, workers }: ReconcilerCounts): WorkQueueMetrics => ({
   name,
   counts: work,

@@ -4,6 +4,7 @@ import {
 } from "../../actors/address-probe/conflict-detector.ts"
 import { type PacketSocketThreadConfig, runActorInPacketSocketThread } from "./packet-thread.ts"
 
+/** The start-up settings of the thread that probes whether an address is already in use. */
 export type AddressProbeThreadConfig = AddressConflictDetectorConfig & PacketSocketThreadConfig
 
 runActorInPacketSocketThread(addressConflictDetectorActor)

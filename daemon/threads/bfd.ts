@@ -3,6 +3,7 @@ import { createDatagramSocketApi } from "../../io/udp-socket.ts"
 import { createRealTimePriorityToggle, type RealTimeThreadConfig } from "./real-time.ts"
 import { type PacketSocketThreadConfig, runActorInPacketSocketThread } from "./packet-thread.ts"
 
+/** The start-up settings of the BFD thread. */
 export type BfdThreadConfig = PacketSocketThreadConfig & RealTimeThreadConfig
 
 runActorInPacketSocketThread(bfdActor, (loop, config) => ({

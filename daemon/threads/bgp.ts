@@ -9,6 +9,7 @@ import { createRealActorEnvironment } from "../../supervision/real-environment.t
 import { runActorInThisThread } from "../../supervision/thread.ts"
 import { type CommonThreadConfig, createThreadLogger } from "./thread.ts"
 
+/** The start-up settings of the BGP thread. */
 export type BgpThreadConfig = BgpActorConfig & CommonThreadConfig
 
 const { prepare, prepareListener, ...capabilities } = nativeTcpSocketApi

@@ -4,6 +4,7 @@ import { createRealActorEnvironment } from "../../supervision/real-environment.t
 import { runActorInThisThread } from "../../supervision/thread.ts"
 import { type CommonThreadConfig, createThreadLogger } from "./thread.ts"
 
+/** The start-up settings of the gossip thread. */
 export type GossipThreadConfig = GossipConfig & CommonThreadConfig
 
 runActorInThisThread(gossipActor, {

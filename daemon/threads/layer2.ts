@@ -2,6 +2,7 @@ import { type Layer2Config, layer2Actor } from "../../actors/layer2/layer2.ts"
 import { createRealTimePriorityToggle, type RealTimeThreadConfig } from "./real-time.ts"
 import { type PacketSocketThreadConfig, runActorInPacketSocketThread } from "./packet-thread.ts"
 
+/** The start-up settings of the ARP and NDP thread. */
 export type Layer2ThreadConfig = Layer2Config & PacketSocketThreadConfig & RealTimeThreadConfig
 
 runActorInPacketSocketThread(layer2Actor, (loop, config) => ({ realTime: createRealTimePriorityToggle(config, loop) }))

@@ -2,6 +2,7 @@ import { type ProbeThreadActorConfig, probeThreadActor } from "../../actors/prob
 import { hostNetworkReader } from "../../io/host.ts"
 import { type PacketSocketThreadConfig, runActorInPacketSocketThread } from "./packet-thread.ts"
 
+/** The start-up settings of the thread that sends the probes of `troupe diagnose`. */
 export type DiagnosticProbeThreadConfig = ProbeThreadActorConfig & PacketSocketThreadConfig
 
 runActorInPacketSocketThread(probeThreadActor, () => ({ host: hostNetworkReader }))

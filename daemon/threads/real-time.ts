@@ -11,6 +11,7 @@ export interface RealTimeThreadConfig extends CommonThreadConfig {
 /** Creates a shared counter of how often a worker thread has lost its real-time priority. The main thread reads it. */
 export const createThreadPriorityLossCounter = (): SharedArrayBuffer =>
   new SharedArrayBuffer(Int32Array.BYTES_PER_ELEMENT)
+/** Returns how often a thread has lost its real-time priority. */
 export const readThreadPriorityLossCount = (counter: SharedArrayBuffer): number =>
   Atomics.load(new Int32Array(counter), 0)
 

@@ -162,6 +162,7 @@ export interface ApiServerUser {
   readonly group?: string
 }
 
+/** A user who has all permissions on the API server. */
 export const apiServerAdminUser: ApiServerUser = { name: "admin", group: "system:masters" }
 
 /** Writes the ServiceAccount signing key and the token file. Returns the tokens by user name. */

@@ -39,6 +39,7 @@ export const clusterBinaryBuilder = createGoBinaryBuilder({
 
 /** Returns what this machine lacks to build the binaries, or undefined if they are cached or can be built. */
 export const findMissingGoBuildPrerequisite = clusterBinaryBuilder.findMissingPrerequisite
+/** Returns true if the Kubernetes binaries are in the build cache. */
 export const areClusterBinariesBuilt = clusterBinaryBuilder.isBuilt
 /** Returns the path of a binary, and builds all binaries first if they are not cached. */
 export const getClusterBinaryPath = async (name: ClusterBinaryName): Promise<string> =>

@@ -16,4 +16,5 @@ export interface WebhookCertificates {
 export const certificateFileNames = ["ca.crt", "ca.key", "tls.crt", "tls.key"] as const
 export type CertificateFileName = (typeof certificateFileNames)[number]
 
+/** One day in milliseconds. */
 export const dayMs = 24 * 60 * 60 * 1000

@@ -31,8 +31,11 @@ export const withNameFieldSelector = (collection: ApiResourceCollection, name: s
   fieldSelector: `metadata.name=${name}`,
 })
 
+/** The Services of all namespaces. */
 export const serviceCollection = defineApiCollection("v1", "services", "Service")
+/** The Nodes of the cluster. */
 export const nodeCollection = defineApiCollection("v1", "nodes", "Node")
+/** The Namespaces of the cluster. */
 export const namespaceCollection = defineApiCollection("v1", "namespaces", "Namespace")
 /** Returns the API collection of the Pods in a namespace that match a label selector. */
 export const podCollection = (namespace: string, labelSelector: string): ApiResourceCollection => ({
@@ -40,19 +43,25 @@ export const podCollection = (namespace: string, labelSelector: string): ApiReso
   labelSelector,
 })
 
+/** The Secrets of one namespace. */
 export const secretCollection = (namespace: string): ApiResourceCollection =>
   defineApiCollection("v1", "secrets", "Secret", namespace)
+/** The ConfigMaps of one namespace. */
 export const configMapCollection = (namespace: string): ApiResourceCollection =>
   defineApiCollection("v1", "configmaps", "ConfigMap", namespace)
 
+/** The DaemonSets of all namespaces. */
 export const daemonSetCollection = defineApiCollection("apps/v1", "daemonsets", "DaemonSet")
+/** The Deployments of all namespaces. */
 export const deploymentCollection = defineApiCollection("apps/v1", "deployments", "Deployment")
+/** The CustomResourceDefinitions of the cluster. */
 export const crdCollection = defineApiCollection(
   "apiextensions.k8s.io/v1",
   "customresourcedefinitions",
   "CustomResourceDefinition",
 )
 
+/** The EndpointSlices of all namespaces. */
 export const endpointSliceCollection = defineApiCollection("discovery.k8s.io/v1", "endpointslices", "EndpointSlice")
 
 /** Returns the collection of a `metallb.io` kind in a namespace. */
@@ -66,12 +75,14 @@ export const metallbCollection = <Kind extends string>(
 /** The API version of Troupe's own kinds. Their CRDs may not be installed. */
 const troupeVersion = `${apiGroup}/v1beta1`
 
+/** The BGPSessionState objects of one namespace. */
 export const bgpSessionStateCollection = (namespace: string): ApiResourceCollection =>
   defineApiCollection(troupeVersion, "bgpsessionstates", "BGPSessionState", namespace)
 
 export const serviceReportCollection = (namespace: string): ApiResourceCollection =>
   defineApiCollection(troupeVersion, "servicereports", "ServiceReport", namespace)
 
+/** The SilentNodeReport objects of one namespace, in which speakers report unreachable nodes. */
 export const silentNodeReportCollection = (namespace: string): ApiResourceCollection =>
   defineApiCollection(troupeVersion, "silentnodereports", "SilentNodeReport", namespace)
 

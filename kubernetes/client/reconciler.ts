@@ -42,6 +42,7 @@ export interface ReconcilerCounts {
   readonly work: WorkQueueCounts
 }
 
+/** The result of reconciling one key. It determines whether and when the key is retried. */
 export type ReconcileResult =
   /** The reconcile succeeded. If `requeueAfterMs` is set, the key is requeued after this delay. */
   | { readonly kind: "done"; readonly hasWritten: boolean; readonly requeueAfterMs?: number }

@@ -74,6 +74,7 @@ interface CrdManifestVersion {
   readonly subresources: { readonly status: Readonly<Record<string, never>> }
 }
 
+/** The API group of MetalLB's custom resources. */
 export const metallbApiGroup = "metallb.io"
 
 /** Builds the schema of the whole object, including `apiVersion`, `kind` and `metadata`. */

@@ -2,6 +2,7 @@ import type { Ip } from "../ip.ts"
 
 /** The kinds of heartbeat messages. The values of this list and the next two are encoded as their index. */
 export const heartbeatKinds = ["hello", "ping", "ack", "alert"] as const
+/** The causes for which a speaker considers another node down. Heartbeats encode a cause by its position in this list. */
 export const nodeFailureCauses = [
   "process-dead",
   "node-gone",
@@ -9,6 +10,7 @@ export const nodeFailureCauses = [
   "not-on-segment",
   "released",
 ] as const
+/** The strengths of a node's claim to a Service IP. Heartbeats encode a strength by its position in this list. */
 export const serviceIpClaimStrengths = ["none", "released", "second", "disputed", "first"] as const
 
 /** The reason why a node is considered down. */

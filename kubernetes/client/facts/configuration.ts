@@ -28,6 +28,7 @@ export const configurationCollections = (namespace: string) =>
   >
 
 type Resources = ReturnType<typeof configurationCollections>
+/** An informer for each kind of configuration resource, such as IPAddressPool. */
 export type ConfigurationInformers = { readonly [K in keyof Resources]: Informer<ResourceFacts> }
 
 /**
