@@ -22,7 +22,7 @@ export interface ControllerConfig extends Pick<AllocatorConfig, "history" | "ret
 /** The messages that make the controller the leader or a standby. Both are idempotent. */
 export type ControllerCommand =
   | { readonly kind: "lead" }
-  /** Stops all children and drops pending writes. The reply follows when they have stopped. */
+  /** Makes the controller a standby: stops its child actors and drops pending API writes. Replies after the actors stop. */
   | { readonly kind: "stand-by"; readonly replyTo: ActorRef<"standing by"> }
 
 type Message = ControllerCommand | { readonly kind: "gone"; readonly path: string }

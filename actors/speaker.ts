@@ -63,7 +63,7 @@ export interface SpeakerConfig
   }
   /** The FRR backend. Absent for native BGP. */
   readonly frr?: { readonly mode: "frr" | "frr-k8s"; readonly secrets: BgpPasswordSecretReader }
-  /** The external store that detects split brains, and what to do about one. Absent if no witness is configured. */
+  /** The optional external store that reveals when two nodes announce one address (split brain), and how this node reacts. */
   readonly witness?: { readonly store: SplitBrainWitnessStore; readonly onSplit: SplitBrainAction }
   /** The TCP ports on which this speaker checks that other nodes are alive. Requires gossip. Absent if nodes are not checked. */
   readonly nodeWatch?: NodeProbeTcpPorts
@@ -118,7 +118,7 @@ interface SpeakerState {
   readonly api: ActorRef<never> | undefined
   /** The last accepted configuration, for a restarted announcer. */
   readonly lastValid: ConfigurationSnapshot | undefined
-  /** A copy of the layer 2 thread's address table. The announcer gets it back after a restart. */
+  /** A copy of this node's layer 2 role (elected or standby) for each address. A restarted announcer actor is sent this copy. */
   readonly lastTable: DesiredStateReplica<GlobalLayer2Settings, Ip, Layer2AddressRole>
   /** A copy of the desired BGP peers and routes. The `peers` actor gets it back after a restart. */
   readonly lastPeers: DesiredStateReplica<DesiredPeersWithoutRoutes, string, AdvertisedRoutesForPrefix>
@@ -222,7 +222,7 @@ export const speakerActor: Actor<SpeakerConfig, SpeakerState, Message> = {
         ignoreExcludeLoadBalancer,
         livenessConfig: config.livenessConfig,
       }),
-      // The API server's initial list arrives all at once, and a dropped object would stay missing until it changes.
+      // The mailbox must hold all initially listed Kubernetes objects. A dropped object would stay missing until it changes.
       mailbox: { capacity: 1_000_000, overflow: "drop-newest" },
       started: () => ({ kind: "announcer-started" }),
     })

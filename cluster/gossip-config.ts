@@ -19,8 +19,8 @@ export interface GossipConfig {
   /** The gossip timing: the name of a memberlist profile, or overrides of the LAN profile. */
   readonly profile: SwimProfileName | Partial<SwimSettings>
   /**
-   * If true, gossip ignores all traffic until the first `peers` message. This prevents the election of a speaker that has not
-   * yet read the Services from the API server.
+   * If true, incoming gossip is ignored until this speaker supplies the list of nodes to join. Otherwise, other nodes could elect
+   * this speaker to announce an address before it has read the Services from the API server.
    */
   readonly isSilentUntilPeers?: boolean
   /** The initial node metadata. If absent, none is published, as in MetalLB. */

@@ -51,7 +51,7 @@ interface GossipState {
   /** The encryption settings, shared with `streams`. The keys are replaced in place during a rotation. */
   readonly security: Omit<GossipDecryptionOptions, "keys"> & { keys: readonly Uint8Array[] }
   readonly machine: SwimState
-  /** Whether incoming gossip traffic is handled. With `isSilentUntilPeers`, it is ignored until the first `peers` message. */
+  /** Whether incoming gossip is handled. The option `isSilentUntilPeers` blocks it until this actor gets its list of peers. */
   readonly inbound: { isOpen: boolean }
   readonly udp: BoundUdpSocket
   readonly listener: TcpListener
@@ -80,8 +80,9 @@ type Gossip = Context<GossipActorMessage>
 const maxQueuedDatagrams = 256
 
 /**
- * The gossip actor, which connects the SWIM state machine to sockets and timers. A `peers` message lists the nodes to join.
- * After a restart, it learns its previous incarnation number from the first push/pull (full state exchange), and exceeds it.
+ * The actor that runs the gossip membership protocol (SWIM) with sockets and timers. A `peers` message lists the nodes to join.
+ * After a restart, the actor learns this node's previous incarnation number (the version of its membership entry) from the first
+ * exchange of member lists, and continues with a higher number.
  */
 export const gossipActor: Actor<GossipConfig, GossipState, GossipActorMessage> = {
   kind: "gossip",

@@ -63,7 +63,10 @@ function encodeNodeMetaSections(
   return bytes
 }
 
-/** Decodes the sections of node metadata. Returns undefined if the data is truncated or a known section is invalid. */
+/**
+ * Decodes the type-length-value sections of the metadata that a node publishes through gossip. Returns undefined if the data is
+ * truncated, or if a section of a known type is invalid.
+ */
 function decodeNodeMetaSections(bytes: Uint8Array): Sections | undefined {
   let sections: Sections = {}
   for (let at = 0; at < bytes.length; ) {
@@ -134,7 +137,10 @@ function decodeSubnets(bytes: Uint8Array): NodeMeta["subnets"] {
   return { list, complete: complete === 1 }
 }
 
-/** The header size of a group of `sticky` address claims: two bytes for their common epoch, and one for their number. */
+/**
+ * In gossip metadata, a node's claims to addresses (election policy `sticky`) are grouped by sequence number (epoch). This is
+ * the size of a group's header: two bytes for the epoch, and one for the number of claims.
+ */
 const claimsHeadBytes = 3
 const tagBytes = 3
 const maxGroupSize = 255
@@ -222,7 +228,7 @@ interface NodeMetaSubnet {
 export interface StickyAddressClaim {
   /** The hash of the claimed address, from `hashIpAddress`. */
   readonly address: number
-  /** The generation of the claim, from 1 to 65535. A node that takes the address over uses the highest known epoch + 1. */
+  /** A counter that orders an address's successive owners (1 to 65535). A new owner uses the highest known value plus 1. */
   readonly epoch: number
 }
 

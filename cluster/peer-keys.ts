@@ -29,8 +29,8 @@ export class GossipPeerEncryptionKeys {
    */
   record(address: string, key: Uint8Array): void {
     if (!this.#keys.includes(key)) return
-    // `#keys[1]` is the key that MetalLB v0.16 derives from the primary secret. It becomes the default as soon as a peer uses
-    // it. Keys from other secrets never become the default, because some nodes may not have those secrets yet.
+    // `#keys[1]` is the encryption key that MetalLB v0.16 derives from the primary gossip secret. Once any peer uses that key,
+    // use it for unknown peers too. Do not switch to a key from another secret, because some nodes may not have that secret yet.
     if (key === this.#keys[1]) this.#defaultKey = key
     if (this.#byAddress.get(address) === key) return
     if (this.#byAddress.size >= maxGossipMembers) this.#byAddress.clear()

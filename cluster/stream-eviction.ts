@@ -10,7 +10,7 @@ export const inboundGossipStreamLimits = {
    * address.
    */
   streamsPerAddress: 16,
-  /** Maximum buffered bytes of incomplete requests and unread replies. The state of 5000 nodes takes 3 MiB. */
+  /** The maximum buffered bytes of incomplete gossip requests and unread replies. A list of 5000 members takes 3 MiB. */
   bytes: 32 << 20,
 } as const
 
@@ -20,8 +20,8 @@ export interface GossipStreamResourceUsage {
 }
 
 /**
- * Selects the inbound gossip connection to close at a limit: the oldest connection of the source address with the highest
- * usage. Addresses that are not members go first. `streams` must be in arrival order.
+ * Selects the inbound gossip connection to close when a resource limit is reached: the oldest one from the IP address that uses
+ * the most of that resource. Addresses that belong to no gossip member are selected first. `streams` must be in arrival order.
  */
 export function selectGossipStreamToClose<G extends GossipStreamResourceUsage>(
   streams: readonly G[],

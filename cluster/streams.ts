@@ -37,7 +37,7 @@ export interface GossipStreamOptions {
 interface GossipStreamHandlers {
   request(exchange: string, message: GossipTcpMessage): void
   /**
-   * Called with the reply on an outbound stream. Each `open` is followed by exactly one call of `reply` or `noReply`.
+   * Receives the reply on a gossip TCP connection that this node opened. Each such connection gets one `reply` or `noReply` call.
    */
   reply(exchange: string, message: GossipTcpMessage): void
   noReply(exchange: string, reason: string): void

@@ -28,8 +28,8 @@ export type AddressProbeResult =
 const isMac = (text: string): boolean => /^([0-9a-f]{2}:){5}[0-9a-f]{2}$/.test(text)
 
 /**
- * Encodes the ConfigMap entries that the controller writes. `conflicts` maps each address to the MAC that answered a probe
- * for it.
+ * Encodes the ConfigMap entries with which the controller asks speakers to check by ARP or NDP whether an address is in use.
+ * `conflicts` maps each address that was found in use to the MAC that replied.
  */
 export const encodeAddressProbeRequest = (
   request: AddressProbeRequest | undefined,
@@ -71,7 +71,7 @@ export const encodeAddressProbeResult = (
   [getResultKey(request, node)]: `${request.id} ${result.kind === "conflict" ? result.mac : result.kind}`,
 })
 
-/** Decodes the probe result of `node`. Returns undefined if it has not written a valid one for this request. */
+/** Decodes the result of a node's ARP or NDP probe for address conflicts. Returns undefined if no valid one matches `request`. */
 export function decodeAddressProbeResult(
   data: ConfigMapData,
   request: AddressProbeRequest,

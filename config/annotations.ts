@@ -27,7 +27,7 @@ export const troupeAnnotationsByKind: { readonly [Kind in ConfigurationKind]?: R
     [`${apiGroup}/import-maximum`]: "maximum number of imported routes",
     [`${apiGroup}/import-maximum-action`]: "what to do if the peer sends too many routes (warn or shutdown)",
     [`${apiGroup}/import-table`]: "kernel routing table for imported routes",
-    [`${apiGroup}/import-sources`]: "source prefixes whose traffic also uses the imported routes",
+    [`${apiGroup}/import-sources`]: "packets from these prefixes also use the imported routes",
   },
 }
 

@@ -133,7 +133,7 @@ function checkAgainstPool(
     const value = advertisement[attribute]
     const conflicting = overlapping.find((earlier) => earlier[attribute] !== undefined && earlier[attribute] !== value)
     if (value === undefined || conflicting === undefined) continue
-    const text = `invalid ${annotation} ${value}: advertisement ${conflicting.name} sets ${conflicting[attribute]} for the same routes`
+    const text = `invalid ${annotation} ${value}: advertisement ${conflicting.name} already sets this annotation to ${conflicting[attribute]} for the same routes`
     addError("metadata.annotations", text)
   }
 }

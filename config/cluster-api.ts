@@ -64,7 +64,7 @@ export interface KubernetesResourcesToWatch {
   readonly nodes?: boolean
   /** Watches the speakers' ServiceReports. */
   readonly serviceReports?: boolean
-  /** Watches the speakers' SilentNodeReports. */
+  /** If true, watches the SilentNodeReports, in which speakers list the nodes that do not answer their probes. */
   readonly silentNodes?: boolean
   /** Watches the speaker Pods in the installation's namespace. */
   readonly speakerPods?: { readonly labelSelector: string }
@@ -212,7 +212,7 @@ export type ServiceProblemReason = (typeof serviceProblemReasons)[number]
 
 /** A ServiceReport as the controller receives it. */
 export interface ReceivedServiceProblemReport extends ServiceReport {
-  /** The report's `renewTime`. It differs in every report, so it shows whether a report is new. */
+  /** The ServiceReport's `renewTime` timestamp. A changed value shows that the speaker has written the report again. */
   readonly renewed: string
 }
 
@@ -223,7 +223,7 @@ export interface SilentNodeReport {
   readonly silentForMs: ReadonlyMap<string, number>
   /** The nodes that did answer the speaker's probes during the same period. */
   readonly answered: readonly string[]
-  /** The time of the measurement, in Unix milliseconds. If the report is written later, the delay is added to `silentForMs`. */
+  /** When the durations in `silentForMs` were measured, in Unix milliseconds. Any delay in writing the report extends them. */
   readonly wallMs: number
 }
 

@@ -48,7 +48,7 @@ const refusedByMetalLB: readonly RefusedField[] = [
 ]
 
 const rules: Readonly<Record<BgpMode, readonly ModeRule[]>> = {
-  // The built-in speaker has no further restrictions.
+  // Troupe's built-in BGP backend needs no backend-specific validation.
   native: [],
   any: [],
   frr: [validateFrrPeers],

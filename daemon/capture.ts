@@ -51,6 +51,6 @@ export function createPacketCaptureHandler(
       replyTo,
     })
     const reply = await system.ask<FrameCaptureCommand, CapturedFrames>(actor, createRequest, replyTimeoutMs)
-    return reply.ok ? jsonResponse(reply.value) : textResponse("the packet capture did not respond in time", 503)
+    return reply.ok ? jsonResponse(reply.value) : textResponse("the request for captured packets timed out", 503)
   }
 }

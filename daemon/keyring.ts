@@ -36,7 +36,7 @@ export class GossipKeyRotation {
     return Buffer.compare(key, this.#target) === 0
   }
 
-  /** Starts a rotation, replacing any that is in progress. Ignores an empty key and the current newest key. */
+  /** Starts rotating to a new gossip encryption key, replacing any running rotation. Ignores an empty or unchanged key. */
   rotateTo(key: Uint8Array): void {
     if (key.length === 0 || this.isTarget(key)) return
     this.stop()

@@ -74,8 +74,8 @@ export function createControllerLeadership(
     if (!access.isAllowed) {
       isStandalone = true
       log.warn(
-        `access to the Lease ${namespace}/${leaseName} is forbidden, so leader election is off. Run one replica, or grant get, ` +
-          "create and update on leases of coordination.k8s.io in this namespace",
+        `access to the Lease ${namespace}/${leaseName} is forbidden, so leader election is off. ` +
+          "Run one replica, or grant get, create and update on leases of coordination.k8s.io in this namespace",
         { op: "leaderElection", reason: access.reason },
       )
       becomeLeader(on, "this controller is active without leader election", {})

@@ -58,7 +58,7 @@ import { queryActor } from "./query-actor.ts"
  * the API server's node and that node stops answering.
  */
 const apiHealthCheckMs = 2_000
-/** How long to wait for diagnostic probes. It is longer than any probe's own timeout, so that such a timeout is reported. */
+/** How long to wait for the results of diagnostic probes. This exceeds each probe's timeout, so a probe can report timing out. */
 const probedWithinMs = 29_000
 
 /** Counts how often each time-critical thread has lost its real-time priority. */
@@ -247,8 +247,8 @@ export async function runSpeaker(context: DaemonContext): Promise<number> {
 const kubeletPort = 10_250
 
 /**
- * Returns the TCP ports to which this speaker connects to test whether other nodes are reachable. Routine tests use the health
- * port. That port listens only on loopback, so the other node's kernel refuses the connection without involving any program.
+ * Returns the TCP ports on which this speaker probes other nodes. A refused connection also proves that a node is reachable.
+ * Routine probes use the health port, which is bound only to loopback, so the node's kernel refuses them and no program is woken.
  */
 const getProbePorts = (flags: FlagValues, gossipPort = 7946) => ({
   routine: flags.number("health-probe-port") || 17_472,

@@ -62,8 +62,8 @@ export function startWebhooks(
   if (mode === "disabled") {
     log.info(
       "webhooks are disabled. The API server checks each object only against its schema and CEL rules. Other " +
-        "configuration errors are accepted, and then reported in this log and in ConfigurationState. BGPPeers cannot " +
-        "be read or written as v1beta1",
+        "configuration errors are accepted, and then reported in this log and in ConfigurationState. " +
+        "BGPPeers cannot be read or written as v1beta1",
       { op: "startup" },
     )
     return undefined

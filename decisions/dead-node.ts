@@ -83,7 +83,8 @@ export function decideWhetherNodeIsDead(evidence: DeadNodeEvidence): DeadNodeVer
   })
   const forMs = Math.min(...silences.map(({ forMs }) => forMs))
   const silent: DeadNodeReason = { rule: "silent", to: silences.map(({ to }) => to).toSorted(), forMs }
-  // Keep a dead node dead until there is a sign of life or Kubernetes notices. Reports can lapse while speakers restart.
+  // A node that was declared dead stays dead until it shows a sign of life or Kubernetes marks it as not ready. Missing reports
+  // are no sign of life, because reports can expire while speakers restart.
   if (dead.has(node)) return { decision: "dead", reasons: silences.length > 0 ? [silent] : [] }
   if (silences.length === 0) return decideNotDead({ rule: "no-reports" })
   const late = silences.filter(({ to }) => evidence.late.has(to)).map(({ to }) => to)
@@ -112,9 +113,9 @@ export function describeDeadNodeReason(reason: DeadNodeReason): string {
     case "silent":
       return `the node has not answered the speakers on ${reason.to.join(", ")} for ${(reason.forMs / 1000).toFixed(1)} s`
     case "answers":
-      return `the node answers probes from the speaker on ${reason.to}`
+      return `the speaker on ${reason.to} can reach the node`
     case "answers-controller":
-      return "the node answers the controller's probe"
+      return "the node responds to the controller's own reachability check"
     case "probe-pending":
       return "the controller is still checking whether the node responds"
     case "no-reports":
@@ -136,6 +137,6 @@ export function describeDeadNodeReason(reason: DeadNodeReason): string {
     case "recent-api-outage":
       return "the API server was recently unreachable, so the speakers' reports may be stale"
     case "too-many-dead":
-      return `the limit of ${reason.max} dead nodes is reached (currently dead: ${reason.dead.join(", ") || "none"})`
+      return `at most ${reason.max} nodes may be declared dead at a time (currently dead: ${reason.dead.join(", ") || "none"})`
   }
 }

@@ -7,11 +7,11 @@ export interface ServiceConditionDefinition {
   readonly type: string
   readonly reasons: readonly ServiceProblemReason[]
   /**
-   * More specific reasons for the same problem. They never set the condition on their own. Once one of `reasons` has set it, a
-   * report with a specific reason supplies the condition's reason and message.
+   * Reasons that explain a problem in more detail, but do not set the Service condition by themselves. If speakers report both
+   * one of `reasons` and a detailed reason, the condition shows the detailed reason and its message.
    */
   readonly detailedReasons?: readonly ServiceProblemReason[]
-  /** The condition's status while a speaker reports a problem with one of `reasons`. */
+  /** The `status` of the Service condition while a speaker reports a problem whose reason code is listed in `reasons`. */
   readonly status: ServiceCondition["status"]
   /** The condition to write when no speaker reports the problem any longer. */
   readonly resolved: ServiceCondition

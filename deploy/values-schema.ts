@@ -127,7 +127,7 @@ const constraints: Readonly<Record<string, Schema>> = {
 /** Chart values that are passed unchanged to Kubernetes or Prometheus. The schema allows any fields in them. */
 const passthroughKeys = new Set(["securityContext", "strategy", "updateStrategy", "tlsConfig", "labels"])
 
-/** Values of MetalLB's chart that are not in Troupe's `values.yaml`, but that a template or Helm still reads. */
+/** The schemas of MetalLB's Helm values that Troupe's chart accepts although its `values.yaml` does not list them. */
 const metallbOnlyKeys: Readonly<Record<string, Readonly<Record<string, Schema>>>> = {
   "": {
     configInline: anything,

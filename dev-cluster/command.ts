@@ -34,7 +34,8 @@ async function runClusterCommand({ name, nodes, stacked = false, script, troupe 
   if (!isLabName(name))
     throw new UserError(`--name must start with a letter and have at most 31 lowercase letters, digits and dashes`)
   if (!/^[1-9]$/.test(nodes)) throw new UserError("--nodes must be a number from 1 to 9.")
-  if (stacked && Number(nodes) < 3) throw new UserError("--stacked needs at least 3 nodes")
+  if (stacked && Number(nodes) < 3)
+    throw new UserError("--stacked runs the control plane on 3 nodes, so --nodes must be at least 3.")
   if (script !== undefined && script !== "demo") {
     throw new UserError(`Unknown script "${script}". Available: demo.`)
   }

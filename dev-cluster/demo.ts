@@ -17,7 +17,7 @@ export async function runClusterDemo(cluster: DevCluster, report: (line: string)
   const nodes = cluster.layout.nodes.map(({ name }) => name)
   const web = await createServiceAsDemoStep(step, cluster, createDemoService, "web")
   for (const ip of [web.ipv4, web.ipv6]) {
-    await step(`curl ${ip} from the client is answered by Pods on`, () => waitForResponsesFromAllNodes(cluster, ip))
+    await step(`Pods on these nodes answer the client at ${ip}`, () => waitForResponsesFromAllNodes(cluster, ip))
   }
   const shop = await createServiceAsDemoStep(step, cluster, createDemoService, "shop", "routed")
   for (const ip of [shop.ipv4, shop.ipv6]) {
@@ -46,7 +46,7 @@ export function waitForResponsesFromAllNodes(cluster: DevCluster, ip: string): P
 async function runRollingRestart(cluster: DevCluster, step: DemoStepRunner, ips: readonly string[]): Promise<void> {
   const clients = ips.map((ip) => startHttpPollingClient(cluster.layout.client.namespace, ip))
   try {
-    await step("requests during a rolling restart of the speakers", async () => {
+    await step("no request fails during a rolling restart of the speakers", async () => {
       await restartSpeakers(cluster)
       return clients.map(assertNoFailures).join(", ")
     })

@@ -10,7 +10,7 @@ const script = fileURLToPath(new URL("./node/node.sh", import.meta.url))
 /** Returns the name of a node's cgroup. */
 export const getNodeCgroupPath = (cluster: DevClusterLayout, node: string): string => `troupe-${cluster.name}-${node}`
 
-/** Writes a node's CNI configuration, and returns the node's program. Killing it kills all processes of the node. */
+/** Writes a node's CNI configuration, and returns the command that runs the node. Killing that process kills the whole node. */
 export function prepareNodeProcess(
   cluster: DevClusterLayout,
   host: DevClusterNode,

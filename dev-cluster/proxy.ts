@@ -7,7 +7,7 @@ import { forkInNetworkNamespace, killAndWait } from "./process.ts"
 export interface NetworkNamespaceProxy {
   /** The listening port on 127.0.0.1. */
   readonly port: number
-  /** Starts forwarding to this address in the namespace. */
+  /** Starts forwarding the proxy's TCP connections to the given host and port inside the network namespace. */
   open(to: { readonly host: string; readonly port: number }): void
   close(): Promise<void>
 }

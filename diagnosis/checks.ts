@@ -26,7 +26,7 @@ export function getProbeObservation<Name extends ProbeName>(
   return "observation" in answer ? answer.observation : undefined
 }
 
-/** Returns true if the node reported that the probe does not apply to this Service. */
+/** Returns true if the node's speaker reported that the diagnostic test `probeName` does not apply to the Service. */
 export function isProbeInapplicable(input: DiagnosisInput, node: string, probeName: ProbeName): boolean {
   const answer = getProbeResult(input, node, probeName)
   return !("observation" in answer) && answer.error.reason === "not-applicable"

@@ -77,7 +77,10 @@ export function diagnose(input: DiagnosisInput): Diagnosis {
   })
 }
 
-/** Returns the checks with causes before their symptoms: a dead endpoint or a wrong return path also fails the ingress probes. */
+/**
+ * Runs a Service's diagnostic checks, and lists root causes before their symptoms. For example, a dead endpoint or a wrong return
+ * path also makes the checks of incoming traffic fail.
+ */
 function runChecks(input: DiagnosisInput, plan: DiagnosisProbePlan): readonly StepCheck[] {
   const checks: StepCheck[] = []
   const add = (step: DiagnosisStepName, more: readonly ServiceDiagnosticCheck[]) =>
@@ -170,7 +173,7 @@ function formatOutcomeLine(
     open.length === 0
       ? ""
       : `, and ${formatPorts(open)} ${selectSingularOrPlural(open, "accepts", "accept")} connections`
-  const verdict = open.length === 0 ? "passed all checks that could be run" : "works"
+  const verdict = open.length === 0 ? `${key} passed all checks that could be run` : `${key} works`
   const warned = warnings === 0 ? "" : ` now, with ${pluralize(warnings, "warning")}`
-  return `${key} ${verdict}${warned}: ${announces}${accepts}. Cannot be tested from here: ${summary.untestable.join("; ")}.`
+  return `${verdict}${warned}: ${announces}${accepts}. Cannot be tested from here: ${summary.untestable.join("; ")}.`
 }

@@ -7,7 +7,7 @@ export interface Diagnosis {
   readonly state: DiagnosticCheckSummary["state"] | "unmanaged"
   /** The one-line summary of the diagnosis. */
   readonly line: string
-  /** The identifier of the cause. Like `reason` and `certainty`, it is set if the state is `broken`. */
+  /** A code for the cause of the Service's failure. `cause`, `reason` and `certainty` are set if `state` is `broken`. */
   readonly cause?: DiagnosisCause
   /** The cause of the failure, as a short phrase. Services with the same `reason` are reported together. */
   readonly reason?: string
@@ -70,7 +70,7 @@ export interface DiagnosisFinding
   readonly cause: DiagnosisCause
   /** The effect on clients, worded to follow the Service's name: `does not answer at 192.0.2.200`. */
   readonly effect: string
-  /** The cause as one clause. It states only what the evidence shows, or says "probably". */
+  /** The cause of the failure, worded as one clause. If the evidence does not prove the cause, the text says "probably". */
   readonly reason: string
   /** The observation that failed the check. */
   readonly measured: string

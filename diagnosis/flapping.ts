@@ -10,15 +10,15 @@ export const flappingWindowMs = 5 * 60_000
 /** Number of disruptions that count as flapping. A normal fail-over or rollout causes one or two. */
 const minRepeats = 3
 /**
- * Extra time to wait for another disruption before flapping counts as over. It is longer for an overwritten Service status,
- * because competing controllers write at irregular intervals.
+ * Returns the extra time to wait for another disruption before a Service no longer counts as flapping. The time is longer if
+ * another controller keeps overwriting the Service's status, because such writes come at irregular intervals.
  */
 const getGraceMs = (kind: ServiceDisruption["kind"]): number => (kind === "overwritten" ? 30_000 : 5_000)
 
 /** Repeated disruptions of a Service with the same `kind`, `by` and `reason`. */
 interface Series extends ServiceDisruption {
   readonly count: number
-  /** True if the disruption has happened at least `minRepeats` times and is recent enough to be expected again. */
+  /** True if the Service is still flapping: the disruption has occurred at least `minRepeats` times, and the last was recent. */
   readonly isOngoing: boolean
 }
 
@@ -84,7 +84,7 @@ export const checkAnnouncementFlapping = (input: DiagnosisInput): readonly Servi
           cause: "announcement-flaps",
           certainty: "probable",
           effect: `is unstable at ${formatList(listServiceAddresses(input))}`,
-          reason: "the announcement of its address is flapping",
+          reason: "the Service's announcement is repeatedly withdrawn or moved",
           measured: describe(series),
           candidates: [
             {

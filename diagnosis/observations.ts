@@ -16,7 +16,7 @@ export interface NodeProbeResults {
   readonly answers: { readonly [Name in ProbeName]?: ProbeResult<ProbeObservationsByName[Name]> }
 }
 
-/** Optional parameters of a probe request. They name nodes, whose addresses the speaker looks up itself. */
+/** Options for the network tests that `troupe diagnose` asks a speaker to run. Nodes are given by name, not by address. */
 export interface ProbeRequestOptions {
   /** The node that answers ARP and NDP. The default is the result of this speaker's election. */
   readonly leader?: string
@@ -132,13 +132,13 @@ export interface NeighborResolutionObservation {
   /** A unicast request to the announcing node. Sent only if broadcasts got no reply and its MAC is known. */
   readonly byUnicast?: NeighborRequestsAndReplies
   /**
-   * The result of a broadcast request for the announcing node's own IP address. The request is sent only if the Service address
-   * got no reply, and the node's address is in a subnet of this interface.
+   * The result of an ARP or NDP request for the announcing node's own IP address. The request is sent only if requests for the
+   * Service address got no reply, and the node's address is in a subnet of the probing interface.
    */
   readonly forNodeAddress?: NeighborRequestsAndReplies & { readonly address: string }
 }
 
-/** The ARP or NDP requests of one attempt, and their replies. */
+/** The result of one attempt to resolve an address by ARP or NDP: the number of requests sent, and the replies. */
 export interface NeighborRequestsAndReplies {
   readonly requestsSent: number
   /** The replies, in order of arrival. */
@@ -159,7 +159,7 @@ export interface NeighborRequestCounters {
   readonly address: string
   readonly requestsReceived: number
   readonly repliesSent: number
-  /** The counts of the probe requests that other speakers sent, by sender and interface. They are cumulative. */
+  /** Running totals of the ARP and NDP requests that other speakers sent for `troupe diagnose`, by sender and interface. */
   readonly probes: readonly ReceivedNeighborProbeCounters[]
 }
 
@@ -239,7 +239,7 @@ export interface IngressInterface {
 
 /** How a node treats packets from one source prefix, and how it routes the replies. */
 export interface ReturnRouteForPrefix {
-  /** The source prefix, such as `203.0.113.0/30` or `0.0.0.0/0`. It is the destination of one of this node's routes. */
+  /** A prefix that packets may come from, such as `203.0.113.0/30` or `0.0.0.0/0`. It is taken from this node's routes. */
   readonly prefix: string
   /** True if packets from this prefix pass the reverse path filter of the interface. */
   readonly accepted: boolean

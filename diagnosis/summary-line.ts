@@ -1,4 +1,4 @@
-/** Summary lines that `troupe diagnose` shares with the speakers' Events and Service conditions. */
+/** One-line descriptions of why a Service fails. They appear in `troupe diagnose`, Kubernetes Events and Service conditions. */
 
 /** The two parts of a summary line: the effect on clients, and its cause. */
 export interface ServiceFailureSummary {

@@ -12,7 +12,10 @@ export function formatList(names: readonly string[], maxNames = 4): string {
 export const listServiceAddresses = ({ service }: Pick<DiagnosisInput, "service">): readonly string[] =>
   service.ingress.flatMap(({ ip }) => (ip === "" ? [] : [ip]))
 
-/** Returns true unless the Service has addresses from two pools and the pool of `address` uses only the other protocol. */
+/**
+ * Returns whether `protocol` (layer 2 or BGP) applies to one address of a Service. The result is false only if the Service has
+ * addresses from two pools, and the pool of `address` is advertised only by the other protocol.
+ */
 export function doesAddressUseProtocol(
   { pool }: { readonly pool?: ServicePool },
   address: string,

@@ -87,8 +87,8 @@ function acceptGossip(
 }
 
 /**
- * Returns BPF instructions that accept gossip packets. For BGP and BFD packets, they jump to the address check at the label
- * `source`.
+ * Returns BPF instructions that filter captured packets by port. Gossip packets are accepted. BGP and BFD packets continue at the
+ * label `source`, where the caller must add instructions that check their IP addresses.
  */
 const matchPorts = (layout: Layout, gossip: PacketCaptureFilter["gossip"]): readonly LabeledInstruction[] => [
   loadAt("byte", layout.protocol),

@@ -22,7 +22,8 @@ export interface LinkEventHandlers {
    */
   changed(): void
   /**
-   * Called before `changed` when a link or one of its addresses has changed. `index` is undefined if events were lost.
+   * Called with the index of an interface whose state or addresses have changed, or with undefined if netlink events were lost.
+   * The `changed` callback runs afterwards.
    */
   touched(index: number | undefined): void
   /** Called when an interface was deleted. */

@@ -55,7 +55,7 @@ export class MulticastMemberships {
     if (udpFd !== undefined) this.#setGroup(udpFd, ipv6Option.leaveGroup, mac)
   }
 
-  /** Closes the UDP sockets. The packet socket's memberships end when it is closed. */
+  /** Closes the UDP sockets that hold IPv6 multicast memberships. The packet socket stays open and keeps its groups. */
   close(): void {
     for (const fd of this.#udpFds) this.#loop.descriptors.close(fd)
     this.#udpFds = []

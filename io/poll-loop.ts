@@ -103,7 +103,7 @@ export class PollLoop {
     setImmediate(this.#run)
   }
 
-  /** Stops the loop, so that it no longer keeps the thread alive. */
+  /** Stops polling the sockets, so that polling no longer keeps the thread alive. */
   stop(): void {
     this.#isRunning = false
   }
@@ -181,8 +181,8 @@ export class PollLoop {
 }
 
 /**
- * Creates and starts the loop of the current worker thread. It first closes the `descriptors` that a previous worker
- * left open. Without a shared table, a terminated thread leaks its sockets.
+ * Creates and starts the poll loop of the current worker thread. `descriptors` is a table of open file descriptors in shared
+ * memory. Any that a previous worker left open are closed first. If the table is omitted, a terminated thread leaks its sockets.
  */
 export function createPollLoop(descriptors: SharedArrayBuffer = createFileDescriptorTable()): PollLoop {
   closeLeakedFileDescriptors(descriptors)

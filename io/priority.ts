@@ -83,8 +83,8 @@ export class RealTimePriorityController {
   }
 
   /**
-   * Drops or restores real-time priority depending on the thread's CPU use. Returns "settled" if nothing changed, so that the
-   * poll loop does not have to run Node's event loop.
+   * Drops or restores real-time priority depending on the thread's CPU use. Returns "settled" if the priority is unchanged,
+   * which tells the calling `PollLoop` that this timer left no work for the Node.js event loop.
    */
   #checkCpuUse(): "settled" | undefined {
     const share = (readCpuTimeMs() - this.#usedMs) / (performance.now() - this.#checkedMs)

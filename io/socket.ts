@@ -14,5 +14,5 @@ export function openSocket(
   if (fd < 0) return toSyscallFailure("opening a socket", fd)
   if (descriptors.keep(fd)) return { ok: true, value: fd }
   closeFileDescriptor(fd)
-  return toSyscallFailure("opening a socket beyond this thread's socket limit", errno.tooManyFiles)
+  return toSyscallFailure("adding a socket to this thread's file descriptor table", errno.tooManyFiles)
 }

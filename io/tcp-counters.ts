@@ -29,16 +29,19 @@ interface SecurityOptions {
 /** What an increase of each kernel counter (`TcpExt`) during a connection attempt says about the dropped segments. */
 const meanings = {
   md5: [
-    ["TCPMD5Failure", "with a wrong MD5 signature, so the passwords differ"],
-    ["TCPMD5NotFound", "without an MD5 signature, so the peer has no password for this node or refuses connections"],
-    ["TCPMD5Unexpected", "with an MD5 signature on a connection that has no password"],
+    ["TCPMD5Failure", "The MD5 signature was wrong, so the passwords differ"],
+    [
+      "TCPMD5NotFound",
+      "The MD5 signature was missing, so the peer has no password for this node or refuses connections",
+    ],
+    ["TCPMD5Unexpected", "An MD5 signature arrived on a connection that has no password"],
   ],
   ao: [
-    ["TCPAOBad", "with a wrong TCP-AO signature, so the keys differ"],
-    ["TCPAOKeyNotFound", "with an unknown TCP-AO KeyID"],
-    ["TCPAORequired", "without a TCP-AO signature, so the peer has no key for this node or refuses connections"],
+    ["TCPAOBad", "The TCP-AO signature was wrong, so the keys differ"],
+    ["TCPAOKeyNotFound", "The TCP-AO KeyID was unknown"],
+    ["TCPAORequired", "The TCP-AO signature was missing, so the peer has no key for this node or refuses connections"],
   ],
-  ttl: [["TCPMinTTLDrop", "with too low a TTL, so the peer is too many hops away or does not send with TTL 255"]],
+  ttl: [["TCPMinTTLDrop", "The TTL was too low, so the peer is too many hops away or does not send with TTL 255"]],
 } as const
 
 /**
@@ -56,7 +59,7 @@ export function explainTcpConnectTimeout(
   ]
   const increases = relevant.flatMap(([name, meaning]) => {
     const more = (countersNow.get(name) ?? 0) - (countersBefore.get(name) ?? 0)
-    return more > 0 ? [`this host dropped ${more} TCP segment${more === 1 ? "" : "s"} ${meaning} (${name})`] : []
+    return more > 0 ? [`this host dropped ${more} TCP segment${more === 1 ? "" : "s"}. ${meaning} (${name})`] : []
   })
   if (increases.length > 0) return increases.join("; ")
   const hints = [

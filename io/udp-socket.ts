@@ -161,7 +161,7 @@ function sharePort(fd: number, shared: true | undefined): SyscallFailure | undef
   if (shared === undefined) return undefined
   const bytes = new Uint8Array(Int32Array.of(1).buffer)
   const result = setsockopt(fd, socketLevel.socket, socketOption.reuseAddress, bytes, bytes.length)
-  return result < 0 ? toSyscallFailure("sharing the port of a UDP socket", result) : undefined
+  return result < 0 ? toSyscallFailure("setting SO_REUSEADDR on a UDP socket", result) : undefined
 }
 
 function bindToDevice(fd: number, name: string | undefined): SyscallFailure | undefined {

@@ -3,7 +3,7 @@ import { setFlagsFromString } from "node:v8"
 import { adviseMemory, mallocTrim } from "./system-calls.ts"
 
 const everyMs = 30_000
-/** The delay before V8's flag `--optimize-for-size` is set. By then the daemon's threads have started. */
+/** The delay before V8's flag `--optimize-for-size` is set. Threads must start first, because the flag voids the code cache. */
 const startedMs = 10_000
 
 // From asm-generic/mman-common.h.

@@ -126,7 +126,7 @@ async function runBgpSteps(lab: Lab, step: DemoStepRunner, victim: string) {
     ["the BGP supervisor", "/speaker/bgp"],
   ] as const
   for (const [at, [description, path]] of victims.slice(1 - restartsPerCrash).entries()) {
-    await step(`routes survive a crash of ${description} on ${victim}`, async () => {
+    await step(`BGP routes survive a crash of ${description} on ${victim}`, async () => {
       await killActor(getLabDebugSocketPath(lab.layout, victim), path)
       return waitForGracefulRestarts((at + 1) * restartsPerCrash)
     })

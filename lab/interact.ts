@@ -124,7 +124,8 @@ function defineKeys(lab: Lab, added: string[]): Readonly<Record<string, Keyboard
       label: "delete",
       async act() {
         const name = added.pop()
-        if (name === undefined) return "There is no added Service to delete. Press s to add one."
+        if (name === undefined)
+          return "Only Services that you added can be deleted, and there are none. Press s to add one."
         await lab.kube.remove(buildLabServiceManifest(name))
         return `deleted Service ${name}`
       },

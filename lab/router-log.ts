@@ -4,7 +4,7 @@ import { getRouterLogPath } from "./router.ts"
 
 /** Route changes and session restarts in BIRD's log. */
 export interface BirdLogEvents {
-  /** Log lines about changes of the watched prefixes. */
+  /** BIRD's log lines about route changes for the prefixes that the caller selected. */
   readonly changes: readonly string[]
   /** Number of completed graceful restarts (RFC 4724). */
   readonly restarts: number

@@ -155,7 +155,9 @@ export class ActorInstance extends NactActor implements RunnableTask {
     if (!this.#isInFlight) return this.#unwind()
     if (before === "starting") this.abortStart()
     this.#cancelTimeout = this.kernel.environment.timers.after(this.spec.shutdownMs, () => {
-      this.kernel.log.warn("a stopping actor timed out while handling its last message", { actor: this.location })
+      this.kernel.log.warn("an actor is still busy after its shutdown timeout", {
+        actor: this.location,
+      })
       this.#isInFlight = false
       this.#unwind()
     })
@@ -288,7 +290,10 @@ export class ActorInstance extends NactActor implements RunnableTask {
   #onFailed(error: unknown): void {
     const isLate = this.isEnding
     if (isLate)
-      this.kernel.log.warn("actor failed while stopping", { actor: this.location, error: formatThrownError(error) })
+      this.kernel.log.warn("an actor failed while it was stopping", {
+        actor: this.location,
+        error: formatThrownError(error),
+      })
     const wasInFlight = this.#isInFlight
     this.#isInFlight = false
     if (!isLate) this.crash(error)
@@ -351,7 +356,7 @@ export function isPromise(value: unknown): value is PromiseLike<unknown> {
   return typeof value === "object" && value !== null && "then" in value && typeof value.then === "function"
 }
 
-/** Escapes an ID such as `default/web` or an IPv6 address into the characters that nact allows. Distinct IDs stay distinct. */
+/** Escapes an ID, such as `default/web`, to a name that the actor library nact accepts. Distinct IDs stay distinct. */
 function toNactName(id: string): string {
   return id.replace(/[^a-z0-9\-$_.+*'(),]/gi, (char) => `!${char.codePointAt(0)?.toString(16)}!`)
 }

@@ -15,14 +15,14 @@ import type { ActorRef } from "./reference.ts"
 
 /** An update that an actor sends to keep other actors' copies of its desired state current. It can be sent between threads. */
 export interface DesiredStateUpdate<Header, Key, Value> {
-  /** The actor that owns the state. Its `uid` changes when it restarts, and version numbers then start over. */
+  /** The actor that publishes the desired state. When it restarts, its `uid` changes and the state's `version` starts over. */
   readonly owner: ActorRef<DesiredStateResyncRequest>
-  /** The name of this desired state. One actor can publish several desired states under different names. */
+  /** The name of the data set that this update belongs to, such as `routes`. One actor can publish several data sets. */
   readonly topic: string
   /** The version of the desired state that the recipient must have to apply this update. Absent if the update is a full copy. */
   readonly baseVersion?: number
   readonly version: number
-  /** The settings that apply to all keys. Absent if they have not changed since `baseVersion`. */
+  /** The part of the desired state that all entries share. Absent if this update does not change it. */
   readonly header?: Header
   /** The new value of each changed key. An undefined value deletes the key. */
   readonly entries: ReadonlyMap<Key, Value | undefined>
@@ -62,12 +62,12 @@ export class DesiredState<Header, Key, Value> {
     return this.#entries
   }
 
-  /** The settings that apply to all keys. Undefined before the first `commit` or `restore`. */
+  /** The part of the desired state that all entries share. Undefined until `commit` or `restore` is first called. */
   get header(): Header | undefined {
     return this.#header
   }
 
-  /** True once the first version of the desired state has been created with `commit`. */
+  /** True once `commit` has produced the first update, so that a version of the desired state exists. */
   get isPublished(): boolean {
     return this.#version > 0
   }
@@ -110,8 +110,8 @@ export class DesiredState<Header, Key, Value> {
   }
 
   /**
-   * Returns an update that carries only the current version, so that a recipient can notice a missed update. Returns
-   * undefined before the first `commit`.
+   * Returns an update that has no changes, only the version number of the desired state. An actor that keeps a copy of the state
+   * uses the number to detect a missed update. Returns undefined until `commit` has created the first version.
    */
   versionCheck(): DesiredStateUpdate<Header, Key, Value> | undefined {
     if (!this.isPublished) return undefined
@@ -137,7 +137,7 @@ export class DesiredStateReplica<Header, Key, Value> {
     return this.#entries
   }
 
-  /** The settings that apply to all keys. Undefined until the first full update arrives. */
+  /** The settings that all entries of the desired state share. Undefined until the first full copy of the state arrives. */
   get header(): Header | undefined {
     return this.#header
   }
@@ -155,7 +155,7 @@ export class DesiredStateReplica<Header, Key, Value> {
     const isFull = baseVersion === undefined
     const isVersionCheck = baseVersion === version
     if (!isFull && (owner.uid !== this.#ownerUid || baseVersion !== this.#version)) {
-      // After a missed update, request the full state only once. If that request is lost, the next version check repeats it.
+      // An update was missed. Ask the owner for the full state once, and again only when the owner sends just its version number.
       if (!this.#isResyncing || isVersionCheck) context.send(owner, { kind: "resync", topic })
       this.#isResyncing = true
       return undefined

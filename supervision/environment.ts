@@ -146,10 +146,10 @@ export interface TcpConnectOptions extends Endpoint {
 }
 /** A Master Key Tuple of TCP-AO (RFC 5925 §3.1). It is used for the whole connection. */
 export interface TcpAoMasterKeyTuple {
-  /** The master key, at most 80 bytes in UTF-8. */
+  /** The shared secret (TCP-AO master key), at most 80 bytes in UTF-8. */
   readonly key: string
   readonly algorithm: "hmac-sha-1-96" | "aes-128-cmac-96"
-  /** The KeyID of sent segments. KeyIDs range from 0 to 255. */
+  /** The TCP-AO KeyID in outgoing TCP segments, from 0 to 255. */
   readonly sendId: number
   readonly receiveId: number
 }

@@ -38,7 +38,7 @@ export class ChildSupervisor {
   readonly #children = new Map<string, Child>()
   /** The child actors that have been removed but have not finished stopping. */
   readonly #leaving = new Set<ActorInstance>()
-  /** The most recently removed child for each ID. */
+  /** For each ID, the most recently removed child actor that has not finished stopping. */
   readonly #leavingById = new Map<string, ActorInstance>()
   #supervisor: ActorSupervisorState
   readonly #toStart = new Fifo<ActorInstance>()
@@ -280,7 +280,7 @@ export class ChildSupervisor {
   }
 }
 
-/** Returns the first actor that has not exited, searching `cell` and then the earlier actors at the same path. */
+/** Returns the actor `cell` if it has not exited, or else its most recent predecessor that has not exited, if any. */
 function findLivePredecessor(cell: ActorInstance | undefined): ActorInstance | undefined {
   while (cell?.phase === "dead") cell = cell.predecessor
   return cell

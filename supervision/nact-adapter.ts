@@ -12,7 +12,7 @@ declare module "nact" {
   }
 }
 
-/** The message that stops a nact actor after it has been idle for `shutdownAfter`. */
+/** The timer message that stops an idle actor. It implements the `shutdownAfter` option of the actor library nact. */
 const idle = Symbol("idle")
 
 /** Makes nact's `dispatch`, `query`, `stop` and `spawn` work on our actors. */
@@ -30,7 +30,10 @@ export class NactLibraryAdapter {
     return { ...to, system: { name: this.#kernel.tree.name } }
   }
 
-  /** Implements nact's `query`. `message` may be a function of the reply reference. */
+  /**
+   * Sends a request to an actor and waits for the reply, like `query` in the actor library nact. `message` is the request, or a
+   * function that builds the request from the actor reference to reply to.
+   */
   async query(to: ActorRef<unknown>, message: unknown, timeoutMs: number): Promise<unknown> {
     const createRequest = (replyTo: ActorRef<unknown>) =>
       typeof message === "function" ? message(this.ref(replyTo)) : message
@@ -102,7 +105,7 @@ export class NactLibraryAdapter {
     )
   }
 
-  /** Returns a stand-in through which nact sends to an actor in another thread, an exited actor, or a caller awaiting a reply. */
+  /** Returns a proxy that lets the nact library send to an actor in another thread, an exited actor, or a waiting caller. */
   #createProxy(to: ActorRef<unknown>): Target {
     return {
       dispatch: (message) => this.#kernel.deliver(to, message, false),

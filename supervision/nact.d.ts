@@ -39,7 +39,7 @@ declare module "nact/lib/actor.js" {
     processNext(): void
     handleFault(message: unknown, sender: unknown, error: unknown): void
     stop(): void
-    // nact stores the arguments of its `spawn` function in the following fields.
+    // The actor library nact sets the following fields from the arguments of `spawn`, the function that creates an actor.
     readonly f: (state: unknown, message: unknown, context: object) => unknown
     readonly initialState: unknown
     readonly initialStateFunc: ((context: object) => unknown) | undefined

@@ -29,7 +29,7 @@ export type ActorSupervisorAction =
   /** Stops the children one after another. */
   | { readonly kind: "stop"; readonly ids: readonly string[] }
   | { readonly kind: "forget"; readonly ids: readonly string[] }
-  /** Starts the children in order, once the `stop` actions have finished and `afterMs` has passed. */
+  /** Starts the child actors `ids` in order, once the children being stopped have exited and the delay `afterMs` has passed. */
   | { readonly kind: "start"; readonly ids: readonly string[]; readonly afterMs: number; readonly failures: number }
   /** The restart limit is exceeded. The supervisor crashes, which passes the failure to its own supervisor. */
   | { readonly kind: "give-up"; readonly error: string }

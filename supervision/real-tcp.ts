@@ -53,7 +53,7 @@ export const connectTcp: SocketApi["connectTcp"] = (to, callbacks) => {
 const rejectOptions = (...options: readonly unknown[]): NetworkError | undefined =>
   options.every((option) => option === undefined)
     ? undefined
-    : { code: "ENOTSUP", message: "TCP socket options are not supported in this thread" }
+    : { code: "ENOTSUP", message: "Node.js sockets cannot set the requested TCP socket options" }
 
 function fail({ message, code }: NetworkError): never {
   throw Object.assign(new Error(message), { code })
@@ -95,7 +95,7 @@ interface TcpServerWithSocketOptions {
 }
 type PrepareListener = (options: TcpListenOptions) => Promise<Result<TcpServerWithSocketOptions, NetworkError>>
 
-/** Creates a `listenTcp` that uses servers from `prepare`, which can set options that Node lacks. */
+/** Creates a function that listens on a TCP port. `prepare` opens the server, and can set socket options that Node.js lacks. */
 export const createTcpListenFunction =
   (prepare: PrepareListener): SocketApi["listenTcp"] =>
   async (options, callbacks) => {

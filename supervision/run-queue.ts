@@ -7,7 +7,7 @@ export interface RunnableTask {
 
 /** The time for which actors may run before they yield to timers and sockets. */
 const sliceMs = 2
-/** The number of messages between two readings of the clock, as long as messages are handled quickly. */
+/** How many actor messages are handled between checks for the end of the time slice. Slow messages are checked one by one. */
 const checkEvery = 4
 const slowMs = 0.1
 
@@ -48,7 +48,7 @@ export class ActorRunQueue {
     this.#arm()
   }
 
-  /** Calls `run` once at the end of the current time slice, for example to send a batch. */
+  /** Calls `run` once when the actors next yield to timers and sockets, for example to send messages in one batch. */
   afterSlice(run: () => void): void {
     this.#afterSlice.push(run)
     this.#arm()

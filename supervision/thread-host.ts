@@ -138,7 +138,7 @@ class ThreadHost {
       : this.#thread.config
     const hung = hungWorkers.get(url)
     if (hung !== undefined && hung.size >= maxHungWorkers) {
-      this.#kernel.log.error("cannot restart this thread until one of its hung workers exits", {
+      this.#kernel.log.error("too many hung workers; the worker thread restarts when one of them exits", {
         thread: id,
         hung: hung.size,
       })
@@ -161,7 +161,7 @@ class ThreadHost {
       kernel: this.#kernel,
       post: (batch) => worker.postMessage(batch, []),
       control: (message) => this.#onControl(message),
-      snapshot: () => Promise.reject(new Error("a thread cannot request the actor tree of its parent")),
+      snapshot: () => Promise.reject(new Error("a worker thread cannot request a snapshot of its parent thread")),
     })
     this.link = link
     this.#kernel.threads.set(cell.location, link)

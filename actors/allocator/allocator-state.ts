@@ -31,7 +31,10 @@ export interface AllocatorConfig {
   readonly namespace: string
   /** How long a released address stays reserved for its former Service, and where that is stored. Absent if retention is off. */
   readonly retention?: { readonly durationMs: number; readonly store: ConfigMapStore }
-  /** The ConfigMap through which speakers get probe requests (`troupe.dev/probe-before-assign`). Absent if probes are off. */
+  /**
+   * The ConfigMap through which the controller asks speakers to check by ARP or NDP that an address is unused
+   * (`troupe.dev/probe-before-assign`). Absent if that check is off.
+   */
   readonly probeStore?: ConfigMapStore
 }
 
@@ -59,7 +62,7 @@ export interface AllocatorServiceRecord {
 interface RunningReconcile {
   readonly key: ServiceKey
   readonly mode: ServiceReconcileRequest["mode"]
-  /** True if an address or port was released while this reconcile was running, so its result may be out of date. */
+  /** True if an address or port may have become free while the Service was being reconciled, so the result may be out of date. */
   mayHaveChanged: boolean
 }
 
@@ -99,8 +102,8 @@ export interface AllocatorState {
   retentionSync: RetainedAddressPersister | undefined
   readonly probes: ConflictProbeCoordinator | undefined
   /**
-   * The Services that wait for the pool of their previous address to be created. The set exists only for a few seconds after any
-   * pool is created.
+   * The Services whose allocation is postponed because no pool contains their previous address yet. Services wait only for a
+   * few seconds after a pool is created, in case more pools follow. Undefined at all other times.
    */
   waitingForPool: Set<ServiceKey> | undefined
   /** The Services whose actor crashed during a reconcile, each with the kind of reconcile to repeat after the restart. */

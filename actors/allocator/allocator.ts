@@ -35,7 +35,7 @@ export const allocatorActor: Actor<AllocatorConfig, AllocatorState, Message> = {
   kind: "allocator",
   supervision: {
     strategy: "one_for_one",
-    // The restart limit is high because exceeding it restarts the allocator with all its Service actors.
+    // Allow many restarts of child actors. Above this limit, the allocator itself restarts, and so does every Service's actor.
     intensity: { restarts: 1_000, withinMs: 60_000 },
     backoff: { minMs: 20, maxMs: 10_000, jitter: 0.2 },
   },

@@ -37,7 +37,7 @@ export function invalidateExhaustedPoolCache(state: State, pool?: string): void 
   state.directory = { ...state.directory, exhausted: new Set(left) }
 }
 
-/** Returns a "pool exhausted" response if the pool is known to be full, or undefined if the pool must be asked. */
+/** Returns a "pool exhausted" response if the pool is known to be full. Undefined means that the pool's actor must decide. */
 export function findCachedPoolExhaustedResponse(
   exhausted: ReadonlySet<string>,
   request: PoolAllocationRequest,

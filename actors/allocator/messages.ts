@@ -41,7 +41,7 @@ import type { Context } from "../../supervision/actor.ts"
 export type PoolActorMessage =
   /** Allows the pool to assign free addresses. Sent once the addresses that Services already have are registered. */
   | { readonly kind: "serve" }
-  /** Tells the pool which of the listed addresses are retained for a Service, are used elsewhere, or have been probed. */
+  /** Tells the pool, per address, about a reservation for a former Service, a known other use, or a conflict probe's result. */
   | { readonly kind: "reserve"; readonly reservations: ReservationsByAddress }
   /** Registers addresses that a Service already has. The pool accepts this even before it is allowed to assign new addresses. */
   | {
@@ -139,7 +139,7 @@ export type AllocatorInternalMessage =
   | { readonly kind: "retry" | "pool-statuses-due" }
   | { readonly kind: "pool-wait-over" | "retention-due" | "probe-timeout" | "probe-expiry" }
   | { readonly kind: "probe-results"; readonly data: ConfigMapData }
-  /** Makes the allocator schedule its next ConfigMap request. Sent when a request completes or a ConfigMap changes. */
+  /** Wakes the allocator so that it starts any due read or write of the ConfigMaps for retained addresses and conflict probes. */
   | { readonly kind: "wake" }
 
 export type AllocatorContext = Context<AllocatorMessage | AllocatorInternalMessage>

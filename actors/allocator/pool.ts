@@ -26,7 +26,7 @@ export const poolActor: Actor<PoolActorConfig, PoolState, PoolActorMessage> = {
   start({ pool, allocator }, context) {
     const addresses = new PoolAllocator(pool)
     const state: PoolState = { allocator, addresses, isServing: false, lastSent: addresses.getCounters() }
-    // Send a reference to this instance, so that a `serve` message meant for it cannot reach a restarted pool actor.
+    // `context.self` is valid only until a restart, so a restarted pool actor never gets an outdated order to start allocating.
     context.send(allocator, { kind: "pool-up", pool: pool.name, incarnation: context.self })
     return sendCounters(state, context)
   },

@@ -118,8 +118,8 @@ export class ConflictProbeCoordinator {
   }
 
   /**
-   * Checks the ConfigMap for the speakers' results of the running probe. Pass "timeout" to end the probe with the results so
-   * far. Returns undefined if no probe has ended.
+   * Reads from the ConfigMap the speakers' results of the running ARP or NDP check of whether an address is in use. Pass
+   * "timeout" to end the check with the results so far. Returns undefined if the check continues, or if none is running.
    */
   evaluate(data: ConfigMapData | "timeout"): FinishedConflictProbe | undefined {
     if (data !== "timeout") this.#data = data

@@ -27,8 +27,8 @@ const reconcileTimeoutMs = 60_000
 const retryMs = 100
 
 /**
- * Requeues the Services that `changedPools` may affect. The Services first register their existing addresses with the
- * pools, and are then reconciled.
+ * Requeues the Services that a change to the IPAddressPools in `changedPools` may affect. The addresses that these Services
+ * already have are first marked as allocated in the pools. Then the Services are reconciled.
  */
 export function startAllocatorResync(state: AllocatorState, changedPools: ReadonlySet<string> | "everything"): void {
   const affected = state.services.entries().filter(([key, { last }]) => {
@@ -70,7 +70,7 @@ export function reconcileNextService(state: AllocatorState, context: AllocatorCo
     if ([...state.crashed.values()].includes("adopt")) return
     state.phase = "serving"
     state.reservations.markAllChanged()
-    // Requeue the Services, because their order depends on the retained addresses, which may have just been loaded.
+    // Requeue the Services. Their order in the queue depends on their previous addresses, which may have just been loaded.
     for (const key of Array.from(state.converging)) enqueueServiceForAllocation(state, key)
     for (const { incarnation } of pools.values()) if (incarnation) context.send(incarnation, { kind: "serve" })
   }
@@ -99,7 +99,10 @@ function sendReservations({ reservations: all, directory }: AllocatorState, cont
   }
 }
 
-/** Marks the Service's addresses as needing no ARP or NDP conflict probe, in case the Service releases them. */
+/**
+ * Lets the Service's addresses be reassigned without first checking by ARP or NDP that no host uses them. A speaker may still
+ * answer for a released address, and the check would mistake that for a conflict.
+ */
 export function exemptServiceAddressesFromProbe(
   { probes, directory }: AllocatorState,
   { last }: AllocatorServiceRecord,
@@ -109,8 +112,8 @@ export function exemptServiceAddressesFromProbe(
 }
 
 /**
- * Prepares the address allocation for a Service. Sends changed address reservations to the pools, and returns what the
- * allocation needs to know about retained addresses and conflict probes.
+ * Prepares to allocate addresses to a Service. Tells the pools about changes to the addresses that are reserved for Services.
+ * Returns the Service's previous addresses, known address conflicts, and whether a new address must be probed for conflicts.
  */
 function prepareDecision(
   state: AllocatorState,

@@ -39,8 +39,8 @@ export class RetainedAddressPersister {
   #isStale = true
   #canWrite = false
   /**
-   * The ConfigMap's `resourceVersion` from a watch event that `schedule` has not handled yet. It is "" if the ConfigMap was
-   * deleted, and undefined if there is no such event.
+   * The `resourceVersion` of the address retention ConfigMap in the latest watch event, or "" if the ConfigMap was deleted.
+   * Undefined if no watch event is waiting to be handled.
    */
   #watchedVersion: string | undefined
   #savedRevision = -1
@@ -120,8 +120,8 @@ export class RetainedAddressPersister {
     const text = stored?.data["assignments"]
     const { records, invalidLines } = parseAddressRetentionRecords(text ?? "")
     const isIntact = text !== undefined && invalidLines.length === 0
-    // A damaged ConfigMap may have lost records. Leave them out of the base of the three-way merge, which would otherwise treat
-    // them as deleted and drop them from memory too.
+    // A damaged ConfigMap may have lost records of retained addresses. The merge deletes from memory each record that is in
+    // `base` (the previous contents) but no longer in the ConfigMap, so leave the lost records out of `base`.
     const base = [...parseAddressRetentionRecords(this.#storedText).records].filter(
       ([key]) => isIntact || records.has(key),
     )

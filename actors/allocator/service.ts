@@ -97,7 +97,10 @@ async function fetchPendingWrite(
     requestTimeoutMs,
   )
   // Without the reply, a pending status write could be missed. Crash, so that the reconcile is repeated.
-  if (!reply.ok) throw new Error(`the status writer did not reply to a query about Service ${key}`)
+  if (!reply.ok)
+    throw new Error(
+      `cannot check for a pending status update of Service ${key} because the status writer actor did not reply`,
+    )
   const pendingWrite = reply.value
   if (pendingWrite === undefined || isStatusWritePending(pendingWrite, facts)) return pendingWrite
   context.send(writer, { kind: "settled", key })
@@ -107,7 +110,7 @@ async function fetchPendingWrite(
 interface ObservedService {
   readonly facts: ServiceFacts
   readonly pendingWrite: PendingStatusWrite | undefined
-  /** The Service as it will be after the pending write. */
+  /** The Service as it will be once the pending status update, if any, has been applied. */
   readonly effective: ServiceFacts
 }
 type Reconciled = readonly [ServiceState, ServiceReconcileResult]
@@ -135,7 +138,7 @@ async function adopt(
   const wanted = state.assignment ?? readAddressAssignment(observed.effective)
   const byPool = wanted && groupByPermittedPool(observed.effective, pools.definitions, wanted.addresses)
   if (wanted === undefined || !byPool?.ok) {
-    // The Service has no addresses that it can keep. It gets new ones after the other Services have registered theirs.
+    // The Service has no addresses to keep. New ones are allocated after the pools have recorded the other Services' addresses.
     const isCertain = state.isCertain && state.assignment === undefined
     const next = { ...state, assignment: undefined, isCertain }
     return [next, toResult("done", next)]
@@ -195,8 +198,8 @@ async function decideAndApply(
 }
 
 /**
- * Returns a cached "pool exhausted" response, if any. A Service that may have an address in the pool gets none, because it may
- * have just released that address.
+ * Returns the cached "pool exhausted" response to a request, if any. The cache is bypassed for a Service that may have an address
+ * in the pool, because the Service may have just released that address.
  */
 const findCachedResponse = (
   { isCertain, assignment }: ServiceState,
@@ -207,7 +210,7 @@ const findCachedResponse = (
     ? findCachedPoolExhaustedResponse(exhausted, request)
     : undefined
 
-/** Returns true if a reconcile released an address or port, or if the Service's earlier addresses were not fully known. */
+/** Returns true if a reconcile freed one of the Service's addresses or ports, or may have, because its allocation was unknown. */
 const mayHaveReleased = (before: ServiceState, current: ServiceState): boolean =>
   !before.isCertain || hasReleasedAddressOrPort(before.assignment, current.assignment)
 
@@ -308,6 +311,7 @@ const buildOverwrittenEvent = (manager: string) =>
 
 function getPoolRef({ refs }: PoolActorDirectory, name: string) {
   const found = refs.get(name)
-  if (found === undefined) throw new Error(`cannot allocate from pool ${name} because its actor does not exist`)
+  if (found === undefined)
+    throw new Error(`cannot allocate an address because the actor that manages pool ${name} does not exist`)
   return found
 }

@@ -35,7 +35,7 @@ interface Entry extends PendingStatusWrite {
   readonly phase: "ready" | "in-flight" | "delayed" | "written"
   /** The newest desired status that arrived while a write was running. It is written next. */
   readonly next?: { readonly service: ServiceFacts; readonly desired: DesiredServiceStatus }
-  /** True if this status write is no longer needed. Its entry is removed when the API request in flight completes. */
+  /** True if the Service's status no longer needs to be written. The writer forgets the Service when the running write ends. */
   readonly isSettled: boolean
   readonly failures: number
 }

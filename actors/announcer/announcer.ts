@@ -100,7 +100,7 @@ function propagateChanges(before: AnnouncerState, state: AnnouncerState, context
     joinWhenReady(state, context)
     if (!isSame(getLayer2TableAndRouteInputs(before), getLayer2TableAndRouteInputs(state))) {
       state.pending.isDirty = true
-      // A changed cluster view makes the announcer re-evaluate the Services, which schedules the publishing anyway.
+      // Schedule publishing of the addresses and routes. If `view` changed, re-evaluating the Services already does this.
       if (state.view === before.view) scheduleAnnouncementPublishing(state, context)
     }
   }
@@ -114,8 +114,8 @@ const isSame = <Parts extends object>(a: Parts, b: Parts): boolean =>
   (Object.keys(a) as (keyof Parts)[]).every((part) => a[part] === b[part])
 
 /**
- * Stores the endpoints of a Service. With fast fail-over and `externalTrafficPolicy: Local`, elections use a node's first
- * endpoint only after a delay; see `stabilizing-endpoints.ts`.
+ * Stores the endpoints of a Service. With fast fail-over and `externalTrafficPolicy: Local`, a node that gains its first endpoint
+ * may have to wait before it can be elected, so that kube-proxy has time to install its rules (`stabilizing-endpoints.ts`).
  */
 function onEndpoints(
   state: AnnouncerState,
@@ -223,7 +223,7 @@ function handle(state: AnnouncerState, message: AnnouncerMessage, context: Conte
       if (onServiceAnnouncementActorStarted(state, message.key, context)) scheduleAnnouncementPublishing(state, context)
       return
     case "evaluate-due":
-      // The result of each evaluation schedules the publishing. If there is nothing to evaluate, schedule it here.
+      // Announcements are published after a Service's decision arrives. If no decision is requested, schedule publishing now.
       if (!requestQueuedAnnouncementDecisions(state, context)) scheduleAnnouncementPublishing(state, context)
       return
     case "decided":
@@ -340,7 +340,9 @@ function logJoinBlocker(
   const missing = describeGossipJoinBlocker(state)
   if (missing === undefined) return
   if (missing !== lastLogged)
-    log.warn(`this speaker has not fully joined gossip and is waiting for ${missing}`, { op: "memberDiscovery" })
+    log.warn(`this speaker has not fully joined the gossip cluster and is waiting for ${missing}`, {
+      op: "memberDiscovery",
+    })
   timers.set("joining", joinWarningDelayMs, { kind: "joining-due", lastLogged: missing })
 }
 

@@ -21,7 +21,7 @@ import { findServicePool } from "../../decisions/announcement/service-pool.ts"
 export function computeDrainStatus(state: AnnouncerState, { sessions }: BgpPeeringStatus, nowMs: number): DrainStatus {
   const { config, drain, view, facts } = state
   const node = config.nodeName
-  // The prediction needs the speakers that do not support drains, which `view` lists only during a real drain.
+  // To predict where the Services would move, compute the cluster's drain state as if this node were already drained.
   const drains = findDrainedNodes({ ...drain, isDrained: true }, state.members, node)
   const services =
     view === undefined

@@ -46,7 +46,10 @@ export const createDrainState = (): DrainState => ({
   handOvers: { confirmed: 0, timeout: 0 },
 })
 
-/** Returns all Services whose actor has started. They must be re-evaluated before other speakers learn of a drain. */
+/**
+ * Returns the Services whose announcement this node must re-evaluate before it tells other speakers that it is drained. These are
+ * all Services whose actor has started, or none if `canDecide` is false.
+ */
 export const listServicesToReevaluateForDrain = (
   records: AnnouncerServiceRecords,
   canDecide: boolean,

@@ -53,8 +53,8 @@ export function collectElectionPolicyInputs(
       (nodeMeta !== undefined && nodeMeta.version >= minNodeMetaVersionForElectionPolicy)
     )
       continue
-    const problem = nodeMeta === undefined ? "does not run a Troupe speaker" : "does not support election policies"
-    return { kind: "off", reason: `node ${name} ${problem}` }
+    if (nodeMeta === undefined) return { kind: "off", reason: `node ${name} does not run a Troupe speaker` }
+    return { kind: "off", reason: `the speaker on node ${name} is too old to support layer 2 election policies` }
   }
   const liveness = decideFastFailoverState(config, members)
   if (liveness === "on") return buildElectionPolicyInputs(metas, spread)
@@ -83,8 +83,8 @@ export function updateSpreadElectionState(
 }
 
 /**
- * Lists the addresses that the election policy `spread` distributes over the nodes, sorted. If Services share an address, the
- * Service with the lowest key determines its entry.
+ * Lists, in sorted order, the addresses that the election policy `spread` distributes, each with its candidate nodes. If Services
+ * share an address, the candidates come from the Service whose `namespace/name` sorts first.
  */
 function listSpreadEntries(
   { records, endpoints }: AnnouncerResourceCache,

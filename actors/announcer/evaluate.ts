@@ -135,7 +135,10 @@ function logElection(
   { log }: Context<AnnouncerMessage>,
 ): void {
   if (now === undefined || (before?.kind === now.kind && (now.kind === "on" || isDeepStrictEqual(before, now)))) return
-  if (now.kind === "on") return log.info("layer 2 election policies are active", { event: "electionPolicies" })
+  if (now.kind === "on")
+    return log.info("announcing nodes are now chosen by the election policies set on L2Advertisements", {
+      event: "electionPolicies",
+    })
   log.warn("layer 2 election policies are off, so announcing nodes are chosen by hash, as in MetalLB", {
     event: "electionPolicies",
     reason: now.reason,
@@ -194,7 +197,7 @@ export function requestQueuedAnnouncementDecisions(state: AnnouncerState, contex
   return requestCount > 0
 }
 
-/** Repeats the joint leader election of Services that share an address, and requeues those whose result changed. */
+/** Reruns the layer 2 election for each group of Services that share an address. Requeues each Service whose result changed. */
 function renewSharing(state: AnnouncerState): void {
   const { facts, pending, view } = state
   if (view === undefined) return
@@ -269,12 +272,12 @@ export function onServiceChanged(
   queueAnnouncementDecision(state, key, context)
 }
 
-/** How often a Service's actor may start without a result before the announcer publishes the other Services without it. */
+/** After this many restarts of a Service's actor, the announcement of other Services no longer waits for its first decision. */
 const maxBlockingStarts = 3
 
 /**
- * Queues a Service for evaluation after its actor has started. Returns true if the actor has crashed so often that the
- * announcer stops waiting for it and publishes the other Services.
+ * Queues the decision whether to announce a Service, after the Service's actor has started or restarted. Returns true if that
+ * actor has crashed so often that the other Services are now announced without waiting for its decision.
  */
 export function onServiceAnnouncementActorStarted(
   state: AnnouncerState,

@@ -23,7 +23,7 @@ export interface AnnouncerResourceCache {
   readonly endpoints: Map<ServiceKey, EndpointFacts>
   /** The Services with new endpoints that elections do not use yet. Mutated in place. */
   readonly stabilizing: Map<ServiceKey, NewEndpointHoldDownState>
-  /** The Services whose endpoints have arrived since the watch started. When it has synced, all other endpoints are removed. */
+  /** The Services whose endpoints the current watch has delivered. After its initial list, all other endpoints are dropped. */
   readonly listedEndpoints: Set<ServiceKey>
   readonly nodes: ReadonlyMap<string, NodeFacts>
   /** True once the Kubernetes watches have delivered their initial list of objects. */

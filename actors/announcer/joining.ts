@@ -25,7 +25,7 @@ export function describeGossipJoinBlocker({ config, facts, configuration, member
     return connected ? "the initial sync with the API server" : `a connection to the API server (${reason})`
   }
   if (configuration.snapshot === undefined) return "a valid configuration"
-  if (speakerAddresses.length === 0) return "the API server to list the addresses of the speaker Pods"
+  if (speakerAddresses.length === 0) return "the IP addresses of the speaker Pods"
   if (membership.received === undefined) return "the local gossip thread to start"
   const joined = new Set(membership.received.map(({ address }) => address))
   const silent = speakerAddresses.filter((address) => !joined.has(address))

@@ -27,8 +27,8 @@ export interface Layer2TableState {
    */
   readonly taken: Map<Ip, number>
   /**
-   * The time at which this node gave up each address because another node with a stronger claim answered for it. An entry is
-   * needed only until the layer 2 thread's next report shows the change. Mutated in place.
+   * When this node stopped answering ARP and NDP for each address, in favor of another node that also answered. An entry is
+   * needed only until the layer 2 thread's next status report shows the change. Mutated in place.
    */
   readonly yielded: Map<Ip, number>
 }
@@ -41,7 +41,10 @@ export const createLayer2TableState = (table: Layer2TableState["table"]): Layer2
   yielded: new Map(),
 })
 
-/** How long the announcer remembers a take-over or loss of an address. By then, the layer 2 thread has reported it. */
+/**
+ * How long the announcer remembers that this node took over or gave up an address. After this time, the layer 2 thread's periodic
+ * report includes the change.
+ */
 const reportWithinMs = 1500
 
 const isRecent = (atMs: number | undefined, nowMs: number): boolean =>
@@ -94,7 +97,7 @@ export function createAddressTakeoverPredicates({ report, taken, yielded }: Laye
 export interface Layer2TableEntryInputs {
   readonly config: Pick<AnnouncerConfig, "livenessConfig">
   readonly facts: Pick<AnnouncerResourceCache, "records" | "byAddress">
-  /** The addresses that this node stopped announcing because the split-brain witness has a newer claim from another node. */
+  /** The addresses that this node withdrew because an external store (the witness) shows a newer claim by another node. */
   readonly yieldedToWitness: ReadonlySet<string>
   /** The addresses that this node took over from failed nodes. */
   readonly taken: ReadonlySet<Ip>

@@ -107,7 +107,7 @@ export function planGossipSyncOnAddressConflict(
   if (event.kind !== "contested") return { next: members, syncWith: undefined }
   const { by } = event
   const lastSyncMs = new Map([...members.lastSyncMs].filter(([, atMs]) => nowMs - atMs < syncIntervalMs))
-  // Request only one gossip state exchange per member, even if the member announces several of this node's addresses.
+  // Synchronize the member list with a speaker only once per `syncIntervalMs`, even if it competes for several addresses.
   if (lastSyncMs.has(by)) return { next: members, syncWith: undefined }
   return { next: { ...members, lastSyncMs: lastSyncMs.set(by, nowMs) }, syncWith: by }
 }
@@ -191,7 +191,7 @@ function buildMembersFromPods(
   })
 }
 
-/** Returns a member's gossip metadata. Missing subnets and claims, as after a restart, keep their previous values. */
+/** Returns a member's gossip metadata. If it omits the subnets or `sticky` address claims, the previous ones are kept. */
 function mergeNodeMeta(member: GossipMember, before: NodeMeta | undefined): NodeMeta | undefined {
   const { nodeMeta } = member
   if (nodeMeta === undefined) return isLiveGossipMember(member) ? undefined : before

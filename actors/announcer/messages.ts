@@ -34,7 +34,7 @@ export type AnnouncerCommand =
   | SplitBrainWitnessReport
   /** The named thread has started or restarted, and needs its full state. */
   | { readonly kind: "thread-started"; readonly thread: "gossip" | "layer2" | "witness" }
-  /** The `peers` or `reports` actor has started or restarted, and needs its full state. */
+  /** The BGP peer manager (`peers`) or the status reporter (`reports`) has started or restarted, and needs all its input. */
   | { readonly kind: "peers-started" | "reports-started" }
   /** Restores the last valid configuration after a restart of the announcer. It stays active if the current one is invalid. */
   | { readonly kind: "last-valid"; readonly snapshot: ConfigurationSnapshot }
@@ -48,7 +48,7 @@ export type AnnouncerCommand =
     }
   /** Starts or ends a drain by `troupe drain`. Sent again after a restart of the announcer. */
   | { readonly kind: "drain"; readonly isDrained: boolean }
-  /** Requests a `DrainStatus`. `bgp` is the state of the sessions, which the reply includes. */
+  /** Requests this node's drain status. The sender passes the state of the BGP sessions in `bgp`, for use in the reply. */
   | { readonly kind: "drain-status"; readonly replyTo: ActorRef<DrainStatus>; readonly bgp: BgpPeeringStatus }
   /** Moves all layer 2 addresses to other nodes before a shutdown. BGP sessions are closed separately. */
   | { readonly kind: "leave"; readonly replyTo: ActorRef<ShutdownHandOverPlan> }
@@ -112,11 +112,17 @@ export interface ElectionPoliciesStatus {
   readonly state: "on" | "off"
   /** The reason why the layer 2 election policies are not in effect. */
   readonly reason?: string
-  /** The number of addresses that this node claims under the election policy `sticky`, even if they do not fit into gossip. */
+  /**
+   * The number of addresses that this node claims under the election policy `sticky`. The count includes claims that are not
+   * published because the node's gossip metadata is full.
+   */
   readonly claims: number
 }
 
-/** The last report of the split-brain witness, and its effect on this node. */
+/**
+ * The status of the split-brain witness (the external store in which nodes record the addresses that they announce), and this
+ * node's reaction to a split brain.
+ */
 export interface SplitBrainWitnessStatus extends Omit<SplitBrainWitnessReport, "kind"> {
   readonly onSplit: SplitBrainAction
   /** The addresses that this node stopped announcing because the witness has a newer claim from another node. */

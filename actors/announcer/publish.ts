@@ -149,7 +149,7 @@ export function resendAnnouncerDesiredState(
 /** Recomputes the addresses that this node claims under the election policy `sticky`, and sets a timer for the next due claim. */
 export function updateStickyElectionClaims(state: AnnouncerState, context: Context<AnnouncerMessage>): void {
   const { config, facts, members, layer2, witness, sticky, pending } = state
-  // After a restart, keep the `sticky` claims until all Services are evaluated and the layer 2 address table is published.
+  // After a restart, leave this node's address claims unchanged until it has evaluated all Services and knows what it announces.
   if (!layer2.table.isPublished || pending.undecided.size > 0) return
   const nowMs = context.environment.clock.monotonicMs()
   const records: AnnouncerResourceCache["records"] = state.view?.election?.kind === "on" ? facts.records : new Map()

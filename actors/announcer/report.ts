@@ -38,7 +38,7 @@ export function* listAnnounceableServices(
   }
 }
 
-/** Collects the state of gossip, layer 2 and the split-brain witness, which the `reports` actor uses to detect problems. */
+/** Collects the live gossip members, the ARP and NDP state and any split-brain conflicts, for the speaker's problem detection. */
 export function collectLayer2NetworkState(
   { byName }: KnownGossipMembers,
   { report }: Layer2TableState,

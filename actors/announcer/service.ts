@@ -25,7 +25,7 @@ import { findServicePool } from "../../decisions/announcement/service-pool.ts"
 export interface AnnouncementDecisionRequest {
   readonly kind: "evaluate"
   readonly input: AnnouncementDecisionInput
-  /** The previous announcement. A restarted actor reads it, so that it does not repeat Events and log lines. */
+  /** How this node has announced the Service so far. With it, a restarted Service actor does not repeat Events and log lines. */
   readonly announcement: ServiceAnnouncement | undefined
 }
 

@@ -9,8 +9,8 @@ import { isEndpointReady, listEndpointNodes, listServingEndpoints } from "../../
  */
 const delayMs = 3_000
 /**
- * How long layer 2 elections ignore a node's first endpoint when all endpoints on other nodes are terminating. The delay is
- * short, because those endpoints may stop serving soon.
+ * How long layer 2 elections ignore a new endpoint on a node that had none, if the Service's older endpoints are all terminating.
+ * The delay is short, because terminating endpoints may stop serving soon.
  */
 const shortDelayMs = 1_000
 
@@ -22,7 +22,7 @@ export interface NewEndpointHoldDownState {
    * too new to count in elections.
    */
   readonly sinceMs: ReadonlyMap<string, number>
-  /** The time, on the monotonic clock, at which the next new endpoint becomes old enough to count in layer 2 elections. */
+  /** Layer 2 elections ignore new endpoints for a while. This is the monotonic time at which the first such delay ends. */
   readonly dueMs: number
 }
 

@@ -14,7 +14,7 @@ import type { AnnouncerConfig } from "./wiring.ts"
  * claim for such addresses in its gossip metadata, and the newest claim wins. `nodeMeta` is the metadata last sent.
  */
 export interface StickyElectionState {
-  /** This node's claims. Undefined until the layer 2 address table is first published. */
+  /** The addresses that this node asks to keep announcing. Undefined until the layer 2 thread gets its first address table. */
   readonly claiming: StickyAddressClaims | undefined
   readonly nodeMeta: NodeMeta | undefined
 }
@@ -31,24 +31,25 @@ export interface StickyElectionAddress {
 
 /** The addresses that this node claims under the election policy `sticky`, and when further claims are due. */
 export interface StickyAddressClaims {
-  /** This node's claims to addresses, most important first, because the last ones are dropped if the gossip metadata is full. */
+  /** The addresses that this node asks to keep announcing, most important first. Only those that fit are sent by gossip. */
   readonly claims: readonly StickyAddressClaim[]
   /** For each address, the time since which this node has announced it without interruption. */
   readonly sinceMs: ReadonlyMap<Ip, number>
-  /** When the next claim is due, or infinity if none is pending. */
+  /** When this node will next claim an address under the election policy `sticky`. Infinity if no address awaits a claim. */
   readonly dueMs: number
 }
 
 /**
- * How long this node announces an address before it claims it. During a gossip partition, two nodes may announce the same address
- * for up to 1.5 seconds. The delay prevents the node that backs off from claiming it.
+ * How long this node must announce an address before claiming it under the election policy `sticky`. During a gossip partition,
+ * two nodes may announce the same address for up to 1.5 seconds. The delay ensures that the one that backs off makes no claim.
  */
 const claimAfterMs = 2000
 const maxEpoch = 65_535
 
 /**
- * Computes this node's `sticky` claims. A new claim gets a higher sequence number (epoch) than all known claims to the address.
- * So when a network partition ends, the node that took the address over keeps it.
+ * Computes this node's claims to addresses under the election policy `sticky`, which keeps an address on its current node. A new
+ * claim gets a higher sequence number (epoch) than all known claims to the address. So when a network partition ends, the node
+ * that took the address over keeps it.
  */
 export function claimAnnouncedStickyAddresses(
   before: Pick<StickyAddressClaims, "claims" | "sinceMs">,
@@ -75,8 +76,8 @@ export function claimAnnouncedStickyAddresses(
       isDefaultLeader: isDefaultLeader && (claims.get(address)?.isDefaultLeader ?? true),
     })
   }
-  // The last claims are dropped when the gossip metadata is full. So list first the addresses whose normal leader is another
-  // node, because they would move without a claim. Within each group, list the existing claims first.
+  // Sort the `sticky` claims by importance, because gossip metadata has limited space and the end of the list may be cut off.
+  // Addresses that would move to another node without a claim come first. Among equals, existing claims precede new ones.
   const places = new Map(before.claims.map(({ address }, i) => [address, i]))
   const getPlace = (address: number) => places.get(address) ?? before.claims.length
   const inOrder = [...claims].sort(
@@ -86,7 +87,7 @@ export function claimAnnouncedStickyAddresses(
   return { claims: inOrder.map(([address, { epoch }]) => ({ address, epoch })), sinceMs, dueMs }
 }
 
-/** The delay before this node claims an address that it took over. It batches take-overs into one gossip update. */
+/** The delay between taking over an address and making a `sticky` claim to it, so that one gossip update carries many claims. */
 export const stickyClaimAfterTakeoverDelayMs = 10
 
 /** The inputs for computing which addresses this node claims under the election policy `sticky`. */
@@ -100,8 +101,8 @@ export interface StickyElectionClaimInput {
 }
 
 /**
- * Computes this node's `sticky` claims. A claim takes effect only once it is published through gossip, even on this node, so that
- * all speakers elect the same leader.
+ * Computes the addresses that this node claims under the election policy `sticky`, which keeps an address on its current node.
+ * A claim takes effect only once it is published through gossip, even on this node, so that all speakers elect the same leader.
  */
 export function computeStickyElectionClaims(
   before: StickyAddressClaims | undefined,
@@ -121,7 +122,7 @@ export function computeStickyElectionClaims(
   return claimAnnouncedStickyAddresses({ claims, sinceMs }, held, (address) => epochs.get(address), nowMs)
 }
 
-/** Returns this node's `sticky` claims. After a restart, they are read back from gossip. */
+/** Returns the addresses that this node holds under the election policy `sticky`. After a restart, they come from gossip. */
 const getOwnClaims = (
   claiming: StickyAddressClaims | undefined,
   nodeName: string,
@@ -131,7 +132,7 @@ const getOwnClaims = (
   byName.get(nodeName)?.nodeMeta?.claims ??
   membership.received?.find(({ name }) => name === nodeName)?.nodeMeta?.claims
 
-/** Returns the `sticky` addresses that this node answers for, or none if it has no usable interface. */
+/** Returns the addresses with the election policy `sticky` that this node announces, or none if it has no usable interface. */
 function findHeldAddresses(
   { records, layer2, yieldedToWitness }: StickyElectionClaimInput,
   nowMs: number,
@@ -143,8 +144,8 @@ function findHeldAddresses(
     const { failoverRank, announcement } = decided ?? {}
     const [ip] = failoverRank?.ips ?? []
     if (failoverRank?.sticky === undefined || ip === undefined) continue
-    // Only a recent take-over counts. Otherwise, after a network partition, two nodes would keep replacing each other's
-    // `sticky` claim to the address with a newer one.
+    // Under the election policy `sticky`, the node with the newest claim keeps an address. Claim an address that was taken over
+    // only if the take-over is recent. Otherwise, after a network partition, two nodes would keep claiming it from each other.
     const isTakenOver = isJustTaken(ip)
     const isLeader = announcement?.layer2?.interfacesMissing === false && !isYielded(ip) && !yieldedToWitness.has(ip)
     if (isTakenOver || isLeader) held.set(ip, { isDefaultLeader: failoverRank.sticky.isDefaultLeader, isTakenOver })

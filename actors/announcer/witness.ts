@@ -13,7 +13,7 @@ export interface SplitBrainWitnessClientState {
   readonly lastSent: SplitBrainWitnessCommand | undefined
   /** The addresses that this node stopped announcing because the witness has a newer claim from another node. */
   readonly yielded: ReadonlySet<string>
-  /** When gossip started to see each conflicting node as alive, by address and node name. */
+  /** For each other node that claims the same address as this node, since when gossip reports it alive. The key is `IP NODE`. */
   readonly aliveSinceMs: ReadonlyMap<string, number>
 }
 
@@ -25,8 +25,9 @@ export const initialWitnessClientState: SplitBrainWitnessClientState = {
 }
 
 /**
- * Recomputes which addresses this node must stop announcing because another node has a newer claim in the split-brain witness.
- * If the set is unchanged, the same object is reused. `dueMs` is when to call this again, or infinity if there is no need.
+ * Recomputes which addresses this node must stop announcing because another node claimed them more recently in the split-brain
+ * witness, an external store of who announces each address. An unchanged set of addresses keeps its object identity.
+ * The returned `dueMs` is when to call this function again, or infinity if there is no need.
  */
 export function updateSplitBrainWithdrawals(
   witness: SplitBrainWitnessClientState,
@@ -68,7 +69,7 @@ export function logSplitBrainWithdrawals(
 ): void {
   for (const ip of yielded.difference(before.yielded)) {
     const { node, epoch } = report?.conflicts.find((conflict) => conflict.ip === ip) ?? {}
-    log.warn("no longer announcing the address, because the split-brain witness shows a newer claim by another node", {
+    log.warn("no longer announcing the address: another node claimed it more recently in the external witness store", {
       event: "witnessYield",
       ip,
       node,
@@ -76,7 +77,7 @@ export function logSplitBrainWithdrawals(
     })
   }
   for (const ip of before.yielded.difference(yielded)) {
-    log.info("the split-brain witness no longer prevents this node from announcing the address", {
+    log.info("the split-brain witness (Redis) no longer prevents this node from announcing the address", {
       event: "witnessResume",
       ip,
     })

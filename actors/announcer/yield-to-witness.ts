@@ -21,13 +21,16 @@ export interface SplitBrainWitnessConnection {
 interface YieldContext {
   readonly self: string
   readonly onSplit: SplitBrainAction
-  /** Returns how long the other node has been alive in gossip during the conflict, or undefined if it is not alive. */
+  /**
+   * Returns how long the other node that claims the address has been a live gossip member during the conflict. Returns
+   * undefined if that node is not a live member.
+   */
   readonly getAliveMs: (conflict: SplitBrainWitnessConflict) => number | undefined
 }
 
 /**
- * With the split-brain action `settle`, how long the other node must stay alive in gossip before this node gives up the
- * address. The delay is longer than gossip needs to detect a partition.
+ * If two nodes announce one address and the configured reaction is `settle`, this node withdraws only after gossip has shown
+ * the other node as alive for this long. The delay is longer than gossip needs to detect a network partition.
  */
 export const splitBrainWithdrawalDelayMs = 20_000
 

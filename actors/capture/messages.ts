@@ -12,7 +12,7 @@ export interface FrameCaptureCommand {
   readonly replyTo: ActorRef<CapturedFrames>
 }
 
-/** The frames captured since the previous poll with the same `id`. */
+/** The Ethernet frames that a packet capture has collected since `troupe capture` last asked for them. */
 export interface CapturedFrames {
   readonly kind: "captured"
   readonly frames: readonly CapturedFrame[]

@@ -37,8 +37,8 @@ interface StoredReport {
   readonly report: ReceivedSilentNodeReport
   readonly atMs: number
   /**
-   * The nodes that this speaker reported too late to be trusted, each with the arrival time of that report. A node is removed
-   * when a later report confirms that it is unresponsive.
+   * The unresponsive nodes whose first report from this speaker was delayed and may be outdated, each with the report's arrival
+   * time. An entry is removed when a later report confirms that the node is still unresponsive.
    */
   readonly late: ReadonlyMap<string, number>
 }
@@ -69,8 +69,8 @@ interface DeadNodesState {
    */
   readonly leases: Map<string, { readonly readMs: number; readonly first?: string; readonly isRenewed: boolean }>
   /**
-   * When a speaker last stopped reporting a node as unresponsive. Older probe results may stem from a network partition, so they
-   * are ignored.
+   * The last time that any speaker stopped reporting a node as unresponsive. The controller ignores its own TCP probes of nodes
+   * from before this time, because they may have failed during a network partition.
    */
   lastRecoveryMs: number
   /** The time and result of this controller's last TCP probe of each unresponsive node. */
@@ -80,9 +80,12 @@ interface DeadNodesState {
   returns: number
 }
 
-/** If a node has been unresponsive for longer than this when a speaker first reports it, a second report must confirm it. */
+/** A speaker's first report of an unresponsive node is late if the outage is older than this. Late reports need confirmation. */
 const maxPromptSilenceMs = 1_000
-/** How long after a late report of an unresponsive node another report can confirm it. The speaker probes again meanwhile. */
+/**
+ * The minimum time between a speaker's first report of a long-unresponsive node and the second report that must confirm it. The
+ * speaker probes the node again meanwhile.
+ */
 const confirmAfterMs = 400
 /** How long a speaker's report of unresponsive nodes stays valid. Speakers renew it about every second or faster. */
 const reportTtlMs = 3_000
@@ -190,7 +193,7 @@ function storeReports(state: DeadNodesState, reports: readonly ReceivedSilentNod
     for (const [node, forMs] of report.silentForMs) {
       const isNewAndLate = !before?.report.silentForMs.has(node) && forMs > maxPromptSilenceMs
       const sinceMs = before?.late.get(node)
-      // If the speaker's previous report has expired, this one may be stale too, so restart the wait for a confirmation.
+      // A report that follows a long gap may be stale, so it cannot confirm that a node is unresponsive. Wait for another one.
       const hasGap = before !== undefined && nowMs - before.atMs >= reportTtlMs
       if (isNewAndLate || (sinceMs !== undefined && hasGap)) late.set(node, nowMs)
       else if (sinceMs !== undefined && nowMs - sinceMs < confirmAfterMs) late.set(node, sinceMs)
@@ -234,7 +237,7 @@ function evaluate(state: DeadNodesState, nowMs: number, context: Context<Message
   if (suspects.size > 0) context.timers.set("evaluate", evaluateEveryMs, { kind: "evaluate" })
 }
 
-/** Logs why an unresponsive node is not declared dead. The same reason is logged only once in a row. */
+/** Logs why an unresponsive node is not declared dead, unless the reason is the same as last time. */
 function logSuspicion(
   { loggedRules }: DeadNodesState,
   node: string,
@@ -335,8 +338,8 @@ const describeVerdict = ({ reasons }: DeadNodeVerdict): string => reasons.map(de
  */
 function recordEvents({ dead, nodesWithEvent, config }: DeadNodesState): void {
   const consequence = config.shouldFence
-    ? "Its Pods no longer receive requests."
-    : "With --dead-node-endpoints=report, its Pods receive requests until Kubernetes marks the node NotReady."
+    ? "The node's Pods no longer receive requests."
+    : "With --dead-node-endpoints=report, requests are still sent to the node's Pods until Kubernetes marks the node NotReady."
   for (const [node, verdict] of dead) {
     if (nodesWithEvent.has(node)) continue
     nodesWithEvent.add(node)

@@ -18,21 +18,24 @@ export const historyEntryBudgetChars = 400
  */
 export class HistoryBuffer {
   readonly #maxEntries: number
-  /** The ID of this buffer in query cursors, so that a position from before a restart is not reused. */
+  /** Identifies this buffer. Pagination cursors include the ID, so that a cursor from before a restart can be recognized. */
   readonly #instanceId: string
   #lines: string[] = []
   #atMs: number[] = []
   /** The number of lines that have been dropped from the buffer because it was full. */
   #dropped = 0
   #characters = 0
-  /** The number of buffered lines that are recorded inputs of decisions (`RecordedDecisionInput`). */
+  /** How many lines in the buffer hold input data for replaying decisions (`RecordedDecisionInput`) rather than events. */
   #facts = 0
   /** Number of entries added so far. */
   #written = 0
-  /** By subject, the latest entry that describes current state, such as an ongoing announcement. It outlives dropped lines. */
+  /**
+   * The latest history entry for each ongoing state, such as an announcement, under a key such as `bgp default/web`. These
+   * entries are kept even when the buffer is full and drops its oldest lines.
+   */
   readonly #active = new Map<string, { readonly line: string; readonly atMs: number; readonly position: number }>()
 
-  /** Creates a buffer. `lines` come from the files of a previous process. */
+  /** Creates a history buffer and fills it with `lines`, the JSON lines that the daemon saved before its restart. */
   constructor(maxEntries: number, instanceId: string, lines: readonly string[] = []) {
     this.#maxEntries = maxEntries
     this.#instanceId = instanceId
@@ -46,7 +49,7 @@ export class HistoryBuffer {
     const line = JSON.stringify(entry)
     const position = this.#dropped + this.#lines.length
     const subject = getSubject(entry)
-    // A Service keeps its address when the controller restarts. An announcement ends with the speaker's process.
+    // When the daemon restarts, only address assignments and decision inputs stay current. Announcements end with the process.
     if (entry.type === "started") this.#deactivate(/^(?!address |fact )/)
     if (entry.type === "fact" && entry.subject === "everything" && entry.value === undefined) this.#deactivate(/^fact /)
     if (subject !== undefined) {
@@ -93,7 +96,10 @@ export class HistoryBuffer {
     })
   }
 
-  /** Returns the JSON lines that describe current state, such as ongoing announcements, oldest first. Omits decision inputs. */
+  /**
+   * Returns the history entries that still apply, such as those of ongoing announcements, as JSON lines, oldest first. Omits the
+   * entries that only record the inputs of a decision.
+   */
   listActiveLines(): readonly string[] {
     const lines = [...this.#active.values()].toSorted((a, b) => a.position - b.position).map(({ line }) => line)
     return lines.filter((line) => !isRecordedDecisionInputLine(line))
@@ -118,8 +124,8 @@ export class HistoryBuffer {
   }
 
   /**
-   * Forgets the recorded inputs of Services that have no address and no announcement. Otherwise they would be kept forever,
-   * because deleting such a Service writes no history entry. The next decision for the Service records its inputs again.
+   * Forgets the recorded state (`RecordedDecisionInput`) of each Service that has no address and is not announced. Deleting such
+   * a Service writes no history entry, so its state would stay forever. The next decision about the Service records it again.
    */
   #dropIdleServices(): void {
     const listSubjects = (service: string) => ["address", "bgp", "layer2"].map((kind) => `${kind} ${service}`)
@@ -130,7 +136,7 @@ export class HistoryBuffer {
     }
   }
 
-  /** Stops treating entries as current state if their subject, such as `bgp default/web`, matches `pattern`. */
+  /** Marks history entries as no longer describing ongoing state if their key, such as `bgp default/web`, matches `pattern`. */
   #deactivate(pattern: RegExp): void {
     for (const subject of this.#active.keys()) if (pattern.test(subject)) this.#active.delete(subject)
   }

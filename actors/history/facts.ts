@@ -22,15 +22,15 @@ export interface RecordedDecisionInput {
   readonly atMs: number
   readonly type: "fact"
   /**
-   * The recorded object: `speaker`, `node alpha`, `pool default` or `service default/web`. The special subject `everything`,
-   * without a value, invalidates all earlier inputs. It is written when the history actor starts or rotates its file.
+   * The object whose state is recorded, such as `speaker`, `node alpha`, `pool default` or `service default/web`. When the
+   * history actor starts or rotates its file, it records `everything` without a `value`, which invalidates all earlier records.
    */
   readonly subject: string
-  /** The recorded state of the subject. Absent if the subject was deleted. */
+  /** The state of the recorded object, such as a node, a pool or a Service. Absent if the object was deleted. */
   readonly value?: unknown
 }
 
-/** Creates the history line after which decisions can be replayed. The buffer has dropped some inputs of earlier ones. */
+/** Creates a history marker. Only decisions after the marker can be replayed, because older ones have lost some inputs. */
 export const createReplayStartMarker = (atMs: number): RecordedDecisionInput => ({
   atMs,
   type: "fact",
@@ -52,7 +52,7 @@ export const isRecordedDecisionInput = (value: unknown): value is RecordedDecisi
   "atMs" in value &&
   Number.isFinite(value.atMs)
 
-/** The cluster-wide part of a speaker's `ClusterView`, as recorded in the history. Nodes and pools have their own lines. */
+/** A speaker's view of the cluster as recorded in the event history, without nodes and pools, which are recorded separately. */
 export type RecordedClusterWideState = Omit<ClusterView, "nodes" | "snapshot" | "hasFailoverRanks">
 
 /** The recorded inputs of the decisions about one Service, from which they can be replayed. */
@@ -61,8 +61,8 @@ export interface RecordedServiceDecisionInputs {
   readonly endpoints?: EndpointFacts
   readonly shared?: SharedAddressElection
   /**
-   * Inputs of election policies for the Service's first address. `claims` has the epoch in which each node claimed the address
-   * (policy `sticky`). `order` lists the preferred nodes (policy `spread`).
+   * The inputs of the layer 2 election for the Service's first address. For the election policy `sticky`, `claims` holds the
+   * sequence number of each node's claim to the address. For the policy `spread`, `order` lists the preferred nodes.
    */
   readonly claims?: ReadonlyMap<string, number>
   readonly order?: readonly string[]
@@ -77,7 +77,7 @@ export interface RecordedServiceDecisionInputs {
 /** The maximum number of pool requests that are recorded for one decision, which may try many full pools. */
 const maxExchanges = 50
 
-/** Yields the history lines that record an announcement decision's inputs. Omits what is unchanged since `before`. */
+/** Yields history records of the inputs that decided whether to announce a Service. Omits state unchanged since `before`. */
 export function* recordAnnouncementInputs(
   atMs: number,
   key: ServiceKey,
@@ -108,7 +108,7 @@ export function* recordAnnouncementInputs(
   yield createFact(atMs, `service ${key}`, known)
 }
 
-/** Yields the history lines that record an allocation decision's inputs. Omits pools that are unchanged since `before`. */
+/** Yields history lines with the inputs of an address allocation. Omits unchanged pools; `before` has the last recorded pools. */
 export function* recordAllocationInputs(
   atMs: number,
   key: ServiceKey,
@@ -126,7 +126,7 @@ export function* recordAllocationInputs(
   yield createFact(atMs, `service ${key}`, state)
 }
 
-/** Creates the history line that records the deletion of a decision input, such as `node alpha`. */
+/** Creates a history record that discards the recorded state of `subject`, such as `node alpha` or `everything`. */
 export const createInputDeletionRecord = (atMs: number, subject: string): RecordedDecisionInput => ({
   atMs,
   type: "fact",
@@ -151,20 +151,20 @@ function* recordChanges<T>(
   for (const name of before?.keys() ?? []) if (!now.has(name)) yield createInputDeletionRecord(atMs, `${kind} ${name}`)
 }
 
-/** Removes the per-address data from the inputs of the election policies. That data is recorded with each Service instead. */
+/** Omits the `sticky` claims and `spread` assignments from the cluster-wide election inputs. They are recorded per Service. */
 const withoutAddresses = (election: ElectionPolicyInputs): ElectionPolicyInputs =>
   election.kind === "off" ? election : { ...election, claims: new Map(), spread: emptySpreadPolicyAssignment }
 
 /**
- * Removes a node's labels before it is recorded, except for `node.kubernetes.io/*`. Only node selectors read the other labels,
- * and the recorded pools already list the nodes that they select.
+ * Removes all labels except `node.kubernetes.io/*` before a node is written to the history. The other labels matter only to node
+ * selectors, and the history already stores the selected nodes with each pool.
  */
 const trimNode = ({ labels, ...node }: NodeFacts): NodeFacts => ({
   ...node,
   labels: pickByName(labels, (name) => name.startsWith("node.kubernetes.io/")),
 })
 
-/** Returns a Service's facts without other programs' annotations, which may be long or contain secrets. */
+/** Returns a copy of a Service for the history. Third-party annotations are removed, because they may be long or secret. */
 function trimService(whole: ServiceFacts): ServiceFacts {
   const { conditions: _, annotations, ...service } = whole
   const isOwn = (name: string) =>

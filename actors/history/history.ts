@@ -71,8 +71,9 @@ interface EntriesState {
   readonly entries: HistoryBuffer
   readonly sessions: readonly BgpSessionReport[]
   readonly paths: readonly BfdSessionReport[]
-  /** The cluster state that was last recorded in the history, so that only changes are recorded. `pools` works the same way. */
+  /** The cluster state that was last written to the history. It is kept so that only changes are written. */
   readonly view?: ClusterView
+  /** The address pools that were last written to the history. */
   readonly pools?: ReadonlyMap<string, Pool>
   /** The length of the current history file. */
   readonly fileCharacters: number
@@ -181,7 +182,7 @@ function persist(state: EntriesState, lines: readonly string[]): EntriesState {
   else files.append(written)
   const characters = countCharacters(written)
   if (!isFull) return { ...state, fileCharacters: state.fileCharacters + characters }
-  // The new file has no decision inputs yet. Clear `view` and `pools`, so that the next decision records all of its inputs.
+  // The history file was rotated. Forget the last recorded cluster view and pools, so that the new file gets them in full.
   const { view: _, pools: __, ...others } = state
   return {
     ...others,

@@ -3,7 +3,7 @@ import { omitUndefined } from "../../common/omit-undefined.ts"
 /** Converts Maps and Sets to tagged JSON objects, recursively. `fromTaggedJson` reverses this. */
 export function toTaggedJson(value: unknown): unknown {
   if (value instanceof Map) return { $map: [...value].map(([key, item]) => [key, toTaggedJson(item)]) }
-  // All recorded Sets contain names, and their order is irrelevant.
+  // Sorting the items as strings loses nothing, because the history stores only Sets of names, whose order is irrelevant.
   if (value instanceof Set) return { $set: [...value].map(String).sort() }
   if (Array.isArray(value)) return value.map(toTaggedJson)
   if (typeof value !== "object" || value === null) return value

@@ -41,6 +41,5 @@ export function buildLayer2HistoryEntry({
 
 const conflictActions = {
   defended: "this node defended the address",
-  waited: "this node already defended the address recently, so it waits before doing so again",
   ceased: "this node has stopped answering ARP or NDP for the address",
 } as const

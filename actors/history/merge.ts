@@ -13,8 +13,8 @@ export interface FetchedDaemonHistory {
 }
 
 /**
- * Merges the histories of several processes, oldest first. Corrects clock offsets to the client's clock, and sorts each
- * takeover before the hand-over that it caused.
+ * Merges the histories of several daemons, oldest entry first, and converts their timestamps to this machine's clock. A node's
+ * takeover of an address is listed before the previous node's hand-over, even if clock skew has reversed the two.
  */
 export function mergeHistories(histories: readonly FetchedDaemonHistory[]): readonly HistoryEntryWithSource[] {
   const entries = histories.flatMap(({ history, ...timing }) => {

@@ -58,11 +58,11 @@ export interface AllocationInputs {
   readonly service: ServiceFacts
   readonly pools: ReadonlyMap<string, Pool>
   readonly hints: RetentionAndConflictInputs
-  /** The allocation requests that the decision sent to the address pools, with the responses, in order. */
+  /** The requests that the allocator sent to address pools while deciding on this Service, in order, with their responses. */
   readonly exchanges: readonly RecordedPoolRequestAndResponse[]
 }
 
-/** A request to a pool, with its response. */
+/** An allocation request to an address pool and the pool's response, as recorded in the history. */
 export interface RecordedPoolRequestAndResponse {
   readonly request: AllocationRequest
   readonly response: PoolAllocationResponse
@@ -92,7 +92,7 @@ export interface ReadHistoryRequest {
 export interface HistoryQuery {
   /** The addresses, Services, nodes or peers of which an entry must mention one. Empty selects all entries. */
   readonly subjects: readonly string[]
-  /** If true, the result includes the inputs of decisions, for `troupe history replay`. */
+  /** If true, also returns the recorded inputs from which `troupe history replay` recomputes allocations and announcements. */
   readonly facts?: boolean
   /** Selects entries after this time, in Unix milliseconds. */
   readonly sinceMs?: number

@@ -26,25 +26,25 @@ import type { RecordedPoolRequestAndResponse } from "./messages.ts"
 
 /** The result of repeating a process's decisions with this version, from the recorded inputs. */
 export interface DecisionReplayResult {
-  /** The node of the speaker whose decisions were replayed. Absent for a controller, or if there are no decisions. */
+  /** The node whose speaker recorded the replayed history. Absent for a controller's history, or one without decisions. */
   readonly nodeName?: string
-  /** The number of decisions whose replay gave the recorded result. */
+  /** The number of recorded decisions that had the same result when they were computed again. */
   readonly same: number
   readonly differences: readonly DecisionReplayDifference[]
-  /** The number of decisions that could not be replayed because their inputs are missing. */
+  /** The number of past allocation and announcement decisions that cannot be replayed because the history lacks their inputs. */
   readonly unknown: number
 }
 
 /**
- * A recorded decision whose replay gave a different result. `was` is the recorded result, and `now` is the new one. If the replay
- * made a pool request that has no recorded response, `now` is that request.
+ * An allocation or announcement decision that had a different result when replayed. `was` is the recorded result, and `now` is
+ * the new one. If the replay sent an address pool a request for which no response was recorded, `now` is that request.
  */
 export interface DecisionReplayDifference {
   readonly was: Decision
   readonly now: HistoryEntry | Unchanged | AllocationRequest
 }
 
-/** The result of a replayed decision that would not change the address or the announcement. */
+/** Means that a recorded decision, when it is computed again, leaves the Service's address or announcement unchanged. */
 interface Unchanged {
   readonly type: "unchanged"
   readonly reason?: string
@@ -109,7 +109,7 @@ function replayAllocation(
   const { atMs, service: key } = entry
   const inputs = facts.getService(key)
   if (inputs === undefined) return undefined
-  // The entry records that the Service was deleted. That involves no allocation decision, so count the entry as matching.
+  // A deleted Service has no allocation decision to replay. Return the history entry itself, so that no difference is reported.
   if (inputs === "gone") return entry
   const { service, hints = {}, exchanges } = inputs
   if (exchanges === undefined) return undefined
@@ -157,7 +157,7 @@ class FactStore {
   /** Returns the recorded decision inputs of a Service, `gone` if the Service was deleted, or undefined if they are missing. */
   getService(key: ServiceKey): RecordedServiceDecisionInputs | "gone" | undefined {
     const fact = this.#facts.get(`service ${key}`) as RecordedServiceDecisionInputs | "gone" | undefined
-    // Replaying a deletion needs no other inputs, so return `gone` even if the recording is incomplete.
+    // Report a deleted Service (`gone`) even if other recorded inputs are missing, because replaying a deletion needs none.
     return this.#isComplete || fact === "gone" ? fact : undefined
   }
 

@@ -12,7 +12,10 @@ export type AnnouncingInterfaceLocation = "here" | "elsewhere" | undefined
 export const includesInterface = (interfaces: Layer2AddressRole["interfaces"], name: string): boolean =>
   interfaces === "all" || interfaces.includes(name)
 
-/** Returns where this node announces an address according to the election, as seen from the interface `interfaceName`. */
+/**
+ * Returns `here` if the election makes this node announce an address on the interface `interfaceName`, and `elsewhere` if only on
+ * other interfaces. Returns undefined if this node is not elected.
+ */
 export function locateAnnouncingInterface(
   interfaceName: string,
   address: Layer2AddressRole | undefined,

@@ -43,7 +43,10 @@ export class ArpNdpFrameCounter {
   #counts = createCounts()
   #isEmpty = true
 
-  /** `onFirstCount` is called when there are new counts to `take`. `isUrgent` is true if `troupe diagnose` waits for them. */
+  /**
+   * `onFirstCount` is called when the first ARP or NDP frame is counted after the counters were collected with `take`.
+   * `isUrgent` is true if the frame is a probe from `troupe diagnose`, which waits for the count.
+   */
   constructor(onFirstCount: (isUrgent: boolean) => void) {
     this.#onFirstCount = onFirstCount
   }
@@ -104,7 +107,7 @@ const counters: readonly ArpNdpCounterName[] = ["requestsReceived", "responsesSe
 export class NodeWideArpNdpFrameCounter {
   readonly #counts = { ...createCounts(), requesters: new Map<Ip, readonly ArpNdpRequester[]>() }
   readonly #changed = new Set<Ip>()
-  /** The addresses that still have frame counts although this node no longer serves them, oldest first. */
+  /** The addresses that this node no longer announces, but whose ARP and NDP counters are still kept, oldest first. */
   readonly #departed = new Set<Ip>()
   readonly #table: ReadonlyMap<Ip, unknown>
 
@@ -164,7 +167,7 @@ export class NodeWideArpNdpFrameCounter {
 
 const maxFullReport = 16
 
-/** Merges a report that lists only changed frame totals into the previous report. Modifies the totals in `previous`. */
+/** Fills in the unchanged ARP and NDP counters, which a partial report omits, from the previous report. Mutates `previous`. */
 export function mergeLayer2Reports(
   previous: Layer2Report | undefined,
   { isPartial, ...report }: Layer2Report,
@@ -193,7 +196,10 @@ function createCounts() {
   }
 }
 
-/** Adds to one sender's probe counts. The oldest sender is evicted at the size limit, because a host can vary its MAC. */
+/**
+ * Adds to the number of ARP and NDP probes received from one sender. Because a host can use any number of source MACs, the map
+ * has a size limit, at which the least recently updated entry is evicted.
+ */
 function countProbes(counts: Map<string, ReceivedArpNdpProbeCounts>, added: ReceivedArpNdpProbeCounts): void {
   const key = `${added.ip} ${added.mac} ${added.interface}`
   const { byBroadcast = 0, unicastToThisNode = 0, answered = 0 } = counts.get(key) ?? {}

@@ -13,7 +13,7 @@ export interface PendingAddressHandOver {
 
 const maxWaiters = 16
 
-/** Adds an actor that waits until `interfaces` have finished their hand-overs. */
+/** Registers the actor `waiter` to be notified when all `interfaces` have handed their addresses over to other nodes. */
 export const addAddressHandOverWaiter = (
   handOver: PendingAddressHandOver | undefined,
   waiter: ActorRef<AddressHandOverReply>,
@@ -34,8 +34,8 @@ export const markInterfaceHandOverDone = (
   handOver && { ...handOver, waitingFor: new Set([...handOver.waitingFor].filter((other) => other !== interfaceName)) }
 
 /**
- * If all interfaces have handed their addresses over, notifies the waiting actors and returns undefined. Otherwise returns
- * `handOver` unchanged.
+ * Notifies the actors in `handOver.waiters` once every interface has finished handing its addresses over to other nodes. Returns
+ * `handOver` while the hand-over is still in progress, and undefined afterward.
  */
 export function notifyWaitersIfHandedOver(
   handOver: PendingAddressHandOver | undefined,

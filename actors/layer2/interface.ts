@@ -39,7 +39,7 @@ export interface InterfaceActorConfig {
   readonly settings: InterfaceArpNdpSettings
   readonly resources: Layer2KeysAndRateLimits
   readonly parent: ActorRef<InterfaceActorReport | LivenessActorReport>
-  /** The election results by address, shared by all interfaces. After each change, the parent actor sends a `desired` message. */
+  /** The election results by address, shared by all interfaces. The parent actor signals changes with a `desired` message. */
   readonly table: ReadonlyMap<Ip, Layer2AddressRole>
   readonly isOwnMac: (mac: string) => boolean
 }
@@ -62,7 +62,7 @@ interface InterfaceDesiredState {
   readonly link: NetworkInterface
   readonly arp: boolean
   readonly ndp: boolean
-  /** The addresses whose election result has changed. An interface actor that has just started reads all results instead. */
+  /** The addresses whose layer 2 election result has changed. A newly started interface actor checks all addresses. */
   readonly changed: readonly Ip[]
   /**
    * The settings for detecting failed nodes on this interface. Undefined turns the detection off. `frozen` also turns it off,
@@ -70,8 +70,8 @@ interface InterfaceDesiredState {
    */
   readonly watch: Layer2LivenessConfig | "frozen" | undefined
   /**
-   * The addresses that this interface had taken over before its actor was restarted. Ignored if failure detection is
-   * already running.
+   * The Service addresses that this node had taken over from failed nodes on this interface, before the interface's actor
+   * restarted. The field is used only when the detection of failed nodes starts on the interface.
    */
   readonly taken: ReadonlySet<Ip> | undefined
 }
@@ -116,7 +116,7 @@ export interface InterfaceActorState {
 }
 type Self = Context<InterfaceActorMessage>
 
-/** The delay before new frame counts are sent to the parent. */
+/** The delay before the interface's updated ARP and NDP frame counters are sent to the parent actor. */
 const flushMs = 2000
 const urgentFlushMs = 200
 const limitRetryMs = 100
@@ -183,8 +183,8 @@ export const layer2InterfaceActor: Actor<InterfaceActorConfig, InterfaceActorSta
 }
 
 /**
- * Applies a new desired state. The failure detection actor sees new election results first, so that this node never announces
- * an address that another node still holds.
+ * Applies the interface's new desired state. New election results go to the failure detection actor before they take effect, so
+ * that this node never announces an address that another node still holds.
  */
 function applyDesired(before: InterfaceActorState, message: InterfaceDesiredState, context: Self): InterfaceActorState {
   const { config, watched, answers } = before
@@ -222,7 +222,7 @@ function applyDesired(before: InterfaceActorState, message: InterfaceDesiredStat
     return commit({ ...state, watch: undefined, isWatchStarted: false }, overrides, context)
   }
   const next = { ...state, watch: state.watch ?? spawnWatch(state, context), generation: state.generation + 1 }
-  // Start the timer only for the first pending change, so that frequent changes cannot postpone it.
+  // Start the timeout for applying election results only at the first pending change, so that later ones cannot extend it.
   if (before.waiting === undefined) context.timers.set("watch-late", watchLateMs, { kind: "watch-late" })
   if (state.isWatchStarted) updateWatch(next, readsAll ? undefined : changed, context)
   return state.watch === undefined && taken !== undefined
@@ -230,7 +230,7 @@ function applyDesired(before: InterfaceActorState, message: InterfaceDesiredStat
     : next
 }
 
-/** Returns a string that changes when a setting changes which addresses failure detection tracks. */
+/** Serializes the interface settings that determine which addresses failure detection tracks, so that they can be compared. */
 const toSelectionKey = ({ arp, ndp, watch }: InterfaceDesiredState): string =>
   [arp, ndp, typeof watch === "object" ? watch.gossip !== undefined : watch].join()
 
@@ -253,7 +253,7 @@ function spawnWatch(
   })
 }
 
-/** Sends the `changed` addresses to the failure detection actor, or all addresses if `changed` is undefined. */
+/** Sends the election results for the `changed` addresses (by default, all) to the actor that detects failed nodes. */
 function updateWatch(state: InterfaceActorState, changed: readonly Ip[] | undefined, context: Self): void {
   const { desired, watch, watched, generation, config } = state
   if (watch === undefined || typeof desired?.watch !== "object") return
@@ -279,8 +279,8 @@ function updateWatch(state: InterfaceActorState, changed: readonly Ip[] | undefi
 }
 
 /**
- * Returns the election overrides with which a new failure detection actor starts. An address that this node still announces, but
- * has neither won nor taken over, is marked as being handed over.
+ * Returns the exceptions to the layer 2 election result that a new failure detection actor starts with. If this node announces
+ * an address without being elected or replacing a failed node, the address is marked as being handed over to another node.
  */
 function getInheritedOverrides(
   { overrides, announced }: InterfaceActorState,
@@ -322,8 +322,8 @@ const tryAnnounce = ({ responders }: InterfaceActorState, ip: Ip): boolean =>
   responders[getProtocol(ip)]?.announce(ip) !== false
 
 /**
- * Updates the sockets, multicast groups and announcements for addresses whose election result or election override has
- * changed.
+ * Updates the sockets, multicast groups and announcements for the `changed` addresses. `overrides` lists the addresses for which
+ * this node deviates from the layer 2 election, such as those that it has taken over from a failed node.
  */
 function reconcile(
   state: InterfaceActorState,

@@ -7,7 +7,7 @@ export function logLivenessEvent(event: LivenessEvent, logFields: Readonly<Recor
     case "taken-over": {
       const { ip, from, cause, reasons } = event
       const fields = { event: "takeOver", ip, from, cause, reasons, ...logFields }
-      return log.warn("taking over the address of a failed node", fields)
+      return log.warn("taking over a Service address from a failed node", fields)
     }
     case "yielded":
       return log.info("giving up an address to a node that ranks higher in the election", {

@@ -19,7 +19,7 @@ export type Layer2Command =
   | { readonly kind: "subscribe"; readonly subscriber: ActorRef<Layer2Report> }
   /** Subscribes to events about changes of address ownership and about address conflicts. Replaces the previous subscriber. */
   | { readonly kind: "subscribe-events"; readonly to: ActorRef<Layer2OwnershipEvent> }
-  /** Subscribes to the state of the monitored nodes. Replaces the previous subscriber. */
+  /** Subscribes to reports on whether other nodes answer this node's heartbeats. Replaces the previous subscriber. */
   | { readonly kind: "subscribe-nodes"; readonly to: ActorRef<NodeHeartbeatReport> }
   /**
    * Signals that the speaker is shutting down. It still answers ARP and NDP, but no longer reacts when other hosts announce
@@ -76,7 +76,7 @@ export interface Layer2AddressRole {
   readonly interfaces: "all" | readonly string[]
   /** The nodes that rank higher than this node in the election, highest first. The list includes failed nodes. */
   readonly ahead?: readonly string[]
-  /** The nodes that outrank this one if drains and the `sticky` policy are ignored, as a node with stale gossip may do. */
+  /** Further nodes that outrank this one for a speaker that has not yet learned of drains or of this node's `sticky` claim. */
   readonly aheadWithStaleGossip?: readonly string[]
   /**
    * The interfaces on which each higher-ranked node would announce the address. Nodes that use all interfaces are omitted.
@@ -89,7 +89,7 @@ export interface Layer2AddressRole {
 export interface Layer2LivenessConfig {
   /** This node's name. */
   readonly self: string
-  /** Enables failure detection by heartbeats. If false, gossip alone decides, but conflicts are still detected. */
+  /** Enables heartbeats to detect failed nodes. If false, only gossip detects them. Address conflicts are detected either way. */
   readonly liveness: boolean
   /**
    * The reaction to an address conflict (RFC 5227 §2.4): `defend` the address indefinitely, or `cease` to use it at the

@@ -49,7 +49,7 @@ export class Layer2KeysAndRateLimits {
     for (const mac of this.#ports.keys()) if (!macs.has(mac)) this.#ports.delete(mac)
   }
 
-  /** Returns false if the address lies only in subnets of other interfaces. */
+  /** Returns true if the address is in a subnet of this interface, or is outside the subnets of all interfaces. */
   isOnLink(ip: Ip, interfaceName: string): boolean {
     const matches = this.#subnets.filter(({ prefix }) => prefixContains(prefix, ip))
     return matches.length === 0 || matches.some(({ name }) => name === interfaceName)

@@ -6,8 +6,8 @@ import { includesInterface } from "./answers.ts"
 import type { Layer2AddressRole, Layer2LivenessConfig } from "./messages.ts"
 
 /**
- * Returns this node's rank in the election for an address, in the form that failure detection needs. Returns undefined if
- * failure detection on this interface can ignore the address.
+ * Returns this node's role in the layer 2 election for an address, and the nodes that rank higher. Returns undefined if the
+ * address needs neither fail-over nor conflict detection on the interface `link`.
  */
 export function toAddressElectionRank(
   { link, arp, ndp }: { readonly link: NetworkInterface; readonly arp: boolean; readonly ndp: boolean },

@@ -64,7 +64,7 @@ export function mergeHeartbeatResultsOfInterfaces(interfaces: Layer2State["monit
   return { kind: "monitored-nodes", responsive: [...responsive], silent: [...silent] }
 }
 
-/** Builds the layer 2 thread's report for its subscribers, with all frame totals or only the changed totals. */
+/** Builds the layer 2 thread's status report. `scope` selects all ARP and NDP frame counters, or only those that changed. */
 export function buildLayer2Report(state: Layer2State, scope: "all" | "changes"): Layer2Report {
   const { totals, livenessConfig, watchReports, livenessTotals } = state
   const collect = (kind: keyof ElectionOverrides) =>

@@ -38,8 +38,8 @@ export type LivenessActorReport = Layer2OwnershipEvent | FailureDetectionReport 
 /** Messages from a failure detection actor to its interface actor. */
 export type LivenessActorOutput =
   /**
-   * The addresses that this node has taken over or given up despite the election result. Sent after each change, and in reply to
-   * each `desired` message, whose `generation` it repeats.
+   * Reports the addresses that this node has taken over or given up despite the layer 2 election result. Sent when they change,
+   * and to acknowledge each update of the desired state. `generation` is the sequence number of the latest such update.
    */
   | { readonly kind: "overrides"; readonly generation: number; readonly overrides: ElectionOverrides }
   | { readonly kind: "announce"; readonly ips: readonly Ip[]; readonly mode: "burst" | "once" }
@@ -65,8 +65,8 @@ export interface InterfaceNodeHeartbeatReport {
 }
 
 /**
- * The desired state of a failure detection actor. The actor acknowledges it with an `overrides` message of the same
- * `generation`.
+ * A message that configures the failure detection actor of one interface. The actor acknowledges it with a reply (of kind
+ * `overrides`) that repeats the sequence number in `generation`.
  */
 interface LivenessDesiredState {
   readonly kind: "desired"
@@ -77,7 +77,7 @@ interface LivenessDesiredState {
   readonly desired: SegmentLivenessConfig
   /** The addresses to remove. If present, `desired.addresses` holds only the addresses that have changed. */
   readonly removed?: readonly Ip[]
-  /** The addresses that this node had taken over or was handing over on the interface before this actor started. */
+  /** The interface's earlier address takeovers and handovers, which the failure detection actor resumes when it starts. */
   readonly adopt: ElectionOverrides
 }
 

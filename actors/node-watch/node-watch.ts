@@ -32,8 +32,8 @@ export interface NodeWatchConfig {
 /** The TCP ports on which other nodes are probed. A refused connection counts as a reply. */
 export interface NodeProbeTcpPorts {
   /**
-   * The TCP port for periodic probes of healthy nodes. It should be closed to other nodes, so that the kernel refuses the
-   * connection. The speaker listens on it only on loopback.
+   * The TCP port for periodic liveness probes of healthy nodes. Speakers listen on this port only on loopback, so the probed
+   * node's kernel refuses the connection. That refusal proves that the node is up.
    */
   readonly routine: number
   /** The additional ports that are probed when a node seems unresponsive: those of gossip and the kubelet. */
@@ -71,7 +71,7 @@ interface NodeWatchState {
   readonly portOf: Map<string, number>
 }
 
-/** The delay after which an unanswered probe is repeated, because a packet may be lost. */
+/** The delay after which an unanswered TCP probe of another node is repeated, because a packet may be lost. */
 const probeRetryMs = 110
 
 /**
@@ -171,8 +171,8 @@ function schedule(state: NodeWatchState, probeRound: NodeProbeRound, context: Co
 }
 
 /**
- * Schedules `next` if it starts sooner than the planned round of probes. A running round is replaced only if `next` probes all
- * TCP ports and the running round does not.
+ * Schedules `next`, a round of TCP probes of other nodes, if it starts sooner than the planned round. A running round is
+ * replaced only if `next` is thorough (it probes several ports of each node) and the running round is not.
  */
 function scheduleEarlier(state: NodeWatchState, next: NodeProbeRound, context: Context<Message>): void {
   const { probeRound, planned } = state

@@ -40,7 +40,7 @@ export async function readNeighborRequestStats<Message>(
   })
 }
 
-/** Returns the requesters that are not nodes of the cluster, the latest first. */
+/** Returns the hosts outside the cluster that sent ARP or NDP requests for a Service address, the most recent first. */
 export function listExternalClients(
   requesters: readonly RecentArpNdpRequester[],
   members: ServiceDiagnosisDetails["members"],

@@ -30,7 +30,7 @@ export interface HandshakeProbeTarget {
   readonly port: number
   /** If true, the probe is an empty UDP datagram instead of a SYN. Only an ICMP error counts as an answer to it. */
   readonly isUdp?: boolean
-  /** The destination MAC, which bypasses the kernel's routes. */
+  /** The destination MAC address. The probe is sent directly to this address, without a route lookup. */
   readonly mac: Uint8Array
 }
 
@@ -141,7 +141,10 @@ export function openHandshakeProber(
   return opened.ok ? { ok: true, value: new HandshakeProber(link, environment, opened.value, waiting) } : opened
 }
 
-/** Probes every port of the Service through one MAC. Without a source address, each outcome is `no-source`. */
+/**
+ * Probes every port of the Service with packets to the MAC address `mac`. If there is no source IP address, nothing is sent, and
+ * each port gets the outcome `no-source`.
+ */
 export async function probePorts(
   link: ProbeNetworkInterface,
   { source, destination, mac }: Pick<HandshakeProbeTarget, "destination" | "mac"> & { readonly source: Ip | undefined },

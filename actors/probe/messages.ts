@@ -23,7 +23,7 @@ export type RunProbesReply =
   /** This speaker manages no Service of that name. */
   | { readonly kind: "unknown-service" }
 
-/** The names of the probes that run in the probe thread. The remaining probes only read counters from the layer 2 thread. */
+/** The names of the `troupe diagnose` probes that run in a separate thread. The rest only read ARP/NDP request statistics. */
 export type ProbeThreadProbeName = Exclude<ProbeName, NeighborRequestStatsProbeName>
 export type NeighborRequestStatsProbeName = "receivedRequests" | "clients"
 

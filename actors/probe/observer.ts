@@ -63,7 +63,7 @@ async function runProbes(
   const { host } = environment
   const interfaces = environment.packets.interfaces()
   if (host === undefined)
-    return failAllProbes(message.probeNames, "the probe thread cannot read this node's routes and network settings")
+    return failAllProbes(message.probeNames, "the speaker cannot read this node's routes and network settings")
   if (!interfaces.ok) return failAllProbes(message.probeNames, interfaces.error.message)
   const links = listProbeInterfaces(interfaces.value, exclude)
   const context: DiagnosticProbeContext = { environment, host, budget, subject: message.subject, links }

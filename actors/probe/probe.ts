@@ -24,7 +24,7 @@ export interface ProbeActorConfig {
   readonly announcer: ActorRef<AnnouncerCommand>
   readonly peers: ActorRef<BgpPeerManagerCommand>
   readonly layer2: ActorRef<Layer2Command>
-  /** The probe thread, which is started on demand. */
+  /** The entry point of the thread that sends the probes of `troupe diagnose`. The thread is started on demand. */
   readonly observer: ThreadEntryPoint<ProbeThreadRequest>
 }
 

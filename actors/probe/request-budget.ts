@@ -23,7 +23,8 @@ export class ProbeRateLimiter {
    */
   async acquire(): Promise<void> {
     if (this.#available > 0) this.#available--
-    else if (this.#queue.length >= maxQueueLength) throw new Error("too many probes are waiting for the ARP rate limit")
+    else if (this.#queue.length >= maxQueueLength)
+      throw new Error("too many ARP and NDP probes are queued by this speaker's rate limiter")
     else await new Promise<void>((resolve) => this.#queue.push(resolve))
     this.#timers.after(1_000, () => {
       const next = this.#queue.shift()

@@ -30,7 +30,7 @@ export function pickAddressInPrefix(
   return undefined
 }
 
-/** Removes each source prefix that has the same return path as its enclosing prefix. Sorts the rest by length, longest first. */
+/** Omits each client prefix whose replies are routed like those of the next wider prefix. Sorts the rest, longest first. */
 export function aggregateReturnRoutes(sources: readonly ReturnRouteForPrefix[]): readonly ReturnRouteForPrefix[] {
   const parsed = sources.flatMap((source) => {
     const prefix = parsePrefix(source.prefix)
@@ -46,8 +46,8 @@ export function aggregateReturnRoutes(sources: readonly ReturnRouteForPrefix[]):
 }
 
 /**
- * Returns true if two source prefixes have the same `rp_filter` result and return interface. Gateways are compared only for
- * rejected prefixes, so that the routes to the Pod subnets of all nodes can be merged.
+ * Returns true if `rp_filter` treats two client prefixes alike and replies to both leave by the same interface. If it drops
+ * their packets, the gateways must match too. Otherwise gateways are ignored, so that all nodes' Pod subnets can be merged.
  */
 const hasSameResult = (a: ReturnRouteForPrefix, b: ReturnRouteForPrefix): boolean =>
   a.accepted === b.accepted && a.returnInterface === b.returnInterface && (a.accepted || a.gateway === b.gateway)

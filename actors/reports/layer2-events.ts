@@ -33,22 +33,19 @@ export function toLayer2KubernetesEvent(
       return { ip, type: "Warning", reason: "addressConflict", message }
     }
     case "handed-over": {
-      // Record an Event only for a drain. After a failure the new leader records one, and a rolling update needs none.
+      // Record a Kubernetes Event only if the hand-over has a reason, such as a drain. After a failure, the node that takes over
+      // records the Event. A rolling update needs no Event.
       if (handOverReason === undefined) return undefined
       const { ip, to, mac } = event
-      const drained = `Node "${node}" gave up ${ip} on ${name} because ${handOverReason}.`
-      if (mac !== undefined)
-        return {
-          ip,
-          type: "Normal",
-          reason: "handedOver",
-          message: `${drained} ${to ? `Node "${to}"` : mac} took over.`,
-        }
+      const outcome =
+        mac === undefined
+          ? "No other node took over the address before the hand-over timed out."
+          : `${to ? `Node "${to}"` : mac} took over.`
       return {
         ip,
-        type: "Warning",
+        type: mac === undefined ? "Warning" : "Normal",
         reason: "handedOver",
-        message: `${drained} No other node announced the address in time.`,
+        message: `Node "${node}" gave up ${ip} on ${name} because ${handOverReason}. ${outcome}`,
       }
     }
     case "yielded":

@@ -45,7 +45,7 @@ export interface AnnounceableService extends Pick<ServiceFacts, "uid" | "conditi
   }
 }
 
-/** The state of gossip, layer 2 and the split-brain witness. The `reports` actor uses it to detect problems with Services. */
+/** This node's view of the other speakers, ARP and NDP traffic, and address conflicts. It is used to detect Service problems. */
 export interface Layer2NetworkState {
   readonly kind: "network-state"
   /** The members that are not dead in gossip. */

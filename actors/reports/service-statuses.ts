@@ -17,7 +17,7 @@ export class AnnouncementStatusTracker {
   readonly #byAddress = new ObjectNamesByKeyIndex<string>()
   readonly #byPrefix = new ObjectNamesByKeyIndex<string>()
   readonly #dirty = new Set<ServiceKey>()
-  /** The last status that `takeChanges` returned, by protocol and Service. A protocol is absent until its first result. */
+  /** The interfaces (layer 2) or peers (BGP) last returned for each Service's status. Each map is absent until first computed. */
   readonly #written: { [K in Kind]?: Map<ServiceKey, readonly string[]> } = {}
 
   /** The Services that this node may announce. Undefined until the announcer has evaluated every Service. */
@@ -31,7 +31,7 @@ export class AnnouncementStatusTracker {
 
   /**
    * Applies an update to this actor's copy of the Services, and returns the keys of the changed Services. Returns undefined if
-   * the update carries only a version number, or if an earlier update was missed.
+   * an earlier update was missed, or if this update only checks that the copy is current.
    */
   applyServices({ update }: AnnounceableServicesUpdate, context: Sender): readonly ServiceKey[] | undefined {
     const previous = this.#services.apply(update, context)

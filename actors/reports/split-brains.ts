@@ -9,7 +9,7 @@ import {
   type SplitBrainRecord,
 } from "./split-texts.ts"
 
-/** The current split brains, by reason, address and node. */
+/** The split brains in which this node and another announce the same address, keyed by reason, address and the other node. */
 export type SplitBrainRecords = ReadonlyMap<string, SplitBrainRecord>
 
 const maxSplits = 4096
@@ -96,8 +96,8 @@ export function listSplitBrainServiceProblems(
 }
 
 /**
- * Rebuilds a split-brain report from the Service's condition, so that the condition survives a speaker restart. Returns undefined
- * unless this node still leaves one of the Service's addresses to another node.
+ * Rebuilds a split-brain report from the Service's status condition, so that the condition survives a speaker restart. Returns
+ * undefined unless the Service has an address that this node has stopped announcing because another node claims it (`yielded`).
  */
 function buildFindingFromCondition(
   { conditions, ips }: AnnounceableService,

@@ -33,5 +33,5 @@ export const describeSplitBrainSeenByWitness = (
   { ip, node, macs, epoch, ownEpoch }: SplitBrainWitnessConflict,
 ): string => {
   const [own, other] = [`node "${self}" (${ownMacs.join(", ")})`, `node "${node}" (${macs.join(", ")})`]
-  return `split brain: the witness reports that ${own} and ${other} both announce ${ip} (their claims have the generation numbers ${ownEpoch} and ${epoch})`
+  return `split brain: the witness reports that ${own} and ${other} both announce ${ip} (claim numbers ${ownEpoch} and ${epoch}; the higher one is newer)`
 }

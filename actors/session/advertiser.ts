@@ -53,7 +53,7 @@ function advertise(state: AdvertiserState, context: Context<RouterAdvertiserMess
       context.log.warn("cannot send Router Advertisements to BGP peers", { op: "advertiseRouter", device, error })
     }
     scheduleNext(retryMs)
-    // Routers may have forgotten this node, so start over with the short initial interval.
+    // Sending failed, so routers may forget this node. Reset the count to send the next Router Advertisements at short intervals.
     return { device, sent: 0, error }
   }
   if (state.sent === 0) {

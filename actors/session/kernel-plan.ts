@@ -11,7 +11,7 @@ import type { Result } from "../../common/result.ts"
 export const kernelRouteProtocolId = 179
 /** The priority of Troupe's policy routing rules: after those of most CNIs, before the main table (32766). */
 const routingRulePriority = 17_900
-/** The priority of the rules that make packets from `sources` try the main table first, except for its default route. */
+/** The priority of the policy routing rules that try the main table, ignoring its default route, before the imported routes. */
 const mainFirstPriority = 17_899
 const mainTable = 254
 /** The metric with which routes imported from BGP peers are installed in the kernel. */

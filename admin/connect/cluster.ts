@@ -70,7 +70,7 @@ function readCurrentContext(file: string): string | undefined {
   }
 }
 
-/** Returns a lab's kubeconfig path. Sets `lab` only for a `troupe lab`, not for a real cluster from `npm run cluster`. */
+/** Returns a local test cluster's kubeconfig path. `lab` is set if `troupe lab` started the cluster, not `npm run cluster`. */
 function selectLab(name: string) {
   const directory = getLabDirectory(name)
   const kubeconfig = `${directory}/kubeconfig`

@@ -16,7 +16,7 @@ import { listSpeakerStatusCollections } from "../manifests/reported-status.ts"
 import { readSpeakerStatuses } from "../status/read.ts"
 import type { ObservedClusterState } from "./diagnosis-index.ts"
 
-/** At most this many speakers are asked about every Service. The announcements of the others are predicted. */
+/** The maximum number of speakers that are asked to list all Services. What the remaining speakers announce is predicted. */
 const maxFullStatuses = 8
 
 /** Options that tell `gatherClusterState` which Troupe installation and which Services to read. */

@@ -33,11 +33,7 @@ export function validateMetallbResource(object: JsonObject): ResourceValidationR
   if (!isMetalLBResource(object)) return passed
   const { apiVersion, kind } = object
   const found = customResourceDefinitions.find(({ spec }) => spec.names.kind === kind)
-  if (found === undefined)
-    return failWith(
-      "kind",
-      `the API group ${metallbApiGroup} has no kind ${asString(kind)}${formatRemovedKindHint(asString(kind))}`,
-    )
+  if (found === undefined) return failWith("kind", describeUnknownKind(asString(kind)))
   const version = found.spec.versions.find(({ name }) => `${metallbApiGroup}/${name}` === apiVersion)
   if (version === undefined) {
     const known = found.spec.versions.map(({ name }) => `${metallbApiGroup}/${name}`).join(", ")
@@ -76,8 +72,10 @@ export const checkMetallbResourceNamespace = (
       ]
     : []
 
-const formatRemovedKindHint = (kind: string): string =>
-  kind === "AddressPool" ? ". Use an IPAddressPool and an advertisement instead" : ""
+const describeUnknownKind = (kind: string): string =>
+  kind === "AddressPool"
+    ? `the API group ${metallbApiGroup} has no kind AddressPool. Use an IPAddressPool and an advertisement instead`
+    : `the API group ${metallbApiGroup} has no kind ${kind}`
 
 /** Checks that the name is an RFC 1123 subdomain. */
 function validateName(object: JsonObject): ResourceFieldError[] {

@@ -49,7 +49,7 @@ export interface ManifestCheckOptions {
   readonly installNamespace: string
   /** True if the checked objects include everything that MetalLB resources can refer to, such as Secrets. */
   readonly isComplete: boolean
-  /** Unchecked patches and templates. They may define any object, so references to missing objects are not reported. */
+  /** Patches and templates, which cannot be checked fully. They may define any object, so no object is reported as missing. */
   readonly unrendered?: readonly UnrenderedManifest[]
 }
 

@@ -32,7 +32,7 @@ export interface ClusterFacts {
   readonly endpoints: ReadonlyMap<ServiceKey, EndpointFacts>
   readonly nodes: ReadonlyMap<string, NodeFacts>
   readonly configuration: ConfigurationFacts
-  /** The nodes that have a speaker Pod with an IP address. If "off", none is known, and every node is assumed to run one. */
+  /** The nodes that have a speaker Pod with an IP address. "off" if no such Pod is known; all nodes then count as speakers. */
   readonly speakers: ReadonlySet<string> | "off"
   /** True if the speakers run with `--ignore-exclude-lb`. */
   readonly ignoresExcludeLabel: boolean

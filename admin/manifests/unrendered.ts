@@ -21,7 +21,7 @@ import {
 
 /** A kustomize patch, or a document with variables, that must be rendered before it is applied. `text` tells the user how. */
 export interface UnrenderedManifest extends ManifestFileError {
-  /** The schema errors that would remain after the document is rendered. */
+  /** The manifest's schema errors that applying it as a kustomize patch or substituting its variables would not fix. */
   readonly errors: readonly ManifestFileError[]
 }
 

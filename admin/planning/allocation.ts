@@ -45,7 +45,7 @@ interface SimulationOptions {
 
 /** The limit of reconciles per Service. It stops a simulation in which Services keep requeuing each other. */
 const maxReconcilesPerService = 50
-/** The simulation's clock. It is the maximum, so that simulated address releases are always newer than real ones. */
+/** The current time in the simulation. It lies far in the future, so that simulated address releases are newer than real ones. */
 const nowMs = Number.MAX_SAFE_INTEGER
 
 /**

@@ -9,7 +9,7 @@ import { omitUndefined } from "../../common/omit-undefined.ts"
 import { listBgpAnnouncementReasons, listLayer2AnnouncementReasons } from "../../diagnosis/steps/unannounced/reasons.ts"
 import { deduplicate } from "../../diagnosis/text.ts"
 
-/** The changes to the layer 2 node and the BGP routes of one Service. `changes` is false if there are none. */
+/** How new manifests would change one Service's announcing node (layer 2) and BGP routes. `changes` is true if either differs. */
 export interface AnnouncementChange {
   readonly changes: boolean
   readonly layer2: { readonly before?: string; readonly after?: string; readonly reasons: readonly string[] }

@@ -156,7 +156,7 @@ export function predictAnnouncements(
       if (selected.length > 0) bgp.push({ node, prefix, peers: selected })
     }
   }
-  // Evaluate the elected node again, because the loop above may have skipped its layer 2 election.
+  // Recompute the decision of the node that won the layer 2 election. The loop above may have computed it without an election.
   const own = leader === undefined ? undefined : snapshots.get(leader)
   if (leader !== undefined && own !== undefined) {
     const verdict = decideOn(leader, own, true)

@@ -132,7 +132,7 @@ export function planManifestChanges(
     unchanged: changes.length - moving.length,
     notes: [
       ...(initialErrors.length > 0
-        ? ["addresses cannot be predicted because the cluster's IPAddressPools are invalid"]
+        ? ["address assignments cannot be predicted because the cluster's IPAddressPools are invalid"]
         : []),
       ...(before.errors.length > 0
         ? ["the current configuration is invalid, so the current announcements are unknown"]
@@ -154,7 +154,7 @@ interface AppliedManifests {
   readonly changes: readonly PlannedObjectChange[]
   readonly errors: readonly ManifestPlanError[]
   readonly notes: readonly string[]
-  /** Returns the MetalLB configuration right after the object `key` was applied. */
+  /** Returns the MetalLB configuration after applying the manifests in order, up to and including the object `key`. */
   readonly getConfigurationAfter: (key: string) => ClusterFacts["configuration"]
 }
 
@@ -312,7 +312,7 @@ const withDue = (change: PlannedServiceChange, due: ReadonlySet<ServiceKey>): Pl
   due.has(change.service)
     ? {
         ...change,
-        notes: [...change.notes, "the controller will make this change even if these manifests are not applied"],
+        notes: [...change.notes, "the controller will update this Service even if you apply nothing"],
       }
     : change
 
@@ -343,7 +343,7 @@ function findOrderDependence(
     ]
     if (stepwiseAddresses === batchAddresses) return []
     return [
-      `${key} gets ${stepwiseAddresses || "no address"} if the objects are applied one by one, and ${batchAddresses || "none"} if they are applied together`,
+      `${key} gets ${stepwiseAddresses || "no address"} if the objects are applied one by one, and ${batchAddresses || "no address"} if they are applied together`,
     ]
   })
 }

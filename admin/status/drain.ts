@@ -29,7 +29,7 @@ function describe({ state, to, isOnlyCandidate }: ServiceDrainProgress): string 
     case "moved":
       return to === undefined ? "other nodes announce it" : `moved to ${to}`
     case "retained":
-      return "not moved, because the next speaker does not support draining"
+      return "not moved, because the target node does not support draining"
     case "unannounced":
       return "not announced"
   }

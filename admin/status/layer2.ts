@@ -88,12 +88,12 @@ function describeHeartbeats(interfaces: Readonly<Record<string, HeartbeatStatus>
     const missing = unresponsive.length === 0 ? "" : `; no answer from ${unresponsive.join(", ")}`
     return ["heartbeats", `${name}: monitors ${responsive.join(", ")}${missing}`]
   })
-  return rows.length > 0 ? rows : [["heartbeats", "none received, so failover relies on gossip"]]
+  return rows.length > 0 ? rows : [["heartbeats", "no heartbeats, so failover relies on gossip"]]
 }
 
 function describePolicies({ state, reason, claims }: ElectionPoliciesStatus): string {
   if (state === "off") return `policies are off: ${reason}`
-  return `policies are on, and this node claims ${claims} addresses under the policy sticky`
+  return `election policies are on; this node has ${claims} sticky addresses`
 }
 
 function describeWitness({ displayUrl, up, claims, conflicts, yielded }: SplitBrainWitnessStatus): string {

@@ -183,7 +183,7 @@ function allocate(
   return causes
 }
 
-/** Rejects a health check port outside the range with 500, as kube-apiserver does. */
+/** Rejects a `healthCheckNodePort` outside the NodePort range with HTTP status 500, as kube-apiserver does. */
 function checkHealthPort({ portRange: [first, last] }: ClusterIpAndNodePortAllocator, port: unknown): void {
   if (typeof port !== "number" || (port >= first && port <= last)) return
   const range = `The range of valid ports is ${first}-${last}`

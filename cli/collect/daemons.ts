@@ -58,7 +58,7 @@ async function addStatusPages(
     const answer =
       page > maxStatusPages ? undefined : await transport.get(`/debug/status?continue=${encodeURIComponent(next)}`)
     if (answer === undefined || "failure" in answer || answer.status !== 200)
-      return [`${name}: the collected status lacks the Services from ${next} onward`]
+      return [`${name}: the status in the archive is incomplete, and omits the Services starting at ${next}`]
     files[`status-${page}.json`] = body = answer.body
   }
 }

@@ -3,8 +3,8 @@ import { omitUndefined } from "../../common/omit-undefined.ts"
 
 // Redacts secrets in objects and texts. A secret is recognized by its context, such as a field named `password`.
 
-/** Called for each removed secret. `isCertain` is true if it came from a field for secrets that only administrators write. */
-export type RedactedSecretCallback = (secret: string, isCertain: boolean) => void
+/** Called for each removed secret. `isSurelySecret` is true if it came from a secret field that only administrators write. */
+export type RedactedSecretCallback = (removedText: string, isSurelySecret: boolean) => void
 
 /** The text that replaces a secret. */
 const redactedPlaceholder = "<redacted>"

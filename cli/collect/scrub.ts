@@ -1,8 +1,8 @@
-/** Only secrets within these length limits are searched for in the archive's files. */
+/** The shortest and longest secrets that `troupe collect` searches for and removes from the files that it collects. */
 const minLength = 6
 const maxLength = 8 * 1024
 const lineOfKey = 24
-/** Stricter limits for strings that only might be secrets, because any user can put such strings into an annotation. */
+/** Limits on the length and number of suspected secrets to redact. Any user can add such strings through an annotation. */
 const maxUncertainLength = 512
 const maxPerPrefix = 16
 
@@ -13,11 +13,11 @@ const maxPerPrefix = 16
 export class SecretScrubber {
   /** The secret strings to remove, grouped by their first characters. Each group is sorted longest first. */
   readonly #needles = new Map<string, string[]>()
-  /** Marks the hash of each secret's first three characters, so that the search can skip most positions in a text. */
+  /** A filter that speeds up the search. An entry is 1 if its index is the hash of some secret's first three characters. */
   readonly #prefixHashes = new Uint8Array(1 << 16)
   #skipped = 0
 
-  /** The number of possible secrets that are not searched for, because they exceed the limits on length or count. */
+  /** The number of suspected secrets that `clean` will not redact, because they are too long or too numerous. */
   get skipped(): number {
     return this.#skipped
   }
@@ -84,7 +84,7 @@ function listBase64Forms(bytes: Buffer): readonly string[] {
       .toString("base64")
       .replace(/={1,2}$/, "")
     const from = Math.ceil((offset * 8) / 6)
-    // Drop the last base64 character if it also encodes bits of whichever byte follows the secret.
+    // If the secret ends partway through a base64 character, omit that character, because the next byte also affects it.
     const to = ((offset + bytes.length) * 8) % 6 === 0 ? encoded.length : encoded.length - 1
     const inner = encoded.slice(from, to)
     return inner.length < minLength ? [] : [inner, inner.replaceAll("+", "-").replaceAll("/", "_")]

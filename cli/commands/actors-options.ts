@@ -16,7 +16,7 @@ export function addActorsCommand(program: TroupeCommand, exit: (code: number) =>
 Exit code: 0 every daemon responded; 1 a daemon did not.`)
     .action(async (options) => exit(await (await import("./actors.ts")).runActorsCommand(options)))
   addDaemonSelectionOptions(actors.command("kill <path>"))
-    .description("Crash an actor, named as PATH or PROCESS:PATH (labs and tests only)")
+    .description("Crash the actor at [PROCESS:]PATH (labs and tests only)")
     .action(async (path: string, _: unknown, command: TroupeCommand) =>
       exit(await (await import("./actors.ts")).runKillActorCommand(path, command.optsWithGlobals())),
     )

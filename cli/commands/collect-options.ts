@@ -8,7 +8,7 @@ export function addCollectCommand(program: TroupeCommand, exit: (code: number) =
     .option("--out <file>", "Output file, or - (default: troupe-collect-<time>.tar.gz)")
     .option("--since <duration>", "Collect only logs newer than this duration, such as 90m (default: all)")
     .option("--max-log-size <MiB>", "Size limit of each log. The newest part is kept", "10")
-    .option("--max-size <MiB>", "Size limit of all files, before compression", "500")
+    .option("--max-size <MiB>", "Size limit of the uncompressed archive", "500")
     .option("--socket <path...>", "Also collect from the daemons at these debug sockets")
     .option("--local", "Include this host's network state, and query the daemon that runs on it")
     .notes(`

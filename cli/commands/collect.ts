@@ -137,7 +137,7 @@ async function collectAll(
     errors.push(`${name} was omitted because the archive has reached --max-size`)
   const { skipped } = context.scrubber
   if (skipped > 0)
-    errors.push(`${skipped} possible secrets were redacted, but other files were not searched for copies of them`)
+    errors.push(`the archive may contain copies of ${skipped} possible secrets that exceeded the search limits`)
   if (errors.length > 0) await archive.addLast("errors.txt", context.scrubber.clean(`${errors.join("\n")}\n`))
 }
 

@@ -37,7 +37,7 @@ export async function runHistoryReplayCommand(files: readonly string[], options:
   else {
     if (differences.length > 0) print(formatTable(differences.flatMap(formatDifference)))
     print(`${same} of ${same + differences.length} decisions were reproduced`)
-    if (unknown > 0) print(`${unknown} decisions cannot be replayed because their inputs were not recorded`)
+    if (unknown > 0) print(`${unknown} allocation or announcement decisions lack the inputs for a replay`)
   }
   for (const error of silent) printError(`troupe: ${error}`)
   if (differences.length > 0) return exitCode.failed

@@ -158,7 +158,7 @@ function describeChange({ service, addresses, pool, announcements, notes }: Plan
   ]
 }
 
-/** Formats a change of the layer 2 node. An unchanged node is shown only if the address changes. */
+/** Formats which node announces a Service by layer 2 before and after. Returns no line if node and addresses stay the same. */
 function describeLayer2Change(
   { before, after }: PlannedServiceChange["announcements"]["layer2"],
   hasMoved: boolean,

@@ -46,7 +46,8 @@ export function* checkMigrationBehaviorChanges(input: MigrationBehaviorCheckInpu
   for (const { isApplicable, impact, kind, names, text } of listBehaviorChanges(input, before, startsExcluding))
     if (isApplicable && names.length > 0) yield createMigrationFinding(impact, `${kind} ${names.join(", ")}`, text)
   for (const service of before.keys())
-    if (!after.has(service)) yield createMigrationFinding("lost", `Service ${service}`, "No node would announce it.")
+    if (!after.has(service))
+      yield createMigrationFinding("lost", `Service ${service}`, "No node would announce this Service.")
 }
 
 const ignoresExcludeLabel = (settings: DaemonFlagsAndEnv): boolean =>
@@ -107,7 +108,7 @@ function listBehaviorChanges(
       impact: "first",
       kind: "Node",
       names: selectNames(nodes, ({ networkUnavailable }) => networkUnavailable),
-      text: "A node with the condition NetworkUnavailable stops announcing. MetalLB changed this in 0.13.10.",
+      text: "A node with the condition NetworkUnavailable stops announcing Services, as in MetalLB 0.13.10 and later.",
     },
     {
       isApplicable: isInstallationOlderThan(installed, "0.13.10"),

@@ -114,7 +114,7 @@ function* checkInstallation(
     yield createMigrationFinding(
       "unknown",
       "value speaker.frr.enabled",
-      "Helm does not record whether the parent chart sets this value. If it does, the FRR sidecar stays.",
+      "Helm does not record whether your parent chart enables FRR. If the chart does, the speakers keep the FRR sidecar.",
     )
   yield* checkBgpBackend(installed, kept)
 }
@@ -259,7 +259,7 @@ function describeNextStep(
       `Replace MetalLB's chart in charts/ with ${chart}.`,
       "Then upgrade your own chart as usual.",
     ].join("\n")
-  // Troupe's plain manifests use other object names than the chart, so applying them would start a second load balancer.
+  // Replace a chart only with a chart. The plain manifests name their objects differently, and would add a second load balancer.
   if (by === "chart" || typeof by === "object")
     return `Make your deployment tool use ${chart} instead of MetalLB's chart.\nKeep the release name. For a subchart, use the alias metallb.`
   return by === "operator"

@@ -39,7 +39,7 @@ export function* checkPrometheusScrapeChanges(
     yield createMigrationFinding(
       "first",
       subject,
-      `The annotations point to ${to}, but metrics are served on ${served}. Update the annotations.`,
+      `The prometheus.io annotations would point to ${to}, but Troupe serves metrics on ${served}. Update the annotations.`,
     )
   else if (from === to) yield createMigrationFinding("same", subject, `The annotations point to ${to}.`)
   else yield createMigrationFinding("different", subject, `They change from ${from} to ${to}.`)

@@ -6,7 +6,7 @@ export class LegacyNameSanitizer {
   readonly changes: string[] = []
 
   /**
-   * Converts a name as MetalLB's converter does.
+   * Converts a name from MetalLB's legacy ConfigMap to a Kubernetes object name, as MetalLB's conversion tool does.
    * @throws {LegacyConfigConversionError} if the name contains no letter.
    */
   sanitize(kind: "IpAddressPool" | "BFDProfile", name: string): string {

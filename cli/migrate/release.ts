@@ -25,7 +25,7 @@ export interface HelmRelease {
   readonly parentObjects: readonly JsonObject[]
 }
 
-/** Limits the decompressed size of a release. Its Secret holds at most 1 MiB. */
+/** The maximum decompressed size of a Helm release. The Secret that stores the compressed release holds at most 1 MiB. */
 const maxBytes = 64 * 1024 * 1024
 
 /** Reads the newest deployed revision from Helm's Secrets. Returns undefined if it is missing or has no speaker. */
@@ -71,8 +71,8 @@ function decodeRecord(data: string): JsonObject {
 }
 
 /**
- * Unsets the Helm values that probably came from the defaults of MetalLB's chart, where Troupe's defaults differ. For a subchart,
- * Helm does not record which values the user set. A wrong guess can cause a false warning, but hides no change.
+ * Resets the Helm values whose defaults differ between MetalLB's chart and Troupe's, assuming that the user did not set them. For
+ * a subchart, Helm does not record which values the user set. At worst, a wrong assumption causes a needless migration warning.
  */
 function withoutChangedDefaults(values: JsonObject): JsonObject {
   const { metricsPort } = getObjectAt(values, "prometheus")

@@ -18,19 +18,23 @@ export function* checkHelmValues(release: HelmRelease): Iterable<MigrationFindin
     createMigrationFinding(
       "first",
       `value ${key}`,
-      `${text} Then add this option to the upgrade:`,
+      `${text} Then add this option to helm upgrade:`,
       formatHelmSetOption(release, key, replacement),
     )
   const reportIgnored = (key: string, text: string) => createMigrationFinding("ignored", `value ${key}`, text)
 
   if (values["configInline"] && isHelmValueSet(values["configInline"]))
-    yield reportRejected("configInline", "Convert it to resources with troupe migrate configmap.", "false")
+    yield reportRejected(
+      "configInline",
+      "Convert configInline to custom resources with `troupe migrate configmap`.",
+      "false",
+    )
   const { frr, bgpDebounceTimeout } = getObjectAt(values, "speaker")
   const { enabled, external } = getObjectAt(values, "frrk8s")
   if (enabled === true && external !== true)
     yield reportIgnored("frrk8s.enabled", "Troupe's speakers implement BGP themselves and do not need frr-k8s.")
   if (isHelmValueSet(bgpDebounceTimeout) && getObjectAt(frr)["enabled"] !== true)
-    yield reportIgnored("speaker.bgpDebounceTimeout", "This value only delays FRR reloads, and FRR is not enabled.")
+    yield reportIgnored("speaker.bgpDebounceTimeout", "The delay for FRR reloads has no effect without FRR.")
   for (const component of metallbComponents) {
     const image = getObjectAt(values, component, "image")
     const [repository, tag] = [asString(image["repository"]), asString(image["tag"])]
@@ -45,7 +49,8 @@ export function* checkHelmValues(release: HelmRelease): Iterable<MigrationFindin
         "REGISTRY/troupe",
       )
   }
-  for (const key of findUnknownKeys(values, schema)) yield reportIgnored(key, "Troupe's chart has no such value.")
+  for (const key of findUnknownKeys(values, schema))
+    yield reportIgnored(key, "Troupe's Helm chart does not define this value.")
   const [, errors] = Compile(schema as object).Errors(values)
   for (const { instancePath, message } of errors)
     yield createMigrationFinding("first", `value ${instancePath.slice(1).replaceAll("/", ".")}`, `It ${message}.`)

@@ -82,7 +82,7 @@ export function* checkDaemonSettingChanges(
     return yield createMigrationFinding(
       "unknown",
       subject,
-      `The running Pods set ${flags}. Compare these settings with the output of helm template.`,
+      `The running Pods use these settings: ${flags}. Check whether the output of helm template keeps them.`,
     )
   }
   let unchanged = 0
@@ -105,15 +105,25 @@ export function* checkDaemonSettingChanges(
     else if (next === value) unchanged++
     else if (harmlessSettings.test(setting)) yield createMigrationFinding("different", subject, change)
     else if (release === undefined)
-      yield createMigrationFinding("first", subject, `${change} Set it in Troupe's manifests before you apply them.`)
-    else if (!isFlag) yield createMigrationFinding("first", subject, `${change} Set it again after the upgrade.`)
+      yield createMigrationFinding(
+        "first",
+        subject,
+        `${change} Copy the current setting into Troupe's manifests before you apply them.`,
+      )
+    else if (!isFlag)
+      yield createMigrationFinding("first", subject, `${change} Set the variable again after the upgrade.`)
     else {
       const key = getHelmValueKeysByFlag(component)[setting]
       const option =
         key === undefined
           ? formatHelmSetOption(release, `${component}.extraArgs[${extraArgs++}]`, `${setting}=${value}`)
           : formatHelmSetOption(release, key, value)
-      yield createMigrationFinding("first", subject, `${change} To keep it, add this option to the upgrade:`, option)
+      yield createMigrationFinding(
+        "first",
+        subject,
+        `${change} To keep the flag's current value, add this option to helm upgrade:`,
+        option,
+      )
     }
   }
   if (after.has("--ml-labels") && !before.has("--ml-labels"))
@@ -152,7 +162,7 @@ export function* checkLostPodCustomizations(
       yield createMigrationFinding(
         "first",
         `${component} ${field}`,
-        `The upgrade removes your customization of this field. Add it to Troupe's ${release ? "values" : "manifests"}.`,
+        `The upgrade removes your custom ${field} setting. Copy the setting to Troupe's ${release ? "values" : "manifests"}.`,
       )
 }
 

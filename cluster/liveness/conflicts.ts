@@ -6,7 +6,7 @@ import type { ArpNdpAddressClaim, SegmentLivenessContext } from "./state.ts"
 
 /** A conflict in which another host has recently sent ARP or NDP packets for an address of this node. */
 interface Dispute {
-  /** The conflicting ARP or NDP packet to handle at `dueMs`. If there is none at that time, the conflict is over. */
+  /** The other host's ARP or NDP packet that awaits a reaction. The address conflict ends if no packet is waiting at `dueMs`. */
   claim: ArpNdpAddressClaim | undefined
   dueMs: number
   defendedMs: number
@@ -73,8 +73,8 @@ export class AddressConflictHandler {
     const dispute = this.#disputes.get(ip) ?? createDispute()
     if (dispute.claim !== undefined) return
     const nowMs = this.#context.host.nowMs()
-    // A speaker that does not answer heartbeats will not give the address up, so defend it quickly. The 10 ms delay lets both
-    // frames of an ARP announcement arrive, so that this node reacts only once.
+    // If the competing speaker does not answer heartbeats, it will not give up the address, so defend the address quickly. Wait
+    // 10 ms for both frames of a gratuitous ARP (request and reply), so that this node reacts only once.
     const isUnresponsive = name !== undefined && this.#detector.peers.get(name)?.cause !== undefined
     const isUrgent = isUnresponsive && (this.#ownership.getState(ip) === "taken" || !this.#isAhead(name, ip))
     const delayMs = name === undefined || isUrgent ? 10 : graceMs
@@ -113,11 +113,11 @@ export class AddressConflictHandler {
   #onAnnouncement(ip: Ip, name: string): void {
     const peer = this.#detector.peers.get(name)
     const isReplaced = peer?.failure !== undefined && this.#isAhead(name, ip) && this.#ownership.isTakenOver(ip)
-    // If the peer announces the address but its heartbeats do not arrive, it is up, and the network probably filters them. If
-    // they do arrive, the peer can send but not receive, so it still counts as failed.
+    // A peer that was declared down has announced the address. If its heartbeats are missing, the peer is up and the network
+    // probably filters heartbeats. If its heartbeats arrive, the peer can send but not receive, so it still counts as down.
     if (isReplaced && !peer.isFiltered && this.#context.host.nowMs() - peer.lastSeenMs > speakerPauseToleranceMs) {
       peer.isFiltered = true
-      // Keep probing the peer over TCP. Its heartbeats may be missing only because of a restart, and it may fail again.
+      // Monitor the peer by TCP probes. The peer's speaker may only be restarting, and another failure must still be detected.
       this.#detector.forwarding.track(peer)
       this.#ownership.evaluateAll()
     }
@@ -144,7 +144,8 @@ export class AddressConflictHandler {
   /** Handles another speaker's announcement of an address that this node holds. Defends the address by announcing it again. */
   #onContest(dispute: Dispute, { ip, mac }: ArpNdpAddressClaim, by: string, nowMs: number): void {
     const { host, counts, members } = this.#context
-    // If the two nodes exchange no heartbeats, only the higher-ranked one defends the address, so that clients choose it.
+    // If two nodes announce the same address and exchange no heartbeats, only the node that ranks higher in the election
+    // announces the address again, so that clients choose that node.
     const isOutranked = this.#isAhead(by, ip) && this.#detector.peers.get(by)?.mac === undefined
     const defended = !isOutranked && dispute.defences++ < maxDefences
     counts.contests++
@@ -156,8 +157,8 @@ export class AddressConflictHandler {
     dispute.reportedMs = nowMs
     host.report({ kind: "contested", ip, by, mac, defended })
     if ((members.get(by)?.state ?? "dead") !== "dead") return
-    // Do not report a split brain yet if the other node ranks higher, because its speaker may just have restarted. The split
-    // brain is reported later if the conflict persists.
+    // Gossip considers the other announcing node dead, which suggests a split brain. If that node ranks higher in the election,
+    // its speaker may just have restarted, so the split brain is reported only if the conflict persists.
     if (this.#isAhead(by, ip) && !isOutranked) return
     counts.splits++
     host.report({ kind: "split-brain", ip, node: by, mac })

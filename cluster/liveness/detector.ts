@@ -66,7 +66,7 @@ export class FailureDetector {
   readonly #listener: FailureDetectorListener
   readonly #options: FailureDetectorOptions
   readonly #outbox: HeartbeatSendQueue
-  /** The peers whose low-priority ping waits for spare capacity under the heartbeat rate limit, oldest first. */
+  /** The peer speakers to ping once the heartbeat rate limit has spare capacity, in the order in which they were queued. */
   readonly #deferred = new Set<MonitoredPeerSpeaker>()
   /** Peers with an unanswered ping that are not down yet. */
   readonly #suspects = new Set<MonitoredPeerSpeaker>()
@@ -76,7 +76,7 @@ export class FailureDetector {
   #subjects: readonly MonitoredPeerSpeaker[] = []
   /** The peers that monitor this node. */
   #monitors: readonly MonitoredPeerSpeaker[] = []
-  /** True if no peer was answering when this thread was paused. The next ack then shows that this node is connected again. */
+  /** True if no peer was answering heartbeats when this thread stalled. The next reply then means that this node is back. */
   #wasIsolatedBeforePause = false
   #nextRoundMs = Infinity
   #nextHelloMs = 0
@@ -99,7 +99,7 @@ export class FailureDetector {
     return dueMs
   }
 
-  /** The name of the first peer that monitors this node: the peer that precedes it in name order. */
+  /** The live peer just before this node in name order, wrapping around. That peer monitors this node with heartbeats. */
   get firstMonitor(): string | undefined {
     return this.#ring.at(-1)?.name
   }
@@ -110,8 +110,8 @@ export class FailureDetector {
   }
 
   /**
-   * Returns true if heartbeats reliably show whether the member is up. They do not if no monitored peer answers, if the network
-   * filters the member's heartbeats, or if the member can send but not receive.
+   * Returns true if heartbeats reliably show whether the named speaker is up. Returns false if no monitored speaker answers
+   * heartbeats, if the network filters the named speaker's heartbeats, or if that speaker can send but not receive.
    */
   covers(name: string): boolean {
     const peer = this.peers.get(name)
@@ -134,7 +134,8 @@ export class FailureDetector {
         this.#suspects.delete(peer)
         this.#deferred.delete(peer)
       } else if (hasChanged) {
-        // Test the peer's gossip port again. If a firewall now blocks gossip, a refused connection does not prove a crash.
+        // Check again that the peer's gossip port accepts TCP connections. Otherwise, a new firewall rule that refuses
+        // connections could be mistaken for a crash of the peer's speaker.
         this.#retestPort(peer)
         if (peer.suspicion?.cause !== undefined) peer.suspicion.dueMs = this.#context.host.nowMs()
       }
@@ -145,8 +146,8 @@ export class FailureDetector {
   }
 
   /**
-   * Sends a heartbeat ping to a member, unless one was sent very recently. While this node has no peers on the segment, it
-   * pings only members that it already tracks. With `deferred`, the ping waits until the rate limit has spare capacity.
+   * Sends a heartbeat ping to another speaker, unless one was sent very recently. If no live speaker is known on this segment,
+   * only speakers that are already in `peers` are pinged. If `when` is `deferred`, the ping waits for the rate limit.
    */
   probe(name: string, when: "now" | "deferred" = "now"): void {
     const peer = this.#ring.length > 0 ? this.#getPeer(name) : this.peers.get(name)
@@ -200,7 +201,7 @@ export class FailureDetector {
     if (peer.cause !== undefined) this.probe(peer.name)
     else if (message.kind === "hello") peer.helloMs = peer.lastSeenMs
     else if (message.kind === "alert") this.#onAlert(peer, message.suspects)
-    // No monitored peer answers. Ping the sender of this heartbeat, because its ack would prove that this node's link works.
+    // If none of the peers that this node monitors responds, ping the heartbeat's sender. A reply proves that our own link works.
     else if (!this.#subjects.some((subject) => subject.isResponsive)) this.probe(peer.name)
   }
 
@@ -209,8 +210,8 @@ export class FailureDetector {
     const { host, members } = this.#context
     const member = members.get(name)
     if (peer === undefined || member === undefined) return
-    // The reply shows that the peer's kernel is running, but not that it is reachable on this segment. Count the reply only if
-    // the probe used this segment, or if its speaker process has crashed.
+    // A reply to the TCP probe shows that the peer's kernel is running, but may have come over another network. Record the
+    // reply only if the peer's address is on this layer 2 segment, or if the peer's speaker has crashed.
     const hasCrashed = result === "refused" || peer.failure?.cause === "process-dead"
     if (hasCrashed || host.isNeighbor(member.address)) peer.kernelSeenMs = host.nowMs()
     if (result === "accepts" && !peer.isPortOpen) {
@@ -258,8 +259,8 @@ export class FailureDetector {
   }
 
   /**
-   * Sends low-priority pings while the rate limit has spare capacity. Suspected peers are pinged first, so that peer
-   * discovery after a start does not delay the detection of a failure.
+   * Sends queued low-priority heartbeat pings as far as the rate limit allows. Speakers that may have failed are pinged first,
+   * so that the pings that discover other speakers at startup do not delay failure detection.
    */
   #pingDeferred(): void {
     while (this.#deferred.size > 0 && this.#context.host.nowMs() >= this.#outbox.spareMs) {
@@ -356,8 +357,8 @@ export class FailureDetector {
   }
 
   /**
-   * Handles another node's alert that a peer is down. Pings that peer, and asks the alerting node to confirm the failure in
-   * an ack.
+   * Handles an alert in which the node `monitor` reports that a third node is down. Pings the third node, and may also ping
+   * `monitor`, whose reply can confirm the failure.
    */
   #onAlert(monitor: MonitoredPeerSpeaker, [suspect]: readonly HeartbeatSuspectedNode[]): void {
     const peer = suspect && this.peers.get(suspect.name)
@@ -366,8 +367,8 @@ export class FailureDetector {
     const { suspicion } = peer
     if (suspicion === undefined || suspicion.confirmation !== undefined) return
     if (this.#subjects.includes(peer)) this.#ping(monitor)
-    // This node does not monitor the peer. It asks for confirmation only if it would take over one of the peer's addresses, so
-    // that the reporting nodes are not flooded with pings.
+    // This node does not monitor the suspected peer. To avoid flooding the nodes that reported the failure, ask them to confirm
+    // it only if this node would take over one of the peer's addresses.
     else if (this.#listener.isNextAfter(peer.name)) {
       suspicion.monitors = [...(suspicion.monitors ?? []), monitor].slice(-heartbeatMonitorsPerNode)
       this.#probePort(peer)
@@ -451,7 +452,7 @@ export class FailureDetector {
     if (member?.state !== "alive") return `${peer.name} is not a live gossip member`
     const isOnlyPeer = this.#ring.length === 1 && this.#ring[0] === peer && peer.ackedMs > -Infinity
     if (cause !== "process-dead" && !(isOnlyPeer && silentMs >= speakerPauseToleranceMs)) return undefined
-    // Test this node's own link first, because a node that cannot receive must not take addresses over.
+    // Before declaring the peer down, check that this node receives packets. Otherwise it must not take over addresses.
     if (linkTestMs !== undefined && host.receivedMs() >= linkTestMs)
       return "this node's own link works, because it receives ARP or NDP packets"
     if (

@@ -32,8 +32,8 @@ export class FailedSpeakerKernelProber {
   }
 
   /**
-   * Starts TCP probes of a failed peer. They end when its kernel stops answering, when it is no longer alive in gossip, or
-   * after `maxUnannouncedTakeoverMs`.
+   * Starts TCP probes that check whether the node of a failed speaker is still up. Probing ends when the node stops answering,
+   * when gossip no longer lists the speaker as alive, or after `maxUnannouncedTakeoverMs`.
    */
   track(peer: MonitoredPeerSpeaker): void {
     const nowMs = this.#context.host.nowMs()
@@ -49,7 +49,7 @@ export class FailedSpeakerKernelProber {
     peer.isFiltered = false
   }
 
-  /** Sends a TCP probe to each failed peer that may still forward traffic. Returns the peers that it has stopped probing. */
+  /** Probes by TCP each node whose speaker has failed but whose kernel may still forward. Returns the nodes no longer probed. */
   tick(): readonly MonitoredPeerSpeaker[] {
     const { host, members } = this.#context
     const nowMs = host.nowMs()

@@ -34,7 +34,10 @@ export class HeartbeatSendQueue {
     return this.#queues.high.size + this.#queues.normal.size === 0 ? Infinity : this.#emptyMs + frameIntervalMs
   }
 
-  /** When the token bucket is almost full. Low-priority pings wait until then, so that they never delay regular heartbeats. */
+  /**
+   * The time at which the token bucket of the heartbeat rate limit will be almost full. Low-priority pings wait until then, so
+   * that they never delay regular heartbeats.
+   */
   get spareMs(): number {
     return this.#emptyMs + (maxHeartbeatBurstFrames - 1) * frameIntervalMs
   }

@@ -60,11 +60,12 @@ const isTakenOver = (entry: Entry | undefined): boolean => entry?.state === "tak
 const isActive = (entry: Entry | undefined): entry is Active => entry?.state === "own" || isTakenOver(entry)
 
 /**
- * Decides which addresses this node answers for on one segment, from the election and the failure detector's verdicts.
+ * Decides for which addresses this node answers ARP and NDP on one layer 2 segment, based on the election results and on which
+ * peers have failed.
  */
 export class AddressOwnershipTracker {
   readonly table = new Map<Ip, AddressElectionRank>()
-  /** For each peer, the addresses that the next pings ask about: does the peer answer ARP or NDP for them? */
+  /** Service addresses by peer speaker. The next heartbeats ask that speaker whether it answers ARP or NDP for them. */
   readonly queries = new Map<string, Set<Ip>>()
   /** The time of the next scheduled action: ending an address hand-over, or repeating a gratuitous announcement. */
   dueMs = Infinity
@@ -77,7 +78,7 @@ export class AddressOwnershipTracker {
     yielded: new Set<Ip>(),
     handingOver: new Set<Ip>(),
   }
-  /** When to send the second gratuitous announcement for each address that was passed to `reclaim`. */
+  /** For each address, when to repeat the gratuitous ARP or NDP announcement that corrects clients' neighbor caches. */
   readonly #repeats = new Map<Ip, number>()
   /** The peers whose failure or recovery changes which addresses this node answers ARP or NDP for. */
   #dependencies = new Set<string>()
@@ -127,7 +128,10 @@ export class AddressOwnershipTracker {
       .some(({ ahead }) => ahead.includes(name) && ahead.every((each) => each === name || isOut(each)))
   }
 
-  /** Stores an election result. `wasAnswered` is true if the interface answered for the address before this actor started. */
+  /**
+   * Stores this node's role and rank in the election for an address. `wasAnswered` is true if the interface was already answering
+   * ARP or NDP for the address when failure detection started.
+   */
   upsert(watched: AddressElectionRank, wasAnswered: boolean): void {
     if (wasAnswered && !this.table.has(watched.ip)) this.#set(watched.ip, { state: "own", announcedMs: -Infinity })
     this.table.set(watched.ip, watched)
@@ -141,7 +145,7 @@ export class AddressOwnershipTracker {
   evaluateAll(): void {
     this.#previousDependencies = this.#dependencies
     this.#dependencies = new Set()
-    // Without peers, as on a Pod's interface, there is no node to take over from, so skip the standby addresses.
+    // If the segment has no other speakers, as on a Pod's veth, no take-over is possible, so skip other nodes' addresses.
     for (const ip of (this.#detector.peers.size === 0 ? this.#entries : this.table).keys()) this.evaluate(ip)
     this.#previousDependencies.clear()
     for (const name of this.queries.keys()) if (!this.#isReachable(name)) this.queries.delete(name)
@@ -307,8 +311,8 @@ export class AddressOwnershipTracker {
   }
 
   /**
-   * Announces an address that a peer has released. This node may have stayed silent to keep clients on a failed node that still
-   * forwards traffic. The clients have since switched to the peer, so there is no reason to stay silent.
+   * Sends gratuitous announcements for an address that another speaker has released. This node may have withheld them to keep
+   * clients on a node that forwards traffic although its speaker is down. Those clients have since moved to the other speaker.
    */
   #onReleased(ip: Ip): void {
     const { peers, forwarding } = this.#detector
@@ -322,8 +326,8 @@ export class AddressOwnershipTracker {
   }
 
   /**
-   * Returns the failure of a member that gossip still lists as alive, but that heartbeats show to be down. Returns undefined if
-   * the member may still answer ARP or NDP for the address.
+   * Returns the details of a node's failure if heartbeats show that the node is down, although gossip still lists it as alive.
+   * Returns undefined if the node may still answer ARP or NDP for `ip`.
    */
   #getFailure(name: string, { ip, elsewhere }: AddressElectionRank): PeerSpeakerFailure | undefined {
     const { peers } = this.#detector
@@ -360,7 +364,10 @@ export class AddressOwnershipTracker {
     if (entry.state === "taken") this.#context.host.announce(ip, "burst")
   }
 
-  /** Starts answering for the address, unless a higher-ranked node is dead in gossip but still answers heartbeats. */
+  /**
+   * Starts answering ARP and NDP for the address. Leaves the address to a node that ranks higher in the election if that node
+   * still answers heartbeats, even though gossip has declared it dead.
+   */
   #succeed(
     { ip, role, ahead }: AddressElectionRank,
     from: string | undefined,
@@ -380,7 +387,7 @@ export class AddressOwnershipTracker {
     this.#set(ip, { state, announcedMs: host.nowMs() })
     if (from === undefined || failure === undefined) return
     const { cause, reasons } = failure
-    // Send an ARP or NDP request to the failed node. If it replies, its speaker is running and only the heartbeats are filtered.
+    // Query the unresponsive node by ARP or NDP. A reply shows that its speaker is running and the network drops its heartbeats.
     if (state === "covering" && cause !== "process-dead") host.resolve(ip, this.#detector.peers.get(from)?.mac)
     counts.takeovers = { ...counts.takeovers, [cause]: (counts.takeovers[cause] ?? 0) + 1 }
     host.report({ kind: "taken-over", ip, from, cause, reasons })

@@ -13,20 +13,20 @@ export interface SuspectedPeerState {
   port?: "accepts" | "refused"
   /** The cause of the failure according to this node's own evidence. Absent until that evidence is sufficient. */
   cause?: NodeFailureCause
-  /** When this node last tested its own link with ARP or NDP requests. It does so if no other node confirms the failure. */
+  /** When this node last tested its own link by ARP or NDP. The test runs if no other node confirms that the peer is down. */
   linkTestMs?: number
   /** True if this node has tested its own link with ARP or NDP requests and got no reply. */
   hasLinkTestFailed?: boolean
-  /** The nodes that have reported the peer as down in a broadcast. This node can ask them to confirm the failure. */
+  /** Other nodes that have broadcast that the suspected speaker is down. This node can ask them to confirm the failure. */
   monitors?: readonly MonitoredPeerSpeaker[]
   /**
-   * Another node's report that it cannot reach the peer either. `isConfirmed` is true if that node has already declared the
-   * peer down.
+   * A report from another node (`by`) that also cannot reach the suspected speaker. `isConfirmed` is true if the reporting node
+   * has already declared that speaker down.
    */
   confirmation?: { readonly by: string; readonly cause: NodeFailureCause; readonly isConfirmed: boolean }
 }
 
-/** Why a peer is down on a segment. */
+/** Why another speaker is considered down on a layer 2 network segment. */
 export interface PeerSpeakerFailure {
   readonly cause: NodeFailureCause
   readonly reasons: readonly string[]
@@ -50,7 +50,7 @@ export class MonitoredPeerSpeaker {
   pingedMs = -Infinity
   /** Send time of the newest ping that the peer has acknowledged. */
   ackedMs = -Infinity
-  /** The number of pings since the peer's last ack. Unlike `suspicion.pings`, it is not reset after an outage of this node. */
+  /** The number of heartbeat pings since the peer's last reply. A pause or link outage of this node does not reset the count. */
   unansweredPings = 0
   /** When another node last asked this one to confirm the peer's failure. */
   queriedMs = -Infinity
@@ -66,8 +66,9 @@ export class MonitoredPeerSpeaker {
   nextPortProbeMs = 0
   /** When a TCP probe of the gossip port last showed that the peer's kernel is running, even if its speaker has failed. */
   kernelSeenMs = -Infinity
-  /** How often this node has declared the peer down. It wraps from 255 to 1. `remoteDownCount` counts the reverse. */
+  /** How many times this node has declared the peer down. The counter wraps from 255 to 1. */
   downCount = 0
+  /** How many times the peer has declared this node down, according to the peer's last ack. */
   remoteDownCount = 0
   readonly #roundTripsMs: number[] = []
 

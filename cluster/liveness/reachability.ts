@@ -7,7 +7,7 @@ import type { SegmentLivenessContext } from "./state.ts"
 export interface ArpNdpReachabilityResult {
   /** Maps an address to its owner's name, if the owner answers heartbeats but does not answer ARP or NDP for the address. */
   readonly addresses: ReadonlyMap<Ip, string>
-  /** The checked nodes whose ARP or NDP replies arrive on this segment. */
+  /** The nodes that answer this node's test ARP or NDP requests for their Service addresses on this network segment. */
   readonly responsive: ReadonlySet<string>
 }
 
@@ -17,15 +17,15 @@ const reportAfterMs = 20_000
 const maxUnanswered = 1024
 
 /**
- * Detects switches that drop ARP or NDP for Service addresses. Once a second, each node names one of its addresses in a
- * heartbeat ack, and a peer sends an ARP or NDP request for that address. Failures are reported, but never cause a failover.
+ * Detects switches that drop ARP or NDP for Service addresses. Once a second, each node puts an address that it announces into a
+ * heartbeat reply. The recipient tests that address with an ARP or NDP request. Failures are reported, but cause no failover.
  */
 export class ArpNdpReachabilityChecker {
   readonly #context: SegmentLivenessContext
   readonly #ownership: AddressOwnershipTracker
   #samples: Iterator<Ip, undefined> | undefined
   #nextSampleMs = 0
-  /** The peer whose addresses this node checks, and the numbers of ARP or NDP requests that were sent and left unanswered. */
+  /** The speaker whose Service addresses this node tests by ARP or NDP. `misses` counts the requests since its last reply. */
   #subject: { readonly name: string; sampledMs: number; requests: number; misses: number } | undefined
   readonly #unanswered = new Map<Ip, { readonly sinceMs: number; readonly misses: number }>()
 
@@ -72,8 +72,8 @@ export class ArpNdpReachabilityChecker {
     }
     const subject = this.#subject
     subject.sampledMs = host.nowMs()
-    // Alternate between the address that the peer named in its ack and the oldest address that got no ARP or NDP reply. If the
-    // peer replies for no address at all, check only the address that it named.
+    // Choose the Service address to test by ARP or NDP. Alternate between `sample`, which the peer offered in its heartbeat
+    // reply, and the unanswered address that was tested longest ago. After `minMisses` misses in a row, test only `sample`.
     const [oldest = sample] = this.#unanswered.keys()
     const ip = subject.requests++ % 2 === 0 && subject.misses < minMisses ? oldest : sample
     const { sinceMs = host.nowMs(), misses = 0 } = this.#unanswered.get(ip) ?? {}

@@ -44,7 +44,7 @@ export class SegmentLivenessMonitor {
     this.#reachability = new ArpNdpReachabilityChecker(this.#context, this.#ownership)
   }
 
-  /** When `tick` has to run next, or Infinity. */
+  /** The time at which the next failure detection timer expires and `tick` must be called. Infinity if no timer is running. */
   get dueMs(): number {
     return Math.min(this.#detector.dueMs, this.#ownership.dueMs, this.#conflicts.dueMs)
   }
@@ -73,8 +73,8 @@ export class SegmentLivenessMonitor {
   }
 
   /**
-   * Applies election results. If `removed` is set, `desired.addresses` lists only changed addresses; otherwise it lists all.
-   * `inherited` lists the addresses that the interface answered for before this actor started.
+   * Applies new layer 2 election results. `desired.addresses` lists all addresses or, if `removed` is given, only those that
+   * changed. `inherited` has the addresses that the interface already answered for before failure detection started.
    */
   update(desired: SegmentLivenessConfig, removed?: readonly Ip[], inherited?: ElectionOverrides): void {
     const { self, mac, liveness, conflictPolicy, members, addresses } = desired

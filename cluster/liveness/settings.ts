@@ -11,18 +11,18 @@ export const minHeartbeatAckTimeoutMs = 15
 export const minMissedPingsForFailure = 6
 /** The extra wait before a silent peer is declared down, so that a speaker that pauses for up to 300 ms causes no failover. */
 export const speakerPauseToleranceMs = 310
-/** The additional wait before a silent node that has never been seen on the segment counts as failed. */
+/** The extra wait before an unresponsive node is declared down if no heartbeat from it has ever arrived on this segment. */
 export const peerDiscoveryGraceMs = 600
 /** If a timer fires later than this, this node assumes that its own process was paused. */
 export const processPauseThresholdMs = 100
 /**
- * The longest time for which this node keeps answering for an address that it has lost, by its new role in the election. The
- * `standby` timeout is longer, because the new owner may be a speaker that is still starting.
+ * How long this node may keep answering ARP and NDP for an address after losing its election. The key is `standby` if this node
+ * is still a candidate, else `handing-over`. A standby waits longer, because the winner may be a speaker that is still starting.
  */
 export const addressHandOverTimeoutMs = { standby: 10_000, "handing-over": 2000 } as const
 /**
- * How long a standby node may answer ARP and NDP for a failed speaker without sending gratuitous announcements. Gossip normally
- * confirms the failure sooner. If it does not, the speaker is probably still running and will react to an announcement.
+ * How long a node that takes over from a failed speaker may withhold gratuitous announcements, so that clients stay on the old
+ * node while its kernel still forwards traffic. Gossip normally declares the speaker dead sooner, which also ends the wait.
  */
 export const maxUnannouncedTakeoverMs = 10_000
 /** Time in which gossip normally resolves a disagreement about the election. */

@@ -43,9 +43,12 @@ export interface AddressElectionRank {
   readonly role: "own" | "standby" | "handing-over"
   /** The nodes that rank higher than this node in the election, highest first. The list includes failed nodes. */
   readonly ahead: readonly string[]
-  /** The higher-ranked nodes that would announce the address only on other interfaces, according to their L2Advertisements. */
+  /** The nodes that outrank this node in the election, but whose L2Advertisements limit the address to other interfaces. */
   readonly elsewhere?: readonly string[]
-  /** The nodes that outrank this one if drains and the `sticky` policy are ignored, as a node with stale gossip may do. */
+  /**
+   * Additional nodes that rank above this node in the election of a speaker with outdated information. That speaker may not know
+   * that those nodes are drained, or that this node claims the address under the election policy `sticky`.
+   */
   readonly aheadWithStaleGossip?: readonly string[]
 }
 
@@ -71,8 +74,8 @@ export interface SegmentLivenessEnvironment {
   /** Sends an ARP request or Neighbor Solicitation to `mac`, or to all hosts. Returns `limited` if the rate limit prevents it. */
   resolve(ip: Ip, mac: string | undefined): "sent" | "limited" | "failed"
   /**
-   * Tests this node's link with ARP or NDP requests for `nodeAddress` and recently seen neighbors. Any reply advances
-   * `receivedMs`.
+   * Tests whether this node's own link works, by sending ARP or NDP requests for another node's address and for recently seen
+   * neighbors. If a reply arrives, `receivedMs()` returns a later time.
    */
   testLink(nodeAddress: Ip): void
   /** Returns when the last ARP or NDP packet arrived on the interface. */
@@ -131,7 +134,7 @@ export interface FailureDetectionCounts {
   readonly probesMissed: number
 }
 
-/** The state that the parts of a `SegmentLivenessMonitor` share. */
+/** The state shared by the components that, on one interface, detect failed speakers and decide which addresses to answer for. */
 export interface SegmentLivenessContext {
   readonly host: SegmentLivenessEnvironment
   readonly counts: { -readonly [Name in keyof FailureDetectionCounts]: FailureDetectionCounts[Name] }

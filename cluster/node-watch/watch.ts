@@ -6,27 +6,27 @@ export interface NodeProbeSchedule {
   /** The other nodes in name order, starting after this node. */
   readonly others: readonly string[]
   /**
-   * When each node last answered a probe. A node that has never answered is not reported, because a firewall may drop all
-   * probes.
+   * When each node last answered a liveness probe. A node that has never answered is not reported as unresponsive, because a
+   * firewall may be dropping all probes.
    */
   readonly answeredMs: ReadonlyMap<string, number>
   /** When each unresponsive node stopped answering. A node is listed only after repeated and indirect probes have also failed. */
   readonly silentSinceMs: ReadonlyMap<string, number>
-  /** The end time of the last full round of probes. A full round covers all nodes, but at most `maxProbed`. */
+  /** When this node last finished probing all other nodes for liveness, or a sample of `maxProbed` nodes if there are more. */
   readonly probedAllMs: number
-  /** The nodes that answer layer 2 heartbeats. They are probed rarely. */
+  /** The nodes that answer this speaker's layer 2 heartbeats. They are known to be up, so they get TCP probes less often. */
   readonly responsive: ReadonlySet<string>
 }
 
 /** The plan for the next round of probes that check whether other nodes are alive. */
 export interface NodeProbeRound {
   readonly nodes: readonly string[]
-  /** If true, each node is probed twice, on several ports, and through other speakers. */
+  /** If true, the liveness check tries harder: it retries once, tries several TCP ports, and asks other speakers to ping. */
   readonly isThorough: boolean
   readonly inMs: number
 }
 
-/** The nodes that answered a round of probes, and the timing of that round. */
+/** The result of one round of TCP probes that check whether other nodes are alive: which nodes answered, and the timing. */
 export interface NodeProbeRoundResult {
   readonly probeRound: NodeProbeRound
   readonly answered: ReadonlySet<string>
@@ -42,34 +42,34 @@ export interface UnresponsiveNodeFindings {
   readonly answered: readonly string[]
 }
 
-/** Timeout of one round of probes. */
+/** The timeout of one round of the probes that check whether other nodes are alive. */
 export const nodeProbeTimeoutMs = 250
 /**
  * The number of nodes that each speaker probes routinely. Each node is thus probed by three speakers. If one of them is
  * restarting, the other two can still confirm a failure.
  */
 const watchedNodes = 3
-/** The maximum number of nodes in a round of probes. This sample is enough to recognize a partition. */
+/** The maximum number of nodes that a speaker probes for liveness at a time. This is enough to recognize a network partition. */
 const maxProbed = 32
 /** The delay between routine rounds of probes, for each node in the round. It limits a speaker to four probes per second. */
 const perNodeMs = 250
-/** Probe interval for a node that answers heartbeats. */
+/** The interval between TCP probes of a node whose speaker answers layer 2 heartbeats, which already show that it is alive. */
 const withHeartbeatsEveryMs = 5_000
 const silenceIntervalMs = 1_000
 /**
- * Probe faster just after a node has stopped answering: for `forMs`, rounds are only `pauseMs` apart. An etcd leader election can
- * delay reports to the controller, which trusts a delayed report only if a newer one confirms it.
+ * For `forMs` after a node stops answering, rounds of probes are only `pauseMs` apart, so that the node is soon reported again.
+ * The controller needs that second report if the first one was delayed, for example by an etcd leader election.
  */
 const newSilence = { forMs: 4_000, pauseMs: 100 }
 /** The duration of a node's silence after which probing slows down. Kubernetes has noticed the failure by then. */
 const longSilentMs = 60_000
 const longSilenceIntervalMs = 15_000
-/** The interval of full rounds of probes, which include nodes that have never answered. */
+/** How often this speaker checks whether all other nodes (up to `maxProbed`) are alive, even those that have never answered. */
 const fullRoundIntervalMs = 60_000
-/** If a probe timeout fires more than this late, this process was probably paused, so missing answers are ignored. */
+/** How late a round of node probes may end. Beyond that, this process was probably paused, so missing replies are ignored. */
 const maxLatenessMs = 100
 
-/** The initial probe schedule, before any other node is known. */
+/** The initial schedule of the probes that check whether other nodes are alive. It lists no nodes yet. */
 export const initialNodeProbeSchedule: NodeProbeSchedule = {
   others: [],
   answeredMs: new Map(),
@@ -79,8 +79,8 @@ export const initialNodeProbeSchedule: NodeProbeSchedule = {
 }
 
 /**
- * Sets the nodes to probe. The time of the last answer is kept for all `existingNodes`, including those that are not probed now.
- * Such a node can then be reported if it recovers and fails again before its next probe.
+ * Sets the nodes to probe for liveness. Keeps the time of the last answer of all `existingNodes`, even those that are not probed
+ * now, because a node can be reported as unresponsive only if it is known to have answered before.
  */
 export function setNodesToProbe(
   schedule: NodeProbeSchedule,
@@ -144,8 +144,8 @@ export function planNodeProbeRound(schedule: NodeProbeSchedule, nowMs: number): 
 }
 
 /**
- * Records the results of a round of probes and plans the next round. The caller must report a returned `silence` to the
- * controller.
+ * Records which nodes answered a round of liveness probes, and plans the next round. If the result has `silence`, which lists the
+ * unresponsive nodes, the caller must report it to the controller.
  */
 export function applyNodeProbeResults(
   before: NodeProbeSchedule,
@@ -159,8 +159,8 @@ export function applyNodeProbeResults(
   const probedAllMs = nodes.length >= Math.min(before.others.length, maxProbed) ? nowMs : before.probedAllMs
   const watch = { ...before, answeredMs, probedAllMs }
   if (!isThorough || isLate) {
-    // A routine or delayed round of probes is not reliable enough to report to the controller. If a node has just stopped
-    // answering, start a round with repeated and indirect probes now.
+    // Do not report unresponsive nodes to the controller after a single probe, or if this process may have been paused. If a
+    // node has just stopped answering, probe again now, repeatedly and also through other speakers.
     const hasNewSilence = silent.some((node) => !before.silentSinceMs.has(node))
     return { watch, next: hasNewSilence ? planImmediateRound(watch) : planNodeProbeRound(watch, nowMs) }
   }

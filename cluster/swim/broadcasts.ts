@@ -2,7 +2,7 @@ import { memberlistLimits } from "../../protocols/memberlist/numbers.ts"
 
 /** A message that waits to be gossiped, already encoded. */
 export interface GossipBroadcast {
-  /** A new broadcast replaces a queued one with the same key. */
+  /** The deduplication key. A new gossip message replaces a queued message that has the same key. */
   readonly key: string
   readonly bytes: Uint8Array
   readonly transmits: number
@@ -15,13 +15,13 @@ export interface GossipBroadcast {
 }
 
 const LENGTH_BYTES = 2
-/** The maximum number of broadcasts in a compound message. It has 255 parts, one of which is the main message. */
+/** The maximum number of broadcasts that can be added to a gossip packet. A packet holds 255 messages, including the main one. */
 const MAX_PARTS = memberlistLimits.compoundParts - 1
 
 export interface GossipBroadcastBatch {
   readonly messages: Uint8Array[]
   readonly queue: GossipBroadcast[]
-  /** Broadcasts that have been sent often enough, and have left the queue. */
+  /** The gossip broadcasts that reached the retransmit limit and were removed from the queue. */
   readonly finished: GossipBroadcast[]
 }
 

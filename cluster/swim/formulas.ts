@@ -6,8 +6,8 @@ export interface SuspicionTimeoutRange {
 }
 
 /**
- * Returns the bounds of the suspicion timeout. `nodeCount` includes dead nodes. As in memberlist, the logarithm is
- * truncated to three decimals.
+ * Returns the minimum and maximum time for which gossip suspects a node before declaring it dead. Both grow with the logarithm of
+ * `nodeCount`, which includes dead nodes. As in memberlist, that logarithm is truncated to three decimals.
  */
 export function computeSuspicionTimeoutRange(settings: SwimSettings, nodeCount: number): SuspicionTimeoutRange {
   const scale = Math.floor(Math.max(1, Math.log10(Math.max(1, nodeCount))) * 1000) / 1000
@@ -26,8 +26,8 @@ export function countNeededSuspicionConfirmations(settings: SwimSettings, nodeCo
 }
 
 /**
- * Returns the time until a suspected node is declared dead, which shrinks with each confirmation by another member. The time
- * can be negative.
+ * Returns the time until gossip declares an unresponsive (suspected) node dead. The time shrinks as other nodes confirm that the
+ * node does not respond. It is negative if the deadline has passed.
  */
 export function computeRemainingSuspicionMs(
   confirmations: number,

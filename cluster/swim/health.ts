@@ -1,8 +1,8 @@
 import type { SwimStepContext } from "./step-context.ts"
 
 /**
- * Adjusts this node's health score, as in memberlist's Lifeguard extension. A higher score is worse, and lengthens probe
- * timeouts.
+ * Adjusts this node's rating of its own health. A higher score is worse, and makes this node wait longer for other gossip members
+ * to answer its pings. This follows the Lifeguard extension of hashicorp/memberlist.
  */
 export function adjustSwimHealthScore(context: SwimStepContext, delta: number): void {
   const maxScore = context.draft.settings.awarenessMaxMultiplier - 1

@@ -7,21 +7,27 @@ import type { IncarnationRateLimit, SwimNode, SwimState } from "./state.ts"
 
 /** The highest incarnation that is sent or accepted. memberlist would wrap to 0 and then be ignored. */
 export const maxIncarnation = 0xffff_0000
-/** The highest incarnation number accepted for a node whose previous one is unknown, such as this node after a restart. */
+/**
+ * The highest incarnation number (the version of a node's state in gossip) that is accepted if the node's previous number is
+ * unknown, as this node's is after a restart.
+ */
 const maxInitialIncarnation = 0x8000_0000
-/** The maximum accepted growth of a node's incarnation number per second. At this rate, 2³¹ increments take eight months. */
+/** How much the version of a node's membership record (incarnation) may grow per second. 2³¹ increments take eight months. */
 const perSecond = 100
 const burst = 1000
 /**
- * This node limits its own incarnation number to this much below what other members accept. They therefore still accept the
- * higher number with which this node refutes a suspicion.
+ * This node keeps its incarnation number (the version of its membership record) this far below the limit that other gossip
+ * members accept. It can then still raise the number to refute a report that it has failed.
  */
 const reserve = 500
 
 const computeAvailableSteps = ({ incarnationBudget }: SwimNode, nowMs: number): number =>
   Math.min(burst, incarnationBudget.steps + ((nowMs - incarnationBudget.atMs) / 1000) * perSecond)
 
-/** Deducts an increase of a node's incarnation number from the node's rate limit, and returns the updated limit. */
+/**
+ * A token bucket limits how fast a node's incarnation number (the version of its gossip state) may grow. Returns the bucket after
+ * deducting the increase to `incarnation`.
+ */
 export function deductIncarnationIncrease(
   node: SwimNode | undefined,
   incarnation: number,
@@ -34,8 +40,9 @@ export function deductIncarnationIncrease(
 }
 
 /**
- * Returns the highest incarnation number that this node accepts for the node `name`. `isVerified` is true if this node fetched
- * the number over TCP, either from the node `name` or, for its own number, from a configured peer.
+ * Returns the highest incarnation number (version of a gossip membership entry) that this node accepts for the node `name`.
+ * `isVerified` is true if this node fetched the number over TCP from a trusted source. For another node's number, the trusted
+ * source is that node. For this node's own number, it is any configured peer.
  */
 export function computeMaxIncarnation(
   { name: self }: Pick<SwimState, "name">,

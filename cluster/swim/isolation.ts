@@ -3,9 +3,9 @@ import { getNodeGossipEndpoint, isAliveOrSuspect } from "./state.ts"
 import { sendWithPiggybackedGossip, setSwimTimer, type SwimStepContext } from "./step-context.ts"
 
 /**
- * A node that is cut off from the network suspects all members. In memberlist, it gossips these suspicions when it
- * reconnects, which moves addresses away from healthy nodes. Troupe instead drops the queued suspicions and extends their
- * timeouts.
+ * A node that is cut off from the network suspects that all other gossip members have failed. With MetalLB's gossip library,
+ * memberlist, the node spreads these suspicions when it reconnects, which moves addresses away from healthy nodes. Troupe
+ * discards the unsent suspicions instead, and gives the suspected members more time to show that they are alive.
  */
 
 /** Records inbound traffic, and recovers from isolation if there was none for three probe intervals. */

@@ -32,8 +32,8 @@ import {
 } from "./step-context.ts"
 
 /**
- * Applies alive, suspect and dead messages to the member table. A higher incarnation wins. At the same incarnation,
- * dead overrides suspect, and suspect overrides alive.
+ * Updates the member table from gossip messages that declare a node alive, suspect or dead. Each message carries the node's
+ * incarnation number, a version counter. The higher number wins. In a tie, dead overrides suspect, and suspect overrides alive.
  */
 
 /** Applies an alive message. `isBootstrap` is true if this node generated it. For `isVerified`, see `incarnations.ts`. */
@@ -47,8 +47,8 @@ export function onGossipAliveMessage(
   const isSelf = message.node === draft.name
   if (isSelf && draft.leaving !== "no") return
   const { addr, vsn = new Uint8Array() } = message
-  // Reject a protocol version list (`vsn`) of the wrong length, so that it is never gossiped. A short list crashes memberlist
-  // 0.5.1, and an empty list breaks its later state exchanges.
+  // Never forward a protocol version list (`vsn`) of the wrong length. In memberlist 0.5.1, MetalLB's gossip library, a short
+  // list causes a crash, and an empty list breaks later exchanges of the member list.
   if (vsn.length !== memberlistVersionBytes.length) return rejectGossipMessage(context, "bad-versions", message.node)
   if (addr === undefined || formatGossipNodeAddress(addr) === "")
     return rejectGossipMessage(context, "bad-address", message.node)
@@ -133,14 +133,14 @@ function isPlausible(
     return false
   }
   if (incarnation <= computeMaxIncarnation(draft, node, draft.nodes.get(node), isVerified, nowMs)) return true
-  const detail = `the gossip ${message.kind} message about ${node} has an implausibly high incarnation number (${incarnation})`
+  const detail = `the gossip ${message.kind} message about ${node} has an implausibly high incarnation number (the version of the node's membership record): ${incarnation}`
   context.effects.push({ kind: "refused", reason: "incarnation-too-high", detail, node })
   return false
 }
 
 /**
- * Merges the member list that another node sent in a push/pull. A node listed as dead is only marked as suspect, so that it can
- * refute that. `remote` is set if this node started the exchange.
+ * Merges another node's gossip member list into this node's. A member listed as dead is only marked as suspect, so that it can
+ * still prove that it is alive. `remote` is the other node's endpoint, if this node started the exchange of lists (push/pull).
  */
 export function mergeRemoteMemberList(
   context: SwimStepContext,
@@ -184,11 +184,12 @@ function refute(context: SwimStepContext, self: SwimNode, accusation: number): v
   adjustSwimHealthScore(context, 1)
   storeNode(context, node)
   const { name, addr, port, meta, vsn, incarnation } = node
-  // As in memberlist, key the broadcast by this node's address, so that it does not replace a queued broadcast keyed by its name.
+  // A gossip message replaces a queued one with the same key. Use this node's address as the key, as the Go library memberlist
+  // does, so that a message queued under this node's name is kept.
   broadcast(context, formatGossipNodeAddress(addr), { kind: "alive", node: name, addr, port, meta, vsn, incarnation })
 }
 
-/** Broadcasts an alive message for this node with the next incarnation. */
+/** Tells the gossip members that this node is alive. Increments its incarnation number, so that older messages are superseded. */
 export function broadcastAliveMessage(context: SwimStepContext): void {
   const { draft } = context
   const { port } = draft.advertise
@@ -204,19 +205,19 @@ export function broadcastAliveMessage(context: SwimStepContext): void {
 }
 
 /**
- * Leaves the gossip cluster because the incarnation number has reached its maximum. Rejoins with incarnation 1 after the
- * other members have forgotten this node.
+ * Leaves the gossip cluster because this node's incarnation number (the version counter of its member state) has reached its
+ * maximum. The node rejoins with the counter at 1 after the other members have forgotten it.
  */
 function leaveTemporarily(context: SwimStepContext): void {
   const { draft } = context
   if (draft.leaving !== "no") return
   const { gossipToTheDeadMs, probeIntervalMs } = draft.settings
-  // Add the time for one full round of probes before rejoining, because members forget dead nodes only at the end of a round.
+  // A gossip member forgets dead nodes only after it has pinged all members in turn, so also wait that long before rejoining.
   const awayMs = gossipToTheDeadMs + (draft.nodes.size + 5) * probeIntervalMs
   rejectGossipMessage(
     context,
     "incarnations-used-up",
-    `this node is leaving the gossip cluster for ${Math.round(awayMs / 1000)} s to reset its incarnation number`,
+    `this node is leaving the gossip cluster for ${Math.round(awayMs / 1000)} s to reset its incarnation number (the version of its membership record), which has reached the maximum`,
   )
   draft.leaving = "away"
   onGossipDeadMessage(context, { kind: "dead", node: draft.name, from: draft.name, incarnation: draft.incarnation })
@@ -233,7 +234,10 @@ export function rejoinGossipCluster(context: SwimStepContext): void {
   broadcastAliveMessage(context)
 }
 
-/** Adds a node at a random position in the probe order. It counts as dead until its alive message is applied. */
+/**
+ * Adds a new gossip member at a random position in the order in which members are pinged. The member starts in the state `dead`,
+ * until the caller applies the `alive` message that introduced it.
+ */
 function admit(
   context: SwimStepContext,
   { node: name, meta }: MemberAliveMessage,
@@ -304,7 +308,8 @@ function beginSuspicion(context: SwimStepContext, message: MemberSuspectMessage)
 }
 
 /**
- * Records a confirmation of a suspicion. Returns false if it has no effect, for example from a member that already confirmed it.
+ * Records that another gossip member also suspects a node of having failed, which shortens the wait until the node is declared
+ * dead. Returns false if the message has no effect, for example because its sender was already counted.
  */
 function confirm(context: SwimStepContext, message: MemberSuspectMessage): boolean {
   const { suspicions } = context.draft

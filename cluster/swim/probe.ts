@@ -85,7 +85,7 @@ function probe(context: SwimStepContext, target: SwimNode): void {
   setSwimTimer(context, "probe-deadline", durationMs)
 }
 
-/** Sends indirect pings and a TCP ping after the direct ping has timed out. */
+/** Handles a gossip member that has not answered a UDP ping in time: asks other members to ping it, and also pings it by TCP. */
 export function onDirectPingTimeout(context: SwimStepContext): void {
   const { draft, nowMs } = context
   const { probe } = draft
@@ -126,11 +126,11 @@ export function onSwimProbeDeadline(context: SwimStepContext): void {
     context.effects.push({ kind: "late-success", node: target })
     return endProbe(context, -1)
   }
-  // The timer fired late, so this process was paused. Do not suspect the target.
+  // A timer this late means that this process was paused, so the missing reply is no sign that the probed node has failed.
   if (nowMs - deadlineMs > draft.settings.probeIntervalMs) return endProbe(context, 1)
   onGossipSuspectMessage(context, { kind: "suspect", node: target, incarnation, from: draft.name })
-  // Members that relay a ping send a nack if the target does not answer. If those nacks are missing too, this node's own
-  // network may be at fault, so worsen this node's health score.
+  // Nodes that ping the target for this node send a negative acknowledgment (nack) if it does not answer. If the nacks are
+  // missing too, this node's own network may be at fault, so give later probes more time by worsening its health score.
   endProbe(context, nacksExpected > 0 ? nacksExpected - nacksReceived : 1)
 }
 
@@ -207,7 +207,8 @@ export function onIndirectPing(context: SwimStepContext, request: GossipIndirect
   })
   const to = { address, port: request.port === 0 ? draft.advertise.port : request.port }
   sendWithPiggybackedGossip(context, to, { kind: "ping", node, seqNo, ...getGossipPingSourceFields(context) })
-  // Send the nack (the report that the target has not answered) before the timeout, so that it reaches the requester in time.
+  // The member that requested this ping may want a negative acknowledgment (nack) if the target does not answer. Set the timer
+  // to 80% of the timeout in that case, so that the nack arrives while that member is still waiting.
   setSwimTimer(context, `relay/${seqNo}`, nack ? 0.8 * probeTimeoutMs : probeTimeoutMs)
 }
 
@@ -216,7 +217,7 @@ export function onIndirectPingTimer(context: SwimStepContext, seqNo: number): vo
   const relay = draft.relays.get(seqNo)
   if (!relay) return
   if (!relay.needsNack) return void draft.relays.delete(seqNo)
-  // Tell the requester that the target has not replied yet. If the target's ack arrives later, it is still forwarded.
+  // Tell the member that asked for this indirect ping that the pinged node has not replied yet. A late reply is still forwarded.
   sendWithPiggybackedGossip(context, relay.requester, { kind: "nack", seqNo: relay.requesterSeqNo })
   draft.relays.set(seqNo, { ...relay, needsNack: false })
   setSwimTimer(context, `relay/${seqNo}`, relay.deadlineMs - nowMs)

@@ -2,18 +2,18 @@
 export interface SwimSettings {
   /** The interval between probes. Each probe checks one member. */
   readonly probeIntervalMs: number
-  /** Timeout of the direct ping, after which indirect pings are sent. */
+  /** How long this node waits for a gossip member to answer a ping before it asks other members to ping that member. */
   readonly probeTimeoutMs: number
   /** Number of members that relay an indirect ping. */
   readonly indirectChecks: number
   readonly disableTcpPings: boolean
   /**
-   * The multiplier of the suspicion timeout. A suspicion lasts suspicionMult · max(1, log₁₀ N) · probeInterval for N
-   * nodes, or up to suspicionMaxTimeoutMult times that.
+   * Scales how long gossip waits before it declares an unresponsive (suspected) node dead. For N nodes, the wait is at least
+   * suspicionMult · max(1, log₁₀ N) · probeInterval, and at most suspicionMaxTimeoutMult times that.
    */
   readonly suspicionMult: number
   readonly suspicionMaxTimeoutMult: number
-  /** The health score stays below this value. A probe may take up to (score + 1) probe intervals. */
+  /** The maximum factor by which a node lengthens its gossip probe interval when it appears to be slow or cut off itself. */
   readonly awarenessMaxMultiplier: number
   readonly gossipIntervalMs: number
   readonly gossipNodes: number
@@ -83,7 +83,7 @@ export const swimProfiles: Readonly<Record<SwimProfileName, SwimSettings>> = {
   },
 }
 
-/** Returns a named profile, or the LAN profile with overrides, as MetalLB's configuration file does. */
+/** Returns the gossip settings of a named profile. Partial settings override the `lan` profile, as in MetalLB. */
 export function resolveSwimSettings(profile: SwimProfileName | Partial<SwimSettings>): SwimSettings {
   return typeof profile === "string" ? swimProfiles[profile] : { ...lan, ...profile }
 }

@@ -43,13 +43,13 @@ export interface SwimSuspicion {
   readonly maxMs: number
   readonly dueMs: number
   /**
-   * How many other members must confirm the suspicion for its timeout to shrink to the minimum. With 0, the timeout starts at
-   * the minimum.
+   * A suspected node is declared dead after a timeout, which shrinks as other members confirm the suspicion. This is the number
+   * of confirmations at which the timeout reaches `minMs`. If 0, the timeout is `minMs` from the start.
    */
   readonly k: number
-  /** The member that raised the suspicion, then those that confirmed it. */
+  /** The gossip members that suspect that the node has failed. The member that first suspected the node is listed first. */
   readonly accusers: readonly string[]
-  /** When the suspected node's state last changed, as of the start of the suspicion. A later change cancels the suspicion. */
+  /** When the node became suspected of having failed. If its state has changed since, this timeout does not declare it dead. */
   readonly changedMs: number
 }
 
@@ -63,7 +63,7 @@ interface PendingSwimProbe {
   readonly hasTcpAck: boolean
 }
 
-/** An indirect ping that this node sends for another member. */
+/** A gossip ping that this node sends on behalf of another member, which got no direct reply from the target. */
 export interface RelayedIndirectPing {
   readonly requester: GossipEndpoint
   readonly requesterSeqNo: number
@@ -98,7 +98,7 @@ export interface SwimConfig {
 /** The state of this node's gossip membership protocol (SWIM). */
 export interface SwimState extends SwimConfig {
   readonly nodes: ReadonlyMap<string, SwimNode>
-  /** Member names in probe order. */
+  /** The names of the gossip members, in the order in which this node pings them to detect failures. */
   readonly ring: readonly string[]
   readonly ringIndex: number
   readonly incarnation: number
@@ -106,8 +106,8 @@ export interface SwimState extends SwimConfig {
   /** This node's health score, as in memberlist's Lifeguard extension. 0 is healthy, and higher is worse. */
   readonly score: number
   /**
-   * This node's progress in leaving the gossip cluster. `away` means that it has left temporarily to reset its incarnation
-   * number.
+   * This node's progress in leaving the gossip cluster. `away` means that it has left temporarily, to reset the version number of
+   * its member entry (the incarnation number), which has reached its maximum.
    */
   readonly leaving: "no" | "in-progress" | "done" | "away"
   readonly suspicions: ReadonlyMap<string, SwimSuspicion>
@@ -115,7 +115,7 @@ export interface SwimState extends SwimConfig {
   readonly lastReceivedMs: number
   readonly queue: readonly GossipBroadcast[]
   readonly queued: number
-  /** When queued broadcasts are sent next. */
+  /** The time of the next gossip round, which sends the queued membership updates to a few random members. */
   readonly nextGossipMs: number
   /** True while the gossip timer runs. It stops while the broadcast queue is empty. */
   readonly isGossiping: boolean
@@ -125,12 +125,12 @@ export interface SwimState extends SwimConfig {
   readonly isProbeDue: boolean
   readonly relays: ReadonlyMap<number, RelayedIndirectPing>
   /**
-   * The pending checks of whether a member responds. Maps the sequence number of each check's ping to the ID of its `verify`
-   * request.
+   * The pending pings that were sent on request (a `verify` event) to check whether a gossip member responds. Maps each ping's
+   * sequence number to the request's ID.
    */
   readonly verifications: ReadonlyMap<number, string>
   readonly exchanges: ReadonlyMap<string, GossipStreamPurpose>
-  /** The earliest time at which this node may start another state exchange with a node that was considered dead. */
+  /** The earliest time for the next exchange of member lists with a node that has recovered. These exchanges are rate-limited. */
   readonly nextCatchUpMs: number
   readonly opened: number
   readonly peers: readonly GossipEndpoint[]
@@ -144,16 +144,16 @@ export type SwimEvent =
   | { readonly kind: "packet"; readonly messages: readonly GossipUdpMessage[]; readonly from: GossipEndpoint }
   /** Another node has sent a request on a gossip TCP connection. */
   | { readonly kind: "request"; readonly exchange: string; readonly message: GossipTcpMessage }
-  /** The reply on a TCP connection that this node opened with an `open` effect. */
+  /** Another node has replied on a gossip TCP connection that this node opened. */
   | { readonly kind: "reply"; readonly exchange: string; readonly message: GossipTcpMessage }
   | { readonly kind: "no-reply"; readonly exchange: string; readonly reason: string }
   | { readonly kind: "timer"; readonly timer: string }
   | { readonly kind: "peers"; readonly peers: readonly GossipEndpoint[] }
-  /** Replaces this node's metadata. */
+  /** Replaces the metadata that this node publishes to the other gossip members. */
   | { readonly kind: "meta"; readonly meta: Uint8Array }
   /** Starts a push/pull (full state exchange) with the node. */
   | { readonly kind: "sync"; readonly node: string }
-  /** Asks the state machine to check whether the node responds. It answers with a `verified` effect that has the same `id`. */
+  /** Requests a check of whether `node` answers gossip pings. The result is a `verified` effect with the same `id`. */
   | {
       readonly kind: "verify"
       readonly id: string
@@ -175,9 +175,9 @@ export type GossipRejectionReason =
   | "relays-full"
   | "incompatible-versions"
   | "unexpected-message"
-  /** The incarnation is higher than the node can have reached. See `incarnations.ts`. */
+  /** A gossip message has an implausibly high version (incarnation number) of a node's membership record. It may be forged. */
   | "incarnation-too-high"
-  /** This node's incarnation number has reached its maximum. The node has to leave, and rejoin with incarnation 1. */
+  /** The version counter (incarnation) of this node's gossip state is at its maximum. The node leaves and rejoins to reset it. */
   | "incarnations-used-up"
 
 /** An action that the gossip state machine (SWIM) requests, such as sending a packet. */
@@ -198,7 +198,7 @@ export type SwimEffect =
   | { readonly kind: "member-event"; readonly event: "join" | "leave" | "update" | "conflict"; readonly node: SwimNode }
   /** The member list has changed. */
   | { readonly kind: "members-changed" }
-  /** A round of join attempts has ended. It tried every expected peer that was not a member. */
+  /** This node has finished one attempt to contact each expected peer that was not yet in its gossip member list. */
   | {
       readonly kind: "join-ended"
       readonly expected: number
@@ -211,7 +211,7 @@ export type SwimEffect =
       readonly detail: string
       readonly node?: string
     }
-  /** The node answered a probe over TCP, but not over UDP. */
+  /** The node answered a gossip ping over TCP, but not over UDP. */
   | { readonly kind: "late-success"; readonly node: string }
   | { readonly kind: "verified"; readonly id: string; readonly outcome: "alive" | "silent" | "unknown" }
   /** The leave message was sent. `isComplete` is false if the timeout expired before its last retransmission. */
@@ -283,10 +283,10 @@ export const getNodeGossipEndpoint = (node: Pick<SwimNode, "addr" | "port">): Go
   address: formatGossipNodeAddress(node.addr),
   port: node.port,
 })
-/** Returns true if the node is alive or suspect. */
+/** Returns true if gossip lists the node as alive, or suspects a failure but has not declared the node dead yet. */
 export const isAliveOrSuspect = (node: SwimNode): boolean => node.state === "alive" || node.state === "suspect"
 
-/** A token bucket that limits how fast a node's incarnation may rise. */
+/** A token bucket that limits how fast a node's incarnation number (the version of its membership record) may rise. */
 export interface IncarnationRateLimit {
   readonly steps: number
   readonly atMs: number

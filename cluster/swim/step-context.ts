@@ -145,7 +145,7 @@ export const swimNodeStatesByCode = ["alive", "suspect", "dead", "left"] as cons
 export const listPushPullMemberEntries = (context: SwimStepContext): PushPullMemberEntry[] =>
   [...context.draft.nodes.values()].map(toPushPullNode)
 
-/** Caches each node's push/pull entry, so that an unchanged member list can be recognized by object identity. */
+/** Caches each node's entry in the member list that gossip peers exchange, so that an unchanged node yields the same object. */
 const entries = new WeakMap<SwimNode, PushPullMemberEntry>()
 function toPushPullNode(node: SwimNode): PushPullMemberEntry {
   const { name, addr, port, meta, vsn, incarnation, state } = node

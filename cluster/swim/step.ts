@@ -108,8 +108,8 @@ export function step(
 /** Exchanges member lists (push/pull) with each node that was considered dead and is now alive again. */
 function syncWithReturnedNodes(before: SwimState, context: SwimStepContext): void {
   for (const effect of context.effects) {
-    // The node's incarnation number was rejected as implausibly high. Ask that node directly, because such a number is trusted
-    // only if it comes from the node itself.
+    // A gossip message about a node was rejected because its version (incarnation number) was implausibly high. Ask that node
+    // directly, because such a number is trusted only if it comes from the node itself.
     if (effect.kind === "refused" && effect.reason === "incarnation-too-high")
       requestPushPullWithRevivedNode(context, effect.node ?? "")
     if (effect.kind !== "member-event" || effect.event !== "join") continue

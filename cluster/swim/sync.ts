@@ -177,7 +177,7 @@ const ROUND_MS = 60_000
 
 export function joinMissingGossipPeers(context: SwimStepContext): void {
   const { draft } = context
-  // This node has left temporarily to reset its incarnation number. Try to join again later.
+  // This node has left the gossip cluster temporarily to reset the version of its state (incarnation number). Join later.
   if (draft.leaving === "away") return setSwimTimer(context, "join", ROUND_MS)
   if (draft.leaving !== "no" || draft.round) return
   const waiting = listMissingPeers(context)
@@ -202,7 +202,7 @@ function advanceRound(context: SwimStepContext, round: GossipJoinRound): void {
     if (!peer) break
     waiting = rest
     if (!stillMissing.has(toEndpointKey(peer))) {
-      // No join is needed: the peer has become a member in the meantime, or is no longer expected.
+      // Count the peer as joined without contacting it. It has become a gossip member, or is no longer among the peers to join.
       joined++
       continue
     }
@@ -220,7 +220,7 @@ function advanceRound(context: SwimStepContext, round: GossipJoinRound): void {
   setSwimTimer(context, "join", delayMs)
 }
 
-/** Returns the expected peers that are not members. */
+/** Returns the addresses of the nodes that should be in the gossip cluster, but have not joined, have left or are dead. */
 function listMissingPeers(context: SwimStepContext): GossipEndpoint[] {
   const { nodes, peers, advertise } = context.draft
   const taken = new Set(

@@ -12,7 +12,7 @@ import {
 
 type Target = Pick<SwimNode, "addr" | "port">
 
-/** Extra time for an on-demand ping. Node.js runs timers before it reads sockets, so an ack may have arrived but be unread. */
+/** The last part of a gossip ping's timeout, reserved for reading a received ack. Node.js runs timers before it reads sockets. */
 const readMs = 5
 
 /**

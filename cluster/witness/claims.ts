@@ -1,8 +1,8 @@
 import type { SplitBrainWitnessResponse, SplitBrainWitnessClaim } from "./messages.ts"
 
 /**
- * The duration after which two overlapping claims count as a split brain. Claims overlap briefly during a hand-over or
- * after a node failure.
+ * How long two nodes must both claim to announce the same address before this counts as a split brain. A brief overlap is normal
+ * when an address moves to another node, or after a node failure.
  */
 const splitAfterMs = 3000
 
@@ -23,8 +23,8 @@ const computeOverlapMs = (a: SplitBrainWitnessClaim, b: SplitBrainWitnessClaim):
   Math.min(a.renewedMs, b.renewedMs) - Math.max(a.sinceMs, b.sinceMs)
 
 /**
- * Returns true if claim `a` to an address wins over claim `b`. The higher epoch wins. Epochs can be equal after the witness
- * store has lost its data; the lower node name then wins.
+ * Compares two nodes' claims to announce the same address, and returns true if `a` wins. The claim with the higher sequence
+ * number (`epoch`) wins. The numbers can be equal if the store of claims has lost its data; the lower node name then wins.
  */
 export const winsOverAddressClaim = (
   a: Pick<SplitBrainWitnessClaim, "epoch" | "node">,

@@ -7,7 +7,7 @@ import type { ActorRef } from "../../supervision/reference.ts"
 export interface SplitBrainWitnessStore {
   /** The store's address for display, without the password. */
   readonly displayUrl: string
-  /** Returns one response per request, in order. Rejects if the store fails. */
+  /** Sends the requests to the store that detects split brains. Returns one response each, in order. Rejects on failure. */
   exchange(
     by: SplitBrainWitnessNodeIdentity,
     requests: readonly SplitBrainWitnessRequest[],
@@ -25,12 +25,12 @@ export interface SplitBrainWitnessNodeIdentity {
   readonly ttlMs: number
 }
 
-/** A request to the split-brain witness to claim, watch or release one address. */
+/** A request to the external store that detects split brains. It records, reads or removes nodes' claims to one address. */
 export interface SplitBrainWitnessRequest {
   readonly ip: string
   /**
-   * The operation on the address. `claim` records that this node announces the address; `epoch` is the generation number of
-   * this node's previous claim. `watch` only reads the claims of other nodes.
+   * `claim` records in the external store that this node announces the address, and `release` deletes that record. `watch` only
+   * reads other nodes' records. `epoch` is the sequence number that the store gave this node's existing record, if any.
    */
   readonly operation:
     | { readonly kind: "claim"; readonly epoch?: number }
@@ -38,15 +38,15 @@ export interface SplitBrainWitnessRequest {
     | { readonly kind: "release" }
 }
 
-/** The split-brain witness's response to a request: the nodes that now claim the address. */
+/** The nodes that now claim an address, as returned by the external store that detects split brains (the witness). */
 export interface SplitBrainWitnessResponse {
-  /** This node's claim to the address. Set only if the request was a `claim`. */
+  /** The witness's record that this node announces the address. Set only in the response to a `claim` request. */
   readonly own?: SplitBrainWitnessClaim
   /** The unexpired claims of other nodes to the address. The witness store limits their number. */
   readonly others: readonly SplitBrainWitnessClaim[]
 }
 
-/** A node's claim to an address. Times are in milliseconds on the store's clock. */
+/** A record in the split-brain witness that a node announces an address. Times are in milliseconds on the witness's clock. */
 export interface SplitBrainWitnessClaim {
   readonly node: string
   readonly macs: readonly string[]
@@ -55,16 +55,16 @@ export interface SplitBrainWitnessClaim {
   readonly renewedMs: number
 }
 
-/** Messages to the witness actor. */
+/** Messages to the actor that detects split brains by recording this node's announced addresses in an external store. */
 export type SplitBrainWitnessCommand =
-  /** Sets the addresses to `claim`, which this node announces, and those to `watch`, which it gave up after a conflict. */
+  /** `claim` lists the addresses that this node announces. `watch` lists those that it gave up after a split brain. */
   | {
       readonly kind: "announced"
       readonly macs: readonly string[]
       readonly claim: readonly string[]
       readonly watch: readonly string[]
     }
-  /** Subscribes to reports. Replaces the previous subscriber. */
+  /** Subscribes an actor to status reports about the split-brain witness store. The actor replaces any previous subscriber. */
   | { readonly kind: "subscribe"; readonly subscriber: ActorRef<SplitBrainWitnessReport> }
 
 /**
@@ -74,20 +74,21 @@ export type SplitBrainWitnessCommand =
 export interface SplitBrainWitnessReport {
   readonly kind: "witness-report"
   readonly displayUrl: string
-  /** Whether the witness store is reachable. Undefined until the first request has completed. */
+  /** Whether the external store that detects split brains is reachable. Undefined until the first request has completed. */
   readonly up: boolean | undefined
-  /** The number of addresses that this node claims in the split-brain witness. */
+  /** The number of addresses that this node records as its own in the external store that detects split brain. */
   readonly claims: number
   /** The number of announced addresses that are not recorded in the witness store, because they exceed the limit per node. */
   readonly unclaimed: number
   /**
-   * The lasting conflicts in the split-brain witness. In each, another node claims an address that this node claims or watches.
+   * The lasting conflicts that the split-brain witness shows. In each, another node claims an address that this node announces,
+   * or gave up after an earlier conflict.
    */
   readonly conflicts: readonly SplitBrainWitnessConflict[]
   readonly counts: SplitBrainWitnessCounts
 }
 
-/** Another node's claim to an address that this node claims or watches. */
+/** A witness record showing that another node claims an address that this node announces, or gave up after a conflict. */
 export interface SplitBrainWitnessConflict {
   readonly ip: string
   readonly node: string
@@ -98,7 +99,7 @@ export interface SplitBrainWitnessConflict {
 }
 
 export interface SplitBrainWitnessCounts {
-  /** The number of failed requests to the split-brain witness. */
+  /** The number of failed requests to the external store that detects split brains (the witness). */
   readonly failures: number
   /** The number of detected split brains. */
   readonly splits: number

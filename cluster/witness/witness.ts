@@ -18,11 +18,11 @@ export interface SplitBrainWitnessConfig {
   readonly store: SplitBrainWitnessStore
 }
 
-/** How often this node renews its address claims in the split-brain witness. */
+/** How often this node renews the records of its announced addresses in the external store that detects split brain. */
 const renewEveryMs = 1000
-/** How long this node's claim to an address stays in the split-brain witness if it is not renewed. */
+/** How long the external store that detects split brains keeps this node's claim to an address without a renewal. */
 const ttlMs = 5000
-/** The timeout of a request to the witness store. A later response is ignored. */
+/** The timeout of a request to the external store that detects split brains. A response after the timeout is ignored. */
 const exchangeTimeoutMs = 2000
 /** The longest delay before a retry. The delay doubles with each consecutive failure. */
 const maxBackoffMs = 15_000
@@ -95,7 +95,10 @@ export const splitBrainWitnessActor: Actor<SplitBrainWitnessConfig, WitnessState
   },
 }
 
-/** Queues the release of claimed addresses that are no longer announced, and cancels it for those that are announced again. */
+/**
+ * Updates the queue of claims to release at the split-brain witness. Adds the addresses that this node no longer announces, and
+ * removes those that it announces again.
+ */
 function release(state: WitnessState): WitnessState {
   const { epochs, announced } = state
   const claimed = new Set(announced.claim)
@@ -121,7 +124,7 @@ function buildRequests({ announced, epochs, released }: WitnessState): readonly 
   ]
 }
 
-/** Sends this node's claims to the witness store. Postpones that while another request is pending, or during a back-off. */
+/** Records this node's addresses in the external store. The request is postponed while another is pending or after a failure. */
 function exchange(state: WitnessState, context: Self): WitnessState {
   if (state.inFlight !== undefined || state.failuresInARow > 0) return { ...state, isDirty: true }
   return startExchange(state, context)
@@ -158,7 +161,7 @@ function onResponses(state: WitnessState, answers: readonly SplitBrainWitnessRes
     const answer = answers[i]
     if (answer === undefined) continue
     const { own } = answer
-    // The announced addresses may have changed while the request was pending. The next request sends those changes.
+    // This node may have started or stopped announcing the address since the request. The next request tells the witness store.
     if (operation.kind === "release") released.delete(ip)
     if (operation.kind === "claim" && own !== undefined) {
       if (claimed.has(ip)) epochs.set(ip, own.epoch)
@@ -170,7 +173,10 @@ function onResponses(state: WitnessState, answers: readonly SplitBrainWitnessRes
     conflicts.push(omitUndefined({ ip, node, macs, epoch, ownEpoch: own?.epoch }))
   }
   if (state.up === false)
-    context.log.info("the split-brain witness is reachable again", { op: "witness", witness: config.store.displayUrl })
+    context.log.info("the store that acts as the split-brain witness is reachable again", {
+      op: "witness",
+      witness: config.store.displayUrl,
+    })
   const fresh = conflicts.filter(({ ip, ownEpoch }) => ownEpoch !== undefined && !isKnown(state.conflicts, ip))
   for (const { ip, node, macs, epoch, ownEpoch } of fresh) {
     context.log.error("split brain: the witness reports that another node announces an address of this node", {
@@ -205,7 +211,7 @@ function onFailure(state: WitnessState, reason: string, context: Self): WitnessS
   context.timers.set("due", pauseMs * jitter, { kind: "due" })
   if (state.up !== false) {
     const fields = { op: "witness", witness: config.store.displayUrl, error: reason }
-    context.log.warn("the split-brain witness is unreachable, so this node announces its addresses without it", fields)
+    context.log.warn("the split-brain witness is unreachable, but this node keeps announcing its addresses", fields)
   }
   const isExpired = failuresInARow * renewEveryMs >= ttlMs
   const counts = { ...state.counts, failures: state.counts.failures + 1 }

@@ -132,7 +132,7 @@ function exportLivenessMetrics(exporter: MetricsExporter, { counts, taken, yield
     [
       "troupe_layer2_pauses_total",
       counts.pauses,
-      "Times that the layer 2 thread stalled and then restarted its failure detection of other speakers",
+      "Times that the layer 2 thread stalled, so that the heartbeat timeouts for other speakers were restarted",
     ],
     ["troupe_layer2_probes_sent_total", counts.probesSent, "Heartbeat pings sent to other speakers"],
     [
@@ -150,7 +150,7 @@ function exportLivenessMetrics(exporter: MetricsExporter, { counts, taken, yield
   )
   exporter.gauge(
     "troupe_layer2_yielded_addresses",
-    "Addresses that this node is elected for, but leaves to another speaker that announces them",
+    "Addresses that this node is elected to announce but does not, because another speaker announces them",
     [],
     toUnlabeledMetricSample(yielded.length),
   )

@@ -8,7 +8,7 @@ export interface WorkQueueMetrics {
   readonly counts: WorkQueueCounts
   /** The number of queue items that can be processed concurrently. */
   readonly workers: number
-  /** True if the work is done at once, without a queue. It then appears only in the reconcile metrics. */
+  /** True for a reconciler that has no work queue. Its reconcile metrics are exported, but no work queue metrics. */
   readonly isUnqueued?: boolean
 }
 

@@ -21,7 +21,7 @@ export interface AddressReservation {
   readonly probe?: AddressConflictProbeResult
 }
 
-/** The reasons to avoid addresses of one pool in new assignments, by address. */
+/** Maps addresses of one pool to the reasons not to assign them to a Service, such as an address conflict. */
 export type ReservationsByAddress = ReadonlyMap<Ip, AddressReservation>
 
 /** An unassigned address of a pool, with any reasons to prefer another address, such as being retained for another Service. */

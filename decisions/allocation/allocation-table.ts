@@ -52,7 +52,7 @@ export function handlePoolAllocationRequest(
     : allocator.take(request.terms, request.families, request.keep, request)
 }
 
-/** Returns the Service's addresses in all pools, after the requested pool has assigned `addresses` to it. */
+/** Returns a Service's new assignment: the `addresses` that `pool` has just assigned, plus those that it keeps in `otherPool`. */
 export function mergeAddressesAssignedByPool(
   before: MultiPoolAddressAssignment | undefined,
   { pool, terms, otherPool }: PoolAllocationRequest,

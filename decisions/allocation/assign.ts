@@ -72,9 +72,9 @@ export const listFallbackAddressChoices = (
   refusal.kind === "pool-exhausted" && refusal.fallback !== undefined ? [refusal.fallback] : []
 
 /**
- * Assigns reserved addresses (retained for a Service or used elsewhere) when no free address is left. `offers` lists the choices,
- * each with one address per IP family. The choice whose worst address ranks best is used. The Service also keeps the addresses in
- * `keep`. Returns undefined if `offers` is empty.
+ * Assigns reserved addresses (retained for a Service or used elsewhere) when no free address is left. Each offer has one address
+ * per IP family. Offers are ranked by their least suitable address (see `compareAddressCandidates`), and the best offer is
+ * assigned. The Service also keeps the addresses in `keep`. Returns undefined if `offers` is empty.
  */
 export function* assignReservedAddresses(
   context: AllocationContext,

@@ -149,8 +149,8 @@ function* chooseFromAnyPool(context: AllocationContext, options: FamilyOptions):
   for (const tier of [pinned, open])
     for (const families of options)
       for (const { name: pool } of tier) {
-        // Skip a pool that needs a reserved address to provide both IP families. Taking its one free address would not help,
-        // because `addFamily` would then add the reserved address anyway.
+        // Skip a pool that can provide both IP families only with an address that is retained or used elsewhere. Taking a free
+        // address of one family would not avoid that address, because `addFamily` would add it for the other family.
         if (!acceptable.includes(families) || offers.has(pool)) continue
         const response = yield { kind: "take", pool, terms, families, keep: [] }
         if (response.ok)
@@ -159,7 +159,7 @@ function* chooseFromAnyPool(context: AllocationContext, options: FamilyOptions):
         const [addresses] = listFallbackAddressChoices(response.error)
         if (addresses === undefined) continue
         offers.set(pool, { addresses, families })
-        // For a PreferDualStack Service, getting both IP families matters more than another Service's retained address.
+        // Prefer taking an address that is retained for another Service to giving a PreferDualStack Service only one IP family.
         if (addresses.every(({ knownUse }) => knownUse === undefined))
           acceptable = options.slice(0, options.indexOf(families) + 1)
       }

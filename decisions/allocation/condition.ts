@@ -27,7 +27,7 @@ const ruleText: Readonly<Record<Rule, string>> = {
   RequestedPool: assignmentMethodDescriptions["requested-pool"],
   PinnedPool: assignmentMethodDescriptions.pinned,
   AutomaticPool: assignmentMethodDescriptions.automatic,
-  KeptAddress: "kept from an earlier assignment",
+  KeptAddress: "the Service keeps its previously assigned address",
 }
 
 /**

@@ -67,7 +67,7 @@ export function addNormalEvent(context: AllocationContext, reason: string, messa
   context.events.push({ type: "Normal", reason, message })
 }
 
-/** Adds a reason for each of these addresses that is also in use elsewhere. */
+/** Notes in the allocation's explanation each of these addresses that has another known use, such as a node's address. */
 export function recordAddressesUsedElsewhere({ hints, reasons }: AllocationContext, addresses: readonly Ip[]): void {
   for (const address of addresses) {
     const use = hints.knownUses?.get(address)

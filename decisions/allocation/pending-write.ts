@@ -11,9 +11,9 @@ export interface PendingStatusWrite {
   readonly desired: DesiredServiceStatus
   /** True once the API server has accepted the write. */
   readonly isWritten: boolean
-  /** The Service's resource versions that are known to be older than this write. */
+  /** The `resourceVersion` values that the Service is known to have had before this status write. */
   readonly basedOn: readonly string[]
-  /** Outdated values of `status.loadBalancer.ingress` that the watch may still deliver, including those of earlier writes. */
+  /** The IP lists that `status.loadBalancer.ingress` may have had before this write. The Service watch may still deliver them. */
   readonly baseIngresses: readonly (readonly string[])[]
 }
 
@@ -22,8 +22,8 @@ export const getIngressIps = ({ ingress }: ServiceFacts): readonly string[] =>
   ingress.map(({ ip }) => ip).filter((ip) => ip !== "")
 
 /**
- * Returns true if the watched Service (`facts`) does not show the controller's status write yet. Once the write has succeeded,
- * the resource version decides. Until then, a new version may stem from an unrelated change, so the addresses are compared too.
+ * Returns true if the cached Service (`facts`) does not include the controller's status write yet. Compares resource versions.
+ * Until the API server accepts the write, also compares addresses, because an unrelated change can create a new version.
  */
 export function isStatusWritePending(pendingWrite: PendingStatusWrite, facts: ServiceFacts): boolean {
   if (pendingWrite.uid !== facts.uid) return false

@@ -47,8 +47,8 @@ export interface PoolAssignOptions {
   /** If true, the pool returns the result without changing anything. */
   readonly dryRun?: boolean
   /**
-   * If set, the pool refuses addresses that it excludes, or for which a probe found a conflict. With `requireProbe`, it also
-   * refuses addresses that have not been probed yet. The addresses in `except` are not checked.
+   * If set, the pool refuses addresses in its excluded ranges, and those that an ARP or NDP probe found in use by another host.
+   * With `requireProbe`, the pool also refuses addresses that have not been probed yet. Addresses in `except` are not checked.
    */
   readonly checkNew?: { readonly except: readonly Ip[]; readonly requireProbe: boolean }
 }
@@ -114,7 +114,8 @@ export class PoolAllocator {
 
   /**
    * Assigns the lowest free address of each IP family, searching the pool's ranges in order. The Service also keeps the addresses
-   * in `keep`. If only reserved addresses are left, the request is refused, and the refusal lists the best of them in `fallback`.
+   * in `keep`. If all unassigned addresses are reserved (retained for a Service or used elsewhere), returns an error whose
+   * `fallback` lists the most suitable reserved addresses.
    */
   take(
     terms: AddressSharingConstraints,

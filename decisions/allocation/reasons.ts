@@ -33,7 +33,7 @@ export type AddressAllocationError =
       readonly pool: string
       readonly wanted: readonly IpFamily[]
       readonly free: readonly IpFamily[]
-      /** The reserved addresses, one for each wanted IP family, that the pool could assign as a last resort. */
+      /** Last-resort addresses, one per wanted IP family. The pool avoids them, for example because they are used elsewhere. */
       readonly fallback?: readonly AllocationCandidateAddress[]
     }
   | { readonly kind: "address-excluded"; readonly address: Ip; readonly pool: string }
@@ -113,7 +113,7 @@ export const assignmentMethodDescriptions: Readonly<Record<AddressAssignmentMeth
   "requested-pool": "the Service requests this pool",
   pinned: "the pool's serviceAllocation selects this Service",
   automatic: "assigned automatically",
-  "added-family": "added as the second IP family",
+  "added-family": "the Service prefers dual-stack and had only one IP family",
 }
 
 /** The spelling of each family in messages, as in MetalLB. */
@@ -252,7 +252,7 @@ function describeRestoreFailure(cause: string | AddressAllocationError): string 
  */
 export const describeAddressReuseAndConflicts = (reasons: readonly AllocationReason[]): readonly string[] =>
   reasons.flatMap((reason) => {
-    if (reason.kind === "assigned" && reason.method === "retained") return "restored from an earlier assignment"
+    if (reason.kind === "assigned" && reason.method === "retained") return "the Service's previous address was restored"
     return ["not-restored", "address-in-use", "retention-overridden", "not-probed"].includes(reason.kind)
       ? describeAllocationReason(reason)
       : []

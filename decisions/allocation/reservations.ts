@@ -16,7 +16,7 @@ type Pools = ReadonlyMap<string, Pool>
 export interface RetentionAndConflictInputs {
   /** Addresses that a Service of this namespace and name had, in order of preference. */
   readonly retained?: readonly Ip[]
-  /** The Service's previous, requested or current addresses that are also used elsewhere, for example by a node. */
+  /** The addresses that the Service had, has or requests, but that something else uses, such as a node. */
   readonly knownUses?: AddressesInUse
   /**
    * Controls the ARP or NDP probe that checks a new address for conflicts. With `required`, the probe must run first if the pool
@@ -40,7 +40,10 @@ export class AddressReservationTracker {
     this.retention = new AddressRetentionTable(retentionMs, (address) => this.#changed.add(address))
   }
 
-  /** Records which addresses `source` uses or makes unusable. `source` is a Service's `namespace/name`, or `configuration`. */
+  /**
+   * Records addresses that are in use although no pool assigned them, replacing the earlier ones from `source`. `source` is a
+   * Service's `namespace/name`, or `configuration` for addresses such as those of nodes and BGP peers.
+   */
   setKnownUses(source: string, uses: AddressesInUse | undefined): void {
     const previous = this.#usesBySource.get(source)
     if (isDeepStrictEqual(previous, uses)) return
@@ -58,7 +61,7 @@ export class AddressReservationTracker {
     }
   }
 
-  /** Forgets the addresses recorded by `setKnownUses` for every Service that is not in `services`. */
+  /** For each Service that is not in `services`, forgets which IP addresses the Service uses or makes unusable. */
   pruneKnownUses(services: ReadonlySet<ServiceKey>): void {
     for (const source of this.#usesBySource.keys())
       if (source !== "configuration" && !services.has(source)) this.setKnownUses(source, undefined)

@@ -75,8 +75,9 @@ export class AddressRetentionTable {
   }
 
   /**
-   * Applies another controller's changes to the saved records, which are the differences between `base` and `stored`. Services
-   * that currently hold addresses are skipped. Each merged record counts as released until `update` is called for it.
+   * Merges in the changes that another controller made to the saved records of each Service's addresses. `base` is the earlier
+   * saved version, and `stored` is the current one. Services that currently hold addresses are skipped. The addresses in a merged
+   * record count as released until `update` is called for their Service.
    */
   merge(base: AddressRetentionRecords, stored: AddressRetentionRecords, nowMs: number): void {
     for (const key of new Set([...base.keys(), ...stored.keys()])) {

@@ -42,7 +42,7 @@ export interface Layer2ElectionContext {
   readonly local: LocalEndpointCounts | undefined
   /** The election's preference for nodes with a ready local endpoint. Empty while any MetalLB speaker is running. */
   readonly preferred: Pick<ElectionRankingCriteria, "local">
-  /** The node whose own IP address is in `ips`. Only it can be elected. Undefined while any MetalLB speaker is running. */
+  /** The node whose own IP is also a Service address. No other node can be elected. Undefined while any MetalLB speaker runs. */
   readonly owner: string | undefined
   readonly policies: ActiveElectionPolicies | undefined
   readonly view: ClusterView
@@ -210,9 +210,9 @@ export function describeElectionExclusion(reason: ElectionExclusionReason): stri
     case "address-of-other-node":
       return "the Service's address is another node's own IP address"
     case "link-down":
-      return "its link to the network of the Service's address is down"
+      return "the node's link to the network of the Service's address is down"
     case "drain-unsupported":
-      return "its speaker does not support drains and still elects the drained node"
+      return "the node's speaker does not support drains, so it still expects the drained node to announce"
     case "network-unavailable":
     case "exclude-label":
     case "out-of-service":

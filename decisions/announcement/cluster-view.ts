@@ -10,13 +10,13 @@ export interface ClusterView {
   readonly snapshot: ConfigurationSnapshot
   readonly nodes: ReadonlyMap<string, NodeFacts>
   /**
-   * The nodes whose speaker is alive or suspect. `off`: gossip is off, and every Node counts. `unknown`: gossip has not
-   * reported yet, so no election is held.
+   * The nodes whose speaker is alive according to gossip, even if it is suspected to have failed. `off` means that gossip is
+   * disabled, so every Node counts as alive. `unknown` means that gossip has not listed its members yet, so no election is held.
    */
   readonly speakers: ReadonlySet<string> | "off" | "unknown"
   /** Nodes that have a gossip member or a speaker Pod, alive or not. If absent, any Node may have a speaker. */
   readonly speakerNodes?: ReadonlySet<string>
-  /** True if a live gossip member is a MetalLB speaker. Only MetalLB's election rules apply then. */
+  /** True if at least one running speaker is MetalLB's, not Troupe's. Layer 2 elections then use only MetalLB's rules. */
   readonly mixedRing?: boolean
   /** By node, the links that its speaker reports as down. Absent if there are none, or while any MetalLB speaker is running. */
   readonly downLinks?: ReadonlyMap<string, DownInterfacesAndSubnets>
@@ -30,7 +30,7 @@ export interface ClusterView {
   readonly ignoreExcludeLoadBalancer: boolean
   /** The nodes drained by `troupe drain`. Absent if there are none. */
   readonly drained?: ReadonlySet<string>
-  /** Live speakers that ignore drains, as MetalLB's do. Absent if there are none, or if no node is drained. */
+  /** Nodes whose running speaker does not support node drains, such as MetalLB's. Absent if none, or if no node is drained. */
   readonly withoutDrainSupport?: ReadonlySet<string>
   /** True while this speaker shuts down. */
   readonly leaving?: boolean

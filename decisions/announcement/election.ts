@@ -19,10 +19,10 @@ export interface RankedElectionCandidate {
   readonly digest: string
 }
 
-/** Troupe's additional criteria for ranking nodes in an election. They are compared before MetalLB's score and hash. */
+/** Troupe's own criteria for ranking nodes in a layer 2 election. They outweigh MetalLB's preference score and hash. */
 export interface ElectionRankingCriteria {
   readonly local?: LocalEndpointCounts
-  /** The sequence number (epoch) of each node's claim to the address under the election policy `sticky`. */
+  /** By node, the sequence number of its claim to announce the address. The election policy `sticky` prefers the newest claim. */
   readonly claims?: ReadonlyMap<string, number>
   readonly spread?: readonly string[]
 }

@@ -26,14 +26,17 @@ export interface FailoverRank {
   readonly ahead: readonly string[]
   /** Set if this node ranks too low to be a standby (see `maxLiveSpeakersAheadOfStandby`). `ahead` is then incomplete. */
   readonly isDistant?: true
-  /** The interfaces on which each node in `ahead` announces. Nodes that use all interfaces are omitted. Absent if empty. */
+  /** The interfaces on which each higher-ranked node announces the Service, unless it uses all of them. Absent if empty. */
   readonly interfacesOf?: Readonly<Record<string, readonly string[]>>
   /**
-   * Additional nodes that outrank this node in the view of a speaker with outdated gossip. Such a speaker may have missed their
-   * drain, or this node's claim under the election policy `sticky`. Absent if there are none.
+   * Additional nodes, if any, that rank above this node in the election of a speaker with outdated information. That speaker may
+   * not know that those nodes are drained, or that this node claims the address under the election policy `sticky`.
    */
   readonly aheadWithStaleGossip?: readonly string[]
-  /** Set under the election policy `sticky`. `isDefaultLeader` is true if this node would win without any claims. */
+  /**
+   * Set under the election policy `sticky`, which prefers the node that already holds the address. `isDefaultLeader` is true if
+   * this node would win the election without that preference.
+   */
   readonly sticky?: { readonly isDefaultLeader: boolean }
 }
 
@@ -78,13 +81,13 @@ export function computeFailoverRank(
   const getScore = (node: string) => computeNodePreferenceScore(node, advertisements)
   const rank = (criteria: ElectionRankingCriteria, among = eligible): readonly string[] =>
     rankElectionCandidates(among, election.ip, getScore, { ...preferred, ...criteria }).map(({ node }) => node)
-  // If no eligible speaker is dead, reuse the election's ranking, which covers the same nodes.
+  // The fail-over order also ranks nodes whose speaker is dead. If there are none, reuse the layer 2 election's ranking.
   const elected = election.candidates.map(({ node }) => node)
   const canReuseElection = view.withoutDrainSupport === undefined && eligible.length === elected.length
   const order = canReuseElection ? elected : rank(precedence)
   const inElection = listAhead(order, me, speakers)
-  // A speaker that is cut off from gossip does not know that this node has claimed the address (policy `sticky`). So also rank
-  // the nodes as that speaker would: without this node's claim, and with only the first choice of the policy `spread`.
+  // Also rank the nodes as a speaker that is cut off from gossip would. That ranking ignores this node's claim to the address
+  // (election policy `sticky`), and uses only the most preferred node of the election policy `spread`.
   const withoutOwnClaim: ElectionRankingCriteria = omitUndefined({
     spread: spread?.slice(0, 1),
     claims: claims && new Map([...claims].filter(([node]) => node !== me)),

@@ -65,7 +65,7 @@ export function describeLayer2AnnouncementReason(reason: Layer2AnnouncementReaso
 }
 
 function describeRanked({ node, unserved, terminating, claim, place, score, digest }: RankedElectionCandidate): string {
-  const missing = unserved === undefined ? "" : `no local endpoint for ${unserved} of the Services on this address, `
+  const missing = unserved === undefined ? "" : `the node has no endpoint for ${unserved} of the address's Services, `
   const ending = terminating === undefined ? "" : "only terminating endpoints, "
   const claimed = claim === undefined ? "" : `claim ${claim}, `
   const placed = place === undefined ? "" : `place ${place + 1}, `

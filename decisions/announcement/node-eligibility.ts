@@ -74,7 +74,7 @@ export function describeNodeIneligibleReason(reason: NodeIneligibleReason): stri
     case "out-of-service":
       return `it has the taint ${outOfServiceTaint}`
     case "drain-taint":
-      return `it is drained by the taint ${drainTaint}`
+      return `it has the taint ${drainTaint}`
     case "drain-command":
       return "it was drained with `troupe drain`"
     case "leaving":

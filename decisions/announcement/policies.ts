@@ -16,7 +16,7 @@ export type ElectionPolicyInputs =
       readonly claims: ReadonlyMap<number, ReadonlyMap<string, number>>
       readonly spread: SpreadPolicyAssignment
     }
-  /** Election policies are off because a speaker lacks support or fast fail-over is off. MetalLB's order applies. */
+  /** Nodes are ranked as in MetalLB, because a speaker does not support election policies or fast fail-over is disabled. */
   | { readonly kind: "off"; readonly reason: string }
 
 /** The subnets that a speaker publishes by gossip. `interface` is the `hashInterfaceName` of the interface's name. */
@@ -29,7 +29,7 @@ export interface NodeSubnets {
 /** How an election policy, such as `sticky` or `spread`, affected the election, or why it had no effect. */
 export type ElectionPolicyReason =
   | { readonly rule: "policies-off"; readonly policies: readonly ElectionPolicy[]; readonly reason: string }
-  /** The effect of the policies is unknown, because `troupe explain` and `troupe plan` have no access to gossip. */
+  /** The effect of the election policies is unknown: they need gossip data, which `troupe explain` and `troupe plan` lack. */
   | { readonly rule: "policies-unknown"; readonly policies: readonly ElectionPolicy[] }
   /** The election policy does not apply, because the listed L2Advertisements select the Service but do not set the policy. */
   | {
@@ -77,7 +77,10 @@ export function resolveElectionPolicies(
   return { policies: { isSticky: isSetByAll("sticky"), isSpread: isSetByAll("spread"), facts }, reasons }
 }
 
-/** Returns the nodes that the election policies prefer for an address: the claims under `sticky` and the order under `spread`. */
+/**
+ * Returns the data by which the layer 2 election policies rank the nodes for an address. The policy `sticky` uses the nodes'
+ * claims to the address, and the policy `spread` uses a precomputed order of nodes.
+ */
 export function getElectionRankingCriteria(
   ip: Ip,
   policies: ActiveElectionPolicies | undefined,
@@ -89,7 +92,7 @@ export function getElectionRankingCriteria(
   return omitUndefined({ claims, spread })
 }
 
-/** Returns the reason that names the election policy (`sticky` or `spread`) that chose the leader, or an empty list. */
+/** Explains how the election policy `sticky` or `spread` chose the announcing node. Returns an empty list if neither did. */
 export function listElectionPolicyReasons(
   ip: Ip,
   leader: { readonly node: string; readonly claim?: number; readonly place?: number } | undefined,
@@ -161,17 +164,17 @@ export function describeElectionPolicyReason(reason: ElectionPolicyReason): stri
     case "policies-off":
       return `election policy ${reason.policies.join(", ")} is off: ${reason.reason}`
     case "policies-unknown":
-      return `election policy ${reason.policies.join(", ")} is not evaluated here, because it depends on gossip. Run \`troupe status layer2\` to see the elected node`
+      return `election policy ${reason.policies.join(", ")} is not taken into account, because it depends on state that only the speakers have. Run \`troupe status layer2\` to see the elected node`
     case "policy-not-shared":
       return `election policy ${reason.policy} is ignored, because L2Advertisement ${reason.advertisements.join(", ")} also selects the Service and does not set this policy`
     case "kept":
-      return `${reason.node} has claimed ${reason.ip} under the election policy sticky (epoch ${reason.epoch})`
+      return `${reason.node} has claimed ${reason.ip} under the election policy sticky (claim number ${reason.epoch})`
     case "spread":
-      return `the election policy spread assigns ${reason.has} of its ${reason.of} addresses to ${reason.node}`
+      return `${reason.node} is assigned ${reason.has} of ${reason.of} addresses by the election policy spread`
   }
 }
 
-/** Formats the reason why `subnet-aware` excludes a node, as a clause about that node. */
+/** Describes why the election policy `subnet-aware` excludes a node. The text does not name the node. */
 export function describeSubnetMismatch(mismatch: SubnetMismatch): string {
   if (mismatch.kind === "subnets-unknown") return "its speaker has not published its subnets yet"
   const { ip, interfaces } = mismatch

@@ -21,7 +21,7 @@ import { maxDeadSpeakersInFailoverRank, maxLiveSpeakersAheadOfStandby } from "./
 export interface ElectionShortlist {
   /** The sorted names of the nodes that the layer 2 election must consider, including this speaker's own node. */
   readonly nodes: readonly string[]
-  /** The last candidate on the shortlist. A node must outrank it to be added. Absent if all candidates are listed. */
+  /** The rank that a node must beat to join this list of the best election candidates. Absent if all candidates are listed. */
   readonly cutoff?: RankedElectionCandidate
 }
 
@@ -37,8 +37,8 @@ export interface Layer2ElectionInput {
 const maxUnabridgedNodes = 8
 
 /**
- * Returns the few best-ranked nodes that can affect a Service's election. This costs one hash per speaker. Returns undefined if
- * all nodes must be considered: in a small cluster, and while a node is drained and MetalLB speakers are running.
+ * Returns the few best-ranked nodes in a Service's layer 2 election. Returns undefined if the election must consider all nodes:
+ * the cluster is small, the live speakers are unknown, or a node is drained while MetalLB speakers are running.
  */
 export function buildElectionShortlist(input: Layer2ElectionInput): ElectionShortlist | undefined {
   const { nodes, speakers, speakerNodes, nodeName, withoutDrainSupport } = input.view
@@ -65,7 +65,7 @@ export function buildElectionShortlist(input: Layer2ElectionInput): ElectionShor
   return omitUndefined({ nodes: [...names].sort(), cutoff })
 }
 
-/** Returns true if a changed node must be added to the election's shortlist of best-ranked nodes. `input` has the new state. */
+/** Returns true if `node` is now among the few best-ranked nodes that a Service's layer 2 election must consider. */
 export function belongsOnElectionShortlist(
   node: string,
   { cutoff }: ElectionShortlist,
@@ -91,7 +91,10 @@ function buildContext({ service, endpoints, view, shared }: Layer2ElectionInput)
     : buildElectionContext(service, found.ips, advertisements, endpoints, view, shared)
 }
 
-/** Computes a node's sort key, ignoring the policies `sticky` and `spread`, whose preferred nodes are always shortlisted. */
+/**
+ * Computes a node's sort key for a layer 2 election. It ignores the election policies `sticky` and `spread`, because the nodes
+ * that they prefer are always added to the shortlist of candidates.
+ */
 const rankNode = ({ ips, advertisements, preferred }: Layer2ElectionContext, node: string): RankedElectionCandidate =>
   toRankedElectionCandidate(node, ips[0], computeNodePreferenceScore(node, advertisements), preferred)
 

@@ -12,7 +12,7 @@ export interface AddressWithEligibleNodes {
 
 /** The assignment of addresses to nodes under the election policy `spread`, which balances the addresses per node. */
 export interface SpreadPolicyAssignment {
-  /** The preferred nodes for each address, in order: its node when all nodes are up, its current node, and its standby. */
+  /** The nodes that should announce each address, best first: the choice if all are up, the current choice, and a standby. */
   readonly orders: ReadonlyMap<Ip, readonly string[]>
   /** The number of addresses that the election policy `spread` currently assigns to each node. */
   readonly shares: ReadonlyMap<string, number>
@@ -128,7 +128,7 @@ function addLoad(loads: Loads, node: string): void {
   loads.set(node, (loads.get(node) ?? 0) + 1)
 }
 
-/** Caches `getDistance`, because hashing dominates the run time and the same pairs recur. */
+/** Caches the election hash of each pair of node and address, because hashing dominates the run time and pairs recur. */
 const distances = new Map<string, number>()
 const maxDistances = 200_000
 

@@ -52,7 +52,7 @@ export type AnnouncementChangeEvent =
       readonly reason: WithdrawalReason
     }
 
-interface Transition {
+interface AnnouncementAndChanges {
   /** How this node announces the Service after the change. It is the previous object if nothing has changed. */
   readonly after: ServiceAnnouncement | undefined
   readonly steps: readonly AnnouncementChangeEvent[]
@@ -65,7 +65,7 @@ interface Transition {
 export function applyAnnouncementDecision(
   before: ServiceAnnouncement | undefined,
   decision: AnnouncementDecision,
-): Transition {
+): AnnouncementAndChanges {
   switch (decision.kind) {
     case "ignored":
       return { after: undefined, steps: [] }
@@ -86,7 +86,7 @@ const buildWithdrawnStep = (announcement: ServiceAnnouncement, reason: Withdrawa
 function applyProtocolDecisions(
   before: ServiceAnnouncement | undefined,
   decision: AnnouncementDecision & { kind: "considered" },
-): Transition {
+): AnnouncementAndChanges {
   const { pool, ips, bgp, layer2 } = decision
   const steps: AnnouncementChangeEvent[] = []
   let held = before

@@ -42,8 +42,8 @@ export function compareClusterViews(before: ClusterView, after: ClusterView): Cl
     const [old, now] = [readBefore(node), readAfter(node)]
     const hasSameFacts = old.facts === now.facts
     if (hasSameFacts && old.isAlive === now.isAlive && old.ineligibleReason === now.ineligibleReason) continue
-    // Re-evaluate the announcements of all Services if this node changed, if many nodes changed, or if any link is down. A down
-    // link matters because it excludes a node only as long as some other node's link is up.
+    // Re-evaluate all Services if this node changed, if many nodes changed, or if any node reports a link as down. Such a node is
+    // excluded from an election only while another node's link is up, so a change to one node can affect the others.
     if (isOwn || after.downLinks !== undefined || nodes.push(node) > maxChangedNodes) return "all"
     if (!hasSameFacts || !old.isAlive || old.ineligibleReason !== undefined) promoted.push(node)
   }
@@ -52,8 +52,8 @@ export function compareClusterViews(before: ClusterView, after: ClusterView): Cl
 }
 
 /**
- * Returns true if a change in the cluster requires a new announcement decision for a Service. `ips` and `shortlist` come from the
- * Service's last decision, and `input` has the new state.
+ * Returns true if a change in the cluster requires a new announcement decision for a Service. `ips` (its addresses) and
+ * `shortlist` (the best-ranked nodes in its layer 2 election) come from the last decision. `input` has the new state.
  */
 export function isAffectedByClusterChange(
   { nodes, promoted, addressTags }: ClusterViewChange,

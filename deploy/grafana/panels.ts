@@ -52,7 +52,7 @@ export const grafanaDashboardRows: readonly GrafanaDashboardRow[] = [
       },
       {
         title: "Services waiting for an address",
-        description: "Healthy: 0. `troupe diagnose` shows why a Service is pending.",
+        description: "No Service should be waiting for an address. `troupe diagnose` shows why a Service is pending.",
         shows: "now",
         queries: defineQuery('sum by () (troupe_services{state="waiting"})', "waiting"),
         isClusterWide: true,

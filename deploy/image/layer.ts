@@ -48,7 +48,7 @@ export async function buildLayerTar(files: readonly ImageLayerFile[]): Promise<B
   }
   pack.finalize()
   const archive = await buffer(pack)
-  // Insert the capability bytes now, because the tar library would corrupt bytes above 0x7f by encoding them as UTF-8.
+  // Replace each placeholder with the file's Linux capabilities. The tar library would have corrupted these bytes as UTF-8 text.
   for (const [placeholder, bytes] of capabilities) bytes.copy(archive, archive.indexOf(placeholder))
   return archive
 }

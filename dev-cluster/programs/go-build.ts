@@ -14,7 +14,7 @@ export interface GoModule {
   /** Files whose content is part of the cache key. */
   readonly sources: readonly string[]
   readonly flags: readonly string[]
-  /** Main packages. Each binary is named after the last path element. */
+  /** The Go `main` packages to build. Each binary is named after the last element of its package's path. */
   readonly packages: readonly string[]
   /** Adds files to the output directory after the build. */
   readonly finish?: (directory: string) => void
@@ -25,7 +25,7 @@ export interface GoBinaryBuilder {
   readonly findMissingPrerequisite: () => string | undefined
   /** Returns true if the binaries are cached. */
   readonly isBuilt: () => boolean
-  /** Returns the directory of the binaries. The first call builds them, which takes minutes. */
+  /** Returns the directory of the Go module's binaries. If they are not cached, it first builds them, which takes minutes. */
   readonly directory: () => Promise<string>
 }
 

@@ -73,7 +73,7 @@ function explainUnwrittenStatus(
   { installNamespace, controller }: DiagnosisInput,
   wanted: readonly string[],
 ): DiagnosisFinding {
-  const measured = `${formatList(wanted)} is available but has not been assigned`
+  const measured = `the Service could use ${formatList(wanted)}, but has no address in its status`
   if (controller === "does-not-run")
     return {
       cause: "controller-does-not-run",

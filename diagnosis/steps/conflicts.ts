@@ -109,7 +109,7 @@ function explainOtherNode(
     candidates: [
       { text: "The speakers disagree about which node is elected", run: "troupe status layer2" },
       {
-        text: `The kernel of ${other} answers, for example because kube-proxy uses IPVS without strictARP. On ${other}, run`,
+        text: `The kernel of ${other} answers for the address, for example because kube-proxy uses IPVS without strictARP. Check on ${other} whether the address is local`,
         run: `ip route get ${address}`,
       },
       {

@@ -76,7 +76,7 @@ export function checkServicePortsReachable(
   function checkNode(kind: Path["kind"], node: string, address: string, probers: readonly string[]) {
     const subject = { address, node }
     const probeName = kind === "layer2" ? "ingress" : "nextHop"
-    const untestable = "traffic to a node that is alone on its segment"
+    const untestable = "traffic to a node that has no other node on its layer 2 segment"
     if (probers.length === 0)
       return [
         buildUntestableCheck(subject, untestable, `${node} cannot be probed because no other node is on its segment`),
@@ -119,7 +119,7 @@ function checkPort(input: DiagnosisInput, path: Path, { protocol, port }: Servic
   const reportUntestable = (reason: string) =>
     buildUntestableCheck(subject, `${name} (${reason})`, `${name} cannot be probed because ${reason}`)
   const sent = all.filter(({ source }) => source !== undefined)
-  if (sent.length === 0) return reportUntestable("the probing nodes have no IP address on that network segment")
+  if (sent.length === 0) return reportUntestable("the nodes that send test packets have no source IP address")
   const allowed = sent.filter(({ source = "", outcome }) => outcome === "accepted" || isAllowed(input, source))
   if (allowed.length === 0) return reportUntestable("loadBalancerSourceRanges excludes the nodes")
   const probes = allowed.filter(({ outcome }) => path.kind !== "router" || outcome !== "looped-back")
@@ -131,7 +131,7 @@ function checkPort(input: DiagnosisInput, path: Path, { protocol, port }: Servic
   return buildUntestableCheck(
     subject,
     `connections ${place}`,
-    `${path.name} routed every probe back to the node that sent it, and a node cannot answer its own probe`,
+    `the router ${path.name} sent every test packet back to the node that it came from, and a node cannot test itself`,
   )
 }
 
@@ -190,7 +190,7 @@ function explainPortFailure(input: DiagnosisInput, path: Path, probe: Probe): Di
       candidates: [
         { text: `${path.name} has no route to the nodes, or prefers another route. Check its routing table` },
         {
-          text: `A firewall on ${path.name} blocks the packets. Clients may be unaffected, because only the probes enter and leave the router on the same interface`,
+          text: `A firewall on ${path.name} blocks the test packets. Clients may be unaffected, because only the test packets enter and leave the router on the same interface`,
         },
         firewall,
       ],
@@ -218,10 +218,12 @@ function findSegmentProblem(
   )
   if (working.length > 0) {
     const isFiltered = isDroppedByRpFilter(input, node, findInterfaceName(mac), source)
-    const problem = isFiltered ? `the reverse path filter (rp_filter=1) drops traffic on` : "connections fail on"
+    const problem = isFiltered
+      ? `the reverse path filter (rp_filter=1) drops traffic on ${findInterfaceName(mac)}`
+      : `connections fail on ${findInterfaceName(mac)}`
     return {
       cause: "several-interfaces-answer",
-      reason: `${node} answers on ${formatList([...working, findInterfaceName(mac)])}, and ${problem} ${findInterfaceName(mac)}`,
+      reason: `${node} answers on ${formatList([...working, findInterfaceName(mac)])}, and ${problem}`,
       evidence: [`Clients that cache ${mac}, the MAC of ${findInterfaceName(mac)}, get no answer. Other clients do.`],
       fix: [
         {

@@ -58,7 +58,7 @@ function explainUnusableInterface(
       reason: `${name} on ${node} is down or has no carrier`,
       fix: [
         { text: "Check the cable and the switch port" },
-        { text: "Until the link is back, move the addresses to other nodes", run: `troupe drain ${node}` },
+        { text: `While ${name} is down, move the Service addresses to other nodes`, run: `troupe drain ${node}` },
       ],
       commands,
     }
@@ -74,15 +74,15 @@ function explainUnusableInterface(
       ],
       commands,
     }
-  const problem = {
-    excluded: "is excluded by the speaker's configuration",
-    "no-arp": "has ARP turned off",
-    "no-broadcast": "does not support broadcasts",
-    "no-link-local": "has no IPv6 link-local address",
+  const reason = {
+    excluded: `${name} on ${node} is excluded by the speaker's configuration`,
+    "no-arp": `${name} on ${node} has ARP turned off`,
+    "no-broadcast": `${name} on ${node} does not support broadcasts`,
+    "no-link-local": `${name} on ${node} has no IPv6 link-local address`,
   }[restriction]
   return {
     cause: "interface-unusable",
-    reason: `${name} on ${node} ${problem}`,
+    reason,
     fix: [{ text: "Correct the interface's configuration, or announce the pool on another interface or by BGP" }],
     commands,
   }

@@ -70,7 +70,7 @@ function checkLayer2(
           )
         : buildUntestableCheck(
             subject,
-            `${protocol} replies of a node that is alone on its segment`,
+            `${protocol} replies from the only node on a network segment`,
             `${protocol} cannot be tested because no other node is on the segment of ${node}`,
           )
     return [check, ...subnetChecks]

@@ -94,7 +94,7 @@ function checkClient(
   if (links.some(({ omittedSources }) => omittedSources > 0))
     return buildUntestableCheck(
       { node },
-      "the return path of a node with too many routes",
+      "the route back to the client on nodes whose routing table is too large",
       `${node} has too many routes to check`,
     )
   const routes = links.flatMap((link) => {
@@ -170,7 +170,7 @@ function explainReversePathFilter(
         run: `ip route replace ${prefix} via ROUTER dev ${name}`,
       },
       {
-        text: `Or import the route to the clients by BGP, with the annotation ${apiGroup}/import-prefixes on the BGPPeer`,
+        text: `Or let the nodes learn the clients' prefix by BGP: set the annotation ${apiGroup}/import-prefixes on the BGPPeer`,
       },
       { text: "Or allow asymmetric routes", run: `sysctl -w ${formatSysctlName(name, "rp_filter")}=2` },
     ],

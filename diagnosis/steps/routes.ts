@@ -13,7 +13,7 @@ import {
 } from "../checks.ts"
 import { listServiceAddresses, describeUnreachableAddresses, deduplicate, doesAddressUseProtocol } from "../text.ts"
 
-/** The probes of one address that went through one router. */
+/** The results of probing the ports of one Service address through one BGP router. */
 export interface RouterProbeResultsForAddress {
   readonly address: string
   readonly peer: string
@@ -35,7 +35,8 @@ export function groupProbeResultsByRouter(
   const all = listRouterProbers(plan).flatMap((from) =>
     (getProbeObservation(input, from, "routers") ?? []).map((probe) => ({ ...probe, from })),
   )
-  // Selects the BGP peers whose sessions carry the address's IP family. If none does, probing all reveals the missing route.
+  // Returns the BGP peers whose sessions carry the address's IP family. If there are none, returns all peers, so that probes
+  // through them reveal that the route is missing.
   function selectPeers(address: string): readonly string[] {
     const family = address.includes(":") ? "ipv6" : "ipv4"
     const eligible = peers.filter((peer) =>
@@ -75,7 +76,7 @@ export function checkRoutesOnRouters(
     return buildUntestableCheck(
       { address },
       `the route on ${peer}`,
-      `no probe confirmed that ${peer} has a route to ${address}`,
+      `no test packet confirmed that ${peer} has a route to ${address}`,
     )
   })
   return [...missing, ...checks]

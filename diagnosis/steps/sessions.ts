@@ -71,8 +71,8 @@ function describePasswordChange(
 ): readonly string[] {
   if (passwordChangedMs === undefined) return []
   const beforeMs = lostMs === undefined ? Number.NaN : lostMs - passwordChangedMs
-  const sequel = beforeMs >= 0 && beforeMs < soonMs ? ", and then the session was lost" : ""
-  return [`The password for ${peer} changed on ${node} ${formatElapsedTime(nowMs - passwordChangedMs)} ago${sequel}.`]
+  const change = `The password for ${peer} changed on ${node} ${formatElapsedTime(nowMs - passwordChangedMs)} ago.`
+  return [beforeMs >= 0 && beforeMs < soonMs ? `${change} The BGP session was lost soon after.` : change]
 }
 
 const buildAdvice = (run: string): Record<BgpSessionErrorCause, Pick<SessionFinding, "candidates" | "fix">> => ({
@@ -173,7 +173,7 @@ function explainAttempts(session: NodeBgpSession, edit: string): SessionFinding 
     const filters = plain === "silent" ? [firewall, password] : []
     return buildProbableFinding(
       "bgp-router-silent",
-      "and the router does not respond",
+      "probably because the router is unreachable",
       `${address} answered none of the probes.`,
       down,
       wrongAddress,

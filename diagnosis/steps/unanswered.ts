@@ -40,7 +40,7 @@ export function explainUnansweredArpNdpRequests(
         {
           text: "The network card drops the requests. If the requests arrive only in promiscuous mode, set --layer2-promiscuous on the speakers",
         },
-        { text: "The switch or access point drops the requests" },
+        { text: `The switch or access point drops ${kind} ${protocol} requests` },
       ],
       fix: [],
       commands: [suggestCapture(leader, address)],
@@ -63,7 +63,9 @@ export function explainUnansweredArpNdpRequests(
         {
           text: `A cable or switch port is down, or the VLAN is missing on a trunk. If so, a packet capture on ${leader} shows no frames from the segment`,
         },
-        { text: `A switch or firewall filters ${protocol}. If so, a packet capture still shows other traffic` },
+        {
+          text: `A switch or firewall filters ${protocol}. If so, a packet capture on ${leader} shows other traffic from the segment`,
+        },
       ],
       fix: [],
       commands: [{ text: `On ${leader}`, run: `tcpdump -eni ${attempts[0]?.interface ?? "any"}` }],
@@ -103,7 +105,7 @@ function explainWrongSegment(
   }
 }
 
-/** Turns the reason of the Service's Reachable condition into a finding. No probe has confirmed it. */
+/** Builds a diagnosis from the `reason` of the Service's Reachable condition. Without a probe, the cause is only `probable`. */
 export function explainUnreachableCondition(
   input: DiagnosisInput,
   leader: string,

@@ -73,7 +73,7 @@ function readKeyPair(
     try {
       return parser(pem)
     } catch {
-      // The parser's message is left out, because it may quote the key.
+      // Omit the PEM parser's error message, because it may quote the private key.
       return void reasons.push({ kind: "unreadable", file })
     }
   }

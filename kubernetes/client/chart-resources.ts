@@ -55,8 +55,8 @@ export class HelmResourceReconciler {
   readonly #secret: Informer<JsonObject>
   readonly #reconciler: Reconciler
   /**
-   * For each resource, its resourceVersion and that of the chart's Secret at the last write. The write is repeated only when one
-   * of them changes.
+   * For each resource from the Helm values, two resourceVersions as of its last write: its own, and that of the Secret that
+   * defines it. The resource is written again only if one of these versions changes.
    */
   readonly #writtenVersions = new Map<string, string>()
   #lastReport = ""
@@ -100,7 +100,9 @@ export class HelmResourceReconciler {
   async #sync(secret: JsonObject, signal: AbortSignal): Promise<Result<readonly string[], ApiFailure>> {
     const listed = this.#parse(secret)
     if (listed === undefined)
-      return ok(["The chart's Secret has no valid list in resources.json. Nothing was changed."])
+      return ok([
+        "The key resources.json in the Helm chart's Secret is not a valid list of resources. Nothing was changed.",
+      ])
     const existing = await this.#list(signal)
     if (!existing.ok) return existing
     const foreign = new Map([...existing.value].filter(([, resource]) => !this.#isGenerated(resource)))

@@ -195,7 +195,10 @@ class Election {
     cancelDeadline()
   }
 
-  /** Waits until the Lease is due for renewal. Returns early on loss of leadership, on `stop`, or when `stopped` has finished. */
+  /**
+   * Waits until the Lease is due for renewal. Returns early if leadership is lost or `stop()` is called. While stepping down, it
+   * returns early when the `stopped` callback has finished.
+   */
   async #waitForRenewal(lost: AbortSignal): Promise<void> {
     const drained = new AbortController()
     void this.#draining?.then(() => drained.abort())

@@ -58,8 +58,8 @@ export function createPodReadinessWriter(
     if (early.kind !== "done") return early
     const isReady = desired === "restored"
     const earlySlices = await writeEndpoints(urgent, isReady, signal)
-    // Give kube-proxy time to process the LoadBalancer Services' endpoints before the other Pods change. Wait even if this
-    // controller wrote nothing, because another controller may have just made the same writes.
+    // Let kube-proxy process the LoadBalancer Services' endpoint changes before marking the node's other Pods not ready. Wait
+    // even if this controller wrote nothing, because another controller replica may have just made the same changes.
     if (desired === "not-ready" && urgent.length > 0) await sleep(time, headStartMs, signal)
     if (desiredByNode.get(node) !== desired) return early
     const late = await writeAll(others, change, signal)

@@ -125,8 +125,8 @@ export class Reflector<T> {
       }
       case "missing":
         on.connected()
-        // Without the CRD, the collection counts as empty. Report this only if no list has succeeded yet. If the CRD was deleted
-        // later, the watch has already reported the deletion of each object.
+        // The CRD is not installed. If no list request has ever succeeded, tell the listener that the list is complete and empty.
+        // Otherwise the CRD was deleted, and the watch has already reported the deletion of each object.
         if (this.#listedMs === undefined) on.listed()
         on.missing()
         this.#resourceVersion = undefined

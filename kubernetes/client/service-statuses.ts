@@ -68,7 +68,7 @@ export function createAnnouncementStatusWriter(kind: AnnouncementStatusKind, con
     return omitUndefined({ kind: "done", hasWritten, requeueAfterMs: written.has(service) ? watchLagMs : undefined })
   }
 
-  /** Fetches a status object from the API server if this speaker wrote it and the watch has not reported that write in time. */
+  /** Rereads the Service's status objects that this speaker wrote, if the informer still lacks the write after `watchLagMs`. */
   async function refreshWritten(service: ServiceKey, signal: AbortSignal): Promise<Result<void, ApiFailure>> {
     for (const { name, readMs } of written.get(service)?.values() ?? []) {
       if (time.monotonicMs() - readMs < watchLagMs) continue

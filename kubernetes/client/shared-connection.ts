@@ -8,7 +8,7 @@ import { sleep, type ApiClientClock } from "./time.ts"
 /** A health check waits this long for the PING acknowledgement, plus twice the last round-trip time. */
 const healthTimeoutMs = 200
 const pingEveryMs = 10_000
-/** After this many unanswered pings, new requests use a new connection. */
+/** After this many unanswered HTTP/2 PINGs, new requests use a new connection to the API server. */
 const suspectAfterPings = 2
 /** After this many unanswered pings, pending requests fail. An API server on a busy machine may need half a minute to reply. */
 const lostAfterPings = 4

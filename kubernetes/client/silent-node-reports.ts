@@ -7,7 +7,7 @@ import { createSpeakerReportWriter } from "./speaker-reports.ts"
 import { formatMicroTimestamp } from "./time.ts"
 import type { ResourceWriterDependencies } from "./writer.ts"
 
-/** Writes this node's SilentNodeReport. */
+/** Creates the writer of this node's SilentNodeReport, the object that tells the controller which nodes do not answer probes. */
 export const createSilentNodeReportWriter = (context: ResourceWriterDependencies) =>
   createSpeakerReportWriter(silentNodeReportCollection(context.namespace), buildSpec, context, { isUrgent: true })
 

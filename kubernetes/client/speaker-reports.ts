@@ -29,7 +29,7 @@ export function createSpeakerReportWriter<Report extends { readonly nodeName: st
         verb: "patch",
         path: `${path}/${name}`,
         resource,
-        // Server-side apply also creates the object.
+        // This PATCH is a server-side apply, so it creates the object if the object does not exist.
         query: { fieldManager: "troupe-speaker", force: true },
         contentType: "application/apply-patch+yaml",
         body: {

@@ -20,7 +20,7 @@ const finding = objectSchema(
     }),
     nodes: integerSchema({
       minimum: 1,
-      description: "Number of nodes that must report this problem before the controller accepts it. Default 1.",
+      description: "Number of nodes that must report this reason before it appears in a Service condition. Default 1.",
     }),
   },
   ["namespace", "name", "uid", "reason", "message"],

@@ -171,7 +171,7 @@ function changeState(session: BfdSession, to: BfdSessionState, diagnosticCode: n
 
 function changeSettings(before: BfdSession, settings: BfdSettings, random: number): Step {
   const desired = before.state === "up" ? settings.desiredMinTxUs : getBfdSlowTxIntervalUs(settings)
-  // Turning echo mode off resets `hasReturned`, so that lost Echo packets are not a failure until one has returned again.
+  // Reset `hasReturned` when echo mode is off. Once it is on again, lost Echo packets count only after the first has returned.
   const echo = settings.echoIntervalUs === undefined ? { ...before.echo, hasReturned: false } : before.echo
   const session = advertise({ ...before, settings, echo }, desired, settings.requiredMinRxUs)
   if (hasSameParameters(before, session) && before.settings.passive === settings.passive) return adjustEcho(session)

@@ -6,7 +6,7 @@ import { toDataView } from "./writer.ts"
 type AsPathSegmentType = "set" | "sequence" | "confed-sequence" | "confed-set"
 interface AsPathSegment {
   readonly type: AsPathSegmentType
-  /** The AS numbers of the segment. There are 1 to 255. */
+  /** The AS numbers in this AS_PATH segment. A segment holds between 1 and 255 AS numbers. */
   readonly asns: readonly number[]
 }
 export type AsPath = readonly AsPathSegment[]

@@ -69,7 +69,7 @@ export interface PathAttributeCodec<T> {
   readonly flags: number
   /** How a malformed value is handled. `reset` ends the session, because the NLRI cannot be located (RFC 7606 §7.11). */
   readonly malformed: "withdraw" | "discard" | "reset"
-  /** Returns false if this value must be treated as an unknown attribute. If the function is absent, every value is supported. */
+  /** Returns false to treat the BGP path attribute as unknown, as for an unsupported address family. Default: always true. */
   readonly isSupported?: (bytes: Uint8Array) => boolean
   encode(value: T, context: PathAttributeEncodingOptions): Uint8Array
   decode(bytes: Uint8Array, context: PathAttributeEncodingOptions): Result<T, string>

@@ -46,7 +46,7 @@ function diffSortedPrefixes(
   let last = ""
   for (const prefix of after) {
     let old = before[at]
-    // Check the sort order only where the two lists differ, because `before` is known to be sorted.
+    // Verify that `after` is sorted only at prefixes that differ from those in `before`, which is known to be sorted.
     if (prefix !== old) {
       if (prefix <= last) return undefined
       while (old !== undefined && old < prefix) {

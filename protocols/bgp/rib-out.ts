@@ -58,15 +58,15 @@ export interface AdjRibOutDiff {
   /** The number of prefixes that should be advertised to the peer, including those that cannot be advertised. */
   readonly wanted: number
   /**
-   * A snapshot of the desired routes. Pass it to the next `diffAdjRibOut` call, which then examines only what has changed. Absent if
-   * a prefix cannot be advertised or is in several route groups.
+   * A snapshot of the desired routes, which lets the next `diffAdjRibOut` call examine only the changes. Absent if any desired
+   * prefix cannot be advertised, or is listed in more than one `OutgoingRouteGroup`.
    */
   readonly baseline?: AdjRibOutSnapshot
 }
 
 /**
- * A snapshot of the desired route groups, against which later changes are compared. Every prefix in it can be advertised and is
- * in exactly one group.
+ * A snapshot of the routes to advertise to a BGP peer, grouped by path attributes. It is used to detect later route changes.
+ * Every prefix in it can be advertised and is in exactly one group.
  */
 export interface AdjRibOutSnapshot {
   readonly groups: readonly OutgoingRouteGroup[]
@@ -176,7 +176,7 @@ function diffAllRoutes(
 }
 
 /**
- * Marks a route that is not advertised. `reason` says why, and is absent if the route's IP family is not enabled for the peer.
+ * Why a route is not advertised to the peer. An absent `reason` means that the route's IP family is not enabled for the peer.
  */
 interface Omission {
   readonly reason?: string

@@ -29,5 +29,5 @@ export function groupSentAndPendingRoutes(
   return [...byKey.values()]
 }
 
-/** Replaces the recorded attributes of a sent route after a ROUTE-REFRESH, so that the route looks changed and is resent. */
+/** A placeholder stored as a sent route's attributes after a ROUTE-REFRESH. It matches no real ones, so the route is resent. */
 export const resendRouteMarker = "?"

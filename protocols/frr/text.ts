@@ -21,7 +21,7 @@ export interface FrrConfRenderOptions {
   readonly hostname: string
   /** Log level in FRR's syntax. */
   readonly logLevel: string
-  /** Text that is appended to the file unchanged. */
+  /** Custom FRR configuration, which is appended to `frr.conf` unchanged. */
   readonly extras?: string
 }
 

@@ -1,6 +1,6 @@
 import type { Ip } from "../ip.ts"
 
-/** The kinds of heartbeat messages. The values of this list and the next two are encoded as their index. */
+/** The kinds of heartbeat messages. Heartbeats encode a kind by its position in this list. */
 export const heartbeatKinds = ["hello", "ping", "ack", "alert"] as const
 /** The causes for which a speaker considers another node down. Heartbeats encode a cause by its position in this list. */
 export const nodeFailureCauses = [
@@ -10,13 +10,13 @@ export const nodeFailureCauses = [
   "not-on-segment",
   "released",
 ] as const
-/** The strengths of a node's claim to a Service IP. Heartbeats encode a strength by its position in this list. */
+/** How strongly a heartbeat's sender claims the right to announce a Service IP. The index in this list is the wire value. */
 export const serviceIpClaimStrengths = ["none", "released", "second", "disputed", "first"] as const
 
 /** The reason why a node is considered down. */
 export type NodeFailureCause = (typeof nodeFailureCauses)[number]
 
-/** Maximum number of `addresses` in one message. */
+/** The maximum number of Service addresses in one heartbeat message. */
 export const maxServiceIpsPerHeartbeat = 32
 
 /** A liveness message between speakers on the same layer 2 segment. `cluster/liveness/README.md` describes the protocol. */
@@ -26,14 +26,14 @@ export interface Heartbeat {
   readonly from: string
   /** The sender's MAC. The Ethernet source is not used, because some bonds rewrite it. */
   readonly mac: string
-  /** The recipient's node name. Empty in a hello or an alert. */
+  /** The recipient's node name. Empty in the broadcast kinds of heartbeat, `hello` and `alert`. */
   readonly to: string
-  /** Identifies the run of the speaker that sent the ping. An ack repeats the `session` and `sentMs` of its ping. */
+  /** A random ID that lets the pinging node ignore acks from before a restart. An ack copies it and `sentMs` from the ping. */
   readonly session: number
   readonly sentMs: number
-  /** Set in an ack. A one-byte counter, initially 0, that changes each time the sender declares the recipient down. */
+  /** How many times the sender has declared the recipient down. It wraps from 255 to 1, and is set only in an `ack` heartbeat. */
   readonly downCount: number
-  /** The nodes that do not answer the sender's pings. An ack lists only nodes that were also listed in the ping. */
+  /** The nodes that do not answer the sender's heartbeats. A reply (`ack`) lists only nodes that the request (`ping`) listed. */
   readonly suspects: readonly HeartbeatSuspectedNode[]
   /**
    * Service addresses, each with whether the sender announces it. An ack lists the same addresses as the ping that it answers.
@@ -48,7 +48,7 @@ export interface HeartbeatSuspectedNode {
   readonly name: string
   /** The reason why the sender considers this node down. It is set only in an `ack` heartbeat. */
   readonly cause?: NodeFailureCause
-  /** Set in an ack if the sender has already declared this node down. Otherwise the node is only suspected. */
+  /** Set in a heartbeat ack if the sender has already declared the node `name` down, and does not merely suspect a failure. */
   readonly isConfirmed?: true
 }
 

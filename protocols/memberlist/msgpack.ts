@@ -153,7 +153,7 @@ export class MsgpackReader {
     }
   }
 
-  /** Reads the header of a struct: a map, an array in declaration order, or nil if all fields are zero. */
+  /** Reads the MessagePack header of a Go struct, which is encoded as a map, an array of its fields, or nil if all are zero. */
   struct(field: string): { readonly isKeyed: boolean; readonly count: number } {
     const head = this.byte()
     if (head === 0xc0) return { isKeyed: true, count: 0 }

@@ -55,7 +55,7 @@ export interface GossipPacket {
   readonly errors: readonly GossipPacketDecodeError[]
 }
 
-/** Builds a datagram from an encoded message, with the layers that `options` selects. */
+/** Builds a datagram from an encoded gossip message. `options` selects compression, checksum, encryption and cluster label. */
 export function encodeGossipPacket(message: Uint8Array, options: GossipPacketEncodingOptions): Uint8Array {
   let bytes = message
   if (options.shouldCompress) {

@@ -99,11 +99,11 @@ const errorReplies: Partial<Record<GossipStreamDecodeError["kind"], string>> = {
 }
 
 /**
- * The maximum ratio of parsed to received bytes, which limits the CPU time that a sender can consume. An incomplete member entry
- * is parsed again with each new chunk. For normal senders, the ratio is at most two.
+ * How many bytes may be parsed per byte received on a gossip TCP stream. A partly received entry of the member list is parsed
+ * again whenever more data arrives, so tiny chunks could waste CPU time. Normal senders need a factor of at most two.
  */
 const maxReparseFactor = 4
-/** The number of bytes that may be parsed beyond the limit that `maxReparseFactor` sets. */
+/** The constant part of the parsing limit, which is this many bytes plus `maxReparseFactor` times the bytes received. */
 const reparseAllowanceBytes = 64 << 10
 /** The room for the label and encryption headers, in bytes. It is added to the size limit of a gossip message over TCP. */
 const headerBytes = 1024

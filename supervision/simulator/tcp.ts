@@ -148,7 +148,7 @@ class Side implements TcpConnection {
     this.close()
   }
 
-  /** Closes this end and calls `on.closed` once, asynchronously. */
+  /** Closes this end of the simulated TCP connection, and calls its `closed` handler once, asynchronously. */
   close(error?: NetworkError): void {
     if (this.isClosed) return
     this.isClosed = true

@@ -42,7 +42,7 @@ export interface ClusterViewModelOptions {
   readonly isInScope?: (service: JsonObject) => boolean
   /** True if the cluster is a lab, whose controller runs without a Pod. */
   readonly isLab?: boolean
-  /** By address, the node that took over in a recent fail-over. An entry lasts until the ServiceL2Status names that node. */
+  /** Maps each address that recently failed over to its new node, until the ServiceL2Status shows that node too. */
   readonly answering: ReadonlyMap<string, Layer2Announcer>
   /** The subnets of each node's interfaces by node name, as far as they are known. */
   readonly subnets: ReadonlyMap<string, readonly string[]>
@@ -250,7 +250,7 @@ interface ServiceContext {
   readonly hasStatuses: boolean
   /** The BGP sessions that are down, as keys from `getSessionKey`. */
   readonly down: ReadonlySet<string>
-  /** The other fields, except `answering`, as one string. A change of this string invalidates the cached Service view models. */
+  /** The cache key of Service view models. It encodes the data behind `mayRun`, `hasStatuses` and `down`. */
   readonly text: string
 }
 
@@ -285,7 +285,7 @@ function buildServiceModel(
 ): ServiceViewModel {
   const { key, addresses, pool, ports, createdMs, pendingReason } = fields
   const { answering, down } = context
-  // A Service's addresses fail over together, but each fail-over is recorded by address, so remove duplicate nodes.
+  // Fail-overs are recorded per address, so a Service with two addresses can list the same node twice. Remove duplicates.
   const moved = addresses.flatMap((ip) => answering.get(ip) ?? [])
   const layer2 = moved.length === 0 ? written : [...new Set(moved.map(({ node }) => node))]
   const takeoverReason = moved[0]?.reason

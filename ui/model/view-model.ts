@@ -78,7 +78,7 @@ export interface ServiceViewModel {
   readonly createdMs?: number
   /** The nodes that answer ARP and NDP for the Service. There is usually one. */
   readonly layer2: readonly string[]
-  /** The reason for a recent fail-over. Present until the ServiceL2Status names the new node. */
+  /** Why another node recently took over the Service's address. Cleared once the ServiceL2Status object shows that node. */
   readonly takeoverReason?: string
   /** The nodes that announce the Service by BGP, and have a session with one of its peers. */
   readonly bgp: readonly string[]

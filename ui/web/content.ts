@@ -29,7 +29,7 @@ export interface DashboardApiOptions extends ClusterSelectionOptions, ServiceFil
   readonly experiments?: FaultInjector
 }
 
-interface FollowedContent extends DashboardApiHandlers {
+interface RunningDashboardApi extends DashboardApiHandlers {
   readonly stop: () => Promise<void>
 }
 
@@ -37,7 +37,7 @@ interface FollowedContent extends DashboardApiHandlers {
 export async function startDashboardApi(
   cluster: ApiServerClient,
   options: DashboardApiOptions,
-): Promise<FollowedContent> {
+): Promise<RunningDashboardApi> {
   const { troupeNamespace: installNamespace, lbClass, experiments, ...clusterOptions } = options
   let explain: ReturnType<typeof createServiceExplainer> | undefined
   const followed = watchClusterState(

@@ -17,7 +17,7 @@ export interface ViewModelPublisher {
 const debounceMs = 20
 const pollTimeoutMs = 20_000
 
-/** Serves the view models that `build` returns to long-polling clients. `build` does not run before the first `touch`. */
+/** Serves the dashboard's view model to long-polling clients. Calls `build` only after a cluster change has been signaled. */
 export function startViewModelPublisher(build: () => ClusterViewModel): ViewModelPublisher {
   const waiting = new Set<() => void>()
   let version = 0

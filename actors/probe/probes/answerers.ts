@@ -26,7 +26,7 @@ import { findLeaderAddress, selectProbeInterfaces } from "../segments.ts"
 
 /** The wait for replies to a broadcast request. Linux delays a proxy ARP reply by up to 800 ms (`proxy_delay`). */
 const proxyDelayMs = 850
-/** A reply from the announcing node that takes longer than this is assumed to answer another request, not the probe. */
+/** An ARP or NDP reply from the announcing node that takes longer than this is assumed to answer an unrelated request. */
 const promptMs = 20
 const replyTimeoutMs = 400
 
@@ -96,7 +96,7 @@ async function probeLink(
   const replies = first.replies.filter(({ mac, afterMs }) => afterMs < promptMs || !leader?.macs.includes(mac))
   if (replies.length > 0 || leader === undefined) return { ...common, byBroadcast: first }
 
-  // Retry without a sender IP address. This node sends no other such ARP requests, so any reply belongs to this probe.
+  // Retry without a sender IP address. This node's ordinary ARP requests all have one, so any reply belongs to this probe.
   const second = await request(address)
   if (second.replies.length > 0) return { ...common, byBroadcast: { requestsSent: 2, replies: second.replies } }
   const nodeAddress = findLeaderAddress(link, getIpFamily(address), leader)

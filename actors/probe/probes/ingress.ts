@@ -57,7 +57,7 @@ export async function probePortsViaBgpNextHop(
   if (path === undefined)
     return toProbeFailure(
       "not-applicable",
-      "the announcing node is not in a subnet that this node uses for a BGP session",
+      "the announcing node is not directly reachable on the interfaces of this node's BGP sessions",
     )
   const mac = await resolveNextHopMac(path, context)
   if (!("observation" in mac)) return mac

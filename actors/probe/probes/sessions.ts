@@ -78,7 +78,7 @@ async function probePeer(
       if (pair === undefined)
         return toProbeFailure(
           "not-applicable",
-          "this node has no second source address from which to test the connection to the BGP peer",
+          "the TCP handshake with the BGP peer cannot be tested from another source address, because this node has no usable one",
         )
       const result = await tryPort(pair, port)
       return "observation" in result ? toProbeSuccess({ ...result.observation, from: pair.source }) : result

@@ -149,7 +149,7 @@ test("migrate check names what a customized MetalLB 0.13 would lose, and Helm ac
   t.regex(section("DO THIS FIRST"), /speaker flag --ml-wan-config: It is removed/)
   t.regex(section("DO THIS FIRST"), /speaker memory limit: 64Mi is too low/)
   t.regex(section("DO THIS FIRST"), /Node node-1, node-2: Your MetalLB ignores the label/)
-  t.regex(section("LOST"), /Service default\/web: No node would announce it/)
+  t.regex(section("LOST"), /Service default\/web: No node would announce this Service/)
   t.regex(section("LOST"), /PrometheusRule default\/sessions: Troupe does not export frrk8s_bfd_session_up\./)
   t.regex(section("IGNORED"), /value prometheus\.rbacProxy/)
   t.regex(section("DIFFERENT"), /speaker metrics: HTTP port \d+ becomes HTTPS port 9120/)

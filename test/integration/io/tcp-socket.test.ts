@@ -232,13 +232,13 @@ for (const [signedWith, minimumTtl, values, text] of [
     "md5",
     undefined,
     "9 0 2 0 0",
-    "this host dropped 2 TCP segments with a wrong MD5 signature, so the passwords differ (TCPMD5Failure)",
+    "this host dropped 2 TCP segments. The MD5 signature was wrong, so the passwords differ (TCPMD5Failure)",
   ],
   [
     "md5",
     undefined,
     "9 1 0 5 5",
-    "this host dropped 1 TCP segment without an MD5 signature, so the peer has no password for this node or refuses connections (TCPMD5NotFound)",
+    "this host dropped 1 TCP segment. The MD5 signature was missing, so the peer has no password for this node or refuses connections (TCPMD5NotFound)",
   ],
   [
     "md5",
@@ -250,13 +250,13 @@ for (const [signedWith, minimumTtl, values, text] of [
     "ao",
     undefined,
     "0 0 0 0 1",
-    "this host dropped 1 TCP segment with a wrong TCP-AO signature, so the keys differ (TCPAOBad)",
+    "this host dropped 1 TCP segment. The TCP-AO signature was wrong, so the keys differ (TCPAOBad)",
   ],
   [
     undefined,
     255,
     "0 0 0 3 0",
-    "this host dropped 3 TCP segments with too low a TTL, so the peer is too many hops away or does not send with TTL 255 (TCPMinTTLDrop)",
+    "this host dropped 3 TCP segments. The TTL was too low, so the peer is too many hops away or does not send with TTL 255 (TCPMinTTLDrop)",
   ],
   [
     undefined,

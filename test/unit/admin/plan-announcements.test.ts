@@ -171,7 +171,7 @@ test("assumptions are listed as notes", (t) => {
     "no speaker Pod was found, so every node is assumed to run one",
   ])
   t.deepEqual(change([node("n1"), speaker("n1"), wide, service("late")], peer("p")).services[0]?.notes, [
-    "the controller will make this change even if these manifests are not applied",
+    "the controller will update this Service even if you apply nothing",
   ])
 })
 
@@ -192,7 +192,7 @@ test("a drain taint on the leader moves the address, with a reason", (t) => {
     nodes.filter((name) => name !== led),
   )
   for (const [key, text] of [
-    ["troupe.dev/drain", `${led} is not a candidate: it is drained by the taint troupe.dev/drain`],
+    ["troupe.dev/drain", `${led} is not a candidate: it has the taint troupe.dev/drain`],
     [
       "node.kubernetes.io/out-of-service",
       `${led} is not a candidate: it has the taint node.kubernetes.io/out-of-service`,

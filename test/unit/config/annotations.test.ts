@@ -43,7 +43,9 @@ for (const [name, value, rule] of [
 for (const name of ["troupe.dev/med", "troupe.dev/as-path-prepend"]) {
   test(`${name}: two values for the same routes conflict`, (t) => {
     const [a, b] = [advertisement("a", { [name]: "1" }), advertisement("b", { [name]: "2" })]
-    t.deepEqual(texts(a, b), [`b metadata.annotations: invalid ${name} 2: advertisement a sets 1 for the same routes`])
+    t.deepEqual(texts(a, b), [
+      `b metadata.annotations: invalid ${name} 2: advertisement a already sets this annotation to 1 for the same routes`,
+    ])
     t.deepEqual(texts(a, { ...b, spec: { aggregationLength: 24 } }), [], "other prefixes")
     t.deepEqual(texts({ ...a, spec: { peers: ["x"] } }, { ...b, spec: { peers: ["y"] } }), [], "other peers")
     t.deepEqual(texts(a, advertisement("b", {})), [], "one has no opinion")

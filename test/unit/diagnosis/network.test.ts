@@ -513,7 +513,7 @@ for (const [name, [cause, authentication, [unsigned, other, closed]]] of Object.
     t.regex(found.steps.find(({ result }) => result === "failed")?.text ?? "", /\(lost 12m ago\)$/)
     t.true(
       found.evidence.some((text) =>
-        text.endsWith("password for tor changed on n1 12m4s ago, and then the session was lost."),
+        text.endsWith("password for tor changed on n1 12m4s ago. The BGP session was lost soon after."),
       ),
     )
     t.regex(

@@ -82,7 +82,7 @@ function* diffService(
       text: `${ips} moved from ${from} to ${to}`,
       ...(reason !== undefined && { reason }),
     }
-  // Report a Service's new problem as an event only if no node announces the Service by layer 2.
+  // List a Service's new problem among the dashboard's changes only if no node answers ARP or NDP for the Service.
   if (problem !== undefined && problem !== old?.problem && to === "")
     yield { severity: "bad", group: `Services: ${problem}`, text: `${key}: ${problem}` }
 }

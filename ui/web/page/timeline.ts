@@ -62,7 +62,7 @@ export function TimelineView({ model, selected }: TimelineProps) {
 
 /** Shows why the daemons' histories could not be read. Only the first error is shown, since they usually share a cause. */
 function HistoryErrors({ errors: [first, ...others] }: { readonly errors: readonly string[] }) {
-  const more = others.length === 0 ? "" : `, and ${others.length} more daemons do not answer`
+  const more = others.length === 0 ? "" : ` (The event history of ${others.length} more daemons could not be read.)`
   return html`<p class="warning" title=${others.join("\n")}>${first}${more}</p>`
 }
 

@@ -4,9 +4,9 @@ import { requestDashboardApi, describeDashboardApiError } from "./api.ts"
 interface Options {
   /** The polling interval. If absent, the request is sent only once. */
   readonly everyMs?: number
-  /** The request is sent again whenever this string changes. */
+  /** An arbitrary value that triggers a refresh: whenever the value changes, the hook repeats the API request. */
   readonly state?: string
-  /** If true, the previous response stays available after the path changes, until the new response arrives. */
+  /** If true, the hook keeps returning the previous response after the URL path changes, until the new response arrives. */
   readonly isSteady?: boolean
 }
 

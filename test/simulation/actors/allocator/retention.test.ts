@@ -54,7 +54,7 @@ test("addresses return when pools are deleted and recreated one by one", async (
     await advance(1_000)
   }
   t.deepEqual(names.map(addressOf), expected)
-  t.regex(JSON.stringify(history.recorded()), /restored from an earlier assignment/)
+  t.regex(JSON.stringify(history.recorded()), /the Service's previous address was restored/)
 })
 
 test("a Service whose pool does not return gets another address, which it then prefers", async (t) => {

@@ -25,6 +25,6 @@ test("Event and condition name both nodes, both MACs and the address", (t) => {
       epoch: 2,
       ownEpoch: 1,
     }),
-    `split brain: the witness reports that node "alpha" (${macA}) and node "bravo" (${macB}) both announce 192.0.2.10 (their claims have the generation numbers 1 and 2)`,
+    `split brain: the witness reports that node "alpha" (${macA}) and node "bravo" (${macB}) both announce 192.0.2.10 (claim numbers 1 and 2; the higher one is newer)`,
   )
 })

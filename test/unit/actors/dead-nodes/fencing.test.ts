@@ -15,7 +15,7 @@ test("a standby controller fences too, and writes the Event once it leads", asyn
   t.like(cluster.cluster.nodeEvents, [{ node: "node-2", type: "Warning", reason: "NodeDead" }])
   t.regex(
     cluster.cluster.nodeEvents[0]?.message ?? "",
-    /has not answered the speakers on node-.*\. Its Pods no longer receive requests/,
+    /has not answered the speakers on node-.*\. The node's Pods no longer receive requests/,
   )
 })
 

@@ -42,7 +42,7 @@ const cases: Readonly<Record<string, Case>> = {
   "kept from a pool that no longer assigns automatically": {
     pools: { p: { addresses: ["10.0.0.0/30"], autoAssign: false } },
     facts: { ...holding("10.0.0.2"), annotations: { "metallb.io/ip-allocated-from-pool": "p" } },
-    reported: "True KeptAddress: 10.0.0.2 from pool p: kept from an earlier assignment",
+    reported: "True KeptAddress: 10.0.0.2 from pool p: the Service keeps its previously assigned address",
   },
   "the second family is not to be had": {
     pools: { p: ["10.0.0.0/30"] },

@@ -77,7 +77,7 @@ const table: readonly (readonly [string, Case, readonly string[], string | undef
     "sticky: the node with a claim leads",
     { advertisements: [withPolicies("sticky")], facts: on({ alpha: claims(1) }) },
     ["alpha", "charlie", "bravo"],
-    "alpha has claimed 192.0.2.10 under the election policy sticky (epoch 1)",
+    "alpha has claimed 192.0.2.10 under the election policy sticky (claim number 1)",
   ],
   [
     "sticky: no node has a claim",
@@ -89,13 +89,13 @@ const table: readonly (readonly [string, Case, readonly string[], string | undef
     "sticky: of two claims the newer",
     { advertisements: [withPolicies("sticky")], facts: on({ alpha: claims(2), bravo: claims(3) }) },
     ["bravo", "alpha", "charlie"],
-    "bravo has claimed 192.0.2.10 under the election policy sticky (epoch 3)",
+    "bravo has claimed 192.0.2.10 under the election policy sticky (claim number 3)",
   ],
   [
     "sticky: of two of the same epoch the first by the hash",
     { advertisements: [withPolicies("sticky")], facts: on({ alpha: claims(2), bravo: claims(2) }) },
     ["bravo", "alpha", "charlie"],
-    "bravo has claimed 192.0.2.10 under the election policy sticky (epoch 2)",
+    "bravo has claimed 192.0.2.10 under the election policy sticky (claim number 2)",
   ],
   [
     "sticky goes before a preference",
@@ -104,7 +104,7 @@ const table: readonly (readonly [string, Case, readonly string[], string | undef
       facts: on({ alpha: claims(1) }),
     },
     ["alpha", "bravo", "charlie"],
-    "alpha has claimed 192.0.2.10 under the election policy sticky (epoch 1)",
+    "alpha has claimed 192.0.2.10 under the election policy sticky (claim number 1)",
   ],
   [
     "sticky: the claim of a node that is not a candidate",
@@ -120,13 +120,13 @@ const table: readonly (readonly [string, Case, readonly string[], string | undef
     "spread: its place",
     { advertisements: [withPolicies("spread")], facts: on({ alpha: claims(1) }, spread("bravo", "alpha")) },
     ["bravo", "alpha", "charlie"],
-    "the election policy spread assigns 3 of its 1 addresses to bravo",
+    "bravo is assigned 3 of 1 addresses by the election policy spread",
   ],
   [
     "both: a claim goes before the place",
     { advertisements: [withPolicies("spread", "sticky")], facts: on({ charlie: claims(1) }, spread("bravo", "alpha")) },
     ["charlie", "bravo", "alpha"],
-    "charlie has claimed 192.0.2.10 under the election policy sticky (epoch 1)",
+    "charlie has claimed 192.0.2.10 under the election policy sticky (claim number 1)",
   ],
   [
     "subnet-aware: a node in the subnet leads",
@@ -199,7 +199,7 @@ const table: readonly (readonly [string, Case, readonly string[], string | undef
       facts: on({ alpha: claims(1) }),
     },
     ["alpha", "charlie", "bravo"],
-    "alpha has claimed 192.0.2.10 under the election policy sticky (epoch 1)",
+    "alpha has claimed 192.0.2.10 under the election policy sticky (claim number 1)",
   ],
   [
     "off: a foreign speaker",
@@ -211,7 +211,7 @@ const table: readonly (readonly [string, Case, readonly string[], string | undef
     "off where nothing is known of the others",
     { advertisements: [withPolicies("sticky")] },
     ["charlie", "bravo", "alpha"],
-    "election policy sticky is not evaluated here, because it depends on gossip. Run `troupe status layer2` to see the elected node",
+    "election policy sticky is not taken into account, because it depends on state that only the speakers have. Run `troupe status layer2` to see the elected node",
   ],
 ]
 for (const [name, input, order, text] of table) {
