@@ -1,5 +1,5 @@
 import type { ClusterApi } from "../config/cluster-api.ts"
-import type { Actor, Context } from "../supervision/actor.ts"
+import type { Actor, ActorContext } from "../supervision/actor.ts"
 import type { ActorRef } from "../supervision/reference.ts"
 import { allocatorActor } from "./allocator/allocator.ts"
 import { serviceStatusWriterActor } from "./allocator/writer.ts"
@@ -26,7 +26,7 @@ export type ControllerCommand =
   | { readonly kind: "stand-by"; readonly replyTo: ActorRef<"standing by"> }
 
 type Message = ControllerCommand | { readonly kind: "gone"; readonly path: string }
-type Self = Context<Message>
+type Self = ActorContext<Message>
 
 interface ControllerState {
   readonly config: ControllerConfig

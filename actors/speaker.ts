@@ -3,7 +3,7 @@ import type { GossipCommand, GossipCounters, GossipKeyring } from "../cluster/me
 import type { ClusterApi } from "../config/cluster-api.ts"
 import type { ConfigurationSnapshot } from "../config/snapshot.ts"
 import { omitUndefined } from "../common/omit-undefined.ts"
-import type { Actor, Context, ThreadEntryPoint } from "../supervision/actor.ts"
+import type { Actor, ActorContext, ThreadEntryPoint } from "../supervision/actor.ts"
 import type { Ip } from "../protocols/ip.ts"
 import { DesiredStateReplica } from "../supervision/desired-state.ts"
 import type { ActorRef } from "../supervision/reference.ts"
@@ -12,7 +12,7 @@ import type { SplitBrainWitnessStore } from "../cluster/witness/messages.ts"
 import { splitBrainWitnessActor } from "../cluster/witness/witness.ts"
 import { announcerActor } from "./announcer/announcer.ts"
 import type { DrainStatus, ShutdownHandOverPlan } from "./announcer/drain-messages.ts"
-import type { SplitBrainAction } from "./announcer/yield-to-witness.ts"
+import type { ReactionToSplitBrain } from "./announcer/yield-to-witness.ts"
 import type {
   AddressHandOverReply,
   Layer2AddressRole,
@@ -25,14 +25,18 @@ import { kubernetesWatchActor } from "./api.ts"
 import type { BfdCommand } from "./bfd/messages.ts"
 import type {
   BgpOrBfdThreadName,
-  BgpAndBfdUsageMessage,
+  BgpAndBfdThreadsNeededMessage,
   BgpPeerManagerCommand,
   BgpPeeringStatus,
 } from "./peers/messages.ts"
 import { bgpPeerManagerActor } from "./peers/peers.ts"
-import { nodeWatchActor, type NodeWatchMessage, type NodeProbeTcpPorts } from "./node-watch/node-watch.ts"
-import type { ProbeThreadRequest, RunProbesCommand } from "./probe/messages.ts"
-import { probeActor } from "./probe/probe.ts"
+import {
+  unreachableNodeReporterActor,
+  type UnreachableNodeReporterMessage,
+  type NodeLivenessProbeTcpPorts,
+} from "./node-watch/node-watch.ts"
+import type { DiagnosticProbeThreadRequest, RunDiagnosticProbesCommand } from "./probe/messages.ts"
+import { diagnosticProbeActor } from "./probe/probe.ts"
 import type { BgpPasswordSecretReader } from "./peers/sessions.ts"
 import { speakerStatusReporterActor } from "./reports/reports.ts"
 import type {
@@ -59,14 +63,14 @@ export interface SpeakerConfig
     /** The BFD thread. It runs while a peer uses BFD. Absent if BFD is not available. */
     readonly bfd?: ThreadEntryPoint<BfdCommand>
     /** The probe thread. It runs while `troupe diagnose` probes a Service. Absent if probing is not available. */
-    readonly observer?: ThreadEntryPoint<ProbeThreadRequest>
+    readonly observer?: ThreadEntryPoint<DiagnosticProbeThreadRequest>
   }
   /** The FRR backend. Absent for native BGP. */
   readonly frr?: { readonly mode: "frr" | "frr-k8s"; readonly secrets: BgpPasswordSecretReader }
   /** The optional external store that reveals when two nodes announce one address (split brain), and how this node reacts. */
-  readonly witness?: { readonly store: SplitBrainWitnessStore; readonly onSplit: SplitBrainAction }
+  readonly witness?: { readonly store: SplitBrainWitnessStore; readonly onSplit: ReactionToSplitBrain }
   /** The TCP ports on which this speaker checks that other nodes are alive. Requires gossip. Absent if nodes are not checked. */
-  readonly nodeWatch?: NodeProbeTcpPorts
+  readonly nodeWatch?: NodeLivenessProbeTcpPorts
   /** Label selector of the speaker Pods, whose addresses gossip joins. */
   readonly memberlistLabels?: string
 }
@@ -85,7 +89,7 @@ export type SpeakerMessage =
   | { readonly kind: "drain"; readonly isDrained: boolean }
   | { readonly kind: "drain-status"; readonly replyTo: ActorRef<DrainStatus> }
   /** Tests from this node whether a Service is reachable, for `troupe diagnose`. */
-  | RunProbesCommand
+  | RunDiagnosticProbesCommand
   /** Shuts gossip, BGP and BFD down gracefully. Stop the actor system after the reply. */
   | { readonly kind: "shutdown"; readonly replyTo: ActorRef<{ readonly kind: "shut-down" }> }
 
@@ -93,7 +97,7 @@ type Message =
   | SpeakerMessage
   | { readonly kind: "thread-started"; readonly thread: "gossip" | "layer2" | "witness" }
   | { readonly kind: "bgp-thread-started"; readonly thread: BgpOrBfdThreadName }
-  | BgpAndBfdUsageMessage
+  | BgpAndBfdThreadsNeededMessage
   /** The BGP or BFD thread has been unused for `unneededMs`. */
   | { readonly kind: "unneeded"; readonly thread: BgpOrBfdThreadName }
   | { readonly kind: "announcer-started" | "peers-started" | "api-started" }
@@ -113,8 +117,8 @@ interface SpeakerState {
   readonly bgpThreads: Readonly<Record<BgpOrBfdThreadName, "absent" | "starting" | "running">>
   readonly peers: ActorRef<BgpPeerManagerCommand>
   readonly announcer: ActorRef<AnnouncerCommand>
-  readonly probe: ActorRef<RunProbesCommand> | undefined
-  readonly nodeWatch: ActorRef<NodeWatchMessage> | undefined
+  readonly probe: ActorRef<RunDiagnosticProbesCommand> | undefined
+  readonly nodeWatch: ActorRef<UnreachableNodeReporterMessage> | undefined
   readonly api: ActorRef<never> | undefined
   /** The last accepted configuration, for a restarted announcer. */
   readonly lastValid: ConfigurationSnapshot | undefined
@@ -180,7 +184,7 @@ export const speakerActor: Actor<SpeakerConfig, SpeakerState, Message> = {
       config.nodeWatch &&
       context.spawn({
         id: "node-watch",
-        actor: nodeWatchActor,
+        actor: unreachableNodeReporterActor,
         config: { nodeName, api, gossip, layer2, ports: config.nodeWatch },
       })
     const reports = context.spawn({
@@ -229,7 +233,11 @@ export const speakerActor: Actor<SpeakerConfig, SpeakerState, Message> = {
     const { observer } = threads
     const probe =
       observer &&
-      context.spawn({ id: "probe", actor: probeActor, config: { nodeName, announcer, peers, layer2, observer } })
+      context.spawn({
+        id: "probe",
+        actor: diagnosticProbeActor,
+        config: { nodeName, announcer, peers, layer2, observer },
+      })
     return {
       config,
       gossip,
@@ -331,7 +339,7 @@ const peersTimeoutMs = 500
 async function forwardWithPeersStatus(
   { peers, announcer }: SpeakerState,
   request: Extract<SpeakerMessage, { readonly kind: "status" | "metrics" | "drain-status" }>,
-  context: Context<Message>,
+  context: ActorContext<Message>,
 ): Promise<void> {
   const reply = await context.ask<BgpPeerManagerCommand, BgpPeeringStatus>(
     peers,
@@ -353,8 +361,8 @@ const unneededMs = 60_000
 /** Starts and stops the BGP and BFD threads on demand, because each thread uses about 14 MB of memory. */
 function onThreadDemand(
   state: SpeakerState,
-  { hasPeers, usesBfd }: BgpAndBfdUsageMessage,
-  context: Context<Message>,
+  { hasPeers, usesBfd }: BgpAndBfdThreadsNeededMessage,
+  context: ActorContext<Message>,
 ): SpeakerState {
   let next = state
   // An FRR backend runs even without peers, because it must remove those that an earlier speaker process configured.
@@ -371,7 +379,7 @@ function onThreadDemand(
   return next
 }
 
-function startThread(state: SpeakerState, thread: BgpOrBfdThreadName, context: Context<Message>): SpeakerState {
+function startThread(state: SpeakerState, thread: BgpOrBfdThreadName, context: ActorContext<Message>): SpeakerState {
   const { bgp, bfd } = state.config.threads
   const started = (): Message => ({ kind: "bgp-thread-started", thread })
   if (thread === "bgp") context.spawnThread({ id: "bgp", entry: bgp, started })
@@ -380,13 +388,13 @@ function startThread(state: SpeakerState, thread: BgpOrBfdThreadName, context: C
   return withThread(state, thread, "starting")
 }
 
-function endThread(state: SpeakerState, thread: BgpOrBfdThreadName, context: Context<Message>): SpeakerState {
+function endThread(state: SpeakerState, thread: BgpOrBfdThreadName, context: ActorContext<Message>): SpeakerState {
   context.stop(state[thread])
   context.send(state.peers, { kind: "thread-ended", thread })
   return withThread(state, thread, "absent")
 }
 
-function onPeersStarted(state: SpeakerState, context: Context<Message>): SpeakerState {
+function onPeersStarted(state: SpeakerState, context: ActorContext<Message>): SpeakerState {
   const { peers, lastPeers, bgpThreads, announcer } = state
   const saved = lastPeers.save()
   if (saved !== undefined) context.send(peers, { kind: "restore", saved })
@@ -397,7 +405,7 @@ function onPeersStarted(state: SpeakerState, context: Context<Message>): Speaker
   return state
 }
 
-function spawnApi({ config, announcer }: SpeakerState, context: Context<Message>): ActorRef<never> {
+function spawnApi({ config, announcer }: SpeakerState, context: ActorContext<Message>): ActorRef<never> {
   const labelSelector = config.memberlistLabels
   return context.spawn({
     id: "api",
@@ -432,7 +440,7 @@ const planTimeoutMs = 500
 async function shutDown(
   state: SpeakerState,
   replyTo: ActorRef<{ readonly kind: "shut-down" }>,
-  context: Context<Message>,
+  context: ActorContext<Message>,
 ): Promise<SpeakerState> {
   const { gossip, api } = state
   context.log.info("starting shutdown", { op: "shutdown" })
@@ -456,7 +464,7 @@ async function shutDown(
  */
 async function requestShutdownPlan(
   { config, gossip, layer2, announcer }: SpeakerState,
-  context: Context<Message>,
+  context: ActorContext<Message>,
 ): Promise<ShutdownHandOverPlan | undefined> {
   if (config.livenessConfig !== undefined && gossip !== undefined) {
     const createRequest = (replyTo: ActorRef<ShutdownHandOverPlan>): AnnouncerCommand => ({ kind: "leave", replyTo })
@@ -472,7 +480,7 @@ async function requestShutdownPlan(
 async function handOver(
   { layer2 }: SpeakerState,
   { handOverCount, withoutSuccessor }: ShutdownHandOverPlan,
-  context: Context<Message>,
+  context: ActorContext<Message>,
 ): Promise<void> {
   const logFields = { op: "shutdown", event: "handOver" }
   if (withoutSuccessor.length > 0) {
@@ -507,7 +515,7 @@ async function handOver(
 }
 
 /** Closes BGP before BFD, because a router may treat the end of BFD as a path failure. */
-async function closeSessions(state: SpeakerState, context: Context<Message>) {
+async function closeSessions(state: SpeakerState, context: ActorContext<Message>) {
   const { bgp, bfd, bgpThreads, peers } = state
   // Stop the `peers` actor, so that it sends no more updates to the BGP thread.
   context.stop(peers)

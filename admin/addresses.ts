@@ -2,7 +2,7 @@ import { UserError } from "../common/user-error.ts"
 import {
   type AddressRetentionRecords,
   formatAddressRetentionRecords,
-  maxAddressRetentionBytes,
+  maxRetentionConfigMapBytes,
   parseAddressRetentionRecords,
   addressRetentionConfigMapName,
 } from "../config/address-records.ts"
@@ -25,7 +25,7 @@ const maxAttempts = 5
  * on a cluster that runs MetalLB.
  * @throws {UserError} if the cluster cannot be read.
  */
-export async function exportServiceAddresses(
+export async function exportAssignedAndRetainedIps(
   cluster: ApiServerClient,
   namespace: string,
 ): Promise<AddressRetentionRecords> {
@@ -41,7 +41,7 @@ export async function exportServiceAddresses(
  * records that conflict with a current address assignment, and returns a message for each of them.
  * @throws {UserError} if retention is off, the records are too large, or the cluster cannot be read or written.
  */
-export async function importServiceAddresses(
+export async function importIpsAsRetainedForServices(
   cluster: ApiServerClient,
   namespace: string,
   imported: AddressRetentionRecords,
@@ -60,9 +60,9 @@ export async function importServiceAddresses(
       if (!assigned.has(key) && addresses.some((ip) => claimed.has(ip))) records.delete(key)
     for (const [key, { addresses }] of accepted) records.set(key, { addresses, releasedAtMs: nowMs })
     const assignments = formatAddressRetentionRecords(records)
-    if (assignments.length > maxAddressRetentionBytes)
+    if (assignments.length > maxRetentionConfigMapBytes)
       throw new UserError(
-        `Nothing was imported because the address retention records would exceed ${maxAddressRetentionBytes} bytes.`,
+        `Nothing was imported because the address retention records would exceed ${maxRetentionConfigMapBytes} bytes.`,
       )
     const written = await store.apply({ ...stored?.data, assignments }, stored?.resourceVersion)
     if (written.ok) return [...conflicts.values()]

@@ -12,7 +12,7 @@ export interface DaemonHistoryResponse extends FetchedDaemonHistory {
 }
 
 /** The histories that could be read, and the errors for the others. */
-export interface DaemonHistories {
+export interface DaemonHistoryFetchResults {
   readonly responses: readonly DaemonHistoryResponse[]
   /** One error for each daemon that did not respond. */
   readonly silent: readonly string[]
@@ -27,7 +27,7 @@ const maxNamesInUrl = 40
 export async function fetchDaemonHistories(
   daemons: readonly Daemon[],
   query: HistoryFetchOptions,
-): Promise<DaemonHistories> {
+): Promise<DaemonHistoryFetchResults> {
   const responses: DaemonHistoryResponse[] = []
   const silent: string[] = []
   for (let from = 0; from < daemons.length; from += batchSize) {

@@ -2,7 +2,7 @@ import { omitUndefined } from "../common/omit-undefined.ts"
 import { parseObjectBody, parsePatch, parseServerSideApplyBody } from "./body.ts"
 import type { DeleteOptions } from "./deletion.ts"
 import { listObjects, buildListResponseBody } from "./list.ts"
-import type { ResponseFormat } from "./negotiate.ts"
+import type { NegotiatedApiResponseFormat } from "./negotiate.ts"
 import { getValueAt, isObject, type JsonObject, type KubeObject, getStringAt } from "./object.ts"
 import { applyJsonPatch } from "./patch/json.ts"
 import { applyMergePatch } from "./patch/merge.ts"
@@ -10,7 +10,7 @@ import { applyStrategicMergePatch } from "./patch/strategic.ts"
 import {
   toObjectStorageKey,
   type ValidatingObjectStore,
-  type ApiRequestTarget,
+  type ApiRequestResourceAndOptions,
   type ObjectWriteResult,
 } from "./resources.ts"
 import { buildAllowAllAuthReview } from "./reviews.ts"
@@ -28,11 +28,11 @@ import { type TableIncludeObjectPolicy, toPartialObjectMetadata, buildTableRespo
 
 export interface ApiResourceRequest {
   readonly method: string
-  readonly target: ApiRequestTarget
+  readonly target: ApiRequestResourceAndOptions
   readonly query: URLSearchParams
   readonly mediaType: string
   readonly body: Buffer
-  readonly format: ResponseFormat
+  readonly format: NegotiatedApiResponseFormat
 }
 
 export interface ApiResourceResponse {

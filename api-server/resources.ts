@@ -38,7 +38,7 @@ import {
 import type { RevisionedObjectStore } from "./store.ts"
 
 /** The resource, namespace, name and subresource that an API request addresses. */
-export interface ApiRequestTarget {
+export interface ApiRequestResourceAndOptions {
   readonly kind: ServedResourceKind
   readonly namespace: string
   readonly name: string
@@ -72,13 +72,13 @@ export class ValidatingObjectStore {
     this.deletion = new CascadingObjectDeleter(store, nowMs)
   }
 
-  get(target: ApiRequestTarget): KubeObject {
+  get(target: ApiRequestResourceAndOptions): KubeObject {
     const object = this.#store.get(toObjectStorageKey(target))
     if (object === undefined) throw notFoundError(target.kind, target.name)
     return toServedVersion(target.kind, object)
   }
 
-  create(target: ApiRequestTarget, body: unknown): KubeObject {
+  create(target: ApiRequestResourceAndOptions, body: unknown): KubeObject {
     const { kind } = target
     const decoded = decodeRequestObject(kind, body)
     const { object, unknown } = pruneAndDefaultObject(kind, decoded)
@@ -90,7 +90,7 @@ export class ValidatingObjectStore {
 
   /** Replaces or patches an object. `change` gets a copy of the current object in the request's version. */
   update(
-    target: ApiRequestTarget,
+    target: ApiRequestResourceAndOptions,
     change: ObjectUpdateFunction,
     options: { readonly isReplace: boolean },
   ): ObjectWriteResult {
@@ -111,7 +111,7 @@ export class ValidatingObjectStore {
   }
 
   /** Performs a server-side apply: creates the object, or merges it by field ownership. */
-  apply(target: ApiRequestTarget, body: unknown, shouldForce: boolean): ObjectWriteResult {
+  apply(target: ApiRequestResourceAndOptions, body: unknown, shouldForce: boolean): ObjectWriteResult {
     const { kind } = target
     if (target.manager === "") {
       throw invalidOptionsError("PatchOptions", [requiredFieldError("fieldManager", "is required for apply patch")])
@@ -148,14 +148,18 @@ export class ValidatingObjectStore {
   }
 
   delete(
-    target: ApiRequestTarget,
+    target: ApiRequestResourceAndOptions,
     options: DeleteOptions,
   ): { readonly object: KubeObject; readonly isRemoved: boolean } {
     const result = this.deletion.delete(target.kind, toObjectStorageKey(target), options, target.isDryRun)
     return { ...result, object: toServedVersion(target.kind, result.object) }
   }
 
-  #insert(target: ApiRequestTarget, object: KubeObject, managed: readonly ManagedFieldsEntry[]): KubeObject {
+  #insert(
+    target: ApiRequestResourceAndOptions,
+    object: KubeObject,
+    managed: readonly ManagedFieldsEntry[],
+  ): KubeObject {
     const { kind } = target
     const { metadata } = object
     if (metadata.resourceVersion !== undefined) {
@@ -186,7 +190,7 @@ export class ValidatingObjectStore {
     return toServedVersion(kind, target.isDryRun ? ready : this.#store.put(key, ready))
   }
 
-  #replace(target: ApiRequestTarget, stored: KubeObject, old: KubeObject, object: KubeObject): KubeObject {
+  #replace(target: ApiRequestResourceAndOptions, stored: KubeObject, old: KubeObject, object: KubeObject): KubeObject {
     const { kind, name } = target
     const ready = toStorageVersion(kind, object, (working) => {
       const before = kind.isCustom ? old : stored
@@ -209,7 +213,7 @@ export class ValidatingObjectStore {
     return toServedVersion(kind, this.#store.put(toObjectStorageKey(target), ready))
   }
 
-  #checkIdentity(target: ApiRequestTarget, object: KubeObject, old: KubeObject, isReplace: boolean): void {
+  #checkIdentity(target: ApiRequestResourceAndOptions, object: KubeObject, old: KubeObject, isReplace: boolean): void {
     const { kind, name } = target
     const { metadata } = object
     if (metadata.name === undefined && isReplace) {
@@ -231,7 +235,7 @@ export class ValidatingObjectStore {
       throw conflictError(kind, name, objectModifiedMessage)
   }
 
-  #matchUrl(target: ApiRequestTarget, object: KubeObject): void {
+  #matchUrl(target: ApiRequestResourceAndOptions, object: KubeObject): void {
     const { metadata } = object
     if (metadata.name !== undefined && metadata.name !== target.name) {
       throw badRequestError(
@@ -242,7 +246,7 @@ export class ValidatingObjectStore {
     this.#matchNamespace(target, object)
   }
 
-  #matchNamespace(target: ApiRequestTarget, object: KubeObject): void {
+  #matchNamespace(target: ApiRequestResourceAndOptions, object: KubeObject): void {
     const { metadata } = object
     if (!target.kind.isNamespaced) return
     if (metadata.namespace !== undefined && metadata.namespace !== target.namespace) {
@@ -251,7 +255,7 @@ export class ValidatingObjectStore {
     metadata.namespace = target.namespace
   }
 
-  #checkNamespace(target: ApiRequestTarget, object: KubeObject): void {
+  #checkNamespace(target: ApiRequestResourceAndOptions, object: KubeObject): void {
     const { kind, namespace } = target
     this.#matchNamespace(target, object)
     if (!kind.isNamespaced) return
@@ -274,7 +278,11 @@ export class ValidatingObjectStore {
   }
 
   /** Handles unknown fields according to the request's `fieldValidation`. */
-  #reportUnknownFields(target: ApiRequestTarget, unknown: readonly string[], patched: KubeObject | undefined): void {
+  #reportUnknownFields(
+    target: ApiRequestResourceAndOptions,
+    unknown: readonly string[],
+    patched: KubeObject | undefined,
+  ): void {
     if (unknown.length === 0 || target.fieldValidation === "Ignore") return
     const texts = unknown.map((path) => `unknown field "${path}"`)
     if (target.fieldValidation === "Warn") {
@@ -287,7 +295,7 @@ export class ValidatingObjectStore {
     throw undecodableBodyError(kind, text)
   }
 
-  #describeWrite(target: ApiRequestTarget): ManagedFieldsWriteContext {
+  #describeWrite(target: ApiRequestResourceAndOptions): ManagedFieldsWriteContext {
     const { kind, subresource } = target
     const other = kind.isCustom ? ["spec", "metadata"] : ["spec"]
     return {
@@ -301,7 +309,7 @@ export class ValidatingObjectStore {
   }
 
   /** Generates a name, and retries a few times if it is taken. */
-  #generateFreeName(target: ApiRequestTarget, base: string): string {
+  #generateFreeName(target: ApiRequestResourceAndOptions, base: string): string {
     let name = appendRandomNameSuffix(base)
     for (let i = 0; i < 7 && this.#store.get(toObjectStorageKey({ ...target, name })) !== undefined; i++)
       name = appendRandomNameSuffix(base)
@@ -314,7 +322,9 @@ function createEmptyObject(kind: ServedResourceKind): KubeObject {
 }
 
 /** Returns the key of a request's object. The namespace of a cluster-scoped kind is ignored. */
-export function toObjectStorageKey(target: Pick<ApiRequestTarget, "kind" | "namespace" | "name">): ObjectStorageKey {
+export function toObjectStorageKey(
+  target: Pick<ApiRequestResourceAndOptions, "kind" | "namespace" | "name">,
+): ObjectStorageKey {
   const { kind, namespace, name } = target
   return { storageKey: kind.storageKey, namespace: kind.isNamespaced ? namespace : "", name }
 }

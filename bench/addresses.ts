@@ -9,7 +9,7 @@ import path from "node:path"
 import { createInterface, type Interface } from "node:readline"
 import { setTimeout } from "node:timers/promises"
 import { fileURLToPath } from "node:url"
-import { lockLab, checkLabPrerequisites, cleanUpAndUnlockLab } from "../lab/lock.ts"
+import { acquireLabNameLock, checkLabPrerequisites, cleanUpLabAndReleaseNameLock } from "../lab/lock.ts"
 import { createLabLayout } from "../lab/layout.ts"
 import { buildLabNetwork, readNodeMacs } from "../lab/network.ts"
 import type { FirstAnnouncements } from "./addresses/listener.ts"
@@ -146,7 +146,7 @@ async function measure(count: number, prober: string): Promise<Row> {
 const addressesOf = (count: number): readonly string[] => [addressesLedBy("node-1", "node-2", count).join(",")]
 
 await checkLabPrerequisites()
-await lockLab(lab)
+await acquireLabNameLock(lab)
 const directory = mkdtempSync(path.join(tmpdir(), "troupe-addresses-"))
 const prober = path.join(directory, "prober")
 execFileSync("gcc", ["-O2", "-Wall", "-o", prober, proberSource], { stdio: "inherit" })
@@ -156,7 +156,7 @@ try {
   for (const count of values.addresses) rows.push(await measure(count, prober))
 } finally {
   await stopAll()
-  await cleanUpAndUnlockLab(lab)
+  await cleanUpLabAndReleaseNameLock(lab)
   rmSync(directory, { recursive: true })
 }
 console.log(`addresses on one node; ${values.runs} runs, load average ${loadavg()[0]?.toFixed(1)}`)

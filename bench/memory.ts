@@ -15,7 +15,7 @@ import {
 import { getServiceIps } from "../lab/observe.ts"
 import { pollUntil } from "../lab/wait.ts"
 import type { DevCluster } from "../dev-cluster/cluster.ts"
-import { waitForResponsesFromAllNodes } from "../dev-cluster/demo.ts"
+import { waitForHttpResponseFromEveryNode } from "../dev-cluster/demo.ts"
 import { createDemoService, buildDemoDeployment, installTroupe, waitForSpeakerRollout } from "../dev-cluster/troupe.ts"
 import { describeMachine, formatMedianAndRange, printTable } from "./bgp/statistics.ts"
 import { parseBenchOptions } from "./support/arguments.ts"
@@ -48,7 +48,7 @@ async function measure(cluster: DevCluster, ip: string): Promise<void> {
     await cluster.kubectl([inSystem, "delete", "pods", "--all"], { timeoutMs: 120_000 })
     await waitForSpeakerRollout(cluster)
     await cluster.kubectl([inSystem, "rollout", "status", controllers], { timeoutMs: 120_000 })
-    await Promise.all([waitForResponsesFromAllNodes(cluster, ip), setTimeout(options.seconds * 1000)])
+    await Promise.all([waitForHttpResponseFromEveryNode(cluster, ip), setTimeout(options.seconds * 1000)])
     const lease = [inSystem, "get", "lease", "troupe-controller", "--output=jsonpath={.spec.holderIdentity}"]
     const holder = await cluster.kubectl(lease)
     for (const { role, pod, mib } of await readWorkingSets(cluster)) {

@@ -69,7 +69,7 @@ export const addServiceFilterOptions = (command: TroupeCommand): TroupeCommand =
  * Adds hidden -n and -A options to a command that does not use namespaces. kubectl accepts them for cluster-scoped resources too.
  * If -n is not Troupe's namespace, the command warns or fails, as `onOtherNamespace` specifies.
  */
-export const addIgnoredNamespaceOptions = (
+export const addNoOpNamespaceFlags = (
   command: TroupeCommand,
   onOtherNamespace: "warn" | "refuse" = "warn",
 ): TroupeCommand =>

@@ -7,7 +7,7 @@ import type { CliResourceType } from "../admin/connect/target.ts"
 import { findTroupeNamespace } from "../admin/connect/troupe-namespace.ts"
 import { listApiCollection } from "../admin/manifests/cluster.ts"
 import { namespaceCollection, nodeCollection } from "../kubernetes/client/collections.ts"
-import { configurationCollections } from "../kubernetes/client/facts/configuration.ts"
+import { getMetallbConfigApiCollections } from "../kubernetes/client/facts/configuration.ts"
 import { asArray, getObjectAt, asString } from "../kubernetes/client/json.ts"
 import { findDefaultKubeconfig } from "../kubernetes/client/default-config.ts"
 
@@ -41,7 +41,7 @@ async function readNames(
     }
     const collection =
       kind === "pool" || kind === "peer"
-        ? configurationCollections(await findTroupeNamespace(options))[`${kind}s`]
+        ? getMetallbConfigApiCollections(await findTroupeNamespace(options))[`${kind}s`]
         : { node: nodeCollection, namespace: namespaceCollection }[kind]
     const listed = await listApiCollection(cluster, collection)
     return "failure" in listed ? [] : listed.objects.map((object) => asString(getObjectAt(object, "metadata")["name"]))

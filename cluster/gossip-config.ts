@@ -1,7 +1,7 @@
 import { type Ip, parseIp } from "../protocols/ip.ts"
 import { encryptionOverheadBytes, deriveMetallbGossipKeys } from "../protocols/memberlist/encryption.ts"
 import { err, ok, type Result } from "../common/result.ts"
-import { type SwimProfileName, type SwimSettings, resolveSwimSettings } from "./swim/settings.ts"
+import { type GossipProfileName, type GossipProtocolSettings, resolveGossipProtocolSettings } from "./swim/settings.ts"
 import type { GossipEndpoint } from "./swim/state.ts"
 import type { NodeMeta } from "./node-meta.ts"
 
@@ -17,7 +17,7 @@ export interface GossipConfig {
   /** The raw content of MetalLB's secret, from which the AES-256 key is derived. Absent or empty disables encryption. */
   readonly secretKey?: Uint8Array | string
   /** The gossip timing: the name of a memberlist profile, or overrides of the LAN profile. */
-  readonly profile: SwimProfileName | Partial<SwimSettings>
+  readonly profile: GossipProfileName | Partial<GossipProtocolSettings>
   /**
    * If true, incoming gossip is ignored until this speaker supplies the list of nodes to join. Otherwise, other nodes could elect
    * this speaker to announce an address before it has read the Services from the API server.
@@ -37,7 +37,7 @@ export interface ResolvedGossipConfig {
   readonly secrets: readonly Uint8Array[]
   readonly keys: readonly Uint8Array[]
   readonly label: Uint8Array
-  readonly settings: SwimSettings
+  readonly settings: GossipProtocolSettings
   readonly overheadBytes: number
   readonly nodeMeta: NodeMeta | undefined
   readonly isSilentUntilPeers: boolean
@@ -66,7 +66,7 @@ export function resolveGossipConfig(config: GossipConfig): Result<ResolvedGossip
   const label = Uint8Array.from(Buffer.from(config.label ?? ""))
   if (label.length > 255) return err(`the gossip label has ${label.length} bytes, but at most 255 are allowed`)
 
-  const settings = resolveSwimSettings(profile)
+  const settings = resolveGossipProtocolSettings(profile)
   const error = validateSettings(settings)
   if (error) return err(`the gossip setting ${error}`)
   const encrypts = keys.length > 0 && settings.gossipVerifyOutgoing
@@ -85,7 +85,7 @@ export function resolveGossipConfig(config: GossipConfig): Result<ResolvedGossip
   })
 }
 
-function validateSettings(settings: SwimSettings): string | undefined {
+function validateSettings(settings: GossipProtocolSettings): string | undefined {
   for (const [field, value] of Object.entries(settings)) {
     if (typeof value === "boolean") continue
     if (!Number.isFinite(value) || value < 0) return `${field} must be a number of at least 0, not ${value}`

@@ -2,7 +2,7 @@ import type { NetworkError } from "../common/host-network.ts"
 import { omitUndefined } from "../common/omit-undefined.ts"
 import { decodeGossipPacket, encodeGossipPacket, type GossipDecryptionOptions } from "../protocols/memberlist/packet.ts"
 import { deriveMetallbGossipKeys, type GossipEncryptionParameters } from "../protocols/memberlist/encryption.ts"
-import type { Actor, Context } from "../supervision/actor.ts"
+import type { Actor, ActorContext } from "../supervision/actor.ts"
 import type { ActorRef } from "../supervision/reference.ts"
 import type { TcpListener, BoundUdpSocket } from "../supervision/environment.ts"
 import {
@@ -13,12 +13,12 @@ import {
 } from "./gossip-config.ts"
 import {
   formatGossipNodeAddress,
-  type SwimEffect,
+  type GossipProtocolEffect,
   type GossipEndpoint,
-  type SwimEvent,
-  initialSwimState,
+  type GossipProtocolEvent,
+  createGossipProtocolState,
   listGossipMembers,
-  type SwimState,
+  type GossipProtocolState,
 } from "./swim/state.ts"
 import { step } from "./swim/step.ts"
 import { KnownGossipMemberAddresses } from "./known-ring.ts"
@@ -30,7 +30,7 @@ import type {
   GossipMemberPingRequest,
 } from "./messages.ts"
 import { openGossipSockets } from "./sockets.ts"
-import { encodeNodeMeta } from "./node-meta.ts"
+import { encodeGossipNodeMeta } from "./node-meta.ts"
 import { GossipPeerEncryptionKeys } from "./peer-keys.ts"
 import { GossipStreams } from "./streams.ts"
 import { GossipErrorCounter } from "./error-counter.ts"
@@ -38,7 +38,7 @@ import { GossipErrorCounter } from "./error-counter.ts"
 /** The messages that the gossip actor receives from its own sockets and timers. */
 type Internal =
   | { readonly kind: "datagram"; readonly bytes: Uint8Array; readonly from: GossipEndpoint; readonly number: number }
-  | { readonly kind: "machine"; readonly event: SwimEvent }
+  | { readonly kind: "machine"; readonly event: GossipProtocolEvent }
   | { readonly kind: "stream-deadline"; readonly exchange: string }
   | { readonly kind: "error"; readonly reason: string; readonly detail: string }
   | { readonly kind: "listener-failed"; readonly error: NetworkError }
@@ -50,7 +50,7 @@ interface GossipState {
   readonly config: ResolvedGossipConfig
   /** The encryption settings, shared with `streams`. The keys are replaced in place during a rotation. */
   readonly security: Omit<GossipDecryptionOptions, "keys"> & { keys: readonly Uint8Array[] }
-  readonly machine: SwimState
+  readonly machine: GossipProtocolState
   /** Whether incoming gossip is handled. The option `isSilentUntilPeers` blocks it until this actor gets its list of peers. */
   readonly inbound: { isOpen: boolean }
   readonly udp: BoundUdpSocket
@@ -74,7 +74,7 @@ interface GossipState {
   readonly packetsSent: number
 }
 
-type Gossip = Context<GossipActorMessage>
+type Gossip = ActorContext<GossipActorMessage>
 
 /** Maximum number of queued datagrams. Even thousands of members send only a few dozen per second. */
 const maxQueuedDatagrams = 256
@@ -123,7 +123,7 @@ export const gossipActor: Actor<GossipConfig, GossipState, GossipActorMessage> =
         context.log.info("leaving memberlist cluster", { op: "shutdown" })
         return advance({ ...state, leaveWaiters: [...state.leaveWaiters, message.replyTo] }, { kind: "leave" }, context)
       case "node-meta":
-        return advance(state, { kind: "meta", meta: encodeNodeMeta(message.nodeMeta) }, context)
+        return advance(state, { kind: "meta", meta: encodeGossipNodeMeta(message.nodeMeta) }, context)
       case "keyring": {
         const active = message.keyring.active.flatMap(deriveMetallbGossipKeys)
         state.security.keys = [...active, ...message.keyring.retired.flatMap(deriveMetallbGossipKeys)]
@@ -155,7 +155,7 @@ async function initialize(config: ResolvedGossipConfig, context: Gossip): Promis
   const { settings, keys, label } = config
   const security = { keys, label, acceptsPlaintext: !settings.gossipVerifyIncoming }
   const inbound = { isOpen: !config.isSilentUntilPeers }
-  const dispatch = (event: SwimEvent) => context.send(self, { kind: "machine", event })
+  const dispatch = (event: GossipProtocolEvent) => context.send(self, { kind: "machine", event })
   const ring = new KnownGossipMemberAddresses()
   const peerKeys = new GossipPeerEncryptionKeys(keys)
   const errorCounter = new GossipErrorCounter(log)
@@ -208,12 +208,12 @@ async function initialize(config: ResolvedGossipConfig, context: Gossip): Promis
   const state: GossipState = {
     config,
     security,
-    machine: initialSwimState({
+    machine: createGossipProtocolState({
       name: config.name,
       advertise,
       settings,
       overheadBytes: config.overheadBytes,
-      meta: config.nodeMeta && encodeNodeMeta(config.nodeMeta),
+      meta: config.nodeMeta && encodeGossipNodeMeta(config.nodeMeta),
     }),
     inbound,
     udp,
@@ -246,7 +246,7 @@ function verify(state: GossipState, request: GossipMemberPingRequest, context: G
   const id = String(lastVerifyId)
   const verifying = new Map([...state.verifying, [id, request]])
   const { name, at, timeoutMs } = request
-  const event: SwimEvent = omitUndefined({ kind: "verify", id, node: name, at, timeoutMs })
+  const event: GossipProtocolEvent = omitUndefined({ kind: "verify", id, node: name, at, timeoutMs })
   return advance({ ...state, lastVerifyId, verifying }, event, context)
 }
 
@@ -264,7 +264,7 @@ function onPacket(state: GossipState, bytes: Uint8Array, from: GossipEndpoint, c
   return advance(next, { kind: "packet", messages: decoded.value.messages, from }, context)
 }
 
-function advance(state: GossipState, event: SwimEvent, context: Gossip): GossipState {
+function advance(state: GossipState, event: GossipProtocolEvent, context: Gossip): GossipState {
   const [machine, effects] = step(
     state.machine,
     event,
@@ -278,7 +278,7 @@ function advance(state: GossipState, event: SwimEvent, context: Gossip): GossipS
   return hasMembershipChanged ? schedulePublish(next, context) : next
 }
 
-function perform(state: GossipState, effect: SwimEffect, context: Gossip): GossipState {
+function perform(state: GossipState, effect: GossipProtocolEffect, context: Gossip): GossipState {
   const { streams, config } = state
   switch (effect.kind) {
     case "send": {
@@ -341,7 +341,7 @@ const nodeEvents = { join: "NodeJoin", leave: "NodeLeave", update: "NodeUpdate" 
 
 function logMemberEvent(
   state: GossipState,
-  { event, node }: Extract<SwimEffect, { kind: "member-event" }>,
+  { event, node }: Extract<GossipProtocolEffect, { kind: "member-event" }>,
   context: Gossip,
 ): void {
   const address = formatGossipNodeAddress(node.addr)
@@ -359,7 +359,10 @@ function logMemberEvent(
   })
 }
 
-function logJoin({ expected, joined, errors }: Extract<SwimEffect, { kind: "join-ended" }>, context: Gossip): void {
+function logJoin(
+  { expected, joined, errors }: Extract<GossipProtocolEffect, { kind: "join-ended" }>,
+  context: Gossip,
+): void {
   if (joined < expected)
     context.log.error("partial join", { op: "memberDiscovery", joined, expected, error: errors.join("; ") })
   else context.log.info("memberlist join successfully", { op: "Member detection", "number of other nodes": joined })

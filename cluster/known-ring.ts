@@ -1,12 +1,12 @@
-import { getNodeGossipEndpoint, type SwimState } from "./swim/state.ts"
+import { getNodeGossipEndpoint, type GossipProtocolState } from "./swim/state.ts"
 
 /** The IP addresses of gossip members and expected peers. At the connection limit, their TCP connections are closed last. */
 export class KnownGossipMemberAddresses {
-  #machine: SwimState | undefined
+  #machine: GossipProtocolState | undefined
   /** The cached set of addresses. It is computed lazily, because every membership change invalidates it. */
   #addresses: ReadonlySet<string> | undefined
 
-  update(machine: SwimState, hasMembershipChanged: boolean): void {
+  update(machine: GossipProtocolState, hasMembershipChanged: boolean): void {
     this.#machine = machine
     if (hasMembershipChanged) this.#addresses = undefined
   }

@@ -233,11 +233,11 @@ export interface StickyAddressClaim {
 }
 
 /** The lowest version of the gossip node metadata which shows that a speaker supports election policies. */
-export const minNodeMetaVersionForElectionPolicy = 2
+export const minGossipNodeMetaVersionForPolicies = 2
 /** The lowest version of the gossip node metadata which shows that a speaker supports node drains. */
-export const minNodeMetaVersionForDrain = 2
+export const minGossipNodeMetaVersionForDrain = 2
 /** The version of node metadata that this speaker publishes. */
-export const nodeMetaVersion = 2
+export const gossipNodeMetaVersion = 2
 const prefix = [0x54, 0x72] as const
 const headerBytes = 3
 /** The size limit of a node's gossip metadata (the Meta field), as in memberlist. */
@@ -246,7 +246,7 @@ const maxBytes = 512
 const maxMacs = { 1: 84, 2: 16 } as const
 
 /** Encodes a node's gossip metadata. Subnets and `sticky` address claims that exceed the size limit are left out. */
-export function encodeNodeMeta(meta: NodeMeta): Uint8Array {
+export function encodeGossipNodeMeta(meta: NodeMeta): Uint8Array {
   const { version } = meta
   const macs = meta.macs.slice(0, version === 1 ? maxMacs[1] : maxMacs[2]).flatMap((mac) => {
     const bytes = parseMac(mac)
@@ -257,7 +257,7 @@ export function encodeNodeMeta(meta: NodeMeta): Uint8Array {
 }
 
 /** Decodes node metadata, skipping unknown sections. Returns undefined for foreign or truncated data. Never throws. */
-export function decodeNodeMeta(meta: Uint8Array | undefined): NodeMeta | undefined {
+export function decodeGossipNodeMeta(meta: Uint8Array | undefined): NodeMeta | undefined {
   const [first, second, version] = meta ?? []
   if (meta === undefined || first !== prefix[0] || second !== prefix[1] || version === undefined) return undefined
   if (version === 0) return undefined

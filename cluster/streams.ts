@@ -8,7 +8,7 @@ import {
   encodeAndCompressGossipTcpMessage,
   GossipStreamDecoder,
   type GossipStreamDirection,
-  encryptAndLabelGossipTcpMessage,
+  encryptAndFrameGossipTcpMessage,
 } from "../protocols/memberlist/stream.ts"
 import type { SocketApi, TcpConnection, TcpHandlers, TcpConnectOptions } from "../supervision/environment.ts"
 import {
@@ -241,7 +241,7 @@ export class GossipStreams {
 
   #encode(message: GossipTcpMessage, direction: GossipStreamDirection, to: string): Uint8Array {
     const { security, createEncryption, peerKeys } = this.#options
-    return encryptAndLabelGossipTcpMessage(this.#pack(message), {
+    return encryptAndFrameGossipTcpMessage(this.#pack(message), {
       direction,
       label: security.label,
       encryption: createEncryption(peerKeys.getKey(to)),

@@ -8,10 +8,10 @@ import type { ConfigMapData } from "./config-map-store.ts"
  *     result-N:  ID free|off-link|failed|MAC    written by the speaker of the Nth node, counted from 0
  *     conflicts: ADDRESS=MAC…                   written by the controller, for `explain`, `plan` and `diagnose`
  */
-export const addressProbeConfigMapName = "troupe-address-probes"
+export const addressConflictProbeConfigMapName = "troupe-address-probes"
 
 /** Asks the speakers on `nodes` whether a host already uses `address`. */
-export interface AddressProbeRequest {
+export interface AddressConflictProbeRequest {
   readonly id: string
   readonly address: Ip
   readonly nodes: readonly string[]
@@ -21,7 +21,7 @@ export interface AddressProbeRequest {
  * The result of probing an address with ARP or NDP. `off-link` means that no host replied, but that the probing node is not
  * in the address's subnet. `failed` means that no probe could be sent.
  */
-export type AddressProbeResult =
+export type NodeAddressConflictProbeResult =
   | { readonly kind: "free" | "off-link" | "failed" }
   | { readonly kind: "conflict"; readonly mac: string }
 
@@ -31,8 +31,8 @@ const isMac = (text: string): boolean => /^([0-9a-f]{2}:){5}[0-9a-f]{2}$/.test(t
  * Encodes the ConfigMap entries with which the controller asks speakers to check by ARP or NDP whether an address is in use.
  * `conflicts` maps each address that was found in use to the MAC that replied.
  */
-export const encodeAddressProbeRequest = (
-  request: AddressProbeRequest | undefined,
+export const encodeAddressConflictProbeRequest = (
+  request: AddressConflictProbeRequest | undefined,
   conflicts: ReadonlyMap<Ip, string>,
 ): ConfigMapData => ({
   request: request === undefined ? "" : [request.id, request.address, ...request.nodes].join(" "),
@@ -40,7 +40,7 @@ export const encodeAddressProbeRequest = (
 })
 
 /** Decodes the controller's probe request. Returns undefined if there is no valid one. */
-export function decodeAddressProbeRequest(data: ConfigMapData): AddressProbeRequest | undefined {
+export function decodeAddressConflictProbeRequest(data: ConfigMapData): AddressConflictProbeRequest | undefined {
   const [id = "", text = "", ...nodes] = (data["request"] ?? "").split(" ")
   const address = parseIp(text)
   return address && { id, address, nodes }
@@ -50,7 +50,7 @@ export function decodeAddressProbeRequest(data: ConfigMapData): AddressProbeRequ
  * Returns the addresses that a recent ARP or NDP probe found to be in use, each with the MAC that replied. Skips invalid
  * entries.
  */
-export function decodeAddressProbeConflicts(data: ConfigMapData): ReadonlyMap<Ip, string> {
+export function decodeDetectedAddressConflicts(data: ConfigMapData): ReadonlyMap<Ip, string> {
   const conflicts = new Map<Ip, string>()
   for (const pair of (data["conflicts"] ?? "").split(" ")) {
     const [text = "", mac = ""] = pair.split("=")
@@ -60,23 +60,23 @@ export function decodeAddressProbeConflicts(data: ConfigMapData): ReadonlyMap<Ip
   return conflicts
 }
 
-const getResultKey = ({ nodes }: AddressProbeRequest, node: string): string => `result-${nodes.indexOf(node)}`
+const getResultKey = ({ nodes }: AddressConflictProbeRequest, node: string): string => `result-${nodes.indexOf(node)}`
 
 /** Encodes the ConfigMap entry with the probe result of `node`. */
-export const encodeAddressProbeResult = (
-  request: AddressProbeRequest,
+export const encodeNodeAddressConflictProbeResult = (
+  request: AddressConflictProbeRequest,
   node: string,
-  result: AddressProbeResult,
+  result: NodeAddressConflictProbeResult,
 ): ConfigMapData => ({
   [getResultKey(request, node)]: `${request.id} ${result.kind === "conflict" ? result.mac : result.kind}`,
 })
 
 /** Decodes the result of a node's ARP or NDP probe for address conflicts. Returns undefined if no valid one matches `request`. */
-export function decodeAddressProbeResult(
+export function decodeNodeAddressConflictProbeResult(
   data: ConfigMapData,
-  request: AddressProbeRequest,
+  request: AddressConflictProbeRequest,
   node: string,
-): AddressProbeResult | undefined {
+): NodeAddressConflictProbeResult | undefined {
   const [id, outcome = ""] = (data[getResultKey(request, node)] ?? "").split(" ")
   if (id !== request.id) return undefined
   if (outcome === "free" || outcome === "off-link" || outcome === "failed") return { kind: outcome }

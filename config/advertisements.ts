@@ -1,6 +1,6 @@
 import type { LabelSelector, NodeFacts } from "./facts.ts"
 import type { ValidationErrorCallback } from "./validation-error.ts"
-import { quoteGoString, formatGoLabelSelector } from "./go-text.ts"
+import { quoteStringLikeGo, formatLabelSelectorLikeGo } from "./go-text.ts"
 import type { ParsedPool } from "./pools.ts"
 import {
   formatCanonicalLabelSelector,
@@ -27,7 +27,7 @@ export function rejectDuplicateListEntries(
   addError: ValidationErrorCallback,
 ): void {
   const duplicate = findDuplicate(texts)
-  if (duplicate !== undefined) addError(field, `duplicate definition of ${label} ${quoteGoString(duplicate)}`)
+  if (duplicate !== undefined) addError(field, `duplicate definition of ${label} ${quoteStringLikeGo(duplicate)}`)
 }
 
 /** Adds an error for each of the three selector lists that contains a duplicate. */
@@ -63,7 +63,7 @@ export function parseServiceSelectors(
   for (const selector of selectors) {
     const error = validateLabelSelector(selector)
     if (error === undefined) continue
-    const inner = `invalid service selector ${formatGoLabelSelector(selector)}: ${error}`
+    const inner = `invalid service selector ${formatLabelSelectorLikeGo(selector)}: ${error}`
     addError("serviceSelectors", `${inner}\nfailed to parse service selector for ${name}`)
   }
   return selectors.toSorted((a, b) => (formatCanonicalLabelSelector(a) < formatCanonicalLabelSelector(b) ? -1 : 1))
@@ -92,5 +92,5 @@ export function selectAdvertisementPools(
 /** Returns MetalLB's error message for an invalid selector, or undefined if it is valid. */
 export const describeInvalidSelector = (selector: LabelSelector): string | undefined => {
   const error = validateLabelSelector(selector)
-  return error === undefined ? undefined : `${error}\ninvalid label selector ${formatGoLabelSelector(selector)}`
+  return error === undefined ? undefined : `${error}\ninvalid label selector ${formatLabelSelectorLikeGo(selector)}`
 }

@@ -1,6 +1,6 @@
 import { apiGroup } from "../common/api-group.ts"
 import type { ConfigurationKind, ValidationErrorCallback } from "./validation-error.ts"
-import { quoteGoString } from "./go-text.ts"
+import { quoteStringLikeGo } from "./go-text.ts"
 
 /** Troupe's annotations by kind, each with a description. Any other one with the same prefix is probably a typo. */
 export const troupeAnnotationsByKind: { readonly [Kind in ConfigurationKind]?: Readonly<Record<string, string>> } = {
@@ -44,6 +44,6 @@ export function readIntegerAnnotation(
   if (text === undefined) return undefined
   const value = /^(0|[1-9]\d{0,9})$/.test(text) ? Number(text) : -1
   if (value >= from && value <= to) return value
-  addError(field, `invalid ${name} ${quoteGoString(text)}: must be ${from} to ${to}`)
+  addError(field, `invalid ${name} ${quoteStringLikeGo(text)}: must be ${from} to ${to}`)
   return undefined
 }

@@ -21,7 +21,7 @@ import {
   createValidationErrorCollector,
   type ValidationError,
 } from "./validation-error.ts"
-import { quoteGoString } from "./go-text.ts"
+import { quoteStringLikeGo } from "./go-text.ts"
 import type { ParsedPool } from "./pools.ts"
 import type { BGPAdvertisement } from "./snapshot.ts"
 
@@ -77,7 +77,7 @@ function readAdvertisement(
     const community = resolveCommunity(text, aliases)
     if (community.ok) resolved.set(community.value.text, community.value)
     else {
-      const error = `${community.error}\ninvalid community ${quoteGoString(text)} in BGP advertisement`
+      const error = `${community.error}\ninvalid community ${quoteStringLikeGo(text)} in BGP advertisement`
       addError("communities", error, mayBeCommunityAlias(text) ? "transient" : undefined)
     }
   }

@@ -234,7 +234,7 @@ export interface ReceivedSilentNodeReport extends Omit<SilentNodeReport, "wallMs
 }
 
 /** Maximum number of nodes in a SilentNodeReport. */
-export const maxSilentNodesPerReport = 32
+export const maxUnresponsiveNodesPerReport = 32
 
 /** Maximum number of findings in a ServiceReport. */
 export const maxServiceProblemsPerReport = 500

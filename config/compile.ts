@@ -81,7 +81,7 @@ export function compileConfiguration(
 }
 
 /** Removes the resources that address allocation does not need, so that errors in them do not block the controller. */
-export const omitAnnouncementResources = (facts: ConfigurationFacts): ConfigurationFacts => {
+export const omitSpeakerOnlyConfiguration = (facts: ConfigurationFacts): ConfigurationFacts => {
   const { passwordSecrets: _, bfdProfiles: __, ...rest } = facts
   return { ...rest, l2Advertisements: [], bgpAdvertisements: [], peers: [] }
 }

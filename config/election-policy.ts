@@ -1,6 +1,6 @@
 import { apiGroup } from "../common/api-group.ts"
 import type { ValidationErrorCallback } from "./validation-error.ts"
-import { quoteGoString } from "./go-text.ts"
+import { quoteStringLikeGo } from "./go-text.ts"
 
 /** The L2Advertisement annotation that lists election policies, separated by commas. */
 const electionPolicyAnnotation = `${apiGroup}/election-policy`
@@ -12,19 +12,19 @@ const electionPolicies = ["spread", "sticky", "subnet-aware"] as const
  * - `spread`: addresses are distributed evenly over the nodes.
  * - `subnet-aware`: only nodes with an interface in the address's subnet are candidates.
  */
-export type ElectionPolicy = (typeof electionPolicies)[number]
+export type Layer2ElectionPolicy = (typeof electionPolicies)[number]
 
 /** Returns the distinct policies in name order, or undefined if the annotation is absent or invalid. */
-export function readElectionPolicy(
+export function readLayer2ElectionPolicies(
   annotations: Readonly<Record<string, string>>,
   addError: ValidationErrorCallback,
-): readonly ElectionPolicy[] | undefined {
+): readonly Layer2ElectionPolicy[] | undefined {
   const text = annotations[electionPolicyAnnotation]
   if (text === undefined) return undefined
   const named = text.split(",").map((part) => part.trim())
   const policies = electionPolicies.filter((policy) => named.includes(policy))
   if (named.every((name) => electionPolicies.some((policy) => policy === name))) return policies
   const rule = `must be one or more of ${electionPolicies.join(", ")}, separated by commas`
-  addError("metadata.annotations", `invalid ${electionPolicyAnnotation} ${quoteGoString(text)}: ${rule}`)
+  addError("metadata.annotations", `invalid ${electionPolicyAnnotation} ${quoteStringLikeGo(text)}: ${rule}`)
   return undefined
 }

@@ -15,7 +15,7 @@ const namedEscapes: Readonly<Record<string, string>> = {
 }
 
 /** Formats a string like Go's `%q`: in double quotes, with non-printable characters escaped. */
-export function quoteGoString(text: string): string {
+export function quoteStringLikeGo(text: string): string {
   let quoted = '"'
   for (const character of text) quoted += namedEscapes[character] ?? escapeCharacter(character)
   return `${quoted}"`
@@ -30,7 +30,7 @@ function escapeCharacter(character: string): string {
 }
 
 /** Formats a list like Go's `%q`: `["a" "b"]`. */
-export const quoteGoList = (texts: readonly string[]): string => `[${texts.map(quoteGoString).join(" ")}]`
+export const quoteStringListLikeGo = (texts: readonly string[]): string => `[${texts.map(quoteStringLikeGo).join(" ")}]`
 
 type Expression = NonNullable<LabelSelector["matchExpressions"]>[number]
 
@@ -45,9 +45,10 @@ function formatSelectorWith(print: (text: string) => string, selector: LabelSele
 }
 
 /** Formats a label selector like Go's `%v`: `{map[foo:bar] [{key In [a b]}]}`. */
-export const formatGoLabelSelector = (selector: LabelSelector): string => formatSelectorWith(String, selector)
+export const formatLabelSelectorLikeGo = (selector: LabelSelector): string => formatSelectorWith(String, selector)
 /** Formats a label selector like Go's `%q`: `{map["foo":"bar"] []}`. */
-export const quoteGoLabelSelector = (selector: LabelSelector): string => formatSelectorWith(quoteGoString, selector)
+export const quoteLabelSelectorLikeGo = (selector: LabelSelector): string =>
+  formatSelectorWith(quoteStringLikeGo, selector)
 /** Formats a match expression like Go's `%q`: `{"key" "In" ["a" "b"]}`. */
-export const quoteGoMatchExpression = (expression: Expression): string =>
-  formatExpressionWith(quoteGoString, expression)
+export const quoteSelectorRequirementLikeGo = (expression: Expression): string =>
+  formatExpressionWith(quoteStringLikeGo, expression)

@@ -6,14 +6,14 @@ import {
   selectAdvertisementNodes,
   selectAdvertisementPools,
 } from "./advertisements.ts"
-import { readElectionPolicy } from "./election-policy.ts"
+import { readLayer2ElectionPolicies } from "./election-policy.ts"
 import type { L2AdvertisementSpec, NodeFacts, ResourceFacts } from "./facts.ts"
 import {
   type ValidationErrorCallback,
   createValidationErrorCollector,
   type ValidationError,
 } from "./validation-error.ts"
-import { formatGoLabelSelector } from "./go-text.ts"
+import { formatLabelSelectorLikeGo } from "./go-text.ts"
 import type { ParsedPool } from "./pools.ts"
 import { formatCanonicalLabelSelector, matchesLabelSelector, validateLabelSelector } from "./selector.ts"
 import type { L2Advertisement } from "./snapshot.ts"
@@ -80,7 +80,7 @@ function readAdvertisement(
       nodes.filter((node) => eligible.has(node.name)),
       addError,
     ),
-    election: readElectionPolicy(annotations, addError),
+    election: readLayer2ElectionPolicies(annotations, addError),
   })
 }
 
@@ -97,7 +97,7 @@ function readScores(
   for (const { weight, preference } of spec.preferredNodeSelectors ?? []) {
     const error = validateLabelSelector(preference)
     if (error !== undefined) {
-      const inner = `${error}\ninvalid preferred node selector ${formatGoLabelSelector(preference)}`
+      const inner = `${error}\ninvalid preferred node selector ${formatLabelSelectorLikeGo(preference)}`
       addError("preferredNodeSelectors", `${inner}\nfailed to parse preferred node selectors for ${name}`)
     }
     for (const node of nodes)

@@ -7,7 +7,7 @@ import {
   type BgpBackendWarning,
   findUnsupportedFrrSettings,
 } from "./frr-mode.ts"
-import { quoteGoString } from "./go-text.ts"
+import { quoteStringLikeGo } from "./go-text.ts"
 import { parseCommunity } from "./communities.ts"
 import { parseAddressRange } from "./pools.ts"
 import { matchesAnySelector } from "./selector.ts"
@@ -97,7 +97,7 @@ function* rejectIpv6Pools({ pools, bgpAdvertisements }: ConfigurationFacts): Ite
       const blocks = parseAddressRange(entry)
       const block = blocks.ok ? blocks.value.find(({ family }) => family === "ipv6") : undefined
       if (block === undefined) continue
-      const text = `pool ${quoteGoString(name)} has ipv6 CIDR ${block.text}, native bgp mode does not support ipv6`
+      const text = `pool ${quoteStringLikeGo(name)} has ipv6 CIDR ${block.text}, native bgp mode does not support ipv6`
       yield { object: { kind: "IPAddressPool", name }, field: "addresses", text }
     }
 }
@@ -111,12 +111,12 @@ function* rejectLargeCommunities({ bgpAdvertisements, communities }: Configurati
       yield {
         object: { kind: "BGPAdvertisement", name },
         field: "communities",
-        text: `${only}, BGP advertisement ${quoteGoString(name)} has non legacy community ${quoteGoString(text)}`,
+        text: `${only}, BGP advertisement ${quoteStringLikeGo(name)} has non legacy community ${quoteStringLikeGo(text)}`,
       }
   for (const { name, spec } of communities)
     for (const { name: alias = "", value = "" } of spec.communities ?? []) {
       if (!isLarge(value)) continue
-      const text = `${only}, BGP community CR ${quoteGoString(name)} has non legacy community {${quoteGoString(alias)} ${quoteGoString(value)}}`
+      const text = `${only}, BGP community CR ${quoteStringLikeGo(name)} has non legacy community {${quoteStringLikeGo(alias)} ${quoteStringLikeGo(value)}}`
       yield { object: { kind: "Community", name }, field: "communities", text }
     }
 }

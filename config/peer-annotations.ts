@@ -5,13 +5,13 @@ import { parsePrefix } from "../protocols/prefix.ts"
 import { readIntegerAnnotation } from "./annotations.ts"
 import type { BGPPeerSpec, SecretFacts } from "./facts.ts"
 import type { ValidationErrorCallback } from "./validation-error.ts"
-import { quoteGoString } from "./go-text.ts"
+import { quoteStringLikeGo } from "./go-text.ts"
 import type { ValidatedBgpPeer, PeerRouteImportSettings, BgpPeerSessionSettings } from "./snapshot.ts"
 
 type Annotations = Readonly<Record<string, string>>
 
 /** The settings that come from a BGPPeer's annotations. */
-export type BgpPeerAnnotationSettings = Pick<ValidatedBgpPeer, "isPasswordUnread"> &
+export type BgpPeerSettingsFromAnnotations = Pick<ValidatedBgpPeer, "isPasswordUnread"> &
   Pick<BgpPeerSessionSettings, "ttlSecurityHops" | "passive" | "listenPort" | "authentication" | "import">
 
 const field = "metadata.annotations"
@@ -26,7 +26,7 @@ export function parseBgpPeerAnnotations(
   spec: BGPPeerSpec,
   secrets: readonly SecretFacts[] | undefined,
   addError: ValidationErrorCallback,
-): BgpPeerAnnotationSettings {
+): BgpPeerSettingsFromAnnotations {
   return omitUndefined({
     ttlSecurityHops: readIntegerAnnotation(
       annotations,
@@ -60,7 +60,7 @@ function readListening(
 function readBoolean(annotations: Annotations, name: string, addError: ValidationErrorCallback): boolean {
   const text = annotations[name]
   if (text !== undefined && text !== "true" && text !== "false") {
-    addError(field, `invalid ${name} ${quoteGoString(text)}: must be "true" or "false"`)
+    addError(field, `invalid ${name} ${quoteStringLikeGo(text)}: must be "true" or "false"`)
   }
   return text === "true"
 }
@@ -73,7 +73,7 @@ function readAuthentication(
   { password, passwordSecret }: BGPPeerSpec,
   secrets: readonly SecretFacts[] | undefined,
   addError: ValidationErrorCallback,
-): Pick<BgpPeerAnnotationSettings, "authentication" | "isPasswordUnread"> {
+): Pick<BgpPeerSettingsFromAnnotations, "authentication" | "isPasswordUnread"> {
   const secret = annotations[`${apiGroup}/tcp-ao-secret`]
   const range = { from: 0, to: 255 }
   const sendId = readIntegerAnnotation(annotations, `${apiGroup}/tcp-ao-key-id`, range, addError)
@@ -107,7 +107,7 @@ function readEnum<T extends string>(
   const text = annotations[name]
   const found = values.find((value) => value === text)
   if (text !== undefined && found === undefined) {
-    addError(field, `invalid ${name} ${quoteGoString(text)}: must be ${values.join(" or ")}`)
+    addError(field, `invalid ${name} ${quoteStringLikeGo(text)}: must be ${values.join(" or ")}`)
   }
   return found ?? values[0]
 }
@@ -150,7 +150,10 @@ function readImport(
   if (vrf) addError(field, `${apiGroup}/import-prefixes cannot be combined with vrf`)
   const prefixes = text.split(/[\s,]+(?![^{]*\})/).filter((part) => part !== "")
   if (prefixes.length === 0 || prefixes.length > maxPrefixes) {
-    addError(field, `invalid ${apiGroup}/import-prefixes ${quoteGoString(text)}: must be 1 to ${maxPrefixes} prefixes`)
+    addError(
+      field,
+      `invalid ${apiGroup}/import-prefixes ${quoteStringLikeGo(text)}: must be 1 to ${maxPrefixes} prefixes`,
+    )
   }
   for (const prefix of prefixes) {
     const parsed = parsePrefixFilter(prefix)
@@ -170,7 +173,10 @@ function readSources(text: string | undefined, addError: ValidationErrorCallback
   if (text === undefined) return undefined
   const parts = text.split(/[\s,]+/).filter((part) => part !== "")
   if (parts.length === 0 || parts.length > maxSources) {
-    addError(field, `invalid ${apiGroup}/import-sources ${quoteGoString(text)}: must be 1 to ${maxSources} prefixes`)
+    addError(
+      field,
+      `invalid ${apiGroup}/import-sources ${quoteStringLikeGo(text)}: must be 1 to ${maxSources} prefixes`,
+    )
   }
   return parts.flatMap((part) => {
     const prefix = parsePrefix(part)

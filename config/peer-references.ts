@@ -3,7 +3,7 @@ import { omitUndefined } from "../common/omit-undefined.ts"
 import type { BFDProfileSpec, BGPPeerSpec, ResourceFacts, SecretFacts } from "./facts.ts"
 import type { Pool } from "./snapshot.ts"
 import type { ValidationError } from "./validation-error.ts"
-import { quoteGoString } from "./go-text.ts"
+import { quoteStringLikeGo } from "./go-text.ts"
 
 type PeerFacts = ResourceFacts<BGPPeerSpec>
 
@@ -48,7 +48,7 @@ function validateKeySecret(
 ): SecretError | undefined {
   const secretName = annotations?.[`${apiGroup}/tcp-ao-secret`] ?? ""
   if (secretName === "" || secrets === undefined) return undefined
-  const description = `the Secret ${quoteGoString(`${namespace}/${secretName}`)} named in ${apiGroup}/tcp-ao-secret`
+  const description = `the Secret ${quoteStringLikeGo(`${namespace}/${secretName}`)} named in ${apiGroup}/tcp-ao-secret`
   const secret = secrets.find((candidate) => candidate.name === secretName)
   if (secret === undefined) return { text: `${description} does not exist`, isTransient: true }
   if (secret.type !== "kubernetes.io/basic-auth")
@@ -68,10 +68,10 @@ function validatePasswordSecret(
   const secret = secrets.find((candidate) => candidate.name === secretName)
   if (secret === undefined)
     return {
-      text: `secret ref not found for peer config ${quoteGoString(namespace)}/${quoteGoString(name)}`,
+      text: `secret ref not found for peer config ${quoteStringLikeGo(namespace)}/${quoteStringLikeGo(name)}`,
       isTransient: true,
     }
-  const location = `${quoteGoString(namespace)}/${quoteGoString(secretName)}`
+  const location = `${quoteStringLikeGo(namespace)}/${quoteStringLikeGo(secretName)}`
   if (secret.type !== "kubernetes.io/basic-auth")
     return { text: `secret type mismatch on ${location}, type "kubernetes.io/basic-auth" is expected ` }
   if (secret.password === undefined) return { text: `password not specified in the secret ${location}` }

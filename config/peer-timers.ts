@@ -1,7 +1,7 @@
 import { formatDuration, parseDurationMs } from "../common/duration.ts"
 import type { BGPPeerSpec } from "./facts.ts"
 import type { ValidationErrorCallback } from "./validation-error.ts"
-import { quoteGoString } from "./go-text.ts"
+import { quoteStringLikeGo } from "./go-text.ts"
 
 export interface BgpPeerTimers {
   readonly holdSeconds: number
@@ -22,7 +22,7 @@ export function parseBgpPeerTimers(
   const read = (field: string, text: string | undefined): number | undefined => {
     if (text === undefined) return undefined
     const ms = parseDurationMs(text)
-    if (ms === undefined) addError(field, `time: invalid duration ${quoteGoString(text)}`)
+    if (ms === undefined) addError(field, `time: invalid duration ${quoteStringLikeGo(text)}`)
     return ms
   }
   let holdMs = read("holdTime", holdTime)
@@ -32,11 +32,14 @@ export function parseBgpPeerTimers(
   const keepaliveMs = configuredKeepaliveMs ?? holdMs / 3
   const holdSeconds = Math.min(Math.trunc(holdMs / 1000), maxHoldSeconds)
   if (holdSeconds !== 0 && holdSeconds < 3)
-    addError("holdTime", `invalid hold time ${quoteGoString(formatDuration(holdSeconds * 1000))}: must be 0 or >=3s`)
+    addError(
+      "holdTime",
+      `invalid hold time ${quoteStringLikeGo(formatDuration(holdSeconds * 1000))}: must be 0 or >=3s`,
+    )
   if (keepaliveMs > holdMs)
     addError(
       "keepaliveTime",
-      `invalid keepaliveTime ${quoteGoString(formatDuration(keepaliveMs))}, must be lower than holdTime ${quoteGoString(formatDuration(holdMs))}`,
+      `invalid keepaliveTime ${quoteStringLikeGo(formatDuration(keepaliveMs))}, must be lower than holdTime ${quoteStringLikeGo(formatDuration(holdMs))}`,
     )
   const keepaliveSeconds = configuredKeepaliveMs === undefined ? 0 : Math.trunc(configuredKeepaliveMs / 1000)
   return keepaliveSeconds < 1 ? { holdSeconds } : { holdSeconds, keepaliveSeconds }
@@ -52,7 +55,7 @@ export function readPeerConnectTimeSeconds(
 ): number | undefined {
   if (connectTime === undefined || connectTime === "") return undefined
   const ms = parseDurationMs(connectTime)
-  if (ms === undefined) addError("connectTime", `time: invalid duration ${quoteGoString(connectTime)}`)
+  if (ms === undefined) addError("connectTime", `time: invalid duration ${quoteStringLikeGo(connectTime)}`)
   else if (ms < 1000 || ms >= 65_536_000) addError("connectTime", "connect time should be between 1 seconds to 65535")
   else if (ms % 1000 !== 0) addError("connectTime", "connect time should contain a whole number of seconds")
   else return ms / 1000

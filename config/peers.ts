@@ -7,7 +7,7 @@ import {
   createValidationErrorCollector,
   type ValidationError,
 } from "./validation-error.ts"
-import { quoteGoString } from "./go-text.ts"
+import { quoteStringLikeGo } from "./go-text.ts"
 import { parseBgpPeerAnnotations } from "./peer-annotations.ts"
 import { readPeerConnectTimeSeconds, parseBgpPeerTimers } from "./peer-timers.ts"
 import type { SecretText } from "./secret-text.ts"
@@ -61,7 +61,7 @@ function readPeer(
   const readIp = (field: "peerAddress" | "routerID" | "sourceAddress", label: string): Ip | undefined => {
     const text = spec[field] ?? ""
     const parsed = parseIp(text)
-    if (text !== "" && parsed === undefined) addError(field, `invalid ${label} ${quoteGoString(text)}`)
+    if (text !== "" && parsed === undefined) addError(field, `invalid ${label} ${quoteStringLikeGo(text)}`)
     return parsed
   }
   const address = readIp("peerAddress", "BGPPeer address")
@@ -71,7 +71,7 @@ function readPeer(
   if (spec.password && spec.passwordSecret?.name)
     addError(
       "passwordSecret",
-      `can not have both password and secret ref set in peer config ${quoteGoString(namespace)}/${quoteGoString(name)}`,
+      `can not have both password and secret ref set in peer config ${quoteStringLikeGo(namespace)}/${quoteStringLikeGo(name)}`,
     )
 
   const connectSeconds = readPeerConnectTimeSeconds(spec, addError)

@@ -9,7 +9,7 @@ import {
   createValidationErrorCollector,
   type ValidationError,
 } from "./validation-error.ts"
-import { quoteGoString, formatGoLabelSelector } from "./go-text.ts"
+import { quoteStringLikeGo, formatLabelSelectorLikeGo } from "./go-text.ts"
 import { findDuplicate, matchesAnySelector, findDuplicateSelector, validateLabelSelector } from "./selector.ts"
 import type { Pool, PoolServiceAllocation } from "./snapshot.ts"
 import { apiGroup } from "../common/api-group.ts"
@@ -38,7 +38,7 @@ export function parseIpAddressPools(
     const draft = readPool(facts, namespaces, (field, text) =>
       addError(field, `parsing address pool ${facts.name}: ${text}`),
     )
-    if (drafts.has(facts.name)) addError("name", `duplicate definition of pool ${quoteGoString(facts.name)}`)
+    if (drafts.has(facts.name)) addError("name", `duplicate definition of pool ${quoteStringLikeGo(facts.name)}`)
     for (const block of draft.blocks) claimBlock(block, facts.name, taken, addError)
     if (isValid()) drafts.set(facts.name, draft)
   }
@@ -55,7 +55,7 @@ function readPool(
   const entries = spec.addresses.flatMap((text) => {
     const blocks = parseAddressRange(text)
     if (blocks.ok) return [{ text, blocks: blocks.value }]
-    addError("addresses", `invalid CIDR ${quoteGoString(text)} in pool ${quoteGoString(name)}: ${blocks.error}`)
+    addError("addresses", `invalid CIDR ${quoteStringLikeGo(text)} in pool ${quoteStringLikeGo(name)}: ${blocks.error}`)
     return []
   })
   return omitUndefined({
@@ -83,7 +83,7 @@ function readExcluded(list: string, addError: ValidationErrorCallback): readonly
     if (blocks.ok) return blocks.value
     addError(
       "metadata.annotations",
-      `invalid ${excludeAnnotation} entry ${quoteGoString(text)}: must be an address, a range or a CIDR`,
+      `invalid ${excludeAnnotation} entry ${quoteStringLikeGo(text)}: must be an address, a range or a CIDR`,
     )
     return []
   })
@@ -99,7 +99,7 @@ export const isProbeBeforeAssignEnabled = ({ annotations }: PoolFacts): boolean 
 function readProbeSetting(text: string | undefined, addError: ValidationErrorCallback): true | undefined {
   if (text === "true" || text === "") return true
   if (text !== undefined && text !== "false")
-    addError("metadata.annotations", `invalid ${probeAnnotation} ${quoteGoString(text)}: must be true or false`)
+    addError("metadata.annotations", `invalid ${probeAnnotation} ${quoteStringLikeGo(text)}: must be true or false`)
   return undefined
 }
 
@@ -108,18 +108,20 @@ export function parseAddressRange(text: string): Result<readonly Prefix[], strin
   const dash = text.indexOf("-")
   if (dash < 0) {
     const prefix = parsePrefix(text)
-    return prefix ? ok([prefix]) : err(`invalid CIDR ${quoteGoString(text)}`)
+    return prefix ? ok([prefix]) : err(`invalid CIDR ${quoteStringLikeGo(text)}`)
   }
-  const fail = (problem: string) => err(`invalid IP range ${quoteGoString(text)}: ${problem}`)
+  const fail = (problem: string) => err(`invalid IP range ${quoteStringLikeGo(text)}: ${problem}`)
   const [from, to] = [text.slice(0, dash), text.slice(dash + 1)]
   const start = parseIp(from.trim())
-  if (start === undefined) return fail(`invalid start IP ${quoteGoString(from)}`)
+  if (start === undefined) return fail(`invalid start IP ${quoteStringLikeGo(from)}`)
   const end = parseIp(to.trim())
-  if (end === undefined) return fail(`invalid end IP ${quoteGoString(to)}`)
+  if (end === undefined) return fail(`invalid end IP ${quoteStringLikeGo(to)}`)
   if (start.includes(":") !== end.includes(":"))
-    return fail(`start IP ${quoteGoString(start)} and end IP ${quoteGoString(end)} are of different families`)
+    return fail(`start IP ${quoteStringLikeGo(start)} and end IP ${quoteStringLikeGo(end)} are of different families`)
   const blocks = rangeToPrefixes(start, end)
-  return blocks ? ok(blocks) : fail(`start IP ${quoteGoString(start)} is after the end IP ${quoteGoString(end)}`)
+  return blocks
+    ? ok(blocks)
+    : fail(`start IP ${quoteStringLikeGo(start)} is after the end IP ${quoteStringLikeGo(end)}`)
 }
 
 function readAllocation(
@@ -141,7 +143,7 @@ function readAllocation(
       if (error === undefined) continue
       addError(
         toFieldPath(name),
-        `${error}\ninvalid ${problem} label selector ${formatGoLabelSelector(selector)} in ip pool ${pool}`,
+        `${error}\ninvalid ${problem} label selector ${formatLabelSelectorLikeGo(selector)} in ip pool ${pool}`,
       )
     }
   }
@@ -173,7 +175,7 @@ function claimBlock(block: Prefix, pool: string, taken: ClaimedBlock[], addError
   if (other !== undefined)
     addError(
       "addresses",
-      `CIDR ${quoteGoString(block.text)} in pool ${quoteGoString(pool)} overlaps with already defined CIDR ${quoteGoString(other.block.text)}`,
+      `CIDR ${quoteStringLikeGo(block.text)} in pool ${quoteStringLikeGo(pool)} overlaps with already defined CIDR ${quoteStringLikeGo(other.block.text)}`,
       other.pool === pool ? undefined : { other: other.pool },
     )
   taken.push({ pool, block, first, last })

@@ -1,5 +1,5 @@
 import type { LabelSelector } from "./facts.ts"
-import { quoteGoMatchExpression, quoteGoString, quoteGoLabelSelector } from "./go-text.ts"
+import { quoteSelectorRequirementLikeGo, quoteStringLikeGo, quoteLabelSelectorLikeGo } from "./go-text.ts"
 import { validateLabelKey, validateLabelValue } from "./label-syntax.ts"
 
 /**
@@ -59,7 +59,7 @@ export function validateLabelSelector(selector: LabelSelector): string | undefin
   }
   for (const { key, operator, values } of selector.matchExpressions ?? []) {
     if (!["In", "NotIn", "Exists", "DoesNotExist"].includes(operator))
-      return `${quoteGoString(operator)} is not a valid label selector operator`
+      return `${quoteStringLikeGo(operator)} is not a valid label selector operator`
     const error = validateRequirement(key, operator, values ?? [])
     if (error !== undefined) return error
   }
@@ -69,7 +69,7 @@ export function validateLabelSelector(selector: LabelSelector): string | undefin
 function validateRequirement(key: string, operator: string, values: readonly string[]): string | undefined {
   const errors: string[] = []
   const keyError = validateLabelKey(key)
-  if (keyError !== undefined) errors.push(`key: Invalid value: ${quoteGoString(key)}: ${keyError}`)
+  if (keyError !== undefined) errors.push(`key: Invalid value: ${quoteStringLikeGo(key)}: ${keyError}`)
   const list = JSON.stringify(values)
   if ((operator === "In" || operator === "NotIn") && values.length === 0)
     errors.push(`values: Invalid value: ${list}: for 'in', 'notin' operators, values set can't be empty`)
@@ -78,7 +78,7 @@ function validateRequirement(key: string, operator: string, values: readonly str
   for (const [index, value] of values.entries()) {
     const valueError = validateLabelValue(value)
     if (valueError !== undefined)
-      errors.push(`values[${index}][${key}]: Invalid value: ${quoteGoString(value)}: ${valueError}`)
+      errors.push(`values[${index}][${key}]: Invalid value: ${quoteStringLikeGo(value)}: ${valueError}`)
   }
   return errors.length > 1 ? `[${errors.join(", ")}]` : errors[0]
 }
@@ -94,12 +94,12 @@ export function findDuplicateSelector(selectors: readonly LabelSelector[], field
     for (const { values = [] } of expressions) {
       const value = findDuplicate(values)
       if (value !== undefined)
-        return `duplicate definition of match expression value in label selector ${quoteGoString(value)}`
+        return `duplicate definition of match expression value in label selector ${quoteStringLikeGo(value)}`
     }
-    const expression = findDuplicate(expressions.map(quoteGoMatchExpression))
+    const expression = findDuplicate(expressions.map(quoteSelectorRequirementLikeGo))
     if (expression !== undefined) return `duplicate definition of match expressions ${expression}`
   }
-  const selector = findDuplicate(sorted.map(quoteGoLabelSelector))
+  const selector = findDuplicate(sorted.map(quoteLabelSelectorLikeGo))
   return selector === undefined ? undefined : `duplicate definition of ${field} ${selector}`
 }
 

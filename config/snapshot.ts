@@ -1,6 +1,6 @@
 import type { IpFamily, Ip } from "../protocols/ip.ts"
 import type { Prefix } from "../protocols/prefix.ts"
-import type { ElectionPolicy } from "./election-policy.ts"
+import type { Layer2ElectionPolicy } from "./election-policy.ts"
 import type { BFDProfileSpec, LabelSelector } from "./facts.ts"
 import type { SecretText } from "./secret-text.ts"
 
@@ -50,7 +50,7 @@ export interface L2Advertisement {
   /** The preference score of each node. A node that is not listed has the score 0. */
   readonly scores: ReadonlyMap<string, number>
   /** The election policies from `troupe.dev/election-policy`. If absent, MetalLB's election applies. */
-  readonly election?: readonly ElectionPolicy[]
+  readonly election?: readonly Layer2ElectionPolicy[]
 }
 
 /** A validated BGPAdvertisement with resolved node selectors and community aliases. */

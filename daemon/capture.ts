@@ -1,4 +1,4 @@
-import { captureThreadSupervisorActor } from "../actors/capture/capture.ts"
+import { packetCaptureSupervisorActor } from "../actors/capture/capture.ts"
 import type { FrameCaptureCommand, CapturedFrames } from "../actors/capture/messages.ts"
 import { createFileDescriptorTable } from "../io/descriptors.ts"
 import { parseIp } from "../protocols/ip.ts"
@@ -34,7 +34,7 @@ export function createPacketCaptureHandler(
   const config: PacketCaptureThreadConfig = { gossip, logLevel, descriptors: createFileDescriptorTable() }
   const thread = { kind: "module", url: getThreadModuleUrl("capture"), config } as const
   const actor = isAllowed
-    ? system.spawn({ id: "capture", actor: captureThreadSupervisorActor, config: { thread } })
+    ? system.spawn({ id: "capture", actor: packetCaptureSupervisorActor, config: { thread } })
     : undefined
   return async ({ method, path, query }) => {
     if (path !== "/debug/capture") return undefined

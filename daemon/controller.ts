@@ -6,18 +6,18 @@ import type {
 } from "../actors/allocator/messages.ts"
 import { type ControllerCommand, controllerActor } from "../actors/controller.ts"
 import { deadNodeDetectorActor } from "../actors/dead-nodes/dead-nodes.ts"
-import type { DeadNodesStatusRequest, DeadNodesStatus } from "../actors/dead-nodes/messages.ts"
+import type { DeadNodeDetectionStatusRequest, DeadNodeDetectionStatus } from "../actors/dead-nodes/messages.ts"
 import { createTokenAuthorizer } from "../kubernetes/client/access.ts"
 import { HelmResourceReconciler } from "../kubernetes/client/chart-resources.ts"
 import { systemClock } from "../kubernetes/client/time.ts"
-import { createClusterApi } from "../kubernetes/client/cluster-api.ts"
+import { createKubernetesClusterApi } from "../kubernetes/client/cluster-api.ts"
 import { createRealActorEnvironment } from "../supervision/real-environment.ts"
 import { createActorRef, startActorSystem } from "../supervision/system.ts"
 import { omitUndefined } from "../common/omit-undefined.ts"
 import { UserError } from "../common/user-error.ts"
 import type { DaemonContext } from "./context.ts"
 import {
-  type LeaderControllerMetrics,
+  type LeaderOnlyControllerMetrics,
   exportControllerK8sClientMetrics,
   exportAllocatorMetrics,
   listControllerQueueMetrics,
@@ -25,7 +25,7 @@ import {
 } from "./metrics/controller.ts"
 import { startEventHistory } from "./history.ts"
 import { ensureGossipKeySecret } from "./gossip-key.ts"
-import { exportDeadNodeMetrics, parseDeadNodeFlags } from "./dead-nodes.ts"
+import { exportDeadNodeMetrics, parseDeadNodeDetectionFlags } from "./dead-nodes.ts"
 import { restrictWritesToLeader, createControllerLeadership } from "./leadership.ts"
 import { exportCommonDaemonMetrics, exportKubernetesEventMetrics, collectPrometheusMetrics } from "./metrics/metrics.ts"
 import { runDaemonUntilStopped, connectToCluster } from "./run.ts"
@@ -33,7 +33,7 @@ import { jsonResponse } from "./http/serve.ts"
 import { startWebhooks, readWebhookMode } from "./webhooks.ts"
 import { exportWorkQueueMetrics, toWorkQueueMetrics } from "./metrics/work.ts"
 import { parseDurationMs } from "../common/duration.ts"
-import { addressProbeConfigMapName } from "../config/address-probes.ts"
+import { addressConflictProbeConfigMapName } from "../config/address-probes.ts"
 import { addressRetentionConfigMapName } from "../config/address-records.ts"
 import { openConfigMapStore } from "../kubernetes/client/config-map-store.ts"
 import { queryActor } from "./query-actor.ts"
@@ -54,11 +54,11 @@ const standByWithinMs = 20_000
 export async function runController(context: DaemonContext): Promise<number> {
   const { flags, log, namespace } = context
   const mode = readWebhookMode(flags)
-  const deadNodes = parseDeadNodeFlags(flags)
+  const deadNodes = parseDeadNodeDetectionFlags(flags)
   const retentionMs = parseRetentionMs(flags.text("address-retention"))
   const cluster = await connectToCluster(context)
   const gossipKey = ensureGossipKeySecret(cluster, context)
-  const api = createClusterApi(cluster, { namespace, podName: flags.text("pod-name"), log })
+  const api = createKubernetesClusterApi(cluster, { namespace, podName: flags.text("pod-name"), log })
   setInterval(() => api.checkConnection(), apiHealthCheckMs).unref()
   const system = startActorSystem({
     name: "controller",
@@ -82,7 +82,7 @@ export async function runController(context: DaemonContext): Promise<number> {
       durationMs: retentionMs,
       store: openConfigMapStore(cluster, namespace, addressRetentionConfigMapName, log),
     }
-    const probeStore = openConfigMapStore(cluster, namespace, addressProbeConfigMapName, log)
+    const probeStore = openConfigMapStore(cluster, namespace, addressConflictProbeConfigMapName, log)
     const controller = system.spawn({
       id: "controller",
       actor: controllerActor,
@@ -132,7 +132,7 @@ export async function runController(context: DaemonContext): Promise<number> {
   const requestMetrics = <Reply>(replyTo: ActorRef<Reply>) => ({ kind: "metrics", replyTo }) as const
   const readAllocatorMetrics = async () =>
     isAllocator ? queryActor(system, allocator, requestMetrics<AllocatorMetrics>) : undefined
-  const readLeaderMetrics = async (): Promise<LeaderControllerMetrics | undefined> => {
+  const readLeaderMetrics = async (): Promise<LeaderOnlyControllerMetrics | undefined> => {
     const allocatorMetrics = await readAllocatorMetrics()
     const writerMetrics =
       allocatorMetrics && (await queryActor(system, writer, requestMetrics<ServiceStatusWriterMetrics>))
@@ -140,8 +140,10 @@ export async function runController(context: DaemonContext): Promise<number> {
   }
   const readDeadNodes = async (node?: string) => {
     if (!isAllocator) return undefined
-    return queryActor<DeadNodesStatusRequest, DeadNodesStatus>(system, createActorRef("/dead-nodes"), (replyTo) =>
-      omitUndefined({ kind: "status", replyTo, node }),
+    return queryActor<DeadNodeDetectionStatusRequest, DeadNodeDetectionStatus>(
+      system,
+      createActorRef("/dead-nodes"),
+      (replyTo) => omitUndefined({ kind: "status", replyTo, node }),
     )
   }
 

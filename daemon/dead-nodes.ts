@@ -1,5 +1,5 @@
 import type { DeadNodeDetectorConfig } from "../actors/dead-nodes/dead-nodes.ts"
-import type { DeadNodesStatus } from "../actors/dead-nodes/messages.ts"
+import type { DeadNodeDetectionStatus } from "../actors/dead-nodes/messages.ts"
 import { parseDurationMs } from "../common/duration.ts"
 import { UserError } from "../common/user-error.ts"
 import type { FlagValues } from "./flags/parse.ts"
@@ -9,7 +9,7 @@ import { type MetricsExporter, toUnlabeledMetricSample } from "./metrics/exporte
  * Parses the `--dead-node-*` flags.
  * @throws {UserError} if one is invalid.
  */
-export function parseDeadNodeFlags(flags: FlagValues): Pick<DeadNodeDetectorConfig, "shouldFence" | "limits"> {
+export function parseDeadNodeDetectionFlags(flags: FlagValues): Pick<DeadNodeDetectorConfig, "shouldFence" | "limits"> {
   const mode = flags.text("dead-node-endpoints")
   if (mode !== "report" && mode !== "fence")
     throw new UserError(`--dead-node-endpoints must be report or fence, got ${JSON.stringify(mode)}`)
@@ -21,7 +21,7 @@ export function parseDeadNodeFlags(flags: FlagValues): Pick<DeadNodeDetectorConf
 }
 
 /** Exports the metrics about nodes that the controller considers dead. Does nothing if `status` is undefined. */
-export function exportDeadNodeMetrics(exporter: MetricsExporter, status: DeadNodesStatus | undefined): void {
+export function exportDeadNodeMetrics(exporter: MetricsExporter, status: DeadNodeDetectionStatus | undefined): void {
   if (status === undefined) return
   const dead = status.nodes.filter(({ dead }) => dead).length
   exporter.gauge(

@@ -1,12 +1,12 @@
 import os from "node:os"
-import { historyEntryBudgetChars } from "../actors/history/entry-list.ts"
+import { maxAverageHistoryEntryChars } from "../actors/history/entry-list.ts"
 import {
   type HistoryConfig,
   historyActor,
   historyActorMailboxLimits,
   historyActorRef,
 } from "../actors/history/history.ts"
-import type { HistoryCommand, HistoryMetrics, HistoryPage, HistoryQuery } from "../actors/history/messages.ts"
+import type { HistoryCommand, EventHistoryMetrics, HistoryPage, HistoryQuery } from "../actors/history/messages.ts"
 import { omitUndefined } from "../common/omit-undefined.ts"
 import { parsePrefix } from "../protocols/prefix.ts"
 import pkg from "../package.json" with { type: "json" }
@@ -67,7 +67,7 @@ export function startEventHistory(
   const files =
     directory === ""
       ? undefined
-      : new HistoryFileWriter(`${directory}/${component}.jsonl`, maxEntries * historyEntryBudgetChars, log)
+      : new HistoryFileWriter(`${directory}/${component}.jsonl`, maxEntries * maxAverageHistoryEntryChars, log)
   const config = omitUndefined<HistoryConfig>({ maxEntries, files })
   system.spawn({ id: "history", actor: historyActor, config, mailbox: historyActorMailboxLimits })
   // The history actor does not record the process start itself, because it would do so again each time it restarts.
@@ -91,7 +91,7 @@ export function startEventHistory(
     ref: historyActorRef,
     handler: ({ path, query }) => (path === "/debug/history" ? respond(query) : undefined),
     async exportMetrics(exporter) {
-      const createRequest = (replyTo: ActorRef<HistoryMetrics>): HistoryCommand => ({ kind: "metrics", replyTo })
+      const createRequest = (replyTo: ActorRef<EventHistoryMetrics>): HistoryCommand => ({ kind: "metrics", replyTo })
       const counts = await queryActor(system, historyActorRef, createRequest)
       if (counts !== undefined) exportEventHistoryMetrics(exporter, counts)
     },

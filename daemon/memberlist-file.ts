@@ -1,11 +1,13 @@
-import { type SwimSettings, resolveSwimSettings } from "../cluster/swim/settings.ts"
+import { type GossipProtocolSettings, resolveGossipProtocolSettings } from "../cluster/swim/settings.ts"
 import { parseDurationMs } from "../common/duration.ts"
 import { err, ok, type Result } from "../common/result.ts"
 
 export const memberlistConfigPath = "/etc/metallb/memberlist/config.json"
 
 /** Maps the keys of MetalLB's memberlist file to gossip settings. `HandoffQueueDepth` and `QueueCheckInterval` are ignored. */
-const keys: Readonly<Record<string, { readonly field: keyof SwimSettings | undefined; readonly kind: Kind }>> = {
+const keys: Readonly<
+  Record<string, { readonly field: keyof GossipProtocolSettings | undefined; readonly kind: Kind }>
+> = {
   TCPTimeout: { field: "tcpTimeoutMs", kind: "duration" },
   PushPullInterval: { field: "pushPullIntervalMs", kind: "duration" },
   ProbeTimeout: { field: "probeTimeoutMs", kind: "duration" },
@@ -33,7 +35,7 @@ type Kind = "duration" | "number" | "boolean"
  * All keys are required, because MetalLB would read a missing number as 0, which can disable gossip. An error names the
  * invalid key.
  */
-export function parseMemberlistSettings(text: string): Result<SwimSettings, string> {
+export function parseMemberlistSettings(text: string): Result<GossipProtocolSettings, string> {
   let parsed: unknown
   try {
     parsed = JSON.parse(text)
@@ -42,7 +44,7 @@ export function parseMemberlistSettings(text: string): Result<SwimSettings, stri
   }
   if (typeof parsed !== "object" || parsed === null || Array.isArray(parsed)) return err("not a JSON object")
   const byName = new Map(Object.entries(parsed).map(([key, value]) => [key.toLowerCase(), value as unknown]))
-  const settings: Record<string, number | boolean> = { ...resolveSwimSettings("lan") }
+  const settings: Record<string, number | boolean> = { ...resolveGossipProtocolSettings("lan") }
   for (const [key, { field, kind }] of Object.entries(keys)) {
     const value = byName.get(key.toLowerCase())
     if (value === undefined) return err(`${key} is missing`)
@@ -50,7 +52,7 @@ export function parseMemberlistSettings(text: string): Result<SwimSettings, stri
     if (read === undefined) return err(`${key}: ${JSON.stringify(value)} is ${typeErrors[kind]}`)
     if (field !== undefined) settings[field] = read
   }
-  return ok(settings as unknown as SwimSettings)
+  return ok(settings as unknown as GossipProtocolSettings)
 }
 
 const typeErrors: Readonly<Record<Kind, string>> = {

@@ -1,6 +1,6 @@
-import type { RunProbesReply } from "../actors/probe/messages.ts"
+import type { RunDiagnosticProbesReply } from "../actors/probe/messages.ts"
 import { omitUndefined } from "../common/omit-undefined.ts"
-import type { ProbeRequestOptions, ProbeName } from "../diagnosis/observations.ts"
+import type { DiagnosticProbeRequestOptions, DiagnosticProbeName } from "../diagnosis/observations.ts"
 import type { MetricsExporter } from "./metrics/exporter.ts"
 import { type HttpHandler, jsonResponse, textResponse, type HttpHandlerResponse } from "./http/serve.ts"
 import { exportDiagnosticProbeMetrics } from "./metrics/components.ts"
@@ -8,9 +8,9 @@ import { SlidingWindowRateLimiter } from "../common/rate-window.ts"
 
 type RunProbes = (
   service: string,
-  probes: readonly ProbeName[],
-  targets: ProbeRequestOptions,
-) => Promise<RunProbesReply | undefined>
+  probes: readonly DiagnosticProbeName[],
+  targets: DiagnosticProbeRequestOptions,
+) => Promise<RunDiagnosticProbesReply | undefined>
 
 const maxPerSecond = 10
 
@@ -26,8 +26,8 @@ const probeNames = Object.keys({
   returnPath: 0,
   endpoints: 0,
   sessions: 0,
-} satisfies Record<ProbeName, 0>) as readonly ProbeName[]
-const isProbeName = (name: string): name is ProbeName => probeNames.some((known) => known === name)
+} satisfies Record<DiagnosticProbeName, 0>) as readonly DiagnosticProbeName[]
+const isProbeName = (name: string): name is DiagnosticProbeName => probeNames.some((known) => known === name)
 
 type Outcome = "answered" | "late" | "malformed" | "too-many" | "unknown-service"
 
@@ -60,7 +60,7 @@ export class DiagnosticProbeHandler {
     if (!this.#admitted.tryAdd(this.#nowMs(), maxPerSecond)) {
       return this.#refuse("too-many", 429, `this speaker accepts at most ${maxPerSecond} probe requests per second`)
     }
-    const targets: ProbeRequestOptions = omitUndefined({
+    const targets: DiagnosticProbeRequestOptions = omitUndefined({
       leader: query.get("leader") ?? undefined,
       interfaces: query.get("interfaces")?.split(","),
       nextHop: query.get("nextHop") ?? undefined,

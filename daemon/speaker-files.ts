@@ -1,7 +1,7 @@
 import fs from "node:fs"
 import { parse } from "yaml"
 import { compileInterfaceNamePattern } from "../actors/layer2/selection.ts"
-import type { SwimSettings } from "../cluster/swim/settings.ts"
+import type { GossipProtocolSettings } from "../cluster/swim/settings.ts"
 import { UserError } from "../common/user-error.ts"
 import { memberlistConfigPath, parseMemberlistSettings } from "./memberlist-file.ts"
 
@@ -37,7 +37,7 @@ export function readExcludedInterfaces(file = excludedInterfacesFile): string | 
  * Reads MetalLB's memberlist file, which overrides `--ml-wan-config`. Returns undefined if it is missing.
  * @throws {UserError} if the file is invalid.
  */
-export function readMemberlistSettings(file = memberlistConfigPath): SwimSettings | undefined {
+export function readMemberlistSettings(file = memberlistConfigPath): GossipProtocolSettings | undefined {
   const text = readIfExists(file)
   if (text === undefined) return undefined
   const settings = parseMemberlistSettings(text.toString("utf8"))

@@ -2,16 +2,16 @@ import { minArpNdpRateLimit } from "../actors/layer2/node-resources.ts"
 import { compileInterfaceNamePattern, type InterfaceNamePatternField } from "../actors/layer2/selection.ts"
 import type { DrainStatus } from "../actors/announcer/drain-messages.ts"
 import type { SpeakerMetrics, SpeakerStatus, SpeakerStatusQuery } from "../actors/announcer/messages.ts"
-import type { RunProbesReply } from "../actors/probe/messages.ts"
+import type { RunDiagnosticProbesReply } from "../actors/probe/messages.ts"
 import type { AdvertisedRoutesReport } from "../actors/session/messages.ts"
 import { type SpeakerConfig, type SpeakerMessage, speakerActor } from "../actors/speaker.ts"
 import type { GossipCounters } from "../cluster/messages.ts"
 import { resolveGossipConfig } from "../cluster/gossip-config.ts"
-import { nodeMetaVersion } from "../cluster/node-meta.ts"
+import { gossipNodeMetaVersion } from "../cluster/node-meta.ts"
 import { createFileDescriptorTable } from "../io/descriptors.ts"
 import { disableParallelGarbageCollection } from "../io/priority.ts"
 import { createTokenAuthorizer } from "../kubernetes/client/access.ts"
-import { createClusterApi } from "../kubernetes/client/cluster-api.ts"
+import { createKubernetesClusterApi } from "../kubernetes/client/cluster-api.ts"
 import { omitUndefined } from "../common/omit-undefined.ts"
 import { createRealActorEnvironment } from "../supervision/real-environment.ts"
 import type { ActorRef } from "../supervision/reference.ts"
@@ -26,7 +26,7 @@ import type { BgpThreadConfig } from "./threads/bgp.ts"
 import type { GossipThreadConfig } from "./threads/gossip.ts"
 import type { Layer2ThreadConfig } from "./threads/layer2.ts"
 import { createFrrReadinessCheck } from "./frr/readiness.ts"
-import { createThreadPriorityLossCounter, readThreadPriorityLossCount } from "./threads/real-time.ts"
+import { createRealTimePriorityLossCounter, readRealTimePriorityLossCount } from "./threads/real-time.ts"
 import { getThreadModuleUrl } from "./threads/thread.ts"
 import type { LogLevel } from "./logging.ts"
 import type { DaemonContext } from "./context.ts"
@@ -43,10 +43,10 @@ import { createPacketCaptureHandler } from "./capture.ts"
 import { startEventHistory } from "./history.ts"
 import { loadGossipSecret } from "./gossip-secret.ts"
 import { readExcludedInterfaces, readMemberlistSettings } from "./speaker-files.ts"
-import { exportSpeakerMetrics, listSpeakerQueueMetrics } from "./metrics/speaker.ts"
+import { exportSpeakerMetrics, listSpeakerWorkQueueMetrics } from "./metrics/speaker.ts"
 import { exportWorkQueueMetrics, toWorkQueueMetrics } from "./metrics/work.ts"
-import { addressProbeActor } from "../actors/address-probe/address-probe.ts"
-import { addressProbeConfigMapName } from "../config/address-probes.ts"
+import { addressConflictProbeActor } from "../actors/address-probe/address-probe.ts"
+import { addressConflictProbeConfigMapName } from "../config/address-probes.ts"
 import { openConfigMapStore } from "../kubernetes/client/config-map-store.ts"
 import type { AddressProbeThreadConfig } from "./threads/address-probe.ts"
 import { addressConflictDetectorActor } from "../actors/address-probe/conflict-detector.ts"
@@ -62,7 +62,7 @@ const apiHealthCheckMs = 2_000
 const probedWithinMs = 29_000
 
 /** Counts how often each time-critical thread has lost its real-time priority. */
-const stepDowns = { layer2: createThreadPriorityLossCounter(), bfd: createThreadPriorityLossCounter() }
+const stepDowns = { layer2: createRealTimePriorityLossCounter(), bfd: createRealTimePriorityLossCounter() }
 
 /**
  * Runs the speaker until it stops, and returns the exit code.
@@ -88,7 +88,7 @@ export async function runSpeaker(context: DaemonContext): Promise<number> {
   const secret = gossip && loadGossipSecret(cluster, context)
   const gossipWithKey = secret === undefined ? gossip : secret.key.then((secretKey) => ({ ...gossip, secretKey }))
   const sidecar = backend.kind === "frr" ? connectFrrSidecar(flags, context.logLevel, log) : undefined
-  const api = createClusterApi(
+  const api = createKubernetesClusterApi(
     cluster,
     omitUndefined({
       namespace,
@@ -139,11 +139,11 @@ export async function runSpeaker(context: DaemonContext): Promise<number> {
   })
   const entries = context.simulation?.inlineThreads(config.threads) ?? config.threads
   system.spawn({ id: "speaker", actor: speakerActor, config: { ...config, threads: entries } })
-  const store = openConfigMapStore(cluster, namespace, addressProbeConfigMapName, log)
+  const store = openConfigMapStore(cluster, namespace, addressConflictProbeConfigMapName, log)
   const detector = context.simulation
     ? ({ kind: "inline", actor: addressConflictDetectorActor, config: {} } as const)
     : configureDetectorThread(context.logLevel)
-  system.spawn({ id: "address-probe", actor: addressProbeActor, config: { nodeName, api, store, detector } })
+  system.spawn({ id: "address-probe", actor: addressConflictProbeActor, config: { nodeName, api, store, detector } })
   const speaker = createActorRef<SpeakerMessage>("/speaker")
   const querySpeaker = <Reply>(createRequest: (replyTo: ActorRef<Reply>) => SpeakerMessage, timeoutMs?: number) =>
     queryActor(system, speaker, createRequest, timeoutMs)
@@ -159,7 +159,7 @@ export async function runSpeaker(context: DaemonContext): Promise<number> {
   const frrReadiness = frr && createFrrReadinessCheck(systemClock)
   const queryDrainStatus = () => querySpeaker<DrainStatus>((replyTo) => ({ kind: "drain-status", replyTo }))
   const probeEndpoint = new DiagnosticProbeHandler((service, probeNames, targets) =>
-    querySpeaker<RunProbesReply>(
+    querySpeaker<RunDiagnosticProbesReply>(
       (replyTo) => ({ kind: "run-probes", service, probeNames, targets, replyTo }),
       probedWithinMs,
     ),
@@ -193,11 +193,11 @@ export async function runSpeaker(context: DaemonContext): Promise<number> {
           }
           exportThreadPriorityMetrics(
             to,
-            Object.entries(stepDowns).map(([thread, counter]) => [[thread], readThreadPriorityLossCount(counter)]),
+            Object.entries(stepDowns).map(([thread, counter]) => [[thread], readRealTimePriorityLossCount(counter)]),
           )
           const writes = api.writeCounts()
           exportWorkQueueMetrics(to, [
-            ...(metrics ? listSpeakerQueueMetrics(metrics) : []),
+            ...(metrics ? listSpeakerWorkQueueMetrics(metrics) : []),
             toWorkQueueMetrics("servicel2status", writes.servicel2statuses),
             toWorkQueueMetrics("servicebgpstatus", writes.servicebgpstatuses),
             toWorkQueueMetrics("ConfigurationStateController", writes.configurationstates),
@@ -336,7 +336,7 @@ function configureGossip(flags: FlagValues, nodeName: string, logLevel: LogLevel
     profile: readMemberlistSettings() ?? (flags.boolean("ml-wan-config") ? "wan" : "lan"),
     isSilentUntilPeers: true,
     nodeMeta: omitUndefined({
-      version: nodeMetaVersion,
+      version: gossipNodeMetaVersion,
       macs: [],
       isLivenessOff: flags.boolean("layer2-liveness") ? undefined : true,
     }),

@@ -1,6 +1,6 @@
 import { UserError } from "../common/user-error.ts"
 import { runProgram } from "../lab/run.ts"
-import { getClusterBinaryPath } from "./programs/build.ts"
+import { getDevClusterBinaryPath } from "./programs/build.ts"
 
 interface CommandOptions {
   readonly input?: string
@@ -48,7 +48,7 @@ export function createClusterAdminClient(kubeconfig: string): ClusterAdminClient
     kubectl,
     async helm(args, options) {
       try {
-        return await run(await getClusterBinaryPath("helm"), args, options)
+        return await run(await getDevClusterBinaryPath("helm"), args, options)
       } catch (error) {
         const namespace = args[args.indexOf("--namespace") + 1]
         if (!(error instanceof UserError) || !args.includes("--wait") || namespace === undefined) throw error

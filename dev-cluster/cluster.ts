@@ -1,19 +1,19 @@
 import path from "node:path"
-import { lockLab, cleanUpAndUnlockLab } from "../lab/lock.ts"
+import { acquireLabNameLock, cleanUpLabAndReleaseNameLock } from "../lab/lock.ts"
 import { getKubeconfigPath } from "../lab/layout.ts"
 import { readNodeMacs } from "../lab/network.ts"
 import { type ProcessSupervisor, type SupervisedProgram, createProcessSupervisor } from "../lab/processes.ts"
 import { prepareBirdRouterCommand } from "../lab/router.ts"
 import { type ProgramRunResult, runProgram, createCleanupFunction } from "../lab/run.ts"
 import { awaitUnlessAborted, pollUntil } from "../lab/wait.ts"
-import { getClusterBinaryPath, areClusterBinariesBuilt } from "./programs/build.ts"
+import { getDevClusterBinaryPath, areDevClusterBinariesBuilt } from "./programs/build.ts"
 import { type ClusterAdminClient, createClusterAdminClient, didCommandSucceed } from "./administrator.ts"
 import { kubeProxyRoleBinding, startControlPlane } from "./control-plane.ts"
 import { startNetworkNamespaceProxy } from "./proxy.ts"
 import { writeImageArchives } from "./images.ts"
 import { type DevClusterLayout, createDevClusterLayout, type DevClusterNode } from "./layout.ts"
 import { buildClusterNetwork } from "./network.ts"
-import { findNodeInitPid, prepareNodeProcess, removeNodeCgroups } from "./node.ts"
+import { findNodeInitPid, prepareDevClusterNodeProgram, removeNodeCgroups } from "./node.ts"
 import { resetHostNetworkState, routeClientToApiServer } from "./stacked.ts"
 
 /** A running Kubernetes cluster, with a client host and a router. */
@@ -56,13 +56,13 @@ export interface DevClusterOptions {
 export async function startDevCluster(options: DevClusterOptions = {}): Promise<DevCluster> {
   const { name = "cluster", nodes = 3, stacked = false, onProgress = () => undefined } = options
   const awaitUnlessStopped = <T>(work: Promise<T>): Promise<T> => awaitUnlessAborted(options.stopped, work)
-  if (!areClusterBinariesBuilt()) onProgress("building Kubernetes (first run only, about ten minutes) …")
-  const programs = path.dirname(await awaitUnlessStopped(getClusterBinaryPath("kubelet")))
+  if (!areDevClusterBinariesBuilt()) onProgress("building Kubernetes (first run only, about ten minutes) …")
+  const programs = path.dirname(await awaitUnlessStopped(getDevClusterBinaryPath("kubelet")))
   const layout = createDevClusterLayout(name, nodes)
-  await lockLab(layout)
+  await acquireLabNameLock(layout)
   const undo: (() => Promise<void> | void)[] = [
     async () => {
-      await cleanUpAndUnlockLab(layout)
+      await cleanUpLabAndReleaseNameLock(layout)
       removeNodeCgroups(layout)
     },
   ]
@@ -85,7 +85,7 @@ export async function startDevCluster(options: DevClusterOptions = {}): Promise<
     const images = `${layout.directory}/images`
     await awaitUnlessStopped(writeImageArchives(images, { hasFrr: options.frr === true }))
     onProgress("built the Troupe and pause images")
-    const boot = (host: DevClusterNode) => processes.start(prepareNodeProcess(layout, host, programs, images))
+    const boot = (host: DevClusterNode) => processes.start(prepareDevClusterNodeProgram(layout, host, programs, images))
     layout.nodes.forEach(boot)
 
     const kubeconfig = getKubeconfigPath(layout)

@@ -7,17 +7,17 @@ import { isLabName } from "../admin/connect/local-labs.ts"
 import { labInstallNamespace } from "../lab/objects.ts"
 import { awaitUnlessAborted } from "../lab/wait.ts"
 import { parseKeyPresses } from "../ui/terminal/terminal.ts"
-import { getClusterBinaryPath } from "./programs/build.ts"
+import { getDevClusterBinaryPath } from "./programs/build.ts"
 import { type DevCluster, startDevCluster } from "./cluster.ts"
 import { runClusterDemo } from "./demo.ts"
 import { findMissingDevClusterRequirements } from "./requirements.ts"
-import { stackedControlPlaneDebianPackages } from "./stacked.ts"
+import { debianPackagesForOnNodeControlPlane } from "./stacked.ts"
 import {
   createDemoService,
   buildDemoDeployment,
   applyLabConfiguration,
   installTroupe,
-  speakerDaemonSet,
+  speakerDaemonSetRef,
 } from "./troupe.ts"
 
 interface Options {
@@ -40,7 +40,7 @@ async function runClusterCommand({ name, nodes, stacked = false, script, troupe 
     throw new UserError(`Unknown script "${script}". Available: demo.`)
   }
   if (script !== undefined && !troupe) throw new UserError("--script cannot be used with --no-troupe")
-  const missing = await findMissingDevClusterRequirements(stacked ? stackedControlPlaneDebianPackages : {})
+  const missing = await findMissingDevClusterRequirements(stacked ? debianPackagesForOnNodeControlPlane : {})
   if (missing !== undefined) throw new UserError(`the cluster ${missing}`)
 
   const stopped = new AbortController()
@@ -152,7 +152,7 @@ function formatHints({ layout, kubeconfig }: DevCluster, { ipv4, ipv6 }: DualSta
 export KUBECONFIG=${kubeconfig}
 
 look around     kubectl get nodes,pods,services -A -o wide
-ask a speaker   kubectl -n ${labInstallNamespace} exec ${speakerDaemonSet} -- /troupe status
+ask a speaker   kubectl -n ${labInstallNamespace} exec ${speakerDaemonSetRef} -- /troupe status
 be the client   ${client} curl http://${ipv4}/
                 ${client} curl -g http://[${ipv6}]/
 ask the router  birdc -s ${layout.directory}/bird.ctl show route
@@ -167,7 +167,7 @@ keys  o  power off the node that announces ${ipv4}
 async function formatInstallHints({ layout, kubeconfig }: DevCluster): Promise<string> {
   return `
 export KUBECONFIG=${kubeconfig}
-export PATH=$PATH:${path.dirname(await getClusterBinaryPath("helm"))}
+export PATH=$PATH:${path.dirname(await getDevClusterBinaryPath("helm"))}
 
 install Troupe  helm install metallb deploy/chart --namespace ${labInstallNamespace} --create-namespace --wait
 for your pool   ${layout.subnets.layer2} and ${layout.subnets.layer2v6} are free

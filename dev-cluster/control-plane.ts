@@ -8,7 +8,7 @@ import {
   writeApiServerCredentials,
   writeKubeconfig,
 } from "./programs/api-server.ts"
-import { getClusterBinaryPath } from "./programs/build.ts"
+import { getDevClusterBinaryPath } from "./programs/build.ts"
 import type { DevClusterLayout, DevClusterNode } from "./layout.ts"
 import { wrapCommandToDieWithParent } from "./process.ts"
 import {
@@ -70,7 +70,7 @@ export async function startControlPlane(
       await routeClientToApiServer(cluster, host, hosts[i % hosts.length] ?? host)
   }
 
-  const binaries = path.dirname(await getClusterBinaryPath("kube-apiserver"))
+  const binaries = path.dirname(await getDevClusterBinaryPath("kube-apiserver"))
   const defineProgram = (host: LabHost, name: string, args: readonly string[]): SupervisedProgram => {
     // API servers name their Leases after the host, so each needs its own host name.
     const withHostName = ["--uts", "sh", "-c", 'hostname "$0" && exec "$@"', host.name]

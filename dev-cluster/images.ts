@@ -2,7 +2,7 @@ import fs from "node:fs"
 import { buildContainerImage, supportedImagePlatforms } from "../deploy/image/image.ts"
 import { buildLayerTar } from "../deploy/image/layer.ts"
 import { writeOciArchive } from "../deploy/image/oci.ts"
-import { getClusterBinaryPath } from "./programs/build.ts"
+import { getDevClusterBinaryPath } from "./programs/build.ts"
 import { writeFrrImage } from "./frr-image.ts"
 
 /**
@@ -16,7 +16,7 @@ export async function writeImageArchives(directory: string, { hasFrr }: { readon
   if (platform === undefined) throw new Error(`Troupe's image cannot be built for ${architecture}`)
   await buildContainerImage(`${directory}/troupe.tar`, [platform])
   if (hasFrr) await writeFrrImage(`${directory}/frr.tar`, platform)
-  const pause = { path: "pause", content: fs.readFileSync(await getClusterBinaryPath("pause")), isExecutable: true }
+  const pause = { path: "pause", content: fs.readFileSync(await getDevClusterBinaryPath("pause")), isExecutable: true }
   await writeOciArchive(`${directory}/pause.tar`, "troupe.invalid/pause:1", [
     {
       platform,

@@ -11,7 +11,7 @@ const script = fileURLToPath(new URL("./node/node.sh", import.meta.url))
 export const getNodeCgroupPath = (cluster: DevClusterLayout, node: string): string => `troupe-${cluster.name}-${node}`
 
 /** Writes a node's CNI configuration, and returns the command that runs the node. Killing that process kills the whole node. */
-export function prepareNodeProcess(
+export function prepareDevClusterNodeProgram(
   cluster: DevClusterLayout,
   host: DevClusterNode,
   programDirectory: string,

@@ -11,7 +11,7 @@ import type { DualStackAddresses } from "../lab/actions.ts"
 const chart = fileURLToPath(new URL("../deploy/chart", import.meta.url))
 const release = "metallb"
 /** The speakers' DaemonSet, as a kubectl argument. */
-export const speakerDaemonSet = `daemonset/${release}-speaker`
+export const speakerDaemonSetRef = `daemonset/${release}-speaker`
 const inSystem = ["--namespace", labInstallNamespace]
 const rolloutMs = 180_000
 
@@ -27,18 +27,18 @@ export async function installTroupe(cluster: ClusterAdminClient, ...options: rea
 
 /** Replaces the speakers one after the other, and waits for the last. */
 export async function restartSpeakers(cluster: ClusterAdminClient): Promise<void> {
-  await cluster.kubectl([...inSystem, "rollout", "restart", speakerDaemonSet])
+  await cluster.kubectl([...inSystem, "rollout", "restart", speakerDaemonSetRef])
   await waitForSpeakerRollout(cluster)
 }
 
 /** Waits until the rollout of the speakers is complete. */
 export async function waitForSpeakerRollout(cluster: ClusterAdminClient): Promise<void> {
-  await cluster.kubectl([...inSystem, "rollout", "status", speakerDaemonSet], { timeoutMs: rolloutMs })
+  await cluster.kubectl([...inSystem, "rollout", "status", speakerDaemonSetRef], { timeoutMs: rolloutMs })
 }
 
 /** Runs `troupe` in a speaker's Pod, and returns its output. */
 export const runTroupeCliInSpeakerPod = (cluster: ClusterAdminClient, ...args: readonly string[]): Promise<string> =>
-  cluster.kubectl([...inSystem, "exec", speakerDaemonSet, "--", "/troupe", ...args])
+  cluster.kubectl([...inSystem, "exec", speakerDaemonSetRef, "--", "/troupe", ...args])
 
 /** Applies the lab's pools, advertisements and BGP peer. */
 export async function applyLabConfiguration(cluster: DevCluster): Promise<void> {

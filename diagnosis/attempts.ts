@@ -16,7 +16,7 @@ export function isDiagnosisConclusive(attempts: readonly Diagnosis[]): boolean {
  * ended. The earlier failure stands if the repeated check has the result `unknown`. Hosts rate-limit ICMP errors, so a missing
  * error does not prove recovery.
  */
-export function combineDiagnosisAttempts(earlier: Diagnosis, later: Diagnosis): Diagnosis {
+export function combineSuccessiveDiagnoses(earlier: Diagnosis, later: Diagnosis): Diagnosis {
   const failure = earlier.checks.find(({ result }) => result === "failed")
   if (failure === undefined) return later
   const repeated = later.checks.filter((check) =>

@@ -1,13 +1,13 @@
 import type { DiagnosisFinding, ServiceDiagnosticCheck, DiagnosticCheckTarget } from "./diagnosis.ts"
 import type { DiagnosisInput } from "./input.ts"
-import type { ProbeObservationsByName, ProbeResult, ProbeName } from "./observations.ts"
+import type { DiagnosticProbeObservationsByName, ProbeResult, DiagnosticProbeName } from "./observations.ts"
 
 /** Returns the result of one diagnostic probe on a node, or an error that says why the result is missing. */
-function getProbeResult<Name extends ProbeName>(
+function getProbeResult<Name extends DiagnosticProbeName>(
   { network }: DiagnosisInput,
   node: string,
   probeName: Name,
-): ProbeResult<ProbeObservationsByName[Name]> {
+): ProbeResult<DiagnosticProbeObservationsByName[Name]> {
   const toFailure = (message: string) => ({ error: { reason: "failed", message } }) as const
   if (network.kind === "skipped") return toFailure(network.reason)
   const observed = network.observations.find(
@@ -17,17 +17,21 @@ function getProbeResult<Name extends ProbeName>(
 }
 
 /** Returns the data that a diagnostic probe collected on a node, or undefined if the probe could not run. */
-export function getProbeObservation<Name extends ProbeName>(
+export function getDiagnosticProbeObservation<Name extends DiagnosticProbeName>(
   input: DiagnosisInput,
   node: string,
   probeName: Name,
-): ProbeObservationsByName[Name] | undefined {
+): DiagnosticProbeObservationsByName[Name] | undefined {
   const answer = getProbeResult(input, node, probeName)
   return "observation" in answer ? answer.observation : undefined
 }
 
 /** Returns true if the node's speaker reported that the diagnostic test `probeName` does not apply to the Service. */
-export function isProbeInapplicable(input: DiagnosisInput, node: string, probeName: ProbeName): boolean {
+export function isDiagnosticProbeInapplicable(
+  input: DiagnosisInput,
+  node: string,
+  probeName: DiagnosticProbeName,
+): boolean {
   const answer = getProbeResult(input, node, probeName)
   return !("observation" in answer) && answer.error.reason === "not-applicable"
 }
@@ -58,7 +62,7 @@ export const buildFailedCheck = (
 })
 
 /** Builds the result for something that cannot be tested from inside the cluster. `description` names it, as in "UDP port 53". */
-export const buildUntestableCheck = (
+export const buildUntestableFromClusterResult = (
   subject: DiagnosticCheckTarget,
   description: string,
   message: string,
@@ -71,7 +75,7 @@ export const buildUntestableCheck = (
 export function buildMissingProbeResultCheck(
   input: DiagnosisInput,
   node: string,
-  probeName: ProbeName,
+  probeName: DiagnosticProbeName,
   subject: DiagnosticCheckTarget,
 ): ServiceDiagnosticCheck {
   const answer = getProbeResult(input, node, probeName)

@@ -1,10 +1,10 @@
 import { formatElapsedTime } from "../common/elapsed.ts"
 import type { DiagnosisInput } from "./input.ts"
-import type { ObservedArpNdpClient } from "./observations.ts"
-import { getProbeObservation } from "./checks.ts"
+import type { ObservedArpNdpRequester } from "./observations.ts"
+import { getDiagnosticProbeObservation } from "./checks.ts"
 
 /** The client whose return path is checked. */
-export interface ReturnPathCheckClient {
+export interface ClientForReturnPathCheck {
   readonly address: string
   /** A message suffix that says how the client was found: " (it sent an ARP request 5s ago)". Empty with `--from`. */
   readonly origin: string
@@ -14,8 +14,8 @@ export interface ReturnPathCheckClient {
 const maxAgeMs = 10 * 60_000
 
 /** Lists the hosts outside the cluster that recently sent ARP or NDP requests for the Service, the latest first. */
-export const listRecentArpNdpClients = (input: DiagnosisInput): readonly ObservedArpNdpClient[] =>
-  (getProbeObservation(input, input.announced.layer2?.node ?? "", "clients") ?? []).filter(
+export const listRecentArpNdpClients = (input: DiagnosisInput): readonly ObservedArpNdpRequester[] =>
+  (getDiagnosticProbeObservation(input, input.announced.layer2?.node ?? "", "clients") ?? []).filter(
     ({ lastAgoMs }) => lastAgoMs < maxAgeMs,
   )
 
@@ -23,9 +23,10 @@ export const listRecentArpNdpClients = (input: DiagnosisInput): readonly Observe
  * Returns the client address that the user passed with `--from`. The default is the host that most recently sent an ARP request
  * for the Service, not counting routers.
  */
-export function selectClientForReturnPathCheck(input: DiagnosisInput): ReturnPathCheckClient | undefined {
+export function selectClientForReturnPathCheck(input: DiagnosisInput): ClientForReturnPathCheck | undefined {
   if (input.client !== undefined) return { address: input.client, origin: "" }
-  const arriving = getProbeObservation(input, input.announced.layer2?.node ?? "", "returnPath")?.arriving ?? []
+  const arriving =
+    getDiagnosticProbeObservation(input, input.announced.layer2?.node ?? "", "returnPath")?.arriving ?? []
   const routers = new Set(arriving.flatMap(({ sources }) => sources.map(({ gateway }) => gateway)))
   const last = listRecentArpNdpClients(input).find(({ client }) => !client.includes(":") && !routers.has(client))
   return last && { address: last.client, origin: ` (it sent an ARP request ${formatElapsedTime(last.lastAgoMs)} ago)` }

@@ -13,7 +13,7 @@ import { formatServiceFailureSummary } from "./summary-line.ts"
 import { checkAnnouncementFlapping } from "./flapping.ts"
 import type { DiagnosisInput } from "./input.ts"
 import { planDiagnosisProbes, type DiagnosisProbePlan } from "./plan.ts"
-import { isProbeInapplicable, getProbeObservation, buildInconclusiveCheck } from "./checks.ts"
+import { isDiagnosticProbeInapplicable, getDiagnosticProbeObservation, buildInconclusiveCheck } from "./checks.ts"
 import { checkAddressAssignment } from "./steps/address.ts"
 import { checkServiceAnnounced } from "./steps/announced.ts"
 import { checkEndpoints } from "./steps/endpoints.ts"
@@ -113,7 +113,9 @@ const hasAllAnswers = (input: DiagnosisInput, { probeNames }: DiagnosisProbePlan
   input.network.kind === "skipped" ||
   [...probeNames].every(([node, names]) =>
     names.every(
-      (name) => getProbeObservation(input, node, name) !== undefined || isProbeInapplicable(input, node, name),
+      (name) =>
+        getDiagnosticProbeObservation(input, node, name) !== undefined ||
+        isDiagnosticProbeInapplicable(input, node, name),
     ),
   )
 

@@ -1,9 +1,9 @@
 import type { AllocationVerdict } from "../decisions/allocation/outcome.ts"
-import type { AnnouncementVerdict } from "../decisions/announcement/service.ts"
+import type { ServiceAnnouncementVerdict } from "../decisions/announcement/service.ts"
 import type { EndpointSliceEntry, NodeFacts, ServiceFacts } from "../config/facts.ts"
 import type { Pool } from "../config/snapshot.ts"
 import type { IpFamily, Ip } from "../protocols/ip.ts"
-import type { NodeProbeResults, ServicePort, ObservedBgpSession } from "./observations.ts"
+import type { NodeDiagnosticProbeResults, ServicePort, ObservedBgpSession } from "./observations.ts"
 
 /** The state and probe results from which one Service is diagnosed. */
 export interface DiagnosisInput {
@@ -64,7 +64,7 @@ export interface ServiceAnnouncingNodes {
   /** The advertised routes, sorted by node. */
   readonly bgp: readonly { readonly node: string; readonly prefix: string; readonly peers: readonly string[] }[]
   /** By node name, whether and why the node announces the Service. Nodes without a speaker or a configuration are omitted. */
-  readonly verdicts: ReadonlyMap<string, AnnouncementVerdict>
+  readonly verdicts: ReadonlyMap<string, ServiceAnnouncementVerdict>
 }
 
 /** One BGP session of a node. Some fields are optional, because they are unknown if the source is a BGPSessionState object. */
@@ -88,6 +88,6 @@ export interface ServiceDisruption {
 
 /** The results of the probes, or the reason why none were run. */
 export type NetworkProbeResults =
-  | { readonly kind: "probed"; readonly observations: readonly NodeProbeResults[] }
+  | { readonly kind: "probed"; readonly observations: readonly NodeDiagnosticProbeResults[] }
   /** Nothing was probed, and `reason` says why. */
   | { readonly kind: "skipped"; readonly reason: string }

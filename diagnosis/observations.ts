@@ -5,7 +5,7 @@
  */
 
 /** The results of one request to one speaker. */
-export interface NodeProbeResults {
+export interface NodeDiagnosticProbeResults {
   readonly service: string
   /** The name of the node that ran the probes. */
   readonly node: string
@@ -13,11 +13,11 @@ export interface NodeProbeResults {
   readonly atMs: number
   readonly durationMs: number
   /** The result of each requested probe, by probe name. */
-  readonly answers: { readonly [Name in ProbeName]?: ProbeResult<ProbeObservationsByName[Name]> }
+  readonly answers: { readonly [Name in DiagnosticProbeName]?: ProbeResult<DiagnosticProbeObservationsByName[Name]> }
 }
 
 /** Options for the network tests that `troupe diagnose` asks a speaker to run. Nodes are given by name, not by address. */
-export interface ProbeRequestOptions {
+export interface DiagnosticProbeRequestOptions {
   /** The node that answers ARP and NDP. The default is the result of this speaker's election. */
   readonly leader?: string
   /** The interfaces on which that node announces. The default is all. */
@@ -34,7 +34,7 @@ export interface ServicePort {
 }
 
 /** The name of a probe that a speaker can run. */
-export type ProbeName = keyof ProbeObservationsByName
+export type DiagnosticProbeName = keyof DiagnosticProbeObservationsByName
 
 /** The data that a diagnostic probe collected, or the error that prevented it from running. */
 export type ProbeResult<Observation> = { readonly observation: Observation } | { readonly error: ProbeError }
@@ -54,15 +54,15 @@ export interface ProbeError {
 export type ProbeErrorReason = "not-applicable" | "not-known" | "not-permitted" | "failed" | "no-route" | "no-neighbor"
 
 /** Maps the name of each diagnostic probe to the type of the data that it collects. */
-export interface ProbeObservationsByName {
+export interface DiagnosticProbeObservationsByName {
   /** The settings of the interfaces that may carry the Service's traffic. */
-  readonly interfaces: InterfacesObservation
+  readonly interfaces: ObservedInterfacesAndNeighbors
   /** The hosts that answer ARP or NDP for the Service's addresses. */
   readonly answerers: readonly NeighborResolutionObservation[]
   /** The ARP and NDP request counters of the announcing node. */
   readonly receivedRequests: readonly NeighborRequestCounters[]
   /** The hosts that recently resolved the Service's addresses. Only the announcing node records them. */
-  readonly clients: readonly ObservedArpNdpClient[]
+  readonly clients: readonly ObservedArpNdpRequester[]
   /** The results of probing the Service's ports through each MAC address that answers ARP or NDP for the Service. */
   readonly ingress: readonly PortProbeResult[]
   /** The results of probing the Service's ports directly on one node that announces the Service by BGP. */
@@ -70,15 +70,15 @@ export interface ProbeObservationsByName {
   /** The results of probing the Service's ports through each BGP peer. */
   readonly routers: readonly RouterPortProbeResult[]
   /** The return route and the reverse path filter's result, by source prefix. */
-  readonly returnPath: ReturnPathObservation
+  readonly returnPath: ClientReturnPathObservation
   /** Whether the Service's endpoints accept connections from this node. */
-  readonly endpoints: EndpointsObservation
+  readonly endpoints: EndpointConnectivityObservation
   /** The BGP sessions, with probes of the peers that are down. */
   readonly sessions: BgpSessionsObservation
 }
 
 /** A node's network interfaces and neighbor entries, as reported by the `interfaces` probe. */
-export interface InterfacesObservation {
+export interface ObservedInterfacesAndNeighbors {
   /** The interfaces that can announce, that the request names, or that are in the subnet of a Service address. */
   readonly interfaces: readonly ObservedInterface[]
   /** The neighbor entries on these interfaces. At most 1,000 are listed. */
@@ -175,7 +175,7 @@ interface ReceivedNeighborProbeCounters {
 }
 
 /** A host that sent an ARP or NDP request for a Service address. It may be a router. */
-export interface ObservedArpNdpClient {
+export interface ObservedArpNdpRequester {
   /** The Service address. */
   readonly address: string
   readonly client: string
@@ -218,7 +218,7 @@ export interface RouterPortProbeResult extends PortProbeResult {
 }
 
 /** A node's routes back to clients and its `rp_filter` drops, as reported by the `returnPath` probe. */
-export interface ReturnPathObservation {
+export interface ClientReturnPathObservation {
   /** One entry for each interface on which the Service's traffic can arrive. */
   readonly arriving: readonly IngressInterface[]
   /** Packets that this node dropped because of `rp_filter`, since it started (TcpExtIPReversePathFilter). */
@@ -249,7 +249,7 @@ export interface ReturnRouteForPrefix {
 }
 
 /** The results of TCP connections from one node to a Service's endpoints, as reported by the `endpoints` probe. */
-export interface EndpointsObservation {
+export interface EndpointConnectivityObservation {
   readonly endpoints: readonly EndpointConnectionResult[]
   /** The number of endpoint ports that were not probed, because there are more than the limit. */
   readonly omitted: number

@@ -1,5 +1,5 @@
 import type { DiagnosisInput } from "./input.ts"
-import type { ProbeName } from "./observations.ts"
+import type { DiagnosticProbeName } from "./observations.ts"
 import { listElectionCandidates } from "./steps/unannounced/reasons.ts"
 import { deduplicate } from "./text.ts"
 
@@ -17,7 +17,7 @@ export interface DiagnosisProbePlan {
   /** All nodes that announce the Service, and therefore receive its client traffic. */
   readonly announcers: readonly string[]
   /** By node name, the probes that the node's speaker runs. */
-  readonly probeNames: ReadonlyMap<string, readonly ProbeName[]>
+  readonly probeNames: ReadonlyMap<string, readonly DiagnosticProbeName[]>
 }
 
 /** The number of nodes that send ARP and NDP probes. One is not enough, because the announcing node cannot probe itself. */
@@ -28,8 +28,8 @@ const maxEndpointNodes = 3
 export function planDiagnosisProbes(input: DiagnosisInput): DiagnosisProbePlan {
   const { announced, endpoints, sessions = [], silentSpeakers } = input
   const speakers = input.speakers.filter((node) => !silentSpeakers.has(node))
-  const probeNames = new Map<string, readonly ProbeName[]>()
-  const add = (node: string, ...more: readonly ProbeName[]) =>
+  const probeNames = new Map<string, readonly DiagnosticProbeName[]>()
+  const add = (node: string, ...more: readonly DiagnosticProbeName[]) =>
     probeNames.set(node, deduplicate([...(probeNames.get(node) ?? []), ...more]))
 
   const down = sessions.filter(({ state }) => state !== "established")

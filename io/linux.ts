@@ -80,9 +80,9 @@ export const netlinkMessageType = {
   delRule: 33,
   getRule: 34,
 } as const
-export const linkAttribute = { address: 1, name: 3, master: 10 } as const
+export const netlinkLinkAttribute = { address: 1, name: 3, master: 10 } as const
 export const netlinkAddressAttribute = { address: 1, local: 2, flags: 8 } as const
-export const routeAttribute = {
+export const netlinkRouteAttribute = {
   destination: 1,
   source: 2,
   inInterface: 3,

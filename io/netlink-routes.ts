@@ -5,7 +5,7 @@ import {
   addressFamily,
   netlinkFlag,
   netlinkMessageType,
-  routeAttribute,
+  netlinkRouteAttribute,
   routeType,
   routingRuleAction,
   routingRuleAttribute,
@@ -37,9 +37,9 @@ export function encodeNetlinkRouteChange(
   body.writeUInt8(protocol, 5)
   body.writeUInt8(action === "set" ? routeType.unicast : 0, 7)
   const attributes = [
-    ...(to.length === 0 ? [] : [encodeAttribute(routeAttribute.destination, to.bytes)]),
-    encodeAttribute(routeAttribute.table, encodeNumber(table)),
-    encodeAttribute(routeAttribute.priority, encodeNumber(metric)),
+    ...(to.length === 0 ? [] : [encodeAttribute(netlinkRouteAttribute.destination, to.bytes)]),
+    encodeAttribute(netlinkRouteAttribute.table, encodeNumber(table)),
+    encodeAttribute(netlinkRouteAttribute.priority, encodeNumber(metric)),
     ...(action === "remove" ? [] : encodeNextHops(nextHops, hops)),
   ]
   const flags = netlinkFlag.create | netlinkFlag.replace
@@ -52,7 +52,7 @@ function encodeNextHops(nextHops: readonly KernelNextHop[], hops: readonly Buffe
   const [first] = nextHops
   const [only] = hops
   if (hops.length === 1 && only !== undefined && first !== undefined) {
-    return [only, encodeAttribute(routeAttribute.outInterface, encodeNumber(first.interfaceIndex))]
+    return [only, encodeAttribute(netlinkRouteAttribute.outInterface, encodeNumber(first.interfaceIndex))]
   }
   const entries = hops.map((hop, i) => {
     const head = Buffer.alloc(hopLength)
@@ -60,18 +60,18 @@ function encodeNextHops(nextHops: readonly KernelNextHop[], hops: readonly Buffe
     head.writeInt32LE(nextHops[i]?.interfaceIndex ?? 0, 4)
     return Buffer.concat([head, hop])
   })
-  return [encodeAttribute(routeAttribute.multipath, Buffer.concat(entries))]
+  return [encodeAttribute(netlinkRouteAttribute.multipath, Buffer.concat(entries))]
 }
 
 function encodeGateway({ gateway }: KernelNextHop, routeFamily: number): Buffer | undefined {
   const bytes = parseIpAddressBytes(gateway)
   if (bytes === undefined) return undefined
   const hopFamily = bytes.length === 4 ? addressFamily.ipv4 : addressFamily.ipv6
-  if (hopFamily === routeFamily) return encodeAttribute(routeAttribute.gateway, bytes)
+  if (hopFamily === routeFamily) return encodeAttribute(netlinkRouteAttribute.gateway, bytes)
   const via = Buffer.alloc(2 + bytes.length)
   via.writeUInt16LE(hopFamily, 0)
   via.set(bytes, 2)
-  return encodeAttribute(routeAttribute.via, via)
+  return encodeAttribute(netlinkRouteAttribute.via, via)
 }
 
 /** Encodes RTM_NEWRULE or RTM_DELRULE. Returns undefined if the prefix is invalid. */
@@ -123,9 +123,9 @@ export function encodeNetlinkRouteLookup(address: string, interfaceIndex: number
   const body = Buffer.alloc(bodyLength)
   body.writeUInt8(bytes.length === 4 ? addressFamily.ipv4 : addressFamily.ipv6, 0)
   body.writeUInt8(bytes.length * 8, 1)
-  const parts = [body, encodeAttribute(routeAttribute.destination, bytes)]
+  const parts = [body, encodeAttribute(netlinkRouteAttribute.destination, bytes)]
   if (interfaceIndex !== undefined)
-    parts.push(encodeAttribute(routeAttribute.outInterface, encodeNumber(interfaceIndex)))
+    parts.push(encodeAttribute(netlinkRouteAttribute.outInterface, encodeNumber(interfaceIndex)))
   return encodeMessage(netlinkMessageType.getRoute, 0, parts)
 }
 
@@ -143,9 +143,9 @@ export function encodeInboundPacketRouteLookup(
   body.writeUInt8(source.length * 8, 2)
   return encodeMessage(netlinkMessageType.getRoute, 0, [
     body,
-    encodeAttribute(routeAttribute.destination, destination),
-    encodeAttribute(routeAttribute.source, source),
-    encodeAttribute(routeAttribute.inInterface, encodeNumber(interfaceIndex)),
+    encodeAttribute(netlinkRouteAttribute.destination, destination),
+    encodeAttribute(netlinkRouteAttribute.source, source),
+    encodeAttribute(netlinkRouteAttribute.inInterface, encodeNumber(interfaceIndex)),
   ])
 }
 
@@ -170,16 +170,16 @@ export function decodeNetlinkRoute(body: DataView): DecodedKernelRoute | undefin
   const family = body.getUint8(0)
   if (family !== addressFamily.ipv4 && family !== addressFamily.ipv6) return undefined
   const attributes = decodeNetlinkAttributes(body, bodyLength)
-  const prefix = formatPrefix(family, body.getUint8(1), attributes.get(routeAttribute.destination))
+  const prefix = formatPrefix(family, body.getUint8(1), attributes.get(netlinkRouteAttribute.destination))
   if (prefix === undefined) return undefined
-  const multipath = attributes.get(routeAttribute.multipath)
+  const multipath = attributes.get(netlinkRouteAttribute.multipath)
   const gateway = decodeGateway(attributes)
-  const interfaceIndex = decodeNumber(attributes.get(routeAttribute.outInterface))
+  const interfaceIndex = decodeNumber(attributes.get(netlinkRouteAttribute.outInterface))
   const single = gateway === undefined || interfaceIndex === undefined ? [] : [{ gateway, interfaceIndex }]
   return {
-    table: decodeNumber(attributes.get(routeAttribute.table)) ?? body.getUint8(4),
+    table: decodeNumber(attributes.get(netlinkRouteAttribute.table)) ?? body.getUint8(4),
     prefix,
-    metric: decodeNumber(attributes.get(routeAttribute.priority)) ?? 0,
+    metric: decodeNumber(attributes.get(netlinkRouteAttribute.priority)) ?? 0,
     nextHops: multipath === undefined ? single : decodeMultipath(multipath),
     protocol: body.getUint8(5),
     type: body.getUint8(7),
@@ -190,7 +190,7 @@ export function decodeNetlinkRoute(body: DataView): DecodedKernelRoute | undefin
 export const readRouteOutputInterface = (body: DataView): number | undefined =>
   body.byteLength < bodyLength
     ? undefined
-    : decodeNumber(decodeNetlinkAttributes(body, bodyLength).get(routeAttribute.outInterface))
+    : decodeNumber(decodeNetlinkAttributes(body, bodyLength).get(netlinkRouteAttribute.outInterface))
 
 function decodeMultipath(bytes: Uint8Array): readonly KernelNextHop[] {
   const view = new DataView(bytes.buffer, bytes.byteOffset, bytes.byteLength)
@@ -207,8 +207,8 @@ function decodeMultipath(bytes: Uint8Array): readonly KernelNextHop[] {
 }
 
 function decodeGateway(attributes: ReadonlyMap<number, Uint8Array>): string | undefined {
-  const plain = attributes.get(routeAttribute.gateway)
-  const bytes = plain ?? attributes.get(routeAttribute.via)?.subarray(2)
+  const plain = attributes.get(netlinkRouteAttribute.gateway)
+  const bytes = plain ?? attributes.get(netlinkRouteAttribute.via)?.subarray(2)
   return bytes?.length === 4 || bytes?.length === 16 ? formatIpAddressBytes(bytes) : undefined
 }
 

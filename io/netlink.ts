@@ -3,7 +3,7 @@ import { stringifyIp } from "ip-bigint"
 import {
   netlinkAddressAttribute,
   netlinkAddressFlag,
-  linkAttribute,
+  netlinkLinkAttribute,
   linkFlag,
   netlinkFlag,
   netlinkMessageType,
@@ -86,11 +86,11 @@ export interface NetlinkLink {
 export function decodeNetlinkLink(body: DataView): NetlinkLink | undefined {
   if (body.byteLength < linkLength) return undefined
   const attributes = decodeNetlinkAttributes(body, linkLength)
-  const name = attributes.get(linkAttribute.name)
+  const name = attributes.get(netlinkLinkAttribute.name)
   if (name === undefined) return undefined
   const flags = body.getUint32(8, true)
-  const mac = attributes.get(linkAttribute.address)
-  const master = attributes.get(linkAttribute.master)
+  const mac = attributes.get(netlinkLinkAttribute.address)
+  const master = attributes.get(netlinkLinkAttribute.master)
   return omitUndefined({
     index: body.getInt32(4, true),
     name: Buffer.from(name).toString("utf8").replace(/\0.*$/s, ""),

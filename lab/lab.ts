@@ -3,7 +3,7 @@ import { fileURLToPath } from "node:url"
 import { startEmbeddedApiServer } from "../api-server/index.ts"
 import { convertersByCrdName } from "../kubernetes/resources/convert.ts"
 import { customResourceDefinitions } from "../kubernetes/resources/definitions.ts"
-import { lockLab, cleanUpAndUnlockLab } from "./lock.ts"
+import { acquireLabNameLock, cleanUpLabAndReleaseNameLock } from "./lock.ts"
 import { enableFrrModeForSpeaker, prepareFrrDaemonCommands } from "./frr.ts"
 import { startEndpointSliceController } from "./endpoints.ts"
 import { type KubeClient, createKubeClient } from "./kube.ts"
@@ -60,8 +60,8 @@ export async function startLab(
   progress: LabProgressReporter,
   { speakerFlags = [], bgp = "native", isSimulated = false }: StartOptions = {},
 ): Promise<Lab> {
-  await lockLab(layout)
-  const undo: (() => Promise<void> | void)[] = [() => cleanUpAndUnlockLab(layout)]
+  await acquireLabNameLock(layout)
+  const undo: (() => Promise<void> | void)[] = [() => cleanUpLabAndReleaseNameLock(layout)]
   const stop = createCleanupFunction(undo)
   try {
     progress.report(`Starting a lab with ${layout.nodes.length} node${layout.nodes.length === 1 ? "" : "s"} …`)

@@ -36,7 +36,7 @@ export function listMissingCapabilities(): readonly string[] {
  * Reserves the lab's name and directory, after cleaning up a killed lab of that name.
  * @throws {UserError} if the name is in use.
  */
-export async function lockLab(lab: LabLayout): Promise<void> {
+export async function acquireLabNameLock(lab: LabLayout): Promise<void> {
   try {
     fs.mkdirSync(getLabRootDirectory(), { recursive: true, mode: 0o700 })
   } catch (error) {
@@ -52,7 +52,7 @@ export async function lockLab(lab: LabLayout): Promise<void> {
   if (owner !== undefined) {
     throw new UserError(`The lab ${lab.name} is already running (process ${owner}). Stop it, or choose another --name.`)
   }
-  await cleanUpAndUnlockLab(lab)
+  await cleanUpLabAndReleaseNameLock(lab)
   try {
     fs.mkdirSync(lab.directory, { recursive: true, mode: 0o700 })
     fs.writeFileSync(`${lab.directory}/pid`, `${process.pid} ${readProcessStartTicks(process.pid)}\n`, { flag: "wx" })
@@ -64,7 +64,7 @@ export async function lockLab(lab: LabLayout): Promise<void> {
 }
 
 /** Kills the lab's remaining processes, and removes its namespaces and files. */
-export async function cleanUpAndUnlockLab(lab: LabLayout): Promise<void> {
+export async function cleanUpLabAndReleaseNameLock(lab: LabLayout): Promise<void> {
   for (const pid of findOrphanedProcesses(lab)) killProcess(pid)
   await removeLabNetwork(lab)
   fs.rmSync(lab.directory, { recursive: true, force: true })

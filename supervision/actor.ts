@@ -11,10 +11,10 @@ export interface Actor<Config, State, Message> {
   readonly kind: string
   /** The supervision policy for this actor's children. Default: `defaultSupervisionPolicy`. */
   readonly supervision?: SupervisionPolicy
-  start(config: Config, context: Context<Message>): State | Promise<State>
-  receive(state: State, message: Message, context: Context<Message>): State | Promise<State>
+  start(config: Config, context: ActorContext<Message>): State | Promise<State>
+  receive(state: State, message: Message, context: ActorContext<Message>): State | Promise<State>
   /** Runs after the last message, when all children have stopped. Not called if `start` failed. */
-  stop?(state: State, context: Context<Message>): void | Promise<void>
+  stop?(state: State, context: ActorContext<Message>): void | Promise<void>
 }
 
 /** How a supervisor restarts its children. The strategies are those of Erlang/OTP. */
@@ -88,7 +88,7 @@ export type ActorRequestFailure = { readonly kind: "timeout" } | { readonly kind
 export type ActorRequestResult<R> = Result<R, ActorRequestFailure>
 
 /** An actor's access to the runtime: messages, children, timers and the environment. */
-export interface Context<Message> {
+export interface ActorContext<Message> {
   /** A reference to this actor. It becomes invalid when the actor restarts. */
   readonly self: ActorRef<Message>
   readonly environment: ActorEnvironment

@@ -2,12 +2,12 @@ import { Actor as NactActor } from "nact/lib/actor.js"
 import type { CancelFunction } from "../common/host-network.ts"
 import { omitUndefined } from "../common/omit-undefined.ts"
 import type { Actor, ActorExit, MailboxLimits, ActorRestartPolicy } from "./actor.ts"
-import { ActorContext } from "./context.ts"
+import { ActorContextImplementation } from "./context.ts"
 import { formatThrownError } from "./describe.ts"
 import type { ChildSupervisor } from "./family.ts"
 import type { ActorTreeNode } from "./introspection.ts"
 import type { ActorRuntime } from "./kernel.ts"
-import { type ActorRuntimeNotification, Mailbox, cancelledMessageMarker } from "./mailbox.ts"
+import { type ActorRuntimeNotification, Mailbox, cancelledActorMessageMarker } from "./mailbox.ts"
 import type { ActorRef } from "./reference.ts"
 import type { RunnableTask } from "./run-queue.ts"
 import { snapshotActor } from "./tree-node.ts"
@@ -15,7 +15,7 @@ import { snapshotActor } from "./tree-node.ts"
 type AnyActor = Actor<unknown, unknown, unknown>
 
 /** A `ChildActorSpec` with defaults applied and type parameters erased. */
-export interface ResolvedChildActorSpec {
+export interface ChildActorSpecWithDefaults {
   readonly id: string
   readonly actor: AnyActor
   readonly config: unknown
@@ -25,7 +25,7 @@ export interface ResolvedChildActorSpec {
   readonly started?: (child: ActorRef<unknown>) => unknown
   /** Called synchronously when `start` has succeeded. */
   readonly ready?: () => void
-  readonly create: (kernel: ActorRuntime, parent: ActorInstance, spec: ResolvedChildActorSpec) => ActorInstance
+  readonly create: (kernel: ActorRuntime, parent: ActorInstance, spec: ChildActorSpecWithDefaults) => ActorInstance
 }
 
 type Watcher = (exit: ActorExit) => void
@@ -39,7 +39,7 @@ const maxMessagesPerRun = 32
  */
 export class ActorInstance extends NactActor implements RunnableTask {
   readonly kernel: ActorRuntime
-  readonly spec: ResolvedChildActorSpec
+  readonly spec: ChildActorSpecWithDefaults
   readonly parentCell: ActorInstance | undefined
   readonly location: string
   readonly uid: number
@@ -50,7 +50,7 @@ export class ActorInstance extends NactActor implements RunnableTask {
   predecessor: ActorInstance | undefined
   exit: ActorExit | undefined
   family: ChildSupervisor | undefined
-  readonly context: ActorContext
+  readonly context: ActorContextImplementation
   #state: unknown
   #hasStarted = false
   /** True while the actor's asynchronous `start` or `receive` function has not finished. */
@@ -65,7 +65,7 @@ export class ActorInstance extends NactActor implements RunnableTask {
   constructor(
     kernel: ActorRuntime,
     parent: ActorInstance | undefined,
-    spec: ResolvedChildActorSpec,
+    spec: ChildActorSpecWithDefaults,
     location: string,
     uid = kernel.nextUid(),
   ) {
@@ -76,7 +76,7 @@ export class ActorInstance extends NactActor implements RunnableTask {
     this.location = location
     this.uid = uid
     this.mailbox = new Mailbox(spec.mailbox)
-    this.context = new ActorContext(this)
+    this.context = new ActorContextImplementation(this)
   }
 
   /** True once the actor has begun to stop. It then accepts no more messages. */
@@ -236,7 +236,7 @@ export class ActorInstance extends NactActor implements RunnableTask {
   #handleNext(): void {
     try {
       const message = this.mailbox.take()
-      if (message === cancelledMessageMarker) return
+      if (message === cancelledActorMessageMarker) return
       this.handled++
       this.kernel.messages++
       const next = this.spec.actor.receive(this.#state, message, this.context)

@@ -1,5 +1,5 @@
 import type { CancelFunction } from "../common/host-network.ts"
-import type { ChildActorSpec, Context, ActorExit, Log, ThreadActorSpec, ActorRequestResult } from "./actor.ts"
+import type { ChildActorSpec, ActorContext, ActorExit, Log, ThreadActorSpec, ActorRequestResult } from "./actor.ts"
 import type { ActorInstance } from "./cell.ts"
 import { NamedActorTimers } from "./named-timers.ts"
 import type { ActorRef } from "./reference.ts"
@@ -11,7 +11,7 @@ interface Watch {
 }
 
 /** Gives an actor access to the runtime, such as messages and timers. Each start or restart of the actor gets a new context. */
-export class ActorContext implements Context<unknown> {
+export class ActorContextImplementation implements ActorContext<unknown> {
   readonly #cell: ActorInstance
   readonly self: ActorRef<unknown>
   #log: Log | undefined

@@ -12,7 +12,7 @@ export const emptyThreadActorCounters: ThreadActorCounters = {
 }
 
 /** Adds two sets of counters. `counters.deadLetters` is recomputed as the total of all reasons. */
-export function addThreadActorCounters(a: ThreadActorCounters, b: ThreadActorCounters): ThreadActorCounters {
+export function sumThreadActorCounters(a: ThreadActorCounters, b: ThreadActorCounters): ThreadActorCounters {
   const deadLetters = { ...a.deadLetters }
   for (const [reason, count] of Object.entries(b.deadLetters) as [UndeliveredMessageReason, number][])
     deadLetters[reason] = (deadLetters[reason] ?? 0) + count

@@ -1,11 +1,11 @@
 import { isDeepStrictEqual } from "node:util"
 import { setOrDelete } from "../common/collections.ts"
 import { omitUndefined } from "../common/omit-undefined.ts"
-import type { Context } from "./actor.ts"
+import type { ActorContext } from "./actor.ts"
 import type { ActorRef } from "./reference.ts"
 
 /*
- * Desired state by key. The owner keeps a `DesiredState` and sends its updates; each recipient applies them to a `DesiredStateReplica`.
+ * Desired state by key. The owner keeps a `VersionedDesiredState` and sends its updates; each recipient applies them to a `DesiredStateReplica`.
  * An update carries only the keys that changed. The full state is sent first, after a restart, and after a gap.
  *
  *   owner ── full v1 ── v1→v2 ── (v2→v3 is lost) ── v3→v4 ──►  replica
@@ -35,19 +35,19 @@ export interface DesiredStateResyncRequest {
 }
 
 /** A copy of an actor's desired state. The actor's supervisor keeps it, so that the state survives a restart of the actor. */
-export interface SavedDesiredState<Header, Key, Value> {
+export interface DesiredStateSavedForActorRestart<Header, Key, Value> {
   readonly header: Header
   readonly entries: ReadonlyMap<Key, Value>
 }
 
 /** How often the owner of a desired state sends its version number to the recipients, so that they notice a lost update. */
-export const desiredStateVersionIntervalMs = 10_000
+export const desiredStateSyncCheckIntervalMs = 10_000
 
 /**
  * A versioned key-value map that one actor owns and replicates to other actors with incremental updates. The `header` holds
  * settings that belong to no single key. Do not mutate the header or a value after setting it.
  */
-export class DesiredState<Header, Key, Value> {
+export class VersionedDesiredState<Header, Key, Value> {
   readonly #origin: Pick<DesiredStateUpdate<Header, Key, Value>, "owner" | "topic">
   #entries = new Map<Key, Value>()
   #changes = new Map<Key, Value | undefined>()
@@ -119,13 +119,13 @@ export class DesiredState<Header, Key, Value> {
   }
 
   /** Restores the state that was saved before the owning actor restarted. Call it before the first `commit`. */
-  restore({ header, entries }: SavedDesiredState<Header, Key, Value>): void {
+  restore({ header, entries }: DesiredStateSavedForActorRestart<Header, Key, Value>): void {
     this.#header = header
     this.#entries = new Map(entries)
   }
 }
 
-/** A copy of another actor's `DesiredState`, which is kept current by applying that actor's updates. */
+/** A copy of another actor's `VersionedDesiredState`, which is kept current by applying that actor's updates. */
 export class DesiredStateReplica<Header, Key, Value> {
   readonly #entries = new Map<Key, Value>()
   #header: Header | undefined
@@ -149,7 +149,7 @@ export class DesiredStateReplica<Header, Key, Value> {
    */
   apply(
     update: DesiredStateUpdate<Header, Key, Value>,
-    context: Pick<Context<never>, "send">,
+    context: Pick<ActorContext<never>, "send">,
   ): ReadonlyMap<Key, Value | undefined> | undefined {
     const { owner, topic, baseVersion, version, header, entries } = update
     const isFull = baseVersion === undefined
@@ -175,7 +175,7 @@ export class DesiredStateReplica<Header, Key, Value> {
   }
 
   /** Returns a copy of the replicated desired state, or undefined if no full update has arrived yet. */
-  save(): SavedDesiredState<Header, Key, Value> | undefined {
+  save(): DesiredStateSavedForActorRestart<Header, Key, Value> | undefined {
     return this.#header === undefined ? undefined : { header: this.#header, entries: new Map(this.#entries) }
   }
 }

@@ -1,5 +1,5 @@
 import type { CancelFunction } from "../common/host-network.ts"
-import type { ActorInstance, ResolvedChildActorSpec } from "./cell.ts"
+import type { ActorInstance, ChildActorSpecWithDefaults } from "./cell.ts"
 import { Fifo } from "./fifo.ts"
 import {
   defaultSupervisionPolicy,
@@ -16,7 +16,7 @@ import {
 const siblingWaitMs = 5_000
 
 interface Child extends SupervisedChildActor {
-  readonly spec: ResolvedChildActorSpec
+  readonly spec: ChildActorSpecWithDefaults
   failures: number
   readySinceMs: number | undefined
   restarts: number
@@ -62,7 +62,7 @@ export class ChildSupervisor {
    * Adds a child and schedules its start.
    * @throws {Error} if the ID is empty or in use, or if the parent is stopping.
    */
-  add(spec: ResolvedChildActorSpec): ActorInstance {
+  add(spec: ChildActorSpecWithDefaults): ActorInstance {
     const { location, kernel } = this.#owner
     const path = `${location}/${spec.id}`
     if (spec.id === "") throw new Error(`cannot start a child actor of ${location} with an empty ID`)
@@ -221,7 +221,7 @@ export class ChildSupervisor {
     })
   }
 
-  #create(spec: ResolvedChildActorSpec): ActorInstance {
+  #create(spec: ChildActorSpecWithDefaults): ActorInstance {
     return spec.create(this.#owner.kernel, this.#owner, spec)
   }
 

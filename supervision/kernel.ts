@@ -3,11 +3,11 @@ import { find as findNact } from "nact/lib/system-map.js"
 import { start as startNact } from "nact/lib/system.js"
 import type { CancelFunction } from "../common/host-network.ts"
 import type { ChildActorSpec, ActorExit, Log, ThreadActorSpec, ActorRequestResult } from "./actor.ts"
-import { ActorInstance, type ResolvedChildActorSpec } from "./cell.ts"
+import { ActorInstance, type ChildActorSpecWithDefaults } from "./cell.ts"
 import {
   type UndeliveredMessageReason,
   emptyThreadActorCounters,
-  addThreadActorCounters,
+  sumThreadActorCounters,
   type ThreadActorCounters,
 } from "./counters.ts"
 import { ChildSupervisor } from "./family.ts"
@@ -92,7 +92,7 @@ export class ActorRuntime {
       throw new Error(`the nact library cannot find the actor system ${name} that it just started`)
     this.tree = tree
     this.nact = new NactLibraryAdapter(this)
-    const guardian: ResolvedChildActorSpec = {
+    const guardian: ChildActorSpecWithDefaults = {
       id: "root",
       actor: { kind: "system", start: () => undefined, receive: (state) => state },
       config: undefined,
@@ -120,7 +120,7 @@ export class ActorRuntime {
 
   spawn<C, S, M>(parent: ActorInstance, child: ChildActorSpec<C, S, M, unknown>): ActorRef<M> {
     const { id, actor, config, restart = "permanent", shutdownMs = defaultShutdownTimeoutMs, mailbox, started } = child
-    const create: ResolvedChildActorSpec["create"] = (kernel, parent, spec) =>
+    const create: ChildActorSpecWithDefaults["create"] = (kernel, parent, spec) =>
       kernel.register(new ActorInstance(kernel, parent, spec, `${parent.location}/${spec.id}`))
     const cell = this.#getSupervisor(parent).add(
       omitUndefined({ id, actor, config, restart, shutdownMs, mailbox, started, create }),
@@ -226,7 +226,7 @@ export class ActorRuntime {
     const threads = [...this.threadCounters.values(), this.#retired]
     const counters = { deadLetters: 0, restarts: this.restarts, actors: this.#actors, messages: this.messages }
     const own = { counters, deadLetters: Object.fromEntries(this.deadLetters) }
-    return [...threads, own].reduce(addThreadActorCounters, emptyThreadActorCounters)
+    return [...threads, own].reduce(sumThreadActorCounters, emptyThreadActorCounters)
   }
 
   /** Adds the counters of a thread that has exited to the totals. Its actor count is left out, because those actors are gone. */
@@ -234,7 +234,7 @@ export class ActorRuntime {
     const last = this.threadCounters.get(uid)
     if (last === undefined) return
     this.threadCounters.delete(uid)
-    this.#retired = addThreadActorCounters(this.#retired, { ...last, counters: { ...last.counters, actors: 0 } })
+    this.#retired = sumThreadActorCounters(this.#retired, { ...last, counters: { ...last.counters, actors: 0 } })
   }
 
   /** Calls `onEnded` when the root supervisor and all other actors have exited. */

@@ -58,14 +58,14 @@ export class Mailbox {
     this.#ordinary.push(new Sealed(letter))
   }
 
-  /** Dequeues the next message. Returns `cancelledMessageMarker` if its timer or watch has been canceled. */
+  /** Dequeues the next message. Returns `cancelledActorMessageMarker` if its timer or watch has been canceled. */
   take(): unknown {
     const lane = this.#urgent !== undefined && this.#urgent.length > 0 ? this.#urgent : this.#ordinary
     const item = lane.shift()
     if (!(item instanceof Sealed)) return item
     this.#systemMessages--
     const opened = item.letter.open()
-    return opened === undefined ? cancelledMessageMarker : opened.message
+    return opened === undefined ? cancelledActorMessageMarker : opened.message
   }
 
   /** Empties the mailbox. Calls `onUnread` for each message, except for runtime notifications such as timer events. */
@@ -90,4 +90,4 @@ export class Mailbox {
   }
 }
 
-export const cancelledMessageMarker = Symbol("nothing")
+export const cancelledActorMessageMarker = Symbol("nothing")

@@ -1,6 +1,6 @@
 import type { Ref } from "nact"
 import type { Actor as NactActor, Target } from "nact/lib/actor.js"
-import type { Actor, Context } from "./actor.ts"
+import type { Actor, ActorContext } from "./actor.ts"
 import type { ActorInstance } from "./cell.ts"
 import type { ActorRuntime } from "./kernel.ts"
 import type { ActorRef } from "./reference.ts"
@@ -78,11 +78,11 @@ export class NactLibraryAdapter {
     stop: async ({ spawned, state }, context) => spawned.afterStop(state, this.#toNactContext(context)),
   }
 
-  #awaitIdle({ shutdownPeriod }: NactActor, { timers }: Context<unknown>): void {
+  #awaitIdle({ shutdownPeriod }: NactActor, { timers }: ActorContext<unknown>): void {
     if (shutdownPeriod !== undefined) timers.set("idle", shutdownPeriod, idle)
   }
 
-  #toNactContext({ self, log }: Context<unknown>): object {
+  #toNactContext({ self, log }: ActorContext<unknown>): object {
     const cell = this.#kernel.findCell(self)
     const toRef = (path: string) => this.ref({ thread: self.thread, path, uid: 0 })
     const parent = self.path.slice(0, self.path.lastIndexOf("/"))

@@ -2,7 +2,7 @@ import { Worker } from "node:worker_threads"
 import type { CancelFunction } from "../common/host-network.ts"
 import { omitUndefined } from "../common/omit-undefined.ts"
 import type { ActorExit, ActorRestartPolicy, ThreadActorSpec } from "./actor.ts"
-import { ActorInstance, isPromise, type ResolvedChildActorSpec } from "./cell.ts"
+import { ActorInstance, isPromise, type ChildActorSpecWithDefaults } from "./cell.ts"
 import { formatThrownError } from "./describe.ts"
 import type { ActorTreeNode } from "./introspection.ts"
 import type { ActorRuntime } from "./kernel.ts"
@@ -27,7 +27,7 @@ export interface WorkerThreadSpec {
   readonly restart: ActorRestartPolicy
   readonly shutdownMs: number
   readonly liveness: NonNullable<ThreadActorSpec<never>["liveness"]>
-  readonly started: ResolvedChildActorSpec["started"]
+  readonly started: ChildActorSpecWithDefaults["started"]
 }
 
 /** The default timing of the check for a hung worker thread. A thread that ignores pings for four to six seconds is restarted. */
@@ -46,7 +46,7 @@ const maxHungWorkers = 2
 const hungWorkers = new Map<string, Set<Promise<void>>>()
 
 /** Creates the child spec of an actor that runs in a worker thread. */
-export function createWorkerThreadActorSpec(thread: WorkerThreadSpec): ResolvedChildActorSpec {
+export function createWorkerThreadActorSpec(thread: WorkerThreadSpec): ChildActorSpecWithDefaults {
   const { id, config, restart, shutdownMs, started } = thread
   return omitUndefined({
     id,
@@ -68,7 +68,7 @@ export function createWorkerThreadActorSpec(thread: WorkerThreadSpec): ResolvedC
 class ThreadCell extends ActorInstance {
   readonly #host: ThreadHost
 
-  constructor(kernel: ActorRuntime, parent: ActorInstance, spec: ResolvedChildActorSpec, host: ThreadHost) {
+  constructor(kernel: ActorRuntime, parent: ActorInstance, spec: ChildActorSpecWithDefaults, host: ThreadHost) {
     super(kernel, parent, spec, `${parent.location}/${spec.id}`)
     this.#host = host
   }

@@ -1,6 +1,6 @@
 import { isMainThread, parentPort, workerData } from "node:worker_threads"
 import type { Actor, Log } from "./actor.ts"
-import { ActorInstance, type ResolvedChildActorSpec } from "./cell.ts"
+import { ActorInstance, type ChildActorSpecWithDefaults } from "./cell.ts"
 import { ChildSupervisor } from "./family.ts"
 import { ActorRuntime } from "./kernel.ts"
 import type { WorkerThreadStartupData } from "./thread-host.ts"
@@ -37,7 +37,7 @@ export function runActorInThisThread<Config, State, Message>(
     base: path.slice(0, -thread.length - 1),
     uidBase,
   })
-  const spec: ResolvedChildActorSpec = {
+  const spec: ChildActorSpecWithDefaults = {
     id: thread,
     actor,
     config,

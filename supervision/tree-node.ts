@@ -1,5 +1,5 @@
 import { omitUndefined } from "../common/omit-undefined.ts"
-import type { ActorInstance, ResolvedChildActorSpec } from "./cell.ts"
+import type { ActorInstance, ChildActorSpecWithDefaults } from "./cell.ts"
 import type { ActorTreeNode } from "./introspection.ts"
 import { defaultMailboxLimits } from "./mailbox.ts"
 
@@ -41,7 +41,7 @@ const statusByPhase = {
 /** Returns the snapshot of a child that has exited and waits for its restart. */
 function snapshotRestartingChild(
   parent: ActorInstance,
-  spec: ResolvedChildActorSpec,
+  spec: ChildActorSpecWithDefaults,
   restarts: number,
   lastError: string | undefined,
 ): ActorTreeNode {

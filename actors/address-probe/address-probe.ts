@@ -1,18 +1,18 @@
 import {
-  type AddressProbeResult,
-  decodeAddressProbeRequest,
-  decodeAddressProbeResult,
-  encodeAddressProbeResult,
-  addressProbeConfigMapName,
+  type NodeAddressConflictProbeResult,
+  decodeAddressConflictProbeRequest,
+  decodeNodeAddressConflictProbeResult,
+  encodeNodeAddressConflictProbeResult,
+  addressConflictProbeConfigMapName,
 } from "../../config/address-probes.ts"
 import type { ClusterApi } from "../../config/cluster-api.ts"
 import type { ConfigMapData, ConfigMapStore } from "../../config/config-map-store.ts"
 import { isProbeBeforeAssignEnabled } from "../../config/pools.ts"
-import type { Actor, Context, ThreadEntryPoint } from "../../supervision/actor.ts"
+import type { Actor, ActorContext, ThreadEntryPoint } from "../../supervision/actor.ts"
 import type { ActorRef } from "../../supervision/reference.ts"
 import type { DetectAddressConflictRequest } from "./conflict-detector.ts"
 
-export interface AddressProbeConfig {
+export interface AddressConflictProbeConfig {
   readonly nodeName: string
   readonly api: Pick<ClusterApi, "watch">
   readonly store: ConfigMapStore
@@ -25,7 +25,7 @@ type Message =
   | { readonly kind: "detector-started" | "probe-finished" }
 
 interface AddressProbeState {
-  readonly config: AddressProbeConfig
+  readonly config: AddressConflictProbeConfig
   readonly configurationWatch: { stop(): void }
   active?:
     | {
@@ -45,7 +45,7 @@ const detectTimeoutMs = 2_000
  * Checks by ARP or NDP that an address is unused when the controller asks (`troupe.dev/probe-before-assign`). The probe thread
  * and the ConfigMap watch run only while a pool has that annotation.
  */
-export const addressProbeActor: Actor<AddressProbeConfig, AddressProbeState, Message> = {
+export const addressConflictProbeActor: Actor<AddressConflictProbeConfig, AddressProbeState, Message> = {
   kind: "address-probe",
   supervision: {
     strategy: "one_for_one",
@@ -77,7 +77,7 @@ export const addressProbeActor: Actor<AddressProbeConfig, AddressProbeState, Mes
   },
 }
 
-function setEnabled(state: AddressProbeState, isEnabled: boolean, context: Context<Message>): void {
+function setEnabled(state: AddressProbeState, isEnabled: boolean, context: ActorContext<Message>): void {
   const { config, active } = state
   if (isEnabled) {
     state.active ??= {
@@ -99,25 +99,26 @@ function setEnabled(state: AddressProbeState, isEnabled: boolean, context: Conte
 }
 
 /** Runs the controller's latest address probe request, if it is new and lists this node. Writes the result to the ConfigMap. */
-async function handleRequest(state: AddressProbeState, context: Context<Message>): Promise<void> {
+async function handleRequest(state: AddressProbeState, context: ActorContext<Message>): Promise<void> {
   const { config, active, data } = state
   const { nodeName, store } = config
-  const request = decodeAddressProbeRequest(data)
+  const request = decodeAddressConflictProbeRequest(data)
   if (state.isBusy || !active?.isReady || !request?.nodes.includes(nodeName)) return
-  if (request.id === state.lastRequestId || decodeAddressProbeResult(data, request, nodeName) !== undefined) return
+  if (request.id === state.lastRequestId || decodeNodeAddressConflictProbeResult(data, request, nodeName) !== undefined)
+    return
   state.lastRequestId = request.id
   state.isBusy = true
-  const result = await context.ask<DetectAddressConflictRequest, AddressProbeResult>(
+  const result = await context.ask<DetectAddressConflictRequest, NodeAddressConflictProbeResult>(
     active.detector,
     (replyTo) => ({ kind: "detect", address: request.address, replyTo }),
     detectTimeoutMs,
   )
   const written = await store.patch(
-    encodeAddressProbeResult(request, nodeName, result.ok ? result.value : { kind: "failed" }),
+    encodeNodeAddressConflictProbeResult(request, nodeName, result.ok ? result.value : { kind: "failed" }),
   )
   if (!written.ok)
     context.log.warn("cannot write the result of an address conflict probe to the ConfigMap", {
-      configMap: addressProbeConfigMapName,
+      configMap: addressConflictProbeConfigMapName,
       error: written.error,
     })
   context.send(context.self, { kind: "probe-finished" })

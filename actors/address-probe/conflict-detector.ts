@@ -1,5 +1,5 @@
 import type { NetworkInterface } from "../../common/host-network.ts"
-import type { AddressProbeResult } from "../../config/address-probes.ts"
+import type { NodeAddressConflictProbeResult } from "../../config/address-probes.ts"
 import { buildArpRequestFrame, decodeArpIpMacBinding } from "../../protocols/arp/claim.ts"
 import { formatMac } from "../../protocols/ethernet/mac.ts"
 import { getIpFamily, type Ip, parseIp } from "../../protocols/ip.ts"
@@ -20,7 +20,7 @@ export interface AddressConflictDetectorConfig {
 export interface DetectAddressConflictRequest {
   readonly kind: "detect"
   readonly address: Ip
-  readonly replyTo: ActorRef<AddressProbeResult>
+  readonly replyTo: ActorRef<NodeAddressConflictProbeResult>
 }
 
 /** The delay after each probe. It limits a node to three probes per second, because switches rate-limit ARP. */
@@ -45,7 +45,7 @@ async function detect(
   address: Ip,
   config: AddressConflictDetectorConfig,
   environment: ActorEnvironment,
-): Promise<AddressProbeResult> {
+): Promise<NodeAddressConflictProbeResult> {
   const exclude = compileInterfaceNamePattern("excludeInterfaces", config.excludeInterfaces)
   const interfaces = environment.packets.interfaces()
   if (!exclude.ok || !interfaces.ok) return { kind: "failed" }
@@ -58,7 +58,7 @@ async function detect(
   if (owner !== undefined) return { kind: "conflict", mac: formatMac(owner.mac) }
   const onLink = usable.filter((link) => isOnLink(link, address))
   const links = (onLink.length > 0 ? onLink : usable).slice(0, maxInterfaces)
-  let result: AddressProbeResult = { kind: "failed" }
+  let result: NodeAddressConflictProbeResult = { kind: "failed" }
   for (const [index, link] of (links.length === 1 ? [...links, ...links] : links).entries()) {
     const probed = await probe(link, address, index >= links.length, environment)
     if (probed.kind === "conflict") return probed
@@ -78,9 +78,9 @@ async function probe(
   address: Ip,
   isRetry: boolean,
   { packets, timers }: ActorEnvironment,
-): Promise<AddressProbeResult> {
+): Promise<NodeAddressConflictProbeResult> {
   const isIpv4 = getIpFamily(address) === "ipv4"
-  let result: AddressProbeResult = { kind: "free" }
+  let result: NodeAddressConflictProbeResult = { kind: "free" }
   const socket = packets.open(
     { interfaceIndex: link.index, frames: isIpv4 ? "arp-claim" : "neighbor-advertisement" },
     {

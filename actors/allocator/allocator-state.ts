@@ -7,7 +7,7 @@ import type { ActorRef } from "../../supervision/reference.ts"
 import type { HistoryCommand } from "../history/messages.ts"
 import { getIngressIps } from "../../decisions/allocation/pending-write.ts"
 import type {
-  PoolActorDirectory,
+  ActiveAddressPoolsAndActors,
   PoolActorMessage,
   ServiceReconcileRequest,
   ServiceReconcileResult,
@@ -18,7 +18,7 @@ import type { PoolAddressCounts } from "../../decisions/allocation/pool-allocato
 import type { ConfigMapStore } from "../../config/config-map-store.ts"
 import { ServiceReconcileQueue } from "../../decisions/allocation/reconcile-queue.ts"
 import { AddressReservationTracker } from "../../decisions/allocation/reservations.ts"
-import { ConflictProbeCoordinator } from "./probe-coordinator.ts"
+import { AddressConflictProbeCoordinator } from "./probe-coordinator.ts"
 import type { RetainedAddressPersister } from "./retention-sync.ts"
 
 /** The settings of the address allocator, and references to the actors that it sends messages to. */
@@ -70,7 +70,7 @@ interface RunningReconcile {
 export interface AllocatorState {
   readonly config: AllocatorConfig
   readonly pools: Map<string, PoolActorEntry>
-  directory: PoolActorDirectory
+  directory: ActiveAddressPoolsAndActors
   /** True once every pool actor has started. */
   arePoolsUp: boolean
   /** Names of pools whose status must be updated. */
@@ -100,7 +100,7 @@ export interface AllocatorState {
    * have synced, or if address retention is off.
    */
   retentionSync: RetainedAddressPersister | undefined
-  readonly probes: ConflictProbeCoordinator | undefined
+  readonly probes: AddressConflictProbeCoordinator | undefined
   /**
    * The Services whose allocation is postponed because no pool contains their previous address yet. Services wait only for a
    * few seconds after a pool is created, in case more pools follow. Undefined at all other times.
@@ -130,7 +130,7 @@ export function createAllocatorState(config: AllocatorConfig, context: Allocator
     config,
     reservations,
     retentionSync: undefined,
-    probes: config.probeStore && new ConflictProbeCoordinator(config.probeStore, reservations, context),
+    probes: config.probeStore && new AddressConflictProbeCoordinator(config.probeStore, reservations, context),
     waitingForPool: undefined,
     pools: new Map(),
     directory: { definitions: new Map(), refs: new Map(), exhausted: new Set() },

@@ -19,7 +19,7 @@ import {
   requeueServiceAfterActorCrash,
   reconcileNextService,
   onServiceReconciled,
-  exemptServiceAddressesFromProbe,
+  exemptAddressesFromConflictProbe,
 } from "./reconcile.ts"
 import { RetainedAddressPersister } from "./retention-sync.ts"
 import { findServiceAddressesNotFromPools } from "../../decisions/allocation/addresses-in-use.ts"
@@ -247,7 +247,7 @@ function removeService(state: AllocatorState, key: ServiceKey, context: Allocato
   state.reservations.retention.release(key, context.environment.clock.wallMs())
   state.probes?.setWaiting(key, undefined)
   state.probes?.takeTimeout(key)
-  exemptServiceAddressesFromProbe(state, entry)
+  exemptAddressesFromConflictProbe(state, entry)
   const { assignment, isCertain = !entry.hasStarted } = entry.last ?? {}
   for (const [name, { ref }] of state.pools)
     if (!isCertain || assignment?.byPool.has(name)) context.send(ref, { kind: "release", key })

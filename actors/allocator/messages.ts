@@ -23,9 +23,9 @@ import type {
   PoolAddressCounts,
   AddressSharingConstraints,
 } from "../../decisions/allocation/pool-allocator.ts"
-import type { RetentionAndConflictInputs } from "../../decisions/allocation/reservations.ts"
+import type { AddressRetentionAndConflictInputs } from "../../decisions/allocation/reservations.ts"
 import type { ConfigMapData } from "../../config/config-map-store.ts"
-import type { Context } from "../../supervision/actor.ts"
+import type { ActorContext } from "../../supervision/actor.ts"
 
 /*
  *   api ──service, configuration──► allocator ──serve, reserve, release──► pools/<name>
@@ -65,15 +65,15 @@ export interface ServiceReconcileRequest {
   /** `adopt` only registers the Service's existing addresses with the pools. `converge` may also assign or release addresses. */
   readonly mode: "adopt" | "converge"
   readonly service: ServiceFacts
-  readonly pools: PoolActorDirectory
-  readonly hints: RetentionAndConflictInputs
+  readonly pools: ActiveAddressPoolsAndActors
+  readonly hints: AddressRetentionAndConflictInputs
   /** True for the Service's first reconcile, when no pool has allocated an address to it yet. */
   readonly isFirst: boolean
   readonly replyTo: ActorRef<ServiceReconcileResult>
 }
 
 /** The active address pools and their actors. A new object is created when a pool changes or runs out of addresses. */
-export interface PoolActorDirectory {
+export interface ActiveAddressPoolsAndActors {
   readonly definitions: ReadonlyMap<string, Pool>
   readonly refs: ReadonlyMap<string, ActorRef<PoolActorMessage>>
   /** Pools that were full at the last request and have released no address since. */
@@ -142,7 +142,7 @@ export type AllocatorInternalMessage =
   /** Wakes the allocator so that it starts any due read or write of the ConfigMaps for retained addresses and conflict probes. */
   | { readonly kind: "wake" }
 
-export type AllocatorContext = Context<AllocatorMessage | AllocatorInternalMessage>
+export type AllocatorContext = ActorContext<AllocatorMessage | AllocatorInternalMessage>
 
 /** The values of the allocator's metrics. */
 export interface AllocatorMetrics {

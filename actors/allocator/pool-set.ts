@@ -1,6 +1,6 @@
 import { isDeepStrictEqual } from "node:util"
 import type { ConfigurationCondition } from "../../config/cluster-api.ts"
-import { compileConfiguration, omitAnnouncementResources } from "../../config/compile.ts"
+import { compileConfiguration, omitSpeakerOnlyConfiguration } from "../../config/compile.ts"
 import type { ConfigurationFacts } from "../../config/facts.ts"
 import type { Pool } from "../../config/snapshot.ts"
 import type { AllocatorState } from "./allocator-state.ts"
@@ -25,7 +25,7 @@ export function applyPoolConfiguration(
   state.reservations.setKnownUses("configuration", findNodeAndPeerAddressesInUse(facts))
   if (facts.pools.some(isProbeBeforeAssignEnabled)) state.probes?.configure(facts)
   // Errors in advertisements and peers affect only the speakers. They must not block allocation.
-  const compiled = compileConfiguration(omitAnnouncementResources(facts), { namespace: state.config.namespace })
+  const compiled = compileConfiguration(omitSpeakerOnlyConfiguration(facts), { namespace: state.config.namespace })
   if (!compiled.ok) {
     const { error: errors } = compiled
     state.errors = errors

@@ -1,6 +1,6 @@
 import { isDeepStrictEqual } from "node:util"
 import type { Pool } from "../../config/snapshot.ts"
-import type { Actor, Context } from "../../supervision/actor.ts"
+import type { Actor, ActorContext } from "../../supervision/actor.ts"
 import type { ActorRef } from "../../supervision/reference.ts"
 import { handlePoolAllocationRequest } from "../../decisions/allocation/allocation-table.ts"
 import type { AllocatorInternalMessage, PoolActorMessage } from "./messages.ts"
@@ -59,12 +59,12 @@ export const poolActor: Actor<PoolActorConfig, PoolState, PoolActorMessage> = {
   },
 }
 
-function sendCountersIfChanged(state: PoolState, context: Context<PoolActorMessage>): PoolState {
+function sendCountersIfChanged(state: PoolState, context: ActorContext<PoolActorMessage>): PoolState {
   const counters = state.addresses.getCounters()
   return isDeepStrictEqual(counters, state.lastSent) ? state : sendCounters({ ...state, lastSent: counters }, context)
 }
 
-function sendCounters(state: PoolState, context: Context<PoolActorMessage>): PoolState {
+function sendCounters(state: PoolState, context: ActorContext<PoolActorMessage>): PoolState {
   const pool = state.addresses.pool.name
   context.send(state.allocator, { kind: "pool-counters", pool, counters: state.lastSent })
   return state

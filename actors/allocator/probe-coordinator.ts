@@ -1,11 +1,11 @@
 import { setOrDelete } from "../../common/collections.ts"
 import {
-  type AddressProbeRequest,
-  decodeAddressProbeResult,
-  encodeAddressProbeRequest,
-  addressProbeConfigMapName,
+  type AddressConflictProbeRequest,
+  decodeNodeAddressConflictProbeResult,
+  encodeAddressConflictProbeRequest,
+  addressConflictProbeConfigMapName,
 } from "../../config/address-probes.ts"
-import { compileConfiguration, omitAnnouncementResources } from "../../config/compile.ts"
+import { compileConfiguration, omitSpeakerOnlyConfiguration } from "../../config/compile.ts"
 import type { ConfigMapData, ConfigMapStore } from "../../config/config-map-store.ts"
 import type { ConfigurationFacts, NodeFacts, ServiceKey } from "../../config/facts.ts"
 import type { AddressConflictProbeResult } from "../../decisions/allocation/address-candidate.ts"
@@ -35,7 +35,7 @@ export interface FinishedConflictProbe {
  * Asks speakers to check by ARP or NDP that an address is unused before it is assigned (`troupe.dev/probe-before-assign`). Only
  * one address is probed at a time.
  */
-export class ConflictProbeCoordinator {
+export class AddressConflictProbeCoordinator {
   readonly counts = { free: 0, conflict: 0, timeout: 0 }
   readonly #store: ConfigMapStore
   readonly #reservations: AddressReservationTracker
@@ -50,7 +50,7 @@ export class ConflictProbeCoordinator {
   readonly #inconclusiveAtMs = new Map<string, number>()
   #configuration: ConfigurationFacts | undefined
   #watch: { stop(): Promise<void> } | undefined
-  #request: AddressProbeRequest | undefined
+  #request: AddressConflictProbeRequest | undefined
   #data: ConfigMapData = {}
   #hasChanges = false
   #writing: Promise<void> | undefined
@@ -106,10 +106,10 @@ export class ConflictProbeCoordinator {
     this.#hasChanges = false
     const conflicts = new Map<Ip, string>()
     for (const [ip, { status }] of this.#results) if (status.kind === "conflict") conflicts.set(ip, status.mac)
-    this.#writing = this.#store.apply(encodeAddressProbeRequest(this.#request, conflicts)).then((result) => {
+    this.#writing = this.#store.apply(encodeAddressConflictProbeRequest(this.#request, conflicts)).then((result) => {
       if (!result.ok)
         context.log.warn("cannot write the ConfigMap that asks speakers to probe for address conflicts", {
-          configMap: addressProbeConfigMapName,
+          configMap: addressConflictProbeConfigMapName,
           error: result.error,
         })
       this.#writing = undefined
@@ -125,7 +125,9 @@ export class ConflictProbeCoordinator {
     if (data !== "timeout") this.#data = data
     const request = this.#request
     if (request === undefined) return undefined
-    const results = request.nodes.flatMap((node) => decodeAddressProbeResult(this.#data, request, node) ?? [])
+    const results = request.nodes.flatMap(
+      (node) => decodeNodeAddressConflictProbeResult(this.#data, request, node) ?? [],
+    )
     const conflict = results.find((result) => result.kind === "conflict")
     if (conflict !== undefined) return { ...this.#finish(request, conflict), mac: conflict.mac }
     if (results.some(({ kind }) => kind === "free")) return this.#finish(request, { kind: "free" })
@@ -154,7 +156,10 @@ export class ConflictProbeCoordinator {
    * Ends an address conflict probe. `status` is undefined if no speaker could run the probe. In that case, all waiting Services
    * get their addresses without a probe, instead of timing out one after another.
    */
-  #finish({ address }: AddressProbeRequest, status: AddressConflictProbeResult | undefined): FinishedConflictProbe {
+  #finish(
+    { address }: AddressConflictProbeRequest,
+    status: AddressConflictProbeResult | undefined,
+  ): FinishedConflictProbe {
     this.#request = undefined
     this.#context.timers.cancel("probe")
     this.counts[status?.kind ?? "timeout"]++
@@ -186,7 +191,7 @@ export class ConflictProbeCoordinator {
     const facts = this.#configuration
     if (facts === undefined) return []
     const compiled = compileConfiguration({
-      ...omitAnnouncementResources(facts),
+      ...omitSpeakerOnlyConfiguration(facts),
       l2Advertisements: facts.l2Advertisements,
     })
     const pool = compiled.ok ? findPoolContainingAddresses(compiled.value.pools, [address]) : undefined

@@ -14,8 +14,8 @@ import type {
   AllocatorContext,
 } from "./messages.ts"
 import type { AllocationVerdict } from "../../decisions/allocation/outcome.ts"
-import type { RetentionAndConflictInputs } from "../../decisions/allocation/reservations.ts"
-import { findAddressAwaitingProbe } from "../../decisions/allocation/reasons.ts"
+import type { AddressRetentionAndConflictInputs } from "../../decisions/allocation/reservations.ts"
+import { findAddressAwaitingConflictProbe } from "../../decisions/allocation/reasons.ts"
 import { parseIp } from "../../protocols/ip.ts"
 
 /*
@@ -103,7 +103,7 @@ function sendReservations({ reservations: all, directory }: AllocatorState, cont
  * Lets the Service's addresses be reassigned without first checking by ARP or NDP that no host uses them. A speaker may still
  * answer for a released address, and the check would mistake that for a conflict.
  */
-export function exemptServiceAddressesFromProbe(
+export function exemptAddressesFromConflictProbe(
   { probes, directory }: AllocatorState,
   { last }: AllocatorServiceRecord,
 ): void {
@@ -119,11 +119,11 @@ function prepareDecision(
   state: AllocatorState,
   entry: AllocatorServiceRecord,
   context: AllocatorContext,
-): RetentionAndConflictInputs {
+): AddressRetentionAndConflictInputs {
   const { reservations, probes } = state
   const { facts } = entry
   state.deciding.begin(facts.key)
-  exemptServiceAddressesFromProbe(state, entry)
+  exemptAddressesFromConflictProbe(state, entry)
   sendReservations(state, context)
   const hints = reservations.getHints(facts)
   return probes ? { ...hints, probing: probes.takeTimeout(facts.key) ? "timed-out" : "required" } : hints
@@ -204,7 +204,7 @@ function recordVerdict(
   const addresses = decision.ingress.flatMap((ip) => parseIp(ip) ?? [])
   const nowMs = context.environment.clock.wallMs()
   state.reservations.retention.update(entry.facts, addresses, state.directory.definitions, nowMs)
-  const pendingProbe = findAddressAwaitingProbe(reasons)
+  const pendingProbe = findAddressAwaitingConflictProbe(reasons)
   state.probes?.setWaiting(entry.facts.key, pendingProbe)
   if (pendingProbe !== undefined) return
   if (entry.isDirty && decision.state === "waiting") state.updateErrors++

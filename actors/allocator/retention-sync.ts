@@ -5,7 +5,7 @@ import {
   addressRetentionConfigMapName,
 } from "../../config/address-records.ts"
 import type { ConfigMapStore, VersionedConfigMapData } from "../../config/config-map-store.ts"
-import type { AddressRetentionTable } from "../../decisions/allocation/retention-table.ts"
+import type { ServiceAddressRetentionTable } from "../../decisions/allocation/retention-table.ts"
 import type { AllocatorContext } from "./messages.ts"
 
 /**
@@ -30,7 +30,7 @@ export class RetainedAddressPersister {
   isLoaded = false
   /** Number of failed requests, and of times that the ConfigMap was found missing or damaged. */
   errors = 0
-  readonly #table: AddressRetentionTable
+  readonly #table: ServiceAddressRetentionTable
   readonly #store: ConfigMapStore
   readonly #context: AllocatorContext
   readonly #watch: { stop(): Promise<void> }
@@ -52,7 +52,12 @@ export class RetainedAddressPersister {
    * Starts to read the ConfigMap. `isExpected` is true if Troupe has run in this cluster before, so that a missing
    * ConfigMap means lost data.
    */
-  constructor(table: AddressRetentionTable, store: ConfigMapStore, isExpected: boolean, context: AllocatorContext) {
+  constructor(
+    table: ServiceAddressRetentionTable,
+    store: ConfigMapStore,
+    isExpected: boolean,
+    context: AllocatorContext,
+  ) {
     this.#table = table
     this.#store = store
     this.#isExpected = isExpected

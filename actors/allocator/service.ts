@@ -2,16 +2,16 @@ import { omitUndefined } from "../../common/omit-undefined.ts"
 import { quoteUntrustedText } from "../../common/plain-text.ts"
 import type { ServiceFacts, ServiceKey } from "../../config/facts.ts"
 import { parseIp, type Ip } from "../../protocols/ip.ts"
-import type { Actor, Context } from "../../supervision/actor.ts"
+import type { Actor, ActorContext } from "../../supervision/actor.ts"
 import type { ActorRef } from "../../supervision/reference.ts"
 import type { AllocationInputs, RecordedPoolRequestAndResponse, HistoryCommand } from "../history/messages.ts"
 import {
   type AllocationRequest,
   type PoolAllocationResponse,
-  mergeAddressesAssignedByPool,
+  applyPoolResultToServiceAssignment,
   type MultiPoolAddressAssignment,
 } from "../../decisions/allocation/allocation-table.ts"
-import { reconcileAllocation, hasReleasedAddressOrPort } from "../../decisions/allocation/decide.ts"
+import { reconcileServiceAddressAllocation, hasReleasedAddressOrPort } from "../../decisions/allocation/decide.ts"
 import { findCachedPoolExhaustedResponse } from "./exhausted.ts"
 import { getIpFamilyOrDualStack } from "../../decisions/allocation/families.ts"
 import { buildAllocationLogLines } from "./log-lines.ts"
@@ -25,7 +25,7 @@ import {
 } from "../../decisions/allocation/pending-write.ts"
 import type {
   AllocatorInternalMessage,
-  PoolActorDirectory,
+  ActiveAddressPoolsAndActors,
   PoolActorMessage,
   PoolActorReply,
   ServiceReconcileRequest,
@@ -60,7 +60,7 @@ interface ServiceState extends ServiceAllocationConfig {
   readonly hasPendingWrite: boolean
 }
 
-type Self = Context<ServiceReconcileRequest>
+type Self = ActorContext<ServiceReconcileRequest>
 
 /** Reconciles one LoadBalancer Service: requests addresses from the pools and sends the status to the writer. */
 export const serviceAllocationActor: Actor<ServiceAllocationConfig, ServiceState, ServiceReconcileRequest> = {
@@ -175,7 +175,7 @@ async function decideAndApply(
   { pools, hints }: ServiceReconcileRequest,
   context: Self,
 ): Promise<Reconciled> {
-  const steps = reconcileAllocation(observed.effective, pools.definitions, hints)
+  const steps = reconcileServiceAddressAllocation(observed.effective, pools.definitions, hints)
   const exchanges: RecordedPoolRequestAndResponse[] = []
   let current = state
   let step = steps.next()
@@ -204,7 +204,7 @@ async function decideAndApply(
 const findCachedResponse = (
   { isCertain, assignment }: ServiceState,
   request: AllocationRequest,
-  { exhausted }: PoolActorDirectory,
+  { exhausted }: ActiveAddressPoolsAndActors,
 ) =>
   request.kind !== "release" && isCertain && !assignment?.byPool.has(request.pool)
     ? findCachedPoolExhaustedResponse(exhausted, request)
@@ -218,7 +218,7 @@ const mayHaveReleased = (before: ServiceState, current: ServiceState): boolean =
 async function sendRequest(
   state: ServiceState,
   request: AllocationRequest,
-  pools: PoolActorDirectory,
+  pools: ActiveAddressPoolsAndActors,
   context: Self,
 ): Promise<{ readonly state: ServiceState; readonly response: PoolAllocationResponse } | undefined> {
   if (request.kind === "release")
@@ -231,7 +231,7 @@ async function sendRequest(
   if (!reply.ok || reply.value.kind === "not-serving") return undefined
   const { response } = reply.value
   if (!response.ok || request.dryRun) return { state, response }
-  const assignment = mergeAddressesAssignedByPool(state.assignment, request, response.value)
+  const assignment = applyPoolResultToServiceAssignment(state.assignment, request, response.value)
   return { state: replaceAssignment(state, assignment, pools, context), response }
 }
 
@@ -239,7 +239,7 @@ async function sendRequest(
 function replaceAssignment(
   state: ServiceState,
   next: MultiPoolAddressAssignment | undefined,
-  pools: PoolActorDirectory,
+  pools: ActiveAddressPoolsAndActors,
   context: Self,
 ): ServiceState {
   const { key, assignment, isCertain } = state
@@ -309,7 +309,7 @@ const buildOverwrittenEvent = (manager: string) =>
     message: `Another program (field manager ${quoteUntrustedText(manager)}) overwrote status.loadBalancer. Disable it, or give each load balancer its own spec.loadBalancerClass.`,
   }) as const
 
-function getPoolRef({ refs }: PoolActorDirectory, name: string) {
+function getPoolRef({ refs }: ActiveAddressPoolsAndActors, name: string) {
   const found = refs.get(name)
   if (found === undefined)
     throw new Error(`cannot allocate an address because the actor that manages pool ${name} does not exist`)

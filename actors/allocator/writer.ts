@@ -2,7 +2,7 @@ import { isDeepStrictEqual } from "node:util"
 import type { ClusterApi, ServiceStatusWriteResult } from "../../config/cluster-api.ts"
 import type { ServiceFacts, ServiceKey } from "../../config/facts.ts"
 import { type WorkQueueMetricsRecorder, createWorkQueueMetricsRecorder } from "../../common/work-meter.ts"
-import type { Actor, Context } from "../../supervision/actor.ts"
+import type { Actor, ActorContext } from "../../supervision/actor.ts"
 import {
   getIngressIps,
   type PendingStatusWrite,
@@ -173,14 +173,14 @@ function makeReady(state: WriterState, key: ServiceKey, entry: Entry): void {
   state.writing.add(key)
 }
 
-function removeEntry(state: WriterState, key: ServiceKey, context: Context<Message>): void {
+function removeEntry(state: WriterState, key: ServiceKey, context: ActorContext<Message>): void {
   state.entries.delete(key)
   state.ready.delete(key)
   state.writing.drop(key)
   context.timers.cancel(`retry ${key}`)
 }
 
-function startWrites(state: WriterState, context: Context<Message>): void {
+function startWrites(state: WriterState, context: ActorContext<Message>): void {
   for (const key of state.ready) {
     if (state.inFlight.size >= maxInFlight) return
     state.ready.delete(key)
@@ -192,7 +192,7 @@ function startWrites(state: WriterState, context: Context<Message>): void {
   }
 }
 
-async function write(api: ClusterApi, key: ServiceKey, entry: Entry, context: Context<Message>): Promise<void> {
+async function write(api: ClusterApi, key: ServiceKey, entry: Entry, context: ActorContext<Message>): Promise<void> {
   const { uid, resourceVersion, desired } = entry
   const outcome = await api
     .writeServiceStatus({ key, uid, resourceVersion, ...desired })
@@ -204,7 +204,7 @@ function onWriteCompleted(
   state: WriterState,
   key: ServiceKey,
   outcome: ServiceStatusWriteResult,
-  context: Context<Message>,
+  context: ActorContext<Message>,
 ): void {
   const entry = state.entries.get(key)
   if (entry === undefined) return
@@ -245,7 +245,7 @@ function onWriteCompleted(
 const isSuccess = ({ kind }: ServiceStatusWriteResult) => kind === "written" || kind === "gone"
 
 /** Returns a delay with a jitter of ±20%. */
-const addJitter = (ms: number, context: Context<Message>) =>
+const addJitter = (ms: number, context: ActorContext<Message>) =>
   ms * (0.8 + (0.4 * context.environment.random.u32()) / 2 ** 32)
 
 const withoutNext = ({ next: _next, ...entry }: Entry): Entry => entry

@@ -1,12 +1,12 @@
 import { isDeepStrictEqual } from "node:util"
 import type { EndpointFacts, ServiceKey, SpeakerPodFacts } from "../../config/facts.ts"
-import type { Actor, Context } from "../../supervision/actor.ts"
-import { desiredStateVersionIntervalMs } from "../../supervision/desired-state.ts"
+import type { Actor, ActorContext } from "../../supervision/actor.ts"
+import { desiredStateSyncCheckIntervalMs } from "../../supervision/desired-state.ts"
 import { setOrDelete } from "../../common/collections.ts"
 import { hasLocalTrafficPolicy } from "../../decisions/announcement/endpoints.ts"
 import { parseIp } from "../../protocols/ip.ts"
 import type { KubernetesWatchMessage } from "../api.ts"
-import type { Layer2OwnershipEvent, Layer2Report } from "../layer2/messages.ts"
+import type { Layer2OwnershipEvent, Layer2StatusReport } from "../layer2/messages.ts"
 import { collectServiceDiagnosisDetails } from "./service-details.ts"
 import { logConfigurationActivation, applyConfigurationResources, withConfigurationResources } from "./configuration.ts"
 import { computeDrainStatus } from "./drain-status.ts"
@@ -20,9 +20,14 @@ import {
   onServiceChanged,
   onServiceAnnouncementActorStarted,
 } from "./evaluate.ts"
-import { collectAnnouncements, cacheServiceEndpoints, withNodeFacts, pruneDeletedNodesAndEndpoints } from "./facts.ts"
+import {
+  iterateAnnouncedServices,
+  cacheServiceEndpoints,
+  withNodeFacts,
+  pruneDeletedNodesAndEndpoints,
+} from "./facts.ts"
 import { describeGossipJoinBlocker } from "./joining.ts"
-import { recordAddressOwnershipChange, withLayer2Report } from "./layer2-table.ts"
+import { recordAddressOwnershipChange, withLayer2StatusReport } from "./layer2-table.ts"
 import {
   storeGossipMemberList,
   type Layer2ElectionMembership,
@@ -32,26 +37,26 @@ import {
 } from "./members.ts"
 import { type AnnouncerState, createAnnouncerState } from "./state.ts"
 import { collectSpeakerMetrics, buildSpeakerStatus } from "./status.ts"
-import { stickyClaimAfterTakeoverDelayMs } from "./sticky-claims.ts"
+import { stickyPolicyTakeoverClaimDelayMs } from "./sticky-claims.ts"
 import {
-  updateStickyElectionClaims,
+  updateStickyPolicyAddressClaims,
   publishAnnouncements,
   scheduleAnnouncementPublishing,
   publishDrainState,
   publishGossipMetadata,
-  subscribeToLayer2,
+  subscribeToLayer2ThreadReports,
   sendLayer2StateToStatusReporter,
   publishServicesToStatusReporter,
   resendAnnouncerDesiredState,
   getLayer2TableAndRouteInputs,
-  resendLayer2Table,
-  sendAddressesToSplitBrainWitness,
-  onSpeakerThreadStarted,
-  announcerDesiredStateTopics,
+  resendAddressTableToLayer2Thread,
+  sendAnnouncedIpsToSplitBrainWitness,
+  subscribeAndSyncStartedThread,
+  topicsPublishedByAnnouncer,
 } from "./publish.ts"
 import type { AnnouncerConfig, AnnouncerMessage } from "./wiring.ts"
-import { updateSplitBrainWithdrawals, logSplitBrainWithdrawals } from "./witness.ts"
-import { selectStableEndpoints } from "./stabilizing-endpoints.ts"
+import { updateIpsWithdrawnForSplitBrain, logSplitBrainWithdrawals } from "./witness.ts"
+import { holdDownNewEndpoints } from "./stabilizing-endpoints.ts"
 
 /**
  * Decides which Services this node announces, and publishes their addresses and BGP routes.
@@ -79,9 +84,9 @@ export const announcerActor: Actor<AnnouncerConfig, AnnouncerState, AnnouncerMes
       context.send(config.gossip, { kind: "subscribe", subscriber: context.self })
       context.timers.set("joining", joinWarningDelayMs, { kind: "joining-due" })
     }
-    subscribeToLayer2(config, context)
+    subscribeToLayer2ThreadReports(config, context)
     if (config.witness !== undefined) context.send(config.witness.ref, { kind: "subscribe", subscriber: context.self })
-    context.timers.every("check-versions", desiredStateVersionIntervalMs, { kind: "check-versions" })
+    context.timers.every("check-versions", desiredStateSyncCheckIntervalMs, { kind: "check-versions" })
     return createAnnouncerState(config, context)
   },
   receive(state, message, context) {
@@ -93,7 +98,11 @@ export const announcerActor: Actor<AnnouncerConfig, AnnouncerState, AnnouncerMes
 }
 
 /** Recomputes and publishes derived state after a message. Changes are detected by comparing the state's fields by reference. */
-function propagateChanges(before: AnnouncerState, state: AnnouncerState, context: Context<AnnouncerMessage>): void {
+function propagateChanges(
+  before: AnnouncerState,
+  state: AnnouncerState,
+  context: ActorContext<AnnouncerMessage>,
+): void {
   const hasChanged = !isSame(before, state)
   if (hasChanged) {
     refreshClusterView(state, context)
@@ -121,7 +130,7 @@ function onEndpoints(
   state: AnnouncerState,
   key: ServiceKey,
   allEndpoints: EndpointFacts,
-  context: Context<AnnouncerMessage>,
+  context: ActorContext<AnnouncerMessage>,
 ): void {
   const { facts, view } = state
   const { service } = facts.records.get(key) ?? {}
@@ -130,7 +139,7 @@ function onEndpoints(
   const before = { counted: facts.endpoints.get(key), stabilizing: facts.stabilizing.get(key) }
   const nowMs = context.environment.clock.monotonicMs()
   const { counted, stabilizing } = mayWait
-    ? selectStableEndpoints(allEndpoints, before, nowMs)
+    ? holdDownNewEndpoints(allEndpoints, before, nowMs)
     : { counted: allEndpoints, stabilizing: undefined }
   setOrDelete(facts.stabilizing, key, stabilizing)
   if (stabilizing !== undefined)
@@ -139,7 +148,7 @@ function onEndpoints(
   queueAnnouncementDecision(state, key, context)
 }
 
-function handle(state: AnnouncerState, message: AnnouncerMessage, context: Context<AnnouncerMessage>): void {
+function handle(state: AnnouncerState, message: AnnouncerMessage, context: ActorContext<AnnouncerMessage>): void {
   const { config, facts, drain } = state
   switch (message.kind) {
     case "service":
@@ -196,16 +205,15 @@ function handle(state: AnnouncerState, message: AnnouncerMessage, context: Conte
       state.pending.reportDeadlineMs = undefined
       return publishServicesToStatusReporter(state, context)
     case "claims-due":
-      return updateStickyElectionClaims(state, context)
+      return updateStickyPolicyAddressClaims(state, context)
     case "thread-started":
-      return onSpeakerThreadStarted(state, message.thread, context)
+      return subscribeAndSyncStartedThread(state, message.thread, context)
     case "peers-started":
       return resendAnnouncerDesiredState(state, "routes", "fullUpdate", context)
     case "resync":
       return resendAnnouncerDesiredState(state, message.topic, "fullUpdate", context)
     case "check-versions":
-      for (const topic of announcerDesiredStateTopics)
-        resendAnnouncerDesiredState(state, topic, "versionCheck", context)
+      for (const topic of topicsPublishedByAnnouncer) resendAnnouncerDesiredState(state, topic, "versionCheck", context)
       return
     case "reports-started":
       if (state.networkState !== undefined) context.send(config.reports, state.networkState)
@@ -217,7 +225,7 @@ function handle(state: AnnouncerState, message: AnnouncerMessage, context: Conte
     }
     case "restore":
       if (message.saved !== undefined && !state.layer2.table.isPublished) state.layer2.table.restore(message.saved)
-      if (state.layer2.isWaiting) resendLayer2Table(state, context)
+      if (state.layer2.isWaiting) resendAddressTableToLayer2Thread(state, context)
       return
     case "service-started":
       if (onServiceAnnouncementActorStarted(state, message.key, context)) scheduleAnnouncementPublishing(state, context)
@@ -273,7 +281,7 @@ const canDecide = ({ facts, view }: AnnouncerState): boolean => facts.isSynced &
 function onSynced(
   state: AnnouncerState,
   listed: KubernetesWatchMessage & { kind: "synced" },
-  context: Context<AnnouncerMessage>,
+  context: ActorContext<AnnouncerMessage>,
 ): void {
   for (const key of state.facts.records.keys())
     if (!listed.services.has(key)) onServiceChanged(state, key, undefined, context)
@@ -285,10 +293,10 @@ function onSynced(
 }
 
 /** Activates the newest configuration, unless it is invalid or would leave an announced Service without a pool. */
-function configure(state: AnnouncerState, context: Context<AnnouncerMessage>): void {
+function configure(state: AnnouncerState, context: ActorContext<AnnouncerMessage>): void {
   const { config, configuration, facts } = state
   if (configuration.facts === undefined) return
-  const announcements = collectAnnouncements(facts.records)
+  const announcements = iterateAnnouncedServices(facts.records)
   const { next, verdict } = applyConfigurationResources(configuration, configuration.facts, config, announcements)
   state.configuration = next
   logConfigurationActivation(verdict, configuration, context.log)
@@ -304,7 +312,7 @@ function configure(state: AnnouncerState, context: Context<AnnouncerMessage>): v
 function onSpeakerPods(
   state: AnnouncerState,
   pods: readonly SpeakerPodFacts[],
-  context: Context<AnnouncerMessage>,
+  context: ActorContext<AnnouncerMessage>,
 ): void {
   const addresses = [...new Set(pods.map(({ podIP }) => podIP))].filter((address) => address !== "").sort()
   if (isDeepStrictEqual(addresses, state.members.speakerAddresses)) return
@@ -318,7 +326,7 @@ function onSpeakerPods(
  * Joins the gossip cluster once this speaker has listed all Services and has a valid configuration. Joining earlier would drop
  * traffic: as soon as this node joins, other speakers stop announcing the addresses for which it wins the election.
  */
-function joinWhenReady(state: AnnouncerState, context: Context<AnnouncerMessage>): void {
+function joinWhenReady(state: AnnouncerState, context: ActorContext<AnnouncerMessage>): void {
   const { config, members } = state
   const { speakerAddresses, joined, membership } = members
   if (config.gossip === undefined || speakerAddresses === undefined || speakerAddresses === joined) return
@@ -335,7 +343,7 @@ const joinWarningDelayMs = 10_000
 function logJoinBlocker(
   state: AnnouncerState,
   lastLogged: string | undefined,
-  { log, timers }: Context<AnnouncerMessage>,
+  { log, timers }: ActorContext<AnnouncerMessage>,
 ): void {
   const missing = describeGossipJoinBlocker(state)
   if (missing === undefined) return
@@ -350,14 +358,14 @@ function logJoinBlocker(
 const memberListTimeoutMs = 2_000
 
 /** Starts the timer that limits the wait for a complete gossip member list. Does nothing until this node has tried to join. */
-function scheduleAcceptMembers({ members }: AnnouncerState, context: Context<AnnouncerMessage>): void {
+function scheduleAcceptMembers({ members }: AnnouncerState, context: ActorContext<AnnouncerMessage>): void {
   if (members.joined !== undefined) context.timers.set("settle", memberListTimeoutMs, { kind: "settle" })
 }
 
 function onMembership(
   state: AnnouncerState,
   membership: Layer2ElectionMembership,
-  context: Context<AnnouncerMessage>,
+  context: ActorContext<AnnouncerMessage>,
 ): void {
   const { members, facts, config } = state
   state.members = updateKnownGossipMembers(members, membership, facts.nodes, config.nodeName)
@@ -367,12 +375,12 @@ function onMembership(
 }
 
 /** Recomputes which addresses this node stops announcing because the split-brain witness has a newer claim from another node. */
-function yieldToWitness(state: AnnouncerState, { environment, timers, log }: Context<AnnouncerMessage>): void {
+function yieldToWitness(state: AnnouncerState, { environment, timers, log }: ActorContext<AnnouncerMessage>): void {
   const { config, members, witness } = state
   if (config.witness === undefined || witness.report === undefined) return
   const nowMs = environment.clock.monotonicMs()
   const yieldInput = { self: config.nodeName, onSplit: config.witness.onSplit, members: members.byName }
-  const { next, dueMs } = updateSplitBrainWithdrawals(witness, yieldInput, nowMs)
+  const { next, dueMs } = updateIpsWithdrawnForSplitBrain(witness, yieldInput, nowMs)
   state.witness = next
   for (const text of next.yielded.symmetricDifference(witness.yielded)) {
     const ip = parseIp(text)
@@ -383,14 +391,22 @@ function yieldToWitness(state: AnnouncerState, { environment, timers, log }: Con
   logSplitBrainWithdrawals(witness, next, log)
 }
 
-function onLayer2Report(state: AnnouncerState, report: Layer2Report, context: Context<AnnouncerMessage>): void {
+function onLayer2Report(
+  state: AnnouncerState,
+  report: Layer2StatusReport,
+  context: ActorContext<AnnouncerMessage>,
+): void {
   const known = state.layer2.report
-  state.layer2 = withLayer2Report(state.layer2, report, context.environment.clock.monotonicMs())
-  if (!isDeepStrictEqual(known?.liveness, report.liveness)) updateStickyElectionClaims(state, context)
-  sendAddressesToSplitBrainWitness(state, context)
+  state.layer2 = withLayer2StatusReport(state.layer2, report, context.environment.clock.monotonicMs())
+  if (!isDeepStrictEqual(known?.liveness, report.liveness)) updateStickyPolicyAddressClaims(state, context)
+  sendAnnouncedIpsToSplitBrainWitness(state, context)
 }
 
-function onLayer2Event(state: AnnouncerState, message: Layer2OwnershipEvent, context: Context<AnnouncerMessage>): void {
+function onLayer2Event(
+  state: AnnouncerState,
+  message: Layer2OwnershipEvent,
+  context: ActorContext<AnnouncerMessage>,
+): void {
   const { config, drain, layer2, members } = state
   const nowMs = context.environment.clock.monotonicMs()
   context.send(config.reports, message)
@@ -399,7 +415,7 @@ function onLayer2Event(state: AnnouncerState, message: Layer2OwnershipEvent, con
   recordAddressOwnershipChange(layer2, message, nowMs)
   const { kind } = message.event
   if (kind === "taken-over" || kind === "yielded") {
-    context.timers.set("claims", stickyClaimAfterTakeoverDelayMs, { kind: "claims-due" })
+    context.timers.set("claims", stickyPolicyTakeoverClaimDelayMs, { kind: "claims-due" })
   }
   if (config.gossip === undefined) return
   const { next, syncWith } = planGossipSyncOnAddressConflict(members, message, nowMs)

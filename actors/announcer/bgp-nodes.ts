@@ -1,7 +1,7 @@
 import type { EndpointFacts, NodeFacts, ServiceFacts } from "../../config/facts.ts"
 import { matchesAnySelectorOrIsEmpty } from "../../config/selector.ts"
 import type { BGPAdvertisement } from "../../config/snapshot.ts"
-import type { ClusterView } from "../../decisions/announcement/cluster-view.ts"
+import type { SpeakerClusterView } from "../../decisions/announcement/cluster-view.ts"
 import {
   hasLocalTrafficPolicy,
   isEndpointReady,
@@ -11,13 +11,20 @@ import {
 import { findNodeIneligibleReason } from "../../decisions/announcement/node-eligibility.ts"
 
 /** Counts the nodes that advertise a Service by BGP, including this node. */
-export type BgpNodeCounter = (service: ServiceFacts, endpoints: EndpointFacts | undefined, poolName: string) => number
+export type AdvertisingNodeCountFunction = (
+  service: ServiceFacts,
+  endpoints: EndpointFacts | undefined,
+  poolName: string,
+) => number
 
 /**
  * Creates a function that counts the nodes that advertise a Service by BGP. All speakers apply the same rules, so the count can
  * be computed locally.
  */
-export function createBgpNodeCounter({ snapshot, ...view }: ClusterView): BgpNodeCounter {
+export function createAdvertisingNodeCountFunction({
+  snapshot,
+  ...view
+}: SpeakerClusterView): AdvertisingNodeCountFunction {
   const { nodes, speakers } = view
   const eligible = [...nodes.values()].filter(
     ({ name }) =>

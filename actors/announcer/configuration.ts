@@ -8,7 +8,7 @@ import type { ConfigurationSnapshot } from "../../config/snapshot.ts"
 import { type WorkQueueMetricsRecorder, createWorkQueueMetricsRecorder } from "../../common/work-meter.ts"
 import type { Log } from "../../supervision/actor.ts"
 import type { ServiceAnnouncements } from "./facts.ts"
-import { findServicePool } from "../../decisions/announcement/service-pool.ts"
+import { findEffectiveServiceAddressPool } from "../../decisions/announcement/service-pool.ts"
 
 /** The newest custom resources, and the active configuration. */
 export interface SpeakerConfigurationState {
@@ -68,7 +68,7 @@ function decideConfiguration(
   const notes = findBgpModeWarnings(mode, facts).map(({ text }) => text)
   if (active !== undefined && isDeepStrictEqual(active, snapshot)) return { kind: "unchanged", notes }
   for (const [service, { ips }] of announcements) {
-    if (findServicePool(ips, snapshot, {}) === undefined) return { kind: "refused", service }
+    if (findEffectiveServiceAddressPool(ips, snapshot, {}) === undefined) return { kind: "refused", service }
   }
   return { kind: "accepted", snapshot, notes }
 }

@@ -4,7 +4,7 @@ import type { ServiceAnnouncement } from "../../decisions/announcement/transitio
 import type { Ip } from "../../protocols/ip.ts"
 import type { BgpPeeringStatus } from "../peers/messages.ts"
 import { decideBgpAnnouncement } from "../../decisions/announcement/bgp.ts"
-import type { ClusterView } from "../../decisions/announcement/cluster-view.ts"
+import type { SpeakerClusterView } from "../../decisions/announcement/cluster-view.ts"
 import { isExcludedOnlyByDrain, findLayer2Leader } from "../../decisions/announcement/layer2.ts"
 import {
   isIneligibilityIgnoredByMetallb,
@@ -15,7 +15,7 @@ import type { ServiceDrainProgress, DrainStatus } from "./drain-messages.ts"
 import { findDrainedNodes, isHandingOverAddress } from "./drain.ts"
 import type { AnnouncerResourceCache, AnnouncerServiceRecord } from "./facts.ts"
 import type { AnnouncerState } from "./state.ts"
-import { findServicePool } from "../../decisions/announcement/service-pool.ts"
+import { findEffectiveServiceAddressPool } from "../../decisions/announcement/service-pool.ts"
 
 /** Computes the progress of a drain. On a node that is not drained, it predicts the effect of a drain. */
 export function computeDrainStatus(state: AnnouncerState, { sessions }: BgpPeeringStatus, nowMs: number): DrainStatus {
@@ -46,8 +46,8 @@ export function computeDrainStatus(state: AnnouncerState, { sessions }: BgpPeeri
 function listDrainedServices(
   state: AnnouncerState,
   record: AnnouncerServiceRecord,
-  view: ClusterView,
-  drainedView: ClusterView,
+  view: SpeakerClusterView,
+  drainedView: SpeakerClusterView,
   nowMs: number,
 ): ServiceDrainProgress[] {
   const { decided, service, shared } = record
@@ -78,7 +78,7 @@ interface CurrentDecision {
 function buildLayer2Status(
   { service, announcement, now }: CurrentDecision,
   afterDrain: Considered,
-  view: ClusterView,
+  view: SpeakerClusterView,
   wasOwn: (ip: Ip) => boolean,
   isHandedOver: (ip: string) => boolean,
 ): ServiceDrainProgress | undefined {
@@ -107,14 +107,14 @@ function buildLayer2Status(
 function buildBgpStatus(
   { endpoints }: AnnouncerResourceCache,
   { service, announcement, now }: CurrentDecision,
-  view: ClusterView,
+  view: SpeakerClusterView,
 ): ServiceDrainProgress | undefined {
   const isAnnouncedLocally = announcement?.bgp !== undefined
   const isWithdrawnByDrain = now.bgp.reasons.some(
     (reason) => reason.rule === "node-ineligible" && isIneligibilityIgnoredByMetallb(reason.reason),
   )
   if (!isAnnouncedLocally && !isWithdrawnByDrain) return undefined
-  const pool = findServicePool(now.ips, view.snapshot, service.labels)
+  const pool = findEffectiveServiceAddressPool(now.ips, view.snapshot, service.labels)
   const { speakers, nodes, nodeName } = view
   const others = [...(speakers === "off" || speakers === "unknown" ? nodes.keys() : speakers)]
   const isOnlyCandidate = !others.some(

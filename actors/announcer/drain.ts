@@ -1,12 +1,12 @@
-import { minNodeMetaVersionForDrain } from "../../cluster/node-meta.ts"
+import { minGossipNodeMetaVersionForDrain } from "../../cluster/node-meta.ts"
 import type { ServiceKey } from "../../config/facts.ts"
 import { omitUndefined } from "../../common/omit-undefined.ts"
 import type { ActorRef } from "../../supervision/reference.ts"
 import type { Layer2AddressRole, Layer2OwnershipEvent } from "../layer2/messages.ts"
-import type { ClusterView } from "../../decisions/announcement/cluster-view.ts"
+import type { SpeakerClusterView } from "../../decisions/announcement/cluster-view.ts"
 import type { ShutdownHandOverPlan } from "./drain-messages.ts"
 import type { AnnouncerServiceRecords } from "./facts.ts"
-import type { Layer2TableState } from "./layer2-table.ts"
+import type { Layer2AddressTableState } from "./layer2-table.ts"
 import { type KnownGossipMembers, isLiveGossipMember } from "./members.ts"
 import type { AnnouncementDecisionResult } from "./service.ts"
 
@@ -71,7 +71,7 @@ export function markServiceReevaluatedForDrain(
 /** Summarizes which Services other nodes take over at shutdown. */
 export function planShutdownHandOver(
   records: AnnouncerServiceRecords,
-  { table }: Layer2TableState,
+  { table }: Layer2AddressTableState,
 ): ShutdownHandOverPlan {
   let handOverCount = 0
   const withoutSuccessor: ServiceKey[] = []
@@ -115,7 +115,7 @@ export function recordAddressHandOverEnd(
 /** Returns true while this node still answers for an address whose leader is another node. */
 export const isHandingOverAddress = (
   { handingOver }: DrainState,
-  { report }: Layer2TableState,
+  { report }: Layer2AddressTableState,
   ip: string,
   nowMs: number,
 ): boolean =>
@@ -127,13 +127,13 @@ export function findDrainedNodes(
   { isDrained }: DrainState,
   { byName }: KnownGossipMembers,
   nodeName: string,
-): Pick<ClusterView, "drained" | "withoutDrainSupport"> {
+): Pick<SpeakerClusterView, "drained" | "withoutDrainSupport"> {
   const drained = new Set<string>(isDrained ? [nodeName] : [])
   const withoutDrainSupport = new Set<string>()
   for (const { name, nodeMeta } of byName.values().filter(isLiveGossipMember)) {
     if (name === nodeName) continue
     if (nodeMeta?.drained === true) drained.add(name)
-    if (nodeMeta === undefined || nodeMeta.version < minNodeMetaVersionForDrain) withoutDrainSupport.add(name)
+    if (nodeMeta === undefined || nodeMeta.version < minGossipNodeMetaVersionForDrain) withoutDrainSupport.add(name)
   }
   return omitUndefined({
     drained: drained.size > 0 ? drained : undefined,

@@ -1,5 +1,5 @@
 import { isDeepStrictEqual } from "node:util"
-import { minNodeMetaVersionForElectionPolicy, type NodeMeta } from "../../cluster/node-meta.ts"
+import { minGossipNodeMetaVersionForPolicies, type NodeMeta } from "../../cluster/node-meta.ts"
 import type { EndpointFacts, ServiceFacts } from "../../config/facts.ts"
 import type { ConfigurationSnapshot } from "../../config/snapshot.ts"
 import {
@@ -9,14 +9,14 @@ import {
   type SharedAddressElection,
   computeNodePreferenceScore,
   findElectionExclusion,
-  findExclusionByMetallbRules,
+  findMetallbNodeExclusionReason,
 } from "../../decisions/announcement/candidates.ts"
-import type { ClusterView } from "../../decisions/announcement/cluster-view.ts"
-import { type ElectionPolicyInputs, buildElectionPolicyInputs } from "../../decisions/announcement/policies.ts"
+import type { SpeakerClusterView } from "../../decisions/announcement/cluster-view.ts"
+import { type Layer2ElectionPolicyInputs, buildElectionPolicyInputs } from "../../decisions/announcement/policies.ts"
 import { findLayer2AddressesAndPool } from "../../decisions/announcement/service.ts"
 import {
-  emptySpreadPolicyAssignment,
-  type SpreadPolicyAssignment,
+  emptyAddressSpreadPolicyAssignment,
+  type AddressSpreadPolicyAssignment,
   type AddressWithEligibleNodes,
   spreadAddressesOverNodes,
 } from "../../decisions/announcement/spread.ts"
@@ -25,24 +25,27 @@ import { type KnownGossipMembers, decideFastFailoverState, isLiveGossipMember } 
 import type { AnnouncerConfig } from "./wiring.ts"
 
 /** The last input and result of the election policy `spread`, which distributes addresses evenly over the nodes. */
-export interface SpreadElectionState {
+export interface AddressSpreadPolicyState {
   readonly entries: readonly AddressWithEligibleNodes[]
-  readonly spread: SpreadPolicyAssignment
+  readonly spread: AddressSpreadPolicyAssignment
 }
 
-export const initialSpreadElectionState: SpreadElectionState = { entries: [], spread: emptySpreadPolicyAssignment }
+export const initialAddressSpreadPolicyState: AddressSpreadPolicyState = {
+  entries: [],
+  spread: emptyAddressSpreadPolicyAssignment,
+}
 
 /**
  * Collects the inputs of the layer 2 election policies, such as `sticky` and `spread`. Returns undefined if no L2Advertisement
  * sets a policy. Policies apply only if all live speakers support them, because speakers would otherwise elect different
  * leaders.
  */
-export function collectElectionPolicyInputs(
+export function collectLayer2ElectionPolicyInputs(
   config: AnnouncerConfig,
   snapshot: ConfigurationSnapshot,
   members: KnownGossipMembers,
-  { spread }: SpreadElectionState,
-): ElectionPolicyInputs | undefined {
+  { spread }: AddressSpreadPolicyState,
+): Layer2ElectionPolicyInputs | undefined {
   if (!usesPolicy(snapshot, () => true)) return undefined
   const metas = new Map<string, NodeMeta>()
   for (const member of members.byName.values()) {
@@ -50,7 +53,7 @@ export function collectElectionPolicyInputs(
     if (nodeMeta !== undefined) metas.set(name, nodeMeta)
     if (
       !isLiveGossipMember(member) ||
-      (nodeMeta !== undefined && nodeMeta.version >= minNodeMetaVersionForElectionPolicy)
+      (nodeMeta !== undefined && nodeMeta.version >= minGossipNodeMetaVersionForPolicies)
     )
       continue
     if (nodeMeta === undefined) return { kind: "off", reason: `node ${name} does not run a Troupe speaker` }
@@ -70,11 +73,11 @@ const usesPolicy = ({ pools }: ConfigurationSnapshot, matches: (policy: string) 
  * Recomputes which node each address gets under the election policy `spread`, if the addresses or their candidate nodes
  * changed. An unchanged assignment remains the same object.
  */
-export function updateSpreadElectionState(
-  before: SpreadElectionState,
+export function updateAddressSpreadPolicyState(
+  before: AddressSpreadPolicyState,
   facts: AnnouncerResourceCache,
-  view: ClusterView,
-): SpreadElectionState {
+  view: SpeakerClusterView,
+): AddressSpreadPolicyState {
   if (view.election?.kind !== "on") return before
   const entries = usesPolicy(view.snapshot, (policy) => policy === "spread") ? listSpreadEntries(facts, view) : []
   if (isDeepStrictEqual(entries, before.entries)) return before
@@ -88,7 +91,7 @@ export function updateSpreadElectionState(
  */
 function listSpreadEntries(
   { records, endpoints }: AnnouncerResourceCache,
-  view: ClusterView,
+  view: SpeakerClusterView,
 ): readonly AddressWithEligibleNodes[] {
   const byIp = new Map<string, AddressWithEligibleNodes>()
   for (const [key, { service, shared }] of [...records].sort(([a], [b]) => (a < b ? -1 : 1))) {
@@ -102,7 +105,7 @@ function listSpreadEntries(
 function buildSpreadEntry(
   service: ServiceFacts,
   endpoints: EndpointFacts | undefined,
-  view: ClusterView,
+  view: SpeakerClusterView,
   shared: SharedAddressElection | undefined,
 ): AddressWithEligibleNodes | undefined {
   const { speakers } = view
@@ -121,7 +124,7 @@ function buildSpreadEntry(
   }
   return {
     ip: context.ips[0],
-    allowed: selectPreferred(nodes.filter((node) => findExclusionByMetallbRules(node, context) === undefined)),
+    allowed: selectPreferred(nodes.filter((node) => findMetallbNodeExclusionReason(node, context) === undefined)),
     candidates: selectPreferred(nodes.filter((node) => findElectionExclusion(node, context, speakers) === undefined)),
   }
 }

@@ -6,18 +6,18 @@ import { matchesAnySelectorOrIsEmpty } from "../../config/selector.ts"
 import type { ConfigurationSnapshot } from "../../config/snapshot.ts"
 import { takeAllFromSet } from "../../common/collections.ts"
 import { omitUndefined } from "../../common/omit-undefined.ts"
-import type { Context } from "../../supervision/actor.ts"
-import type { ClusterView } from "../../decisions/announcement/cluster-view.ts"
+import type { ActorContext } from "../../supervision/actor.ts"
+import type { SpeakerClusterView } from "../../decisions/announcement/cluster-view.ts"
 import { hasDrainingTaint } from "../../decisions/announcement/node-eligibility.ts"
-import type { ElectionPolicyInputs } from "../../decisions/announcement/policies.ts"
+import type { Layer2ElectionPolicyInputs } from "../../decisions/announcement/policies.ts"
 import {
   findServicesSharingAddresses,
   buildSharedAddressElection,
 } from "../../decisions/announcement/shared-address.ts"
-import { compareClusterViews, isAffectedByClusterChange } from "../../decisions/announcement/view-change.ts"
+import { compareClusterViews, isServiceAffectedByClusterChange } from "../../decisions/announcement/view-change.ts"
 import type { Ip } from "../../protocols/ip.ts"
 import { findDrainedNodes } from "./drain.ts"
-import { collectElectionPolicyInputs, updateSpreadElectionState } from "./election-facts.ts"
+import { collectLayer2ElectionPolicyInputs, updateAddressSpreadPolicyState } from "./election-facts.ts"
 import {
   buildAnnouncementDecisionInput,
   isManagedService,
@@ -30,7 +30,7 @@ import type { AnnouncerState } from "./state.ts"
 import type { AnnouncerMessage } from "./wiring.ts"
 
 /** Returns the snapshot of nodes, speakers and configuration for evaluating Services, if there is a valid configuration. */
-function buildView(state: AnnouncerState): ClusterView | undefined {
+function buildView(state: AnnouncerState): SpeakerClusterView | undefined {
   const { config, configuration, facts, members, layer2, drain, spreadPolicy } = state
   const { snapshot } = configuration
   if (snapshot === undefined) return undefined
@@ -53,7 +53,7 @@ function buildView(state: AnnouncerState): ClusterView | undefined {
     loadBalancerClass: config.loadBalancerClass,
     ignoreExcludeLoadBalancer: config.ignoreExcludeLoadBalancer ?? false,
     hasFailoverRanks: isLivenessOn || undefined,
-    election: collectElectionPolicyInputs(config, snapshot, members, spreadPolicy),
+    election: collectLayer2ElectionPolicyInputs(config, snapshot, members, spreadPolicy),
     downLinks: isLivenessOn ? collectDownLinksByNode(members) : undefined,
     drained,
     withoutDrainSupport: isRelevant ? withoutDrainSupport : undefined,
@@ -61,7 +61,10 @@ function buildView(state: AnnouncerState): ClusterView | undefined {
   })
 }
 
-function findNamedPorts(snapshot: ConfigurationSnapshot, masters: ClusterView["masters"]): ClusterView["masters"] {
+function findNamedPorts(
+  snapshot: ConfigurationSnapshot,
+  masters: SpeakerClusterView["masters"],
+): SpeakerClusterView["masters"] {
   if (masters === undefined) return undefined
   const names = listNamedInterfaces(snapshot).intersection(masters)
   return names.size === 0 ? undefined : new Map(masters.entries().filter(([name]) => names.has(name)))
@@ -93,7 +96,7 @@ function findNodesWithoutPeer({ configuration, facts }: AnnouncerState): Readonl
  * Rebuilds the snapshot of nodes, speakers and configuration against which Services are evaluated. Requeues the Services that
  * the changes affect.
  */
-export function refreshClusterView(state: AnnouncerState, context: Context<AnnouncerMessage>): void {
+export function refreshClusterView(state: AnnouncerState, context: ActorContext<AnnouncerMessage>): void {
   const before = state.view
   const view = buildView(state)
   if (isDeepStrictEqual(before, view)) return
@@ -105,7 +108,7 @@ export function refreshClusterView(state: AnnouncerState, context: Context<Annou
   if (scheduleEvaluation(state, context)) queueAffected(state, before, view)
 }
 
-function queueAffected(state: AnnouncerState, before: ClusterView, view: ClusterView): void {
+function queueAffected(state: AnnouncerState, before: SpeakerClusterView, view: SpeakerClusterView): void {
   const { facts, pending } = state
   const change = compareClusterViews(before, view)
   if (change === "all") return queueAll(state)
@@ -123,16 +126,16 @@ function queueAffected(state: AnnouncerState, before: ClusterView, view: Cluster
     if (
       decided === undefined ||
       requested !== undefined ||
-      isAffectedByClusterChange(change, decided, buildAnnouncementDecisionInput(facts, key, record, view))
+      isServiceAffectedByClusterChange(change, decided, buildAnnouncementDecisionInput(facts, key, record, view))
     )
       queue(state, key)
   }
 }
 
 function logElection(
-  before: ElectionPolicyInputs | undefined,
-  now: ElectionPolicyInputs | undefined,
-  { log }: Context<AnnouncerMessage>,
+  before: Layer2ElectionPolicyInputs | undefined,
+  now: Layer2ElectionPolicyInputs | undefined,
+  { log }: ActorContext<AnnouncerMessage>,
 ): void {
   if (now === undefined || (before?.kind === now.kind && (now.kind === "on" || isDeepStrictEqual(before, now)))) return
   if (now.kind === "on")
@@ -146,7 +149,7 @@ function logElection(
 }
 
 /** Queues all Services to re-evaluate whether this node announces them. */
-export function queueAllAnnouncementDecisions(state: AnnouncerState, context: Context<AnnouncerMessage>): void {
+export function queueAllAnnouncementDecisions(state: AnnouncerState, context: ActorContext<AnnouncerMessage>): void {
   state.pending.isDirty = true
   if (scheduleEvaluation(state, context)) queueAll(state)
 }
@@ -155,7 +158,7 @@ export function queueAllAnnouncementDecisions(state: AnnouncerState, context: Co
 export function queueAnnouncementDecision(
   state: AnnouncerState,
   key: ServiceKey,
-  context: Context<AnnouncerMessage>,
+  context: ActorContext<AnnouncerMessage>,
 ): void {
   const record = state.facts.records.get(key)
   if (record === undefined || !scheduleEvaluation(state, context)) return
@@ -179,7 +182,10 @@ function queue({ pending }: AnnouncerState, key: ServiceKey): void {
  * Schedules the evaluation of the queued Services, to run after the messages already in the mailbox. Returns false if the
  * speaker is not ready, because its watches have not synced or it has no valid configuration.
  */
-function scheduleEvaluation({ facts, view, pending }: AnnouncerState, context: Context<AnnouncerMessage>): boolean {
+function scheduleEvaluation(
+  { facts, view, pending }: AnnouncerState,
+  context: ActorContext<AnnouncerMessage>,
+): boolean {
   if (!facts.isSynced || view === undefined) return false
   if (!pending.isEvaluating) context.send(context.self, { kind: "evaluate-due" })
   pending.isEvaluating = true
@@ -187,7 +193,10 @@ function scheduleEvaluation({ facts, view, pending }: AnnouncerState, context: C
 }
 
 /** Asks the actor of each queued Service whether this node announces the Service. Returns false if no request was sent. */
-export function requestQueuedAnnouncementDecisions(state: AnnouncerState, context: Context<AnnouncerMessage>): boolean {
+export function requestQueuedAnnouncementDecisions(
+  state: AnnouncerState,
+  context: ActorContext<AnnouncerMessage>,
+): boolean {
   const { pending } = state
   pending.isEvaluating = false
   renewSharing(state)
@@ -222,7 +231,7 @@ function renewSharing(state: AnnouncerState): void {
 function renewSpread(state: AnnouncerState): void {
   const { view, spreadPolicy, facts } = state
   if (view?.election?.kind !== "on") return
-  state.spreadPolicy = updateSpreadElectionState(spreadPolicy, facts, view)
+  state.spreadPolicy = updateAddressSpreadPolicyState(spreadPolicy, facts, view)
   const { spread } = state.spreadPolicy
   if (spread === spreadPolicy.spread) return
   state.view = { ...view, election: { ...view.election, spread } }
@@ -236,7 +245,7 @@ function renewSpread(state: AnnouncerState): void {
 function requestDecision(
   { facts, view, pending }: AnnouncerState,
   key: ServiceKey,
-  context: Context<AnnouncerMessage>,
+  context: ActorContext<AnnouncerMessage>,
 ): boolean {
   const record = facts.records.get(key)
   if (record === undefined || record.starts === 0 || !facts.isSynced || view === undefined) return false
@@ -251,7 +260,7 @@ export function onServiceChanged(
   state: AnnouncerState,
   key: ServiceKey,
   service: ServiceFacts | undefined,
-  context: Context<AnnouncerMessage>,
+  context: ActorContext<AnnouncerMessage>,
 ): void {
   const { facts, config, pending } = state
   let record = facts.records.get(key)
@@ -282,7 +291,7 @@ const maxBlockingStarts = 3
 export function onServiceAnnouncementActorStarted(
   state: AnnouncerState,
   key: ServiceKey,
-  context: Context<AnnouncerMessage>,
+  context: ActorContext<AnnouncerMessage>,
 ): boolean {
   const record = state.facts.records.get(key)
   if (record === undefined) return false
@@ -296,7 +305,7 @@ export function onServiceAnnouncementActorStarted(
 export function storeAnnouncementDecision(
   { config, facts, pending }: AnnouncerState,
   message: AnnouncementDecisionResult,
-  context: Context<AnnouncerMessage>,
+  context: ActorContext<AnnouncerMessage>,
 ): void {
   const { key, outcome, input } = message
   const { announcement } = outcome

@@ -5,11 +5,11 @@ import type { Ip } from "../../protocols/ip.ts"
 import type { EndpointFacts, NodeFacts, ServiceFacts, ServiceKey } from "../../config/facts.ts"
 import type { ActorRef } from "../../supervision/reference.ts"
 import type { KubernetesWatchMessage } from "../api.ts"
-import type { ClusterView } from "../../decisions/announcement/cluster-view.ts"
+import type { SpeakerClusterView } from "../../decisions/announcement/cluster-view.ts"
 import { hasLoadBalancerClass } from "../../decisions/announcement/service.ts"
 import type { ServiceAnnouncement } from "../../decisions/announcement/transition.ts"
 import type { AnnouncementDecisionInput, AnnouncementDecisionRequest, AnnouncementOutcome } from "./service.ts"
-import type { NewEndpointHoldDownState } from "./stabilizing-endpoints.ts"
+import type { NewServiceEndpointHoldDownState } from "./stabilizing-endpoints.ts"
 
 /** The announcer's cache of Services, endpoints and Nodes. It also records whether and how this node announces each Service. */
 export interface AnnouncerResourceCache {
@@ -22,7 +22,7 @@ export interface AnnouncerResourceCache {
   /** The endpoints that elections use, by Service. Mutated in place. */
   readonly endpoints: Map<ServiceKey, EndpointFacts>
   /** The Services with new endpoints that elections do not use yet. Mutated in place. */
-  readonly stabilizing: Map<ServiceKey, NewEndpointHoldDownState>
+  readonly stabilizing: Map<ServiceKey, NewServiceEndpointHoldDownState>
   /** The Services whose endpoints the current watch has delivered. After its initial list, all other endpoints are dropped. */
   readonly listedEndpoints: Set<ServiceKey>
   readonly nodes: ReadonlyMap<string, NodeFacts>
@@ -126,7 +126,7 @@ export const buildAnnouncementDecisionInput = (
   { endpoints }: AnnouncerResourceCache,
   key: ServiceKey,
   { service, shared }: AnnouncerServiceRecord,
-  view: ClusterView,
+  view: SpeakerClusterView,
 ): AnnouncementDecisionInput => ({
   service,
   endpoints: endpoints.get(key),
@@ -137,7 +137,7 @@ export const buildAnnouncementDecisionInput = (
 export type ServiceAnnouncements = Iterable<readonly [ServiceKey, ServiceAnnouncement]>
 
 /** Yields the Services that this node announces, in key order. Does no work until it is iterated. */
-export function* collectAnnouncements(records: AnnouncerServiceRecords): ServiceAnnouncements {
+export function* iterateAnnouncedServices(records: AnnouncerServiceRecords): ServiceAnnouncements {
   const announcements: [ServiceKey, ServiceAnnouncement][] = []
   for (const [key, { decided }] of records) {
     if (decided?.announcement !== undefined) announcements.push([key, decided.announcement])

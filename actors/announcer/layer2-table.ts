@@ -2,25 +2,30 @@ import type { PeerSpeakerGossipInfo as WireMember } from "../../cluster/liveness
 import type { GossipMember } from "../../cluster/messages.ts"
 import { type Ip, parseIp } from "../../protocols/ip.ts"
 import { omitUndefined } from "../../common/omit-undefined.ts"
-import type { ClusterView } from "../../decisions/announcement/cluster-view.ts"
+import type { SpeakerClusterView } from "../../decisions/announcement/cluster-view.ts"
 import { mergeAdvertisementInterfaces } from "../../decisions/announcement/interfaces.ts"
-import type { DesiredState } from "../../supervision/desired-state.ts"
-import { mergeLayer2Reports } from "../layer2/counts.ts"
-import type { Layer2AddressRole, Layer2OwnershipEvent, GlobalLayer2Settings, Layer2Report } from "../layer2/messages.ts"
+import type { VersionedDesiredState } from "../../supervision/desired-state.ts"
+import { mergeLayer2StatusReports } from "../layer2/counts.ts"
+import type {
+  Layer2AddressRole,
+  Layer2OwnershipEvent,
+  GlobalLayer2Settings,
+  Layer2StatusReport,
+} from "../layer2/messages.ts"
 import type { AnnouncerResourceCache } from "./facts.ts"
-import { type KnownGossipMembers, decideFastFailoverState, toLayer2MemberState } from "./members.ts"
+import { type KnownGossipMembers, decideFastFailoverState, classifyMemberAsAliveLeftOrDead } from "./members.ts"
 import type { AnnouncerConfig } from "./wiring.ts"
 
 /** The table of addresses that the layer 2 thread should answer for, and the thread's latest report. */
-export interface Layer2TableState {
+export interface Layer2AddressTableState {
   /**
    * The addresses that the layer 2 thread should answer for. After a restart of the announcer, it holds the restored table
    * until a new one is published.
    */
-  readonly table: DesiredState<GlobalLayer2Settings, Ip, Layer2AddressRole>
+  readonly table: VersionedDesiredState<GlobalLayer2Settings, Ip, Layer2AddressRole>
   /** True if the layer 2 thread has started and still waits for its first address table. */
   readonly isWaiting: boolean
-  readonly report: Layer2Report | undefined
+  readonly report: Layer2StatusReport | undefined
   /**
    * The time at which this node took over each address from a failed node. An entry is needed only until the layer 2 thread's
    * next report shows the take-over. Mutated in place.
@@ -33,7 +38,7 @@ export interface Layer2TableState {
   readonly yielded: Map<Ip, number>
 }
 
-export const createLayer2TableState = (table: Layer2TableState["table"]): Layer2TableState => ({
+export const createLayer2AddressTableState = (table: Layer2AddressTableState["table"]): Layer2AddressTableState => ({
   table,
   isWaiting: false,
   report: undefined,
@@ -54,11 +59,15 @@ const isRecent = (atMs: number | undefined, nowMs: number): boolean =>
  * Stores the layer 2 thread's periodic report. Also forgets which addresses this node took over or gave up more than
  * `reportWithinMs` ago.
  */
-export function withLayer2Report(layer2: Layer2TableState, report: Layer2Report, nowMs: number): Layer2TableState {
+export function withLayer2StatusReport(
+  layer2: Layer2AddressTableState,
+  report: Layer2StatusReport,
+  nowMs: number,
+): Layer2AddressTableState {
   const keepRecent = (times: ReadonlyMap<Ip, number>) => new Map([...times].filter(([, atMs]) => isRecent(atMs, nowMs)))
   return {
     ...layer2,
-    report: mergeLayer2Reports(layer2.report, report),
+    report: mergeLayer2StatusReports(layer2.report, report),
     taken: keepRecent(layer2.taken),
     yielded: keepRecent(layer2.yielded),
   }
@@ -69,7 +78,7 @@ export function withLayer2Report(layer2: Layer2TableState, report: Layer2Report,
  * to one second to show the change.
  */
 export function recordAddressOwnershipChange(
-  { taken, yielded }: Layer2TableState,
+  { taken, yielded }: Layer2AddressTableState,
   { event }: Layer2OwnershipEvent,
   nowMs: number,
 ): void {
@@ -85,7 +94,7 @@ export function recordAddressOwnershipChange(
  * Returns two predicates. `isJustTaken` is true for an address that this node has just taken over from a failed node. `isYielded`
  * is true for one that it stopped announcing because another device answers for it.
  */
-export function createAddressTakeoverPredicates({ report, taken, yielded }: Layer2TableState, nowMs: number) {
+export function createIpTakenOrYieldedPredicates({ report, taken, yielded }: Layer2AddressTableState, nowMs: number) {
   const reported = new Set<string>(report?.liveness?.yielded)
   return {
     isJustTaken: (ip: Ip): boolean => isRecent(taken.get(ip), nowMs),
@@ -94,7 +103,7 @@ export function createAddressTakeoverPredicates({ report, taken, yielded }: Laye
 }
 
 /** The inputs for computing an entry of the layer 2 address table. */
-export interface Layer2TableEntryInputs {
+export interface Layer2AddressTableEntryInputs {
   readonly config: Pick<AnnouncerConfig, "livenessConfig">
   readonly facts: Pick<AnnouncerResourceCache, "records" | "byAddress">
   /** The addresses that this node withdrew because an external store (the witness) shows a newer claim by another node. */
@@ -110,10 +119,10 @@ export interface Layer2TableEntryInputs {
  * standby for it, or is handing it over to another node. Otherwise the result is undefined. A shared address is announced on
  * the interfaces of all its Services.
  */
-export function buildLayer2TableEntry(
+export function buildLayer2AddressTableEntry(
   ip: Ip,
   previousEntry: Layer2AddressRole | undefined,
-  { config, facts, yieldedToWitness, taken, handingOver }: Layer2TableEntryInputs,
+  { config, facts, yieldedToWitness, taken, handingOver }: Layer2AddressTableEntryInputs,
 ): Layer2AddressRole | undefined {
   const outcomes = facts.byAddress
     .get(ip)
@@ -154,10 +163,10 @@ export function buildLayer2TableEntry(
 }
 
 /** Builds the fail-over and address conflict settings that are sent to the layer 2 thread with its address table. */
-export function buildLayer2TableSettings(
+export function buildLayer2AddressTableSettings(
   config: AnnouncerConfig,
   membersByName: KnownGossipMembers["byName"],
-  { snapshot }: ClusterView,
+  { snapshot }: SpeakerClusterView,
 ): GlobalLayer2Settings {
   const { nodeName: self, livenessConfig, gossip } = config
   if (livenessConfig === undefined) return {}
@@ -178,12 +187,12 @@ export function buildLayer2TableSettings(
 }
 
 /** Returns the addresses that this node took over from failed nodes. */
-export const listTakenOverAddresses = ({ taken, report }: Layer2TableState): ReadonlySet<Ip> =>
+export const listAddressesTakenFromFailedNodes = ({ taken, report }: Layer2AddressTableState): ReadonlySet<Ip> =>
   new Set([...taken.keys(), ...(report?.liveness?.taken ?? []).flatMap((text) => parseIp(text) ?? [])])
 
 function toLivenessMember(member: GossipMember): WireMember[] {
   const address = parseIp(member.address)
   if (address === undefined) return []
   const { name, port, nodeMeta } = member
-  return [{ name, address, port, macs: nodeMeta?.macs ?? [], state: toLayer2MemberState(member) }]
+  return [{ name, address, port, macs: nodeMeta?.macs ?? [], state: classifyMemberAsAliveLeftOrDead(member) }]
 }

@@ -44,7 +44,7 @@ export const initialKnownGossipMembers: KnownGossipMembers = {
 }
 
 /** Makes elections wait for a complete member list again, after a restart of the gossip thread. */
-export const restartWaitForGossipMembers = ({ speakers }: Layer2ElectionMembership): Layer2ElectionMembership => ({
+export const markGossipMemberListIncomplete = ({ speakers }: Layer2ElectionMembership): Layer2ElectionMembership => ({
   speakers,
   isSettled: false,
 })
@@ -113,7 +113,7 @@ export function planGossipSyncOnAddressConflict(
 }
 
 /** Maps a gossip state to alive, left or dead. A suspect counts as alive. */
-export const toLayer2MemberState = (member: GossipMember): WireMember["state"] =>
+export const classifyMemberAsAliveLeftOrDead = (member: GossipMember): WireMember["state"] =>
   isLiveGossipMember(member) ? "alive" : member.state === "left" ? "left" : "dead"
 
 /** Returns the links that are down on each live member, by member name, or undefined if there are none. */

@@ -1,10 +1,10 @@
 import type { GossipMember, GossipMemberList } from "../../cluster/messages.ts"
-import type { SplitBrainWitnessReport } from "../../cluster/witness/messages.ts"
+import type { SplitBrainWitnessStatusReport } from "../../cluster/witness/messages.ts"
 import type { ConfigurationSnapshot } from "../../config/snapshot.ts"
 import type { WorkQueueCounts } from "../../common/work-meter.ts"
 import type { ServiceKey } from "../../config/facts.ts"
 import type { Ip } from "../../protocols/ip.ts"
-import type { SavedDesiredState } from "../../supervision/desired-state.ts"
+import type { DesiredStateSavedForActorRestart } from "../../supervision/desired-state.ts"
 import type { ActorRef } from "../../supervision/reference.ts"
 import type { KubernetesWatchMessage } from "../api.ts"
 import type { BgpPeeringStatus } from "../peers/messages.ts"
@@ -14,11 +14,11 @@ import type {
   Layer2AddressRole,
   Layer2OwnershipEvent,
   GlobalLayer2Settings,
-  Layer2Report,
-  Layer2LivenessReport,
+  Layer2StatusReport,
+  Layer2FailureDetectionReport,
 } from "../layer2/messages.ts"
-import type { SplitBrainAction } from "./yield-to-witness.ts"
-import type { AnnouncementVerdict } from "../../decisions/announcement/service.ts"
+import type { ReactionToSplitBrain } from "./yield-to-witness.ts"
+import type { ServiceAnnouncementVerdict } from "../../decisions/announcement/service.ts"
 import type { NodeIneligibleReason } from "../../decisions/announcement/node-eligibility.ts"
 import type { AnnouncementProtocol } from "../../decisions/announcement/transition.ts"
 import type { WithdrawalReason } from "../../decisions/announcement/withdrawal.ts"
@@ -29,9 +29,9 @@ export type AnnouncerCommand =
   /** The actor that watches the API server has stopped. After its restart, it sends all objects again. */
   | { readonly kind: "api-exited" }
   | GossipMemberList
-  | Layer2Report
+  | Layer2StatusReport
   | Layer2OwnershipEvent
-  | SplitBrainWitnessReport
+  | SplitBrainWitnessStatusReport
   /** The named thread has started or restarted, and needs its full state. */
   | { readonly kind: "thread-started"; readonly thread: "gossip" | "layer2" | "witness" }
   /** The BGP peer manager (`peers`) or the status reporter (`reports`) has started or restarted, and needs all its input. */
@@ -44,7 +44,7 @@ export type AnnouncerCommand =
    */
   | {
       readonly kind: "restore"
-      readonly saved: SavedDesiredState<GlobalLayer2Settings, Ip, Layer2AddressRole> | undefined
+      readonly saved: DesiredStateSavedForActorRestart<GlobalLayer2Settings, Ip, Layer2AddressRole> | undefined
     }
   /** Starts or ends a drain by `troupe drain`. Sent again after a restart of the announcer. */
   | { readonly kind: "drain"; readonly isDrained: boolean }
@@ -96,7 +96,7 @@ export interface SpeakerStatus extends BgpPeeringStatus {
   /** The state of fast fail-over. Absent if it is not configured. */
   readonly liveness?: FastFailoverStatus
   /** The state of the layer 2 election policies, such as `sticky` and `spread`. Absent if no L2Advertisement sets one. */
-  readonly policies?: ElectionPoliciesStatus
+  readonly policies?: Layer2ElectionPoliciesStatus
   /** The state of split-brain detection through an external store (the witness). Absent if none is configured. */
   readonly witness?: SplitBrainWitnessStatus
   /** How many Services this speaker knows, and how many it announces by each protocol. */
@@ -108,7 +108,7 @@ export interface SpeakerStatus extends BgpPeeringStatus {
 }
 
 /** Whether the layer 2 election policies, such as `sticky` and `spread`, are in effect. */
-export interface ElectionPoliciesStatus {
+export interface Layer2ElectionPoliciesStatus {
   readonly state: "on" | "off"
   /** The reason why the layer 2 election policies are not in effect. */
   readonly reason?: string
@@ -123,8 +123,8 @@ export interface ElectionPoliciesStatus {
  * The status of the split-brain witness (the external store in which nodes record the addresses that they announce), and this
  * node's reaction to a split brain.
  */
-export interface SplitBrainWitnessStatus extends Omit<SplitBrainWitnessReport, "kind"> {
-  readonly onSplit: SplitBrainAction
+export interface SplitBrainWitnessStatus extends Omit<SplitBrainWitnessStatusReport, "kind"> {
+  readonly onSplit: ReactionToSplitBrain
   /** The addresses that this node stopped announcing because the witness has a newer claim from another node. */
   readonly yielded: readonly string[]
 }
@@ -134,7 +134,7 @@ export interface FastFailoverStatus {
   readonly state: "on" | "off"
   /** The reason why fast fail-over is off. */
   readonly reason?: string
-  readonly report?: Layer2LivenessReport
+  readonly report?: Layer2FailureDetectionReport
 }
 
 interface ConfigurationStatus {
@@ -168,7 +168,7 @@ export interface ServiceAnnouncementStatus {
     readonly leader?: string
   }
   /** The announcement decision and its reasons in structured form. */
-  readonly verdict: AnnouncementVerdict
+  readonly verdict: ServiceAnnouncementVerdict
 }
 
 interface ProtocolStatus {
@@ -189,8 +189,11 @@ export interface SpeakerMetrics extends BgpPeeringStatus {
   readonly ineligibleReason?: NodeIneligibleReason
   /** The number of address hand-overs that the new leader confirmed, and the number that timed out. */
   readonly handOvers: { readonly confirmed: number; readonly timeout: number }
-  readonly layer2: Pick<Layer2Report, "requestsReceived" | "responsesSent" | "gratuitousSent" | "dropped" | "liveness">
-  readonly policies?: ElectionPoliciesStatus
+  readonly layer2: Pick<
+    Layer2StatusReport,
+    "requestsReceived" | "responsesSent" | "gratuitousSent" | "dropped" | "liveness"
+  >
+  readonly policies?: Layer2ElectionPoliciesStatus
   readonly witness?: SplitBrainWitnessStatus
   /** The number of handled changes to Services, nodes and the configuration. */
   readonly updates: number

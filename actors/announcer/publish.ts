@@ -1,44 +1,54 @@
 import { isDeepStrictEqual } from "node:util"
 import { omitUndefined } from "../../common/omit-undefined.ts"
-import type { Context } from "../../supervision/actor.ts"
+import type { ActorContext } from "../../supervision/actor.ts"
 import { takeAllFromSet } from "../../common/collections.ts"
-import type { ClusterView } from "../../decisions/announcement/cluster-view.ts"
+import type { SpeakerClusterView } from "../../decisions/announcement/cluster-view.ts"
 import type { Layer2AddressTableUpdate } from "../layer2/messages.ts"
 import type { AdvertisedRoutesForPrefix } from "../session/messages.ts"
-import { canAnnounceUntilHandOver, findNodeIneligibleReason } from "../../decisions/announcement/node-eligibility.ts"
+import {
+  canIneligibleNodeStillAnnounce,
+  findNodeIneligibleReason,
+} from "../../decisions/announcement/node-eligibility.ts"
 import { recordAddressHandOverStart, planShutdownHandOver } from "./drain.ts"
 import type { AnnouncerResourceCache } from "./facts.ts"
-import { buildLayer2TableEntry, buildLayer2TableSettings, listTakenOverAddresses } from "./layer2-table.ts"
-import { restartWaitForGossipMembers } from "./members.ts"
+import {
+  buildLayer2AddressTableEntry,
+  buildLayer2AddressTableSettings,
+  listAddressesTakenFromFailedNodes,
+} from "./layer2-table.ts"
+import { markGossipMemberListIncomplete } from "./members.ts"
 import type { AnnouncerWorkQueues } from "./pending.ts"
 import { listAnnounceableServices, collectLayer2NetworkState } from "./report.ts"
 import type { AnnouncerState } from "./state.ts"
-import { computeStickyElectionClaims, buildOwnGossipMetadata } from "./sticky-claims.ts"
+import { computeStickyPolicyAddressClaims, buildOwnGossipMetadata } from "./sticky-claims.ts"
 import type { AnnouncerConfig, AnnouncerMessage } from "./wiring.ts"
 import { buildSplitBrainWitnessCommand } from "./witness.ts"
 
 /** Schedules `publishAnnouncements` to run after the messages that are already in the mailbox, if there is a change to publish. */
-export function scheduleAnnouncementPublishing({ pending }: AnnouncerState, context: Context<AnnouncerMessage>): void {
+export function scheduleAnnouncementPublishing(
+  { pending }: AnnouncerState,
+  context: ActorContext<AnnouncerMessage>,
+): void {
   if (pending.isFlushScheduled || !pending.isDirty || pending.undecided.size > 0) return
   pending.isFlushScheduled = true
   context.send(context.self, { kind: "flush" })
 }
 
 /** Sends changed addresses to the layer 2 thread, and changed BGP routes to the `peers` actor. */
-export function publishAnnouncements(state: AnnouncerState, context: Context<AnnouncerMessage>): void {
+export function publishAnnouncements(state: AnnouncerState, context: ActorContext<AnnouncerMessage>): void {
   const { pending, facts, view } = state
   pending.isFlushScheduled = false
   if (pending.undecided.size > 0 || !facts.isSynced || view === undefined) return
   publishTable(state, view, context)
   publishRoutes(state, view, context)
   pending.isDirty = !state.layer2.table.isPublished || !state.routes.isPublished
-  updateStickyElectionClaims(state, context)
-  sendAddressesToSplitBrainWitness(state, context)
+  updateStickyPolicyAddressClaims(state, context)
+  sendAnnouncedIpsToSplitBrainWitness(state, context)
   scheduleReports(pending, context)
 }
 
 /** Schedules a debounced update to the `reports` actor. Further changes postpone the update, but not past a deadline. */
-function scheduleReports(pending: AnnouncerWorkQueues, { timers, environment }: Context<AnnouncerMessage>): void {
+function scheduleReports(pending: AnnouncerWorkQueues, { timers, environment }: ActorContext<AnnouncerMessage>): void {
   const nowMs = environment.clock.monotonicMs()
   pending.reportDeadlineMs ??= nowMs + reportAtLatestMs
   // Each change restarts the debounce timer, unless the timer would then fire after the deadline.
@@ -59,7 +69,7 @@ export const getLayer2TableAndRouteInputs = ({ view, members, witness, configura
   peerNames: configuration.peerNames,
 })
 
-function publishTable(state: AnnouncerState, view: ClusterView, context: Context<AnnouncerMessage>): void {
+function publishTable(state: AnnouncerState, view: SpeakerClusterView, context: ActorContext<AnnouncerMessage>): void {
   const { config, facts, layer2, pending, drain, witness, members } = state
   const { table } = layer2
   if (!table.isPublished) {
@@ -74,29 +84,29 @@ function publishTable(state: AnnouncerState, view: ClusterView, context: Context
     config,
     facts,
     yieldedToWitness: witness.yielded,
-    taken: listTakenOverAddresses(layer2),
+    taken: listAddressesTakenFromFailedNodes(layer2),
     handingOver: drain.handingOver,
   }
   for (const ip of takeAllFromSet(pending.addresses)) {
     const before = table.entries.get(ip)
-    const after = buildLayer2TableEntry(ip, before, tableFacts)
+    const after = buildLayer2AddressTableEntry(ip, before, tableFacts)
     recordAddressHandOverStart(drain, ip, before, after, nowMs)
     table.set(ip, after)
   }
-  sendTable(config, table.commit(buildLayer2TableSettings(config, members.byName, view)), context)
+  sendTable(config, table.commit(buildLayer2AddressTableSettings(config, members.byName, view)), context)
 }
 
 function sendTable(
   { layer2, stateHolder }: AnnouncerConfig,
   update: Layer2AddressTableUpdate["update"] | undefined,
-  context: Context<AnnouncerMessage>,
+  context: ActorContext<AnnouncerMessage>,
 ): void {
   if (update === undefined) return
   context.send(layer2, { kind: "table", update })
   context.send(stateHolder, { kind: "table", update })
 }
 
-function publishRoutes(state: AnnouncerState, view: ClusterView, context: Context<AnnouncerMessage>): void {
+function publishRoutes(state: AnnouncerState, view: SpeakerClusterView, context: ActorContext<AnnouncerMessage>): void {
   const { config, configuration, facts, routes, pending } = state
   // During a shutdown, leave the BGP routes unchanged. The BGP thread closes its sessions itself.
   if (view.leaving === true) return
@@ -106,7 +116,7 @@ function publishRoutes(state: AnnouncerState, view: ClusterView, context: Contex
     peers: view.snapshot.peers,
     configured: configuration.peerNames,
     labels: view.nodes.get(view.nodeName)?.labels ?? {},
-    isDrained: ineligibleReason !== undefined && canAnnounceUntilHandOver(ineligibleReason),
+    isDrained: ineligibleReason !== undefined && canIneligibleNodeStillAnnounce(ineligibleReason),
   })
   if (update !== undefined) context.send(config.peers, { kind: "advertise", update })
 }
@@ -123,7 +133,7 @@ function collectRoutes(
 }
 
 /** The names of the data sets that the announcer publishes: the layer 2 address table, the BGP routes and the Service list. */
-export const announcerDesiredStateTopics = ["table", "routes", "services"] as const
+export const topicsPublishedByAnnouncer = ["table", "routes", "services"] as const
 
 /**
  * Sends the layer 2 address table, the BGP routes or the Service list again, as `topic` selects. With `versionCheck`, sends
@@ -133,7 +143,7 @@ export function resendAnnouncerDesiredState(
   state: AnnouncerState,
   topic: string,
   operation: "fullUpdate" | "versionCheck",
-  context: Context<AnnouncerMessage>,
+  context: ActorContext<AnnouncerMessage>,
 ): void {
   const { config, layer2, routes, services } = state
   if (topic === "table") sendTable(config, layer2.table[operation](), context)
@@ -147,21 +157,21 @@ export function resendAnnouncerDesiredState(
 }
 
 /** Recomputes the addresses that this node claims under the election policy `sticky`, and sets a timer for the next due claim. */
-export function updateStickyElectionClaims(state: AnnouncerState, context: Context<AnnouncerMessage>): void {
+export function updateStickyPolicyAddressClaims(state: AnnouncerState, context: ActorContext<AnnouncerMessage>): void {
   const { config, facts, members, layer2, witness, sticky, pending } = state
   // After a restart, leave this node's address claims unchanged until it has evaluated all Services and knows what it announces.
   if (!layer2.table.isPublished || pending.undecided.size > 0) return
   const nowMs = context.environment.clock.monotonicMs()
   const records: AnnouncerResourceCache["records"] = state.view?.election?.kind === "on" ? facts.records : new Map()
   const held = { nodeName: config.nodeName, records, members, layer2, yieldedToWitness: witness.yielded }
-  const claiming = computeStickyElectionClaims(sticky.claiming, held, nowMs)
+  const claiming = computeStickyPolicyAddressClaims(sticky.claiming, held, nowMs)
   state.sticky = { ...sticky, claiming }
   if (claiming.dueMs === Number.POSITIVE_INFINITY) context.timers.cancel("claims")
   else context.timers.set("claims", Math.max(1, claiming.dueMs - nowMs), { kind: "claims-due" })
 }
 
 /** Sends this node's metadata to gossip if it changed. */
-export function publishGossipMetadata(state: AnnouncerState, context: Context<AnnouncerMessage>): void {
+export function publishGossipMetadata(state: AnnouncerState, context: ActorContext<AnnouncerMessage>): void {
   const { config, members, layer2, sticky, drain } = state
   const nodeMeta = buildOwnGossipMetadata(sticky, config, members, layer2.report, drain.isPublished, state.view)
   if (config.gossip === undefined || nodeMeta === undefined || isDeepStrictEqual(nodeMeta, sticky.nodeMeta)) return
@@ -170,7 +180,10 @@ export function publishGossipMetadata(state: AnnouncerState, context: Context<An
 }
 
 /** Sends the addresses that this node announces to the split-brain witness, if they changed. */
-export function sendAddressesToSplitBrainWitness(state: AnnouncerState, context: Context<AnnouncerMessage>): void {
+export function sendAnnouncedIpsToSplitBrainWitness(
+  state: AnnouncerState,
+  context: ActorContext<AnnouncerMessage>,
+): void {
   const { config, witness, layer2 } = state
   const command = config.witness && buildSplitBrainWitnessCommand(witness, layer2)
   if (config.witness === undefined || command === undefined || isDeepStrictEqual(command, witness.lastSent)) return
@@ -179,7 +192,7 @@ export function sendAddressesToSplitBrainWitness(state: AnnouncerState, context:
 }
 
 /** Sends the changed Services to the `reports` actor, which writes their status. Waits until all Services are evaluated. */
-export function publishServicesToStatusReporter(state: AnnouncerState, context: Context<AnnouncerMessage>): void {
+export function publishServicesToStatusReporter(state: AnnouncerState, context: ActorContext<AnnouncerMessage>): void {
   const { config, facts, view, pending, routes, services, layer2 } = state
   if (!routes.isPublished || view === undefined) return
   for (const [key, service] of listAnnounceableServices(takeAllFromSet(pending.reports), facts, view))
@@ -189,7 +202,7 @@ export function publishServicesToStatusReporter(state: AnnouncerState, context: 
 }
 
 /** Sends the state of gossip and layer 2 to the `reports` actor if it changed. */
-export function sendLayer2StateToStatusReporter(state: AnnouncerState, context: Context<AnnouncerMessage>): void {
+export function sendLayer2StateToStatusReporter(state: AnnouncerState, context: ActorContext<AnnouncerMessage>): void {
   const next = collectLayer2NetworkState(state.members, state.layer2, state.witness, state.view)
   if (isDeepStrictEqual(next, state.networkState)) return
   state.networkState = next
@@ -200,7 +213,7 @@ export function sendLayer2StateToStatusReporter(state: AnnouncerState, context: 
  * Publishes the addresses and routes after a drain has started or ended, or a shutdown has begun. Then records the drain state
  * for this node's gossip metadata. Call it after all Services have been re-evaluated.
  */
-export function publishDrainState(state: AnnouncerState, context: Context<AnnouncerMessage>): void {
+export function publishDrainState(state: AnnouncerState, context: ActorContext<AnnouncerMessage>): void {
   publishAnnouncements(state, context)
   const { drain, facts, layer2 } = state
   state.drain = { ...drain, waitingFor: undefined, isPublished: drain.isDrained, replyTo: undefined }
@@ -208,22 +221,22 @@ export function publishDrainState(state: AnnouncerState, context: Context<Announ
 }
 
 /** Subscribes to the reports and events of the layer 2 thread. */
-export function subscribeToLayer2(
+export function subscribeToLayer2ThreadReports(
   { layer2, livenessConfig }: AnnouncerConfig,
-  context: Context<AnnouncerMessage>,
+  context: ActorContext<AnnouncerMessage>,
 ): void {
   context.send(layer2, { kind: "subscribe", subscriber: context.self })
   if (livenessConfig !== undefined) context.send(layer2, { kind: "subscribe-events", to: context.self })
 }
 
 /** Sends the full address table to the layer 2 thread after the thread has started or restarted. */
-export function resendLayer2Table(state: AnnouncerState, context: Context<AnnouncerMessage>): void {
+export function resendAddressTableToLayer2Thread(state: AnnouncerState, context: ActorContext<AnnouncerMessage>): void {
   const { table } = state.layer2
   const update = table.fullUpdate()
   state.layer2 = { ...state.layer2, isWaiting: update === undefined }
   // Tell the layer 2 thread which addresses this node took over, because gossip may not have detected the failures yet.
   const taken = new Set(
-    [...listTakenOverAddresses(state.layer2)].filter((ip) => table.entries.get(ip)?.role === "standby"),
+    [...listAddressesTakenFromFailedNodes(state.layer2)].filter((ip) => table.entries.get(ip)?.role === "standby"),
   )
   if (update !== undefined)
     context.send(
@@ -233,27 +246,27 @@ export function resendLayer2Table(state: AnnouncerState, context: Context<Announ
 }
 
 /** Subscribes to a gossip, layer 2 or witness thread that has started or restarted, and sends it the state that it needs. */
-export function onSpeakerThreadStarted(
+export function subscribeAndSyncStartedThread(
   state: AnnouncerState,
   thread: "gossip" | "layer2" | "witness",
-  context: Context<AnnouncerMessage>,
+  context: ActorContext<AnnouncerMessage>,
 ): void {
   const { config, members } = state
   const subscribe = { kind: "subscribe", subscriber: context.self } as const
   switch (thread) {
     case "gossip":
       if (config.gossip === undefined) return
-      state.members = { ...members, membership: restartWaitForGossipMembers(members.membership), joined: undefined }
+      state.members = { ...members, membership: markGossipMemberListIncomplete(members.membership), joined: undefined }
       state.sticky = { ...state.sticky, nodeMeta: undefined }
       context.send(config.gossip, subscribe)
       return
     case "layer2":
-      subscribeToLayer2(config, context)
-      return resendLayer2Table(state, context)
+      subscribeToLayer2ThreadReports(config, context)
+      return resendAddressTableToLayer2Thread(state, context)
     case "witness":
       if (config.witness === undefined) return
       state.witness = { ...state.witness, lastSent: undefined }
       context.send(config.witness.ref, subscribe)
-      return sendAddressesToSplitBrainWitness(state, context)
+      return sendAnnouncedIpsToSplitBrainWitness(state, context)
   }
 }

@@ -1,14 +1,14 @@
 import { omitUndefined } from "../../common/omit-undefined.ts"
 import type { ServiceKey } from "../../config/facts.ts"
 import type { AnnounceableService, Layer2NetworkState } from "../reports/messages.ts"
-import { createBgpNodeCounter, type BgpNodeCounter } from "./bgp-nodes.ts"
-import type { ClusterView } from "../../decisions/announcement/cluster-view.ts"
+import { createAdvertisingNodeCountFunction, type AdvertisingNodeCountFunction } from "./bgp-nodes.ts"
+import type { SpeakerClusterView } from "../../decisions/announcement/cluster-view.ts"
 import {
   describeNodeIneligibleReason,
   findNodeIneligibleReason,
 } from "../../decisions/announcement/node-eligibility.ts"
 import type { AnnouncerResourceCache } from "./facts.ts"
-import type { Layer2TableState } from "./layer2-table.ts"
+import type { Layer2AddressTableState } from "./layer2-table.ts"
 import type { KnownGossipMembers } from "./members.ts"
 import type { SplitBrainWitnessClientState } from "./witness.ts"
 
@@ -19,9 +19,9 @@ import type { SplitBrainWitnessClientState } from "./witness.ts"
 export function* listAnnounceableServices(
   keys: readonly ServiceKey[],
   { records, endpoints }: AnnouncerResourceCache,
-  view: ClusterView,
+  view: SpeakerClusterView,
 ): Iterable<readonly [ServiceKey, AnnounceableService | undefined]> {
-  let countNodes: BgpNodeCounter | undefined
+  let countNodes: AdvertisingNodeCountFunction | undefined
   for (const key of keys) {
     const { service, decided } = records.get(key) ?? {}
     if (service === undefined || decided === undefined) {
@@ -32,7 +32,14 @@ export function* listAnnounceableServices(
     const { layer2, bgp, pool = "" } = decided.announcement ?? {}
     const isBgpOnly = bgp !== undefined && decided.leader === undefined
     const counted = isBgpOnly
-      ? { ...bgp, bgpOnlyNodeCount: (countNodes ??= createBgpNodeCounter(view))(service, endpoints.get(key), pool) }
+      ? {
+          ...bgp,
+          bgpOnlyNodeCount: (countNodes ??= createAdvertisingNodeCountFunction(view))(
+            service,
+            endpoints.get(key),
+            pool,
+          ),
+        }
       : bgp
     yield [key, omitUndefined<AnnounceableService>({ uid, ips: decided.ips, conditions, layer2, bgp: counted })]
   }
@@ -41,9 +48,9 @@ export function* listAnnounceableServices(
 /** Collects the live gossip members, the ARP and NDP state and any split-brain conflicts, for the speaker's problem detection. */
 export function collectLayer2NetworkState(
   { byName }: KnownGossipMembers,
-  { report }: Layer2TableState,
+  { report }: Layer2AddressTableState,
   witness: SplitBrainWitnessClientState,
-  view: ClusterView | undefined,
+  view: SpeakerClusterView | undefined,
 ): Layer2NetworkState {
   const ineligibleReason = view && findNodeIneligibleReason(view, view.nodeName)
   return omitUndefined({

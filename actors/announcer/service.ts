@@ -2,24 +2,24 @@ import { omitUndefined } from "../../common/omit-undefined.ts"
 import type { ClusterApi } from "../../config/cluster-api.ts"
 import type { ServiceKey } from "../../config/facts.ts"
 import type { Ip } from "../../protocols/ip.ts"
-import type { Actor, Context } from "../../supervision/actor.ts"
+import type { Actor, ActorContext } from "../../supervision/actor.ts"
 import type { ActorRef } from "../../supervision/reference.ts"
 import { findAnnouncementWarnings } from "./warnings.ts"
 import { findNodeToHandAddressTo, findLayer2Leader } from "../../decisions/announcement/layer2.ts"
 import { describeElectionPolicyReason, isElectionPolicyReason } from "../../decisions/announcement/policies.ts"
-import { decideServiceAnnouncement, type AnnouncementVerdict } from "../../decisions/announcement/service.ts"
+import { decideServiceAnnouncement, type ServiceAnnouncementVerdict } from "../../decisions/announcement/service.ts"
 import {
   type Layer2ElectionInput,
-  type ElectionShortlist,
-  buildElectionShortlist,
+  type Layer2ElectionShortlist,
+  buildLayer2ElectionShortlist,
 } from "../../decisions/announcement/shortlist.ts"
-import { type FailoverRank, computeFailoverRank } from "../../decisions/announcement/failover-rank.ts"
+import { type OwnLayer2FailoverRank, computeFailoverRank } from "../../decisions/announcement/failover-rank.ts"
 import {
   type ServiceAnnouncement,
   applyAnnouncementDecision,
   type AnnouncementChangeEvent,
 } from "../../decisions/announcement/transition.ts"
-import { findServicePool } from "../../decisions/announcement/service-pool.ts"
+import { findEffectiveServiceAddressPool } from "../../decisions/announcement/service-pool.ts"
 
 /** A request to a Service's actor to decide whether this node announces the Service. It contains all inputs. */
 export interface AnnouncementDecisionRequest {
@@ -37,7 +37,7 @@ export interface AnnouncementDecisionResult {
   readonly kind: "decided"
   readonly key: ServiceKey
   readonly outcome: AnnouncementOutcome
-  readonly verdict: AnnouncementVerdict
+  readonly verdict: ServiceAnnouncementVerdict
   readonly input: AnnouncementDecisionInput
 }
 
@@ -50,7 +50,7 @@ export interface AnnouncementOutcome {
   /** How this node announces the Service, if it does. The same object is reused until the announcement changes. */
   readonly announcement: ServiceAnnouncement | undefined
   /** This node's rank among the nodes that can take the Service over. Undefined if it has none or fast fail-over is off. */
-  readonly failoverRank: FailoverRank | undefined
+  readonly failoverRank: OwnLayer2FailoverRank | undefined
   /** The node that answers ARP and NDP for the Service. */
   readonly leader: string | undefined
   /** True if another node has won the election, and this node can keep answering ARP and NDP until that node takes over. */
@@ -59,7 +59,7 @@ export interface AnnouncementOutcome {
   readonly isStopping: boolean
   /** True if the Service was evaluated before gossip had reported which speakers are alive. */
   readonly isProvisional: boolean
-  readonly shortlist: ElectionShortlist | undefined
+  readonly shortlist: Layer2ElectionShortlist | undefined
 }
 
 interface ServiceConfig {
@@ -80,7 +80,7 @@ export const serviceAnnouncementActor: Actor<ServiceConfig, ServiceState, Announ
   start: (config) => ({ config }),
   receive({ config, last }, message, context) {
     const { input } = message
-    const shortlist = buildElectionShortlist(input)
+    const shortlist = buildLayer2ElectionShortlist(input)
     const verdict = decideServiceAnnouncement(input.service, input.endpoints, input.view, {
       shared: input.shared,
       shortlist,
@@ -110,16 +110,16 @@ export const serviceAnnouncementActor: Actor<ServiceConfig, ServiceState, Announ
 }
 
 function buildOutcome(
-  { decision }: AnnouncementVerdict,
+  { decision }: ServiceAnnouncementVerdict,
   announcement: ServiceAnnouncement | undefined,
-  shortlist: ElectionShortlist | undefined,
+  shortlist: Layer2ElectionShortlist | undefined,
   { service, endpoints, view, shared }: AnnouncementDecisionInput,
 ): AnnouncementOutcome {
   const considered = decision.kind === "considered" ? decision : undefined
   const { ips = [], layer2Ips = ips, layer2 } = considered ?? {}
   const advertisements =
     view.hasFailoverRanks === true && service
-      ? findServicePool(ips, view.snapshot, service.labels)?.l2Advertisements
+      ? findEffectiveServiceAddressPool(ips, view.snapshot, service.labels)?.l2Advertisements
       : undefined
   return {
     ips,
@@ -139,7 +139,7 @@ function buildOutcome(
 }
 
 /** Returns log texts that explain how election policies, such as `sticky`, affected the choice of the announcing node. */
-const describePolicyReasons = ({ decision }: AnnouncementVerdict): readonly string[] =>
+const describePolicyReasons = ({ decision }: ServiceAnnouncementVerdict): readonly string[] =>
   decision.kind === "considered"
     ? decision.layer2.reasons.flatMap((reason) =>
         isElectionPolicyReason(reason) ? [describeElectionPolicyReason(reason)] : [],
@@ -184,7 +184,7 @@ function reportStep(
   config: ServiceConfig,
   input: AnnouncementDecisionInput,
   policies: readonly string[],
-  { log }: Context<AnnouncementDecisionRequest>,
+  { log }: ActorContext<AnnouncementDecisionRequest>,
 ): void {
   const { key } = config
   const { nodeName } = input.view

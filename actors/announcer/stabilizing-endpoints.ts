@@ -15,7 +15,7 @@ const delayMs = 3_000
 const shortDelayMs = 1_000
 
 /** The endpoints of a Service, some of which are too new to be used in elections. */
-export interface NewEndpointHoldDownState {
+export interface NewServiceEndpointHoldDownState {
   readonly all: EndpointFacts
   /**
    * When each node got its first endpoint for the Service, on the monotonic clock. Lists only nodes whose endpoints are still
@@ -30,11 +30,14 @@ export interface NewEndpointHoldDownState {
  * Holds back endpoints that are too new to be used in elections. Returns the usable endpoints as `counted`, and the state of
  * the delay as `stabilizing` if any endpoint is held back.
  */
-export function selectStableEndpoints(
+export function holdDownNewEndpoints(
   allEndpoints: EndpointFacts,
-  before: { readonly counted: EndpointFacts | undefined; readonly stabilizing: NewEndpointHoldDownState | undefined },
+  before: {
+    readonly counted: EndpointFacts | undefined
+    readonly stabilizing: NewServiceEndpointHoldDownState | undefined
+  },
   nowMs: number,
-): { readonly counted: EndpointFacts; readonly stabilizing?: NewEndpointHoldDownState } {
+): { readonly counted: EndpointFacts; readonly stabilizing?: NewServiceEndpointHoldDownState } {
   const known = listEndpointNodes(listServingEndpoints(before.counted))
   const established = listServingEndpoints(allEndpoints).filter(({ nodeName = "" }) => known.has(nodeName))
   if (established.length === 0) return { counted: allEndpoints }

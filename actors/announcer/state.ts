@@ -1,20 +1,20 @@
 import type { ServiceKey } from "../../config/facts.ts"
-import type { Context } from "../../supervision/actor.ts"
-import { DesiredState } from "../../supervision/desired-state.ts"
+import type { ActorContext } from "../../supervision/actor.ts"
+import { VersionedDesiredState } from "../../supervision/desired-state.ts"
 import type { BgpPeerSelectionInputs } from "../peers/messages.ts"
 import type { AnnounceableService, Layer2NetworkState, AnnounceableServicesUpdateHeader } from "../reports/messages.ts"
 import type { AdvertisedRoutesForPrefix } from "../session/messages.ts"
 import { type SpeakerConfigurationState, createSpeakerConfigurationState } from "./configuration.ts"
-import type { ClusterView } from "../../decisions/announcement/cluster-view.ts"
+import type { SpeakerClusterView } from "../../decisions/announcement/cluster-view.ts"
 import { type DrainState, createDrainState } from "./drain.ts"
-import { initialSpreadElectionState, type SpreadElectionState } from "./election-facts.ts"
+import { initialAddressSpreadPolicyState, type AddressSpreadPolicyState } from "./election-facts.ts"
 import { type AnnouncerResourceCache, createAnnouncerResourceCache } from "./facts.ts"
-import { type Layer2TableState, createLayer2TableState } from "./layer2-table.ts"
+import { type Layer2AddressTableState, createLayer2AddressTableState } from "./layer2-table.ts"
 import { type KnownGossipMembers, initialKnownGossipMembers } from "./members.ts"
 import { createAnnouncerWorkQueues, type AnnouncerWorkQueues } from "./pending.ts"
-import { initialStickyElectionState, type StickyElectionState } from "./sticky-claims.ts"
+import { initialStickyLayer2ElectionState, type StickyLayer2ElectionState } from "./sticky-claims.ts"
 import type { AnnouncerConfig, AnnouncerMessage } from "./wiring.ts"
-import { initialWitnessClientState, type SplitBrainWitnessClientState } from "./witness.ts"
+import { initialSplitBrainWitnessClientState, type SplitBrainWitnessClientState } from "./witness.ts"
 
 /**
  * The announcer's state. To change a field, assign a new object, because changes are detected by reference. The exceptions are
@@ -25,25 +25,25 @@ export interface AnnouncerState {
   facts: AnnouncerResourceCache
   configuration: SpeakerConfigurationState
   members: KnownGossipMembers
-  layer2: Layer2TableState
-  sticky: StickyElectionState
+  layer2: Layer2AddressTableState
+  sticky: StickyLayer2ElectionState
   witness: SplitBrainWitnessClientState
   drain: DrainState
   /** The snapshot of nodes, speakers and configuration for evaluating Services. Undefined without a valid configuration. */
-  view: ClusterView | undefined
-  spreadPolicy: SpreadElectionState
+  view: SpeakerClusterView | undefined
+  spreadPolicy: AddressSpreadPolicyState
   readonly pending: AnnouncerWorkQueues
   /** The BGP routes by prefix, as published to the `peers` actor. */
-  readonly routes: DesiredState<BgpPeerSelectionInputs, string, AdvertisedRoutesForPrefix>
+  readonly routes: VersionedDesiredState<BgpPeerSelectionInputs, string, AdvertisedRoutesForPrefix>
   /** The Services and their announcements, as published to the `reports` actor. */
-  readonly services: DesiredState<AnnounceableServicesUpdateHeader, ServiceKey, AnnounceableService>
+  readonly services: VersionedDesiredState<AnnounceableServicesUpdateHeader, ServiceKey, AnnounceableService>
   /** The state of gossip and layer 2 that was last sent to the `reports` actor. */
   networkState: Layer2NetworkState | undefined
 }
 
 export function createAnnouncerState(
   config: AnnouncerConfig,
-  { self, environment: { clock } }: Context<AnnouncerMessage>,
+  { self, environment: { clock } }: ActorContext<AnnouncerMessage>,
 ): AnnouncerState {
   const getNowMs = () => clock.monotonicMs()
   return {
@@ -51,15 +51,15 @@ export function createAnnouncerState(
     facts: createAnnouncerResourceCache(),
     configuration: createSpeakerConfigurationState(getNowMs),
     members: initialKnownGossipMembers,
-    layer2: createLayer2TableState(new DesiredState(self, "table")),
-    sticky: initialStickyElectionState,
-    witness: initialWitnessClientState,
+    layer2: createLayer2AddressTableState(new VersionedDesiredState(self, "table")),
+    sticky: initialStickyLayer2ElectionState,
+    witness: initialSplitBrainWitnessClientState,
     drain: createDrainState(),
     view: undefined,
-    spreadPolicy: initialSpreadElectionState,
+    spreadPolicy: initialAddressSpreadPolicyState,
     pending: createAnnouncerWorkQueues(getNowMs),
-    routes: new DesiredState(self, "routes"),
-    services: new DesiredState(self, "services"),
+    routes: new VersionedDesiredState(self, "routes"),
+    services: new VersionedDesiredState(self, "services"),
     networkState: undefined,
   }
 }

@@ -8,7 +8,7 @@ import { type NodeIneligibleReason, findNodeIneligibleReason } from "../../decis
 import {
   decideServiceAnnouncement,
   describeCommonAnnouncementReason,
-  type AnnouncementVerdict,
+  type ServiceAnnouncementVerdict,
 } from "../../decisions/announcement/service.ts"
 import {
   type ServiceAnnouncement,
@@ -20,14 +20,14 @@ import { describeGossipJoinBlocker } from "./joining.ts"
 import { decideFastFailoverState } from "./members.ts"
 import type {
   FastFailoverStatus,
-  ElectionPoliciesStatus,
+  Layer2ElectionPoliciesStatus,
   ServiceAnnouncementStatus,
   SpeakerMetrics,
   SpeakerStatus,
   SpeakerStatusQuery,
   SplitBrainWitnessStatus,
 } from "./messages.ts"
-import { collectAnnouncements } from "./facts.ts"
+import { iterateAnnouncedServices } from "./facts.ts"
 import type { AnnouncerState } from "./state.ts"
 
 /** Builds the speaker's status, with one page of the Services that `query` selects. */
@@ -106,7 +106,7 @@ function buildLivenessStatus({ config, members, layer2 }: AnnouncerState): FastF
   return omitUndefined({ state: liveness === "on" ? "on" : "off", reason, report: layer2.report?.liveness })
 }
 
-function buildPoliciesStatus({ view, sticky }: AnnouncerState): ElectionPoliciesStatus | undefined {
+function buildPoliciesStatus({ view, sticky }: AnnouncerState): Layer2ElectionPoliciesStatus | undefined {
   const election = view?.election
   if (election === undefined) return undefined
   const reason = election.kind === "off" ? election.reason : undefined
@@ -139,7 +139,7 @@ function buildGossipStatus({ config, members }: AnnouncerState): SpeakerStatus["
 function buildServiceStatus(
   key: ServiceKey,
   announcement: ServiceAnnouncement | undefined,
-  verdict: AnnouncementVerdict,
+  verdict: ServiceAnnouncementVerdict,
 ): ServiceAnnouncementStatus {
   const { decision, reasons } = verdict
   const common = { key, reasons: reasons.map(describeCommonAnnouncementReason), verdict }
@@ -176,7 +176,7 @@ const getWithdrawalReason = (
 export function collectSpeakerMetrics(state: AnnouncerState, bgp: BgpPeeringStatus): SpeakerMetrics {
   const announced: { service: ServiceKey; protocol: AnnouncementProtocol; ip: string }[] = []
   const { config, facts, configuration, drain, layer2 } = state
-  for (const [service, announcement] of collectAnnouncements(facts.records)) {
+  for (const [service, announcement] of iterateAnnouncedServices(facts.records)) {
     for (const protocol of ["bgp", "layer2"] as const) {
       for (const ip of listAnnouncedAddresses(announcement, protocol) ?? []) announced.push({ service, protocol, ip })
     }

@@ -1,11 +1,16 @@
-import { hashIpAddress, type StickyAddressClaim, nodeMetaVersion, type NodeMeta } from "../../cluster/node-meta.ts"
+import {
+  hashIpAddress,
+  type StickyAddressClaim,
+  gossipNodeMetaVersion,
+  type NodeMeta,
+} from "../../cluster/node-meta.ts"
 import { omitUndefined } from "../../common/omit-undefined.ts"
-import type { ClusterView } from "../../decisions/announcement/cluster-view.ts"
+import type { SpeakerClusterView } from "../../decisions/announcement/cluster-view.ts"
 import { selectDownLinksAffectingLayer2 } from "../../decisions/announcement/down-links.ts"
 import type { Ip } from "../../protocols/ip.ts"
-import type { Layer2Report } from "../layer2/messages.ts"
+import type { Layer2StatusReport } from "../layer2/messages.ts"
 import type { AnnouncerServiceRecords } from "./facts.ts"
-import { createAddressTakeoverPredicates, type Layer2TableState } from "./layer2-table.ts"
+import { createIpTakenOrYieldedPredicates, type Layer2AddressTableState } from "./layer2-table.ts"
 import type { KnownGossipMembers } from "./members.ts"
 import type { AnnouncerConfig } from "./wiring.ts"
 
@@ -13,13 +18,13 @@ import type { AnnouncerConfig } from "./wiring.ts"
  * The state of the election policy `sticky`, which keeps an address on the node that answers for it. Each node publishes a
  * claim for such addresses in its gossip metadata, and the newest claim wins. `nodeMeta` is the metadata last sent.
  */
-export interface StickyElectionState {
+export interface StickyLayer2ElectionState {
   /** The addresses that this node asks to keep announcing. Undefined until the layer 2 thread gets its first address table. */
-  readonly claiming: StickyAddressClaims | undefined
+  readonly claiming: OwnStickyElectionClaims | undefined
   readonly nodeMeta: NodeMeta | undefined
 }
 
-export const initialStickyElectionState: StickyElectionState = { claiming: undefined, nodeMeta: undefined }
+export const initialStickyLayer2ElectionState: StickyLayer2ElectionState = { claiming: undefined, nodeMeta: undefined }
 
 /** An address that this node answers for and that uses the election policy `sticky`. */
 export interface StickyElectionAddress {
@@ -30,7 +35,7 @@ export interface StickyElectionAddress {
 }
 
 /** The addresses that this node claims under the election policy `sticky`, and when further claims are due. */
-export interface StickyAddressClaims {
+export interface OwnStickyElectionClaims {
   /** The addresses that this node asks to keep announcing, most important first. Only those that fit are sent by gossip. */
   readonly claims: readonly StickyAddressClaim[]
   /** For each address, the time since which this node has announced it without interruption. */
@@ -51,12 +56,12 @@ const maxEpoch = 65_535
  * claim gets a higher sequence number (epoch) than all known claims to the address. So when a network partition ends, the node
  * that took the address over keeps it.
  */
-export function claimAnnouncedStickyAddresses(
-  before: Pick<StickyAddressClaims, "claims" | "sinceMs">,
+export function claimAnnouncedIpsUnderStickyPolicy(
+  before: Pick<OwnStickyElectionClaims, "claims" | "sinceMs">,
   announcedAddresses: ReadonlyMap<Ip, StickyElectionAddress>,
   getOthersEpoch: (address: number) => number | undefined,
   nowMs: number,
-): StickyAddressClaims {
+): OwnStickyElectionClaims {
   const claimed = new Map(before.claims.map(({ address, epoch }) => [address, epoch]))
   const sinceMs = new Map<Ip, number>()
   const claims = new Map<number, { readonly epoch: number; readonly isDefaultLeader: boolean }>()
@@ -88,14 +93,14 @@ export function claimAnnouncedStickyAddresses(
 }
 
 /** The delay between taking over an address and making a `sticky` claim to it, so that one gossip update carries many claims. */
-export const stickyClaimAfterTakeoverDelayMs = 10
+export const stickyPolicyTakeoverClaimDelayMs = 10
 
 /** The inputs for computing which addresses this node claims under the election policy `sticky`. */
-export interface StickyElectionClaimInput {
+export interface StickyPolicyAddressClaimInput {
   readonly nodeName: string
   readonly records: AnnouncerServiceRecords
   readonly members: Pick<KnownGossipMembers, "byName" | "membership">
-  readonly layer2: Layer2TableState
+  readonly layer2: Layer2AddressTableState
   /** The addresses that this node stopped announcing because the split-brain witness has a newer claim from another node. */
   readonly yieldedToWitness: ReadonlySet<string>
 }
@@ -104,11 +109,11 @@ export interface StickyElectionClaimInput {
  * Computes the addresses that this node claims under the election policy `sticky`, which keeps an address on its current node.
  * A claim takes effect only once it is published through gossip, even on this node, so that all speakers elect the same leader.
  */
-export function computeStickyElectionClaims(
-  before: StickyAddressClaims | undefined,
-  facts: StickyElectionClaimInput,
+export function computeStickyPolicyAddressClaims(
+  before: OwnStickyElectionClaims | undefined,
+  facts: StickyPolicyAddressClaimInput,
   nowMs: number,
-): StickyAddressClaims {
+): OwnStickyElectionClaims {
   const { nodeName, members } = facts
   const epochs = new Map<number, number>()
   for (const { name, nodeMeta } of members.byName.values()) {
@@ -119,14 +124,14 @@ export function computeStickyElectionClaims(
   const claims = getOwnClaims(before, nodeName, members) ?? []
   const sinceMs = before?.sinceMs ?? new Map<Ip, number>()
   const held = findHeldAddresses(facts, nowMs)
-  return claimAnnouncedStickyAddresses({ claims, sinceMs }, held, (address) => epochs.get(address), nowMs)
+  return claimAnnouncedIpsUnderStickyPolicy({ claims, sinceMs }, held, (address) => epochs.get(address), nowMs)
 }
 
 /** Returns the addresses that this node holds under the election policy `sticky`. After a restart, they come from gossip. */
 const getOwnClaims = (
-  claiming: StickyAddressClaims | undefined,
+  claiming: OwnStickyElectionClaims | undefined,
   nodeName: string,
-  { byName, membership }: StickyElectionClaimInput["members"],
+  { byName, membership }: StickyPolicyAddressClaimInput["members"],
 ): NodeMeta["claims"] =>
   claiming?.claims ??
   byName.get(nodeName)?.nodeMeta?.claims ??
@@ -134,12 +139,12 @@ const getOwnClaims = (
 
 /** Returns the addresses with the election policy `sticky` that this node announces, or none if it has no usable interface. */
 function findHeldAddresses(
-  { records, layer2, yieldedToWitness }: StickyElectionClaimInput,
+  { records, layer2, yieldedToWitness }: StickyPolicyAddressClaimInput,
   nowMs: number,
 ): ReadonlyMap<Ip, StickyElectionAddress> {
   const held = new Map<Ip, StickyElectionAddress>()
   if (layer2.report?.macs?.length === 0) return held
-  const { isJustTaken, isYielded } = createAddressTakeoverPredicates(layer2, nowMs)
+  const { isJustTaken, isYielded } = createIpTakenOrYieldedPredicates(layer2, nowMs)
   for (const { decided } of records.values()) {
     const { failoverRank, announcement } = decided ?? {}
     const [ip] = failoverRank?.ips ?? []
@@ -155,18 +160,18 @@ function findHeldAddresses(
 
 /** Builds this node's gossip metadata. Returns undefined if it publishes none, or if the inputs are not known yet. */
 export function buildOwnGossipMetadata(
-  { claiming }: StickyElectionState,
+  { claiming }: StickyLayer2ElectionState,
   config: Pick<AnnouncerConfig, "nodeName" | "gossip" | "livenessConfig">,
-  members: StickyElectionClaimInput["members"],
-  report: Layer2Report | undefined,
+  members: StickyPolicyAddressClaimInput["members"],
+  report: Layer2StatusReport | undefined,
   isDrained: boolean,
-  view: ClusterView | undefined,
+  view: SpeakerClusterView | undefined,
 ): NodeMeta | undefined {
   if (config.gossip === undefined || config.livenessConfig === undefined || report?.macs === undefined) return undefined
   // After a restart, wait until gossip reports this node's earlier `sticky` claims. Publishing now would overwrite them.
   if (claiming === undefined && members.membership.received === undefined) return undefined
   return omitUndefined({
-    version: nodeMetaVersion,
+    version: gossipNodeMetaVersion,
     macs: report.macs,
     subnets: report.subnets,
     downLinks: view && report.down && selectDownLinksAffectingLayer2(report.down, view),

@@ -1,6 +1,9 @@
 import { describeBgpAnnouncementReason } from "../../decisions/announcement/bgp.ts"
 import { describeLayer2AnnouncementReason } from "../../decisions/announcement/layer2-reasons.ts"
-import { describeCommonAnnouncementReason, type AnnouncementVerdict } from "../../decisions/announcement/service.ts"
+import {
+  describeCommonAnnouncementReason,
+  type ServiceAnnouncementVerdict,
+} from "../../decisions/announcement/service.ts"
 import {
   describeNodeIneligibleReason,
   isIneligibilityIgnoredByMetallb,
@@ -18,7 +21,7 @@ export interface AnnouncementWarningLogLine {
 export function findAnnouncementWarnings({
   decision,
   reasons,
-}: AnnouncementVerdict): readonly AnnouncementWarningLogLine[] {
+}: ServiceAnnouncementVerdict): readonly AnnouncementWarningLogLine[] {
   const warnings: AnnouncementWarningLogLine[] = []
   const addWarning = (
     level: AnnouncementWarningLogLine["level"],

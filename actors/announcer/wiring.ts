@@ -8,7 +8,7 @@ import type { HistoryCommand } from "../history/messages.ts"
 import type { Layer2Command, Layer2AddressTableUpdate } from "../layer2/messages.ts"
 import type { BgpPeerManagerCommand } from "../peers/messages.ts"
 import type { SpeakerStatusReporterCommand } from "../reports/messages.ts"
-import type { SplitBrainWitnessConnection } from "./yield-to-witness.ts"
+import type { SplitBrainWitnessActorAndReaction } from "./yield-to-witness.ts"
 import type { AnnouncerCommand } from "./messages.ts"
 import type { AnnouncementDecisionResult } from "./service.ts"
 
@@ -32,7 +32,7 @@ export interface AnnouncerConfig {
   readonly loadBalancerClass?: string
   readonly ignoreExcludeLoadBalancer?: boolean
   /** The connection to the witness, an external store that detects split brains. Absent if none is configured. */
-  readonly witness?: SplitBrainWitnessConnection
+  readonly witness?: SplitBrainWitnessActorAndReaction
   /** The settings of fast fail-over and conflict detection. Absent if both are off. */
   readonly livenessConfig?: { readonly liveness: boolean; readonly conflictPolicy: "defend" | "cease" }
 }

@@ -1,15 +1,19 @@
 import type { GossipMember } from "../../cluster/messages.ts"
-import type { SplitBrainWitnessCommand, SplitBrainWitnessReport } from "../../cluster/witness/messages.ts"
+import type { SplitBrainWitnessCommand, SplitBrainWitnessStatusReport } from "../../cluster/witness/messages.ts"
 import type { Log } from "../../supervision/actor.ts"
-import { selectSplitBrainWithdrawals, type SplitBrainAction, splitBrainWithdrawalDelayMs } from "./yield-to-witness.ts"
-import type { Layer2TableState } from "./layer2-table.ts"
+import {
+  selectSplitBrainWithdrawals,
+  type ReactionToSplitBrain,
+  splitBrainAddressWithdrawalDelayMs,
+} from "./yield-to-witness.ts"
+import type { Layer2AddressTableState } from "./layer2-table.ts"
 
 /**
  * The last messages exchanged with the witness, the external store that detects split brains. Also holds the addresses that
  * this node stopped announcing because of the witness's report.
  */
 export interface SplitBrainWitnessClientState {
-  readonly report: SplitBrainWitnessReport | undefined
+  readonly report: SplitBrainWitnessStatusReport | undefined
   readonly lastSent: SplitBrainWitnessCommand | undefined
   /** The addresses that this node stopped announcing because the witness has a newer claim from another node. */
   readonly yielded: ReadonlySet<string>
@@ -17,7 +21,7 @@ export interface SplitBrainWitnessClientState {
   readonly aliveSinceMs: ReadonlyMap<string, number>
 }
 
-export const initialWitnessClientState: SplitBrainWitnessClientState = {
+export const initialSplitBrainWitnessClientState: SplitBrainWitnessClientState = {
   report: undefined,
   lastSent: undefined,
   yielded: new Set(),
@@ -29,11 +33,11 @@ export const initialWitnessClientState: SplitBrainWitnessClientState = {
  * witness, an external store of who announces each address. An unchanged set of addresses keeps its object identity.
  * The returned `dueMs` is when to call this function again, or infinity if there is no need.
  */
-export function updateSplitBrainWithdrawals(
+export function updateIpsWithdrawnForSplitBrain(
   witness: SplitBrainWitnessClientState,
   inputs: {
     readonly self: string
-    readonly onSplit: SplitBrainAction
+    readonly onSplit: ReactionToSplitBrain
     readonly members: ReadonlyMap<string, GossipMember>
   },
   nowMs: number,
@@ -57,7 +61,9 @@ export function updateSplitBrainWithdrawals(
   const isSame = yielded.symmetricDifference(witness.yielded).size === 0
   return {
     next: { ...witness, aliveSinceMs: since, yielded: isSame ? witness.yielded : yielded },
-    dueMs: Math.min(...[...since.values()].map((ms) => ms + splitBrainWithdrawalDelayMs).filter((ms) => ms > nowMs)),
+    dueMs: Math.min(
+      ...[...since.values()].map((ms) => ms + splitBrainAddressWithdrawalDelayMs).filter((ms) => ms > nowMs),
+    ),
   }
 }
 
@@ -90,7 +96,7 @@ export function logSplitBrainWithdrawals(
  */
 export function buildSplitBrainWitnessCommand(
   witness: SplitBrainWitnessClientState,
-  { table, report }: Layer2TableState,
+  { table, report }: Layer2AddressTableState,
 ): SplitBrainWitnessCommand | undefined {
   if (!table.isPublished) return undefined
   const macs = report?.macs ?? []

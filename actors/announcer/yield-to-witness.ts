@@ -1,4 +1,4 @@
-import { winsOverAddressClaim } from "../../cluster/witness/claims.ts"
+import { isStrongerAddressClaim } from "../../cluster/witness/claims.ts"
 import type { SplitBrainWitnessCommand, SplitBrainWitnessConflict } from "../../cluster/witness/messages.ts"
 import type { ActorRef } from "../../supervision/reference.ts"
 
@@ -8,19 +8,19 @@ import type { ActorRef } from "../../supervision/reference.ts"
  * - `settle`: the node with the older claim stops announcing, but only if the nodes reach each other by gossip.
  * - `fence`: the node with the older claim always stops announcing.
  */
-export type SplitBrainAction = "report" | "settle" | "fence"
+export type ReactionToSplitBrain = "report" | "settle" | "fence"
 /** The valid reactions to a split brain. */
-export const splitBrainActions: readonly SplitBrainAction[] = ["report", "settle", "fence"]
+export const validReactionsToSplitBrain: readonly ReactionToSplitBrain[] = ["report", "settle", "fence"]
 
 /** The actor that talks to the witness, and what to do when it reports a split brain. */
-export interface SplitBrainWitnessConnection {
+export interface SplitBrainWitnessActorAndReaction {
   readonly ref: ActorRef<SplitBrainWitnessCommand>
-  readonly onSplit: SplitBrainAction
+  readonly onSplit: ReactionToSplitBrain
 }
 
 interface YieldContext {
   readonly self: string
-  readonly onSplit: SplitBrainAction
+  readonly onSplit: ReactionToSplitBrain
   /**
    * Returns how long the other node that claims the address has been a live gossip member during the conflict. Returns
    * undefined if that node is not a live member.
@@ -32,7 +32,7 @@ interface YieldContext {
  * If two nodes announce one address and the configured reaction is `settle`, this node withdraws only after gossip has shown
  * the other node as alive for this long. The delay is longer than gossip needs to detect a network partition.
  */
-export const splitBrainWithdrawalDelayMs = 20_000
+export const splitBrainAddressWithdrawalDelayMs = 20_000
 
 /** Returns the addresses that this node must stop announcing, because the witness has a newer claim from another node. */
 export function selectSplitBrainWithdrawals(
@@ -45,8 +45,8 @@ export function selectSplitBrainWithdrawals(
     if (onSplit === "report" || (onSplit === "settle" && aliveMs === undefined)) return false
     const { ownEpoch } = conflict
     if (ownEpoch === undefined) return alreadyWithdrawn.has(conflict.ip)
-    const isDue = onSplit === "fence" || (aliveMs ?? 0) >= splitBrainWithdrawalDelayMs
-    return isDue && winsOverAddressClaim(conflict, { node: self, epoch: ownEpoch })
+    const isDue = onSplit === "fence" || (aliveMs ?? 0) >= splitBrainAddressWithdrawalDelayMs
+    return isDue && isStrongerAddressClaim(conflict, { node: self, epoch: ownEpoch })
   })
   return new Set(yielded.map(({ ip }) => ip).sort())
 }

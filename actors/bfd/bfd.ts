@@ -1,6 +1,6 @@
 import type { CancelFunction, NetworkInterface } from "../../common/host-network.ts"
 import { omitUndefined } from "../../common/omit-undefined.ts"
-import type { Actor, Context, ActorExit } from "../../supervision/actor.ts"
+import type { Actor, ActorContext, ActorExit } from "../../supervision/actor.ts"
 import type { ActorRef } from "../../supervision/reference.ts"
 import { syncBfdReceiverWithSessions, getBfdControlSocketSpec } from "./sync-receiver.ts"
 import { zeroBfdCounters, sumBfdCounters } from "./counters.ts"
@@ -59,7 +59,7 @@ export interface BfdActorState {
   /** The callers that wait for the shutdown to complete. Once this is set, new sessions are ignored. */
   readonly shutdown?: readonly ActorRef<{ readonly kind: "shut-down" }>[]
 }
-type Self = Context<BfdActorMessage>
+type Self = ActorContext<BfdActorMessage>
 
 /** Interval for reporting counters and for retrying sockets that failed to open. */
 const tickMs = 1000

@@ -12,7 +12,7 @@ import {
 import type { BfdSession } from "../../protocols/bfd/state.ts"
 import { omitUndefined } from "../../common/omit-undefined.ts"
 import { type Ip, parseIp } from "../../protocols/ip.ts"
-import type { Actor, Context } from "../../supervision/actor.ts"
+import type { Actor, ActorContext } from "../../supervision/actor.ts"
 import type { ActorRef } from "../../supervision/reference.ts"
 import { incrementBfdCounters, zeroBfdCounters } from "./counters.ts"
 import { BfdEchoSender, type BfdEchoSenderConfig } from "./echo-link.ts"
@@ -70,7 +70,7 @@ export interface BfdSessionActorState {
   /** True if a report of the counters is scheduled. */
   readonly isReportScheduled: boolean
 }
-type Self = Context<BfdSessionMessage>
+type Self = ActorContext<BfdSessionMessage>
 
 const counterReportMs = 1000
 const reopenMs = 1000

@@ -2,7 +2,7 @@ import type { NetworkInterface, PacketCaptureFilter, PacketSocket } from "../../
 import { omitUndefined } from "../../common/omit-undefined.ts"
 import { parseIp } from "../../protocols/ip.ts"
 import { toEnclosingPrefix, prefixContains } from "../../protocols/prefix.ts"
-import type { Actor, Context, ThreadEntryPoint } from "../../supervision/actor.ts"
+import type { Actor, ActorContext, ThreadEntryPoint } from "../../supervision/actor.ts"
 import type { ActorRef } from "../../supervision/reference.ts"
 import type { FrameCaptureCommand, CapturedFrames, CapturedFrame } from "./messages.ts"
 
@@ -15,7 +15,7 @@ interface CaptureState {
 }
 
 /** Starts the capture thread on demand and forwards requests to it. No other actor depends on it. */
-export const captureThreadSupervisorActor: Actor<
+export const packetCaptureSupervisorActor: Actor<
   { readonly thread: ThreadEntryPoint<FrameCaptureCommand> },
   CaptureState,
   FrameCaptureCommand | { readonly kind: "idle" }
@@ -108,7 +108,7 @@ function flush(capture: Capture, nowMs: number): CapturedFrames {
 function startCapture(
   address: string,
   { gossip }: FrameCaptureConfig,
-  { environment }: Context<FramesMessage>,
+  { environment }: ActorContext<FramesMessage>,
 ): Capture {
   const { clock, packets } = environment
   const sockets: PacketSocket[] = []

@@ -2,10 +2,10 @@ import { setOrDelete } from "../../common/collections.ts"
 import type { ClusterApi, ReceivedSilentNodeReport } from "../../config/cluster-api.ts"
 import type { NodeFacts } from "../../config/facts.ts"
 import { isNodeCordoned, hasNotReadyTaint } from "../../config/node-taints.ts"
-import type { Actor, Context } from "../../supervision/actor.ts"
+import type { Actor, ActorContext } from "../../supervision/actor.ts"
 import { type KubernetesWatchMessage, kubernetesWatchActor } from "../api.ts"
 import { probeNodeByTcp } from "../node-watch/tcp-probe.ts"
-import type { DeadNodesStatusRequest, DeadNodesStatus } from "./messages.ts"
+import type { DeadNodeDetectionStatusRequest, DeadNodeDetectionStatus } from "./messages.ts"
 import {
   decideWhetherNodeIsDead,
   type KubernetesNodeStatus,
@@ -27,7 +27,7 @@ export interface DeadNodeDetectorConfig {
 
 type Message =
   | KubernetesWatchMessage
-  | DeadNodesStatusRequest
+  | DeadNodeDetectionStatusRequest
   | { readonly kind: "evaluate" }
   | { readonly kind: "lease"; readonly node: string; readonly renewed: string | undefined }
   | { readonly kind: "retry-probe"; readonly node: string }
@@ -215,7 +215,7 @@ function onLeaseRead({ leases }: DeadNodesState, node: string, renewed: string |
   leases.set(node, { readMs, first, isRenewed: first !== renewed })
 }
 
-function evaluate(state: DeadNodesState, nowMs: number, context: Context<Message>): void {
+function evaluate(state: DeadNodesState, nowMs: number, context: ActorContext<Message>): void {
   const { dead, leases, probes, config } = state
   const silent = listFreshReports(state, nowMs).flatMap(([, { report }]) => [...report.silentForMs.keys()])
   const suspects = new Set([...dead.keys(), ...silent])
@@ -242,7 +242,7 @@ function logSuspicion(
   { loggedRules }: DeadNodesState,
   node: string,
   verdict: DeadNodeVerdict,
-  context: Context<Message>,
+  context: ActorContext<Message>,
 ): void {
   const rule = verdict.reasons.at(-1)?.rule
   if (rule === undefined || rule === "probe-pending" || rule === loggedRules.get(node)) return
@@ -260,7 +260,7 @@ function getRecentProbeResult({ probes, lastRecoveryMs }: DeadNodesState, node: 
   return known && known.atMs >= Math.max(lastRecoveryMs, nowMs - probeEveryMs) ? known.answers : undefined
 }
 
-function startProbe(state: DeadNodesState, node: string, context: Context<Message>): void {
+function startProbe(state: DeadNodesState, node: string, context: ActorContext<Message>): void {
   const atMs = context.environment.clock.monotonicMs()
   state.probes.set(node, { atMs, answers: "not-known-yet" })
   probeNode(state, node, context)
@@ -268,7 +268,7 @@ function startProbe(state: DeadNodesState, node: string, context: Context<Messag
   context.timers.set(`no answer ${node}`, probeTimeoutMs, { kind: "probe-result", node, answers: "no" })
 }
 
-function probeNode({ nodes }: DeadNodesState, node: string, context: Context<Message>): void {
+function probeNode({ nodes }: DeadNodesState, node: string, context: ActorContext<Message>): void {
   for (const address of nodes.get(node)?.internalIPs ?? [])
     for (const port of probePorts)
       probeNodeByTcp(context.environment.network, { address, port, timeoutMs: probeTimeoutMs }, () =>
@@ -310,7 +310,12 @@ const toCandidate = (node: NodeFacts): KubernetesNodeStatus => ({
  * Reads a node's kubelet Lease. A renewal proves that the node is alive. A missing renewal proves nothing, because the kubelet
  * renews only every ten seconds.
  */
-function readLease({ leases, config }: DeadNodesState, node: string, nowMs: number, context: Context<Message>): void {
+function readLease(
+  { leases, config }: DeadNodesState,
+  node: string,
+  nowMs: number,
+  context: ActorContext<Message>,
+): void {
   const known = leases.get(node)
   if (known !== undefined && nowMs - known.readMs < readLeaseEveryMs) return
   leases.set(node, { isRenewed: false, ...known, readMs: nowMs })
@@ -319,7 +324,7 @@ function readLease({ leases, config }: DeadNodesState, node: string, nowMs: numb
     .then((renewed) => context.send(context.self, { kind: "lease", node, renewed }))
 }
 
-function markDead(state: DeadNodesState, node: string, verdict: DeadNodeVerdict, context: Context<Message>): void {
+function markDead(state: DeadNodesState, node: string, verdict: DeadNodeVerdict, context: ActorContext<Message>): void {
   const { dead, fenced, config } = state
   dead.set(node, verdict)
   state.deaths++
@@ -349,7 +354,12 @@ function recordEvents({ dead, nodesWithEvent, config }: DeadNodesState): void {
   }
 }
 
-function markAlive(state: DeadNodesState, node: string, verdict: DeadNodeVerdict, context: Context<Message>): void {
+function markAlive(
+  state: DeadNodesState,
+  node: string,
+  verdict: DeadNodeVerdict,
+  context: ActorContext<Message>,
+): void {
   const { dead, nodesWithEvent, fenced, config } = state
   dead.delete(node)
   const hasEvent = nodesWithEvent.delete(node)
@@ -367,7 +377,7 @@ function markAlive(state: DeadNodesState, node: string, verdict: DeadNodeVerdict
   config.api.recordNodeEvent({ node, type: "Normal", reason: "NodeAlive", message, component })
 }
 
-function buildStatus(state: DeadNodesState, requested: string | undefined, nowMs: number): DeadNodesStatus {
+function buildStatus(state: DeadNodesState, requested: string | undefined, nowMs: number): DeadNodeDetectionStatus {
   const { config, nodes, dead, suspected, deaths, returns } = state
   const names = new Set([...dead.keys(), ...suspected.keys()])
   if (requested !== undefined && nodes.has(requested)) names.add(requested)

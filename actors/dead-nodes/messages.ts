@@ -1,15 +1,15 @@
 import type { ActorRef } from "../../supervision/reference.ts"
 
-/** Requests a `DeadNodesStatus`. */
-export interface DeadNodesStatusRequest {
+/** Requests a `DeadNodeDetectionStatus`. */
+export interface DeadNodeDetectionStatusRequest {
   readonly kind: "status"
   /** A node to include in the reply even if no speaker reports it as unresponsive. */
   readonly node?: string
-  readonly replyTo: ActorRef<DeadNodesStatus>
+  readonly replyTo: ActorRef<DeadNodeDetectionStatus>
 }
 
 /** The controller's assessment of whether the nodes that speakers report as unresponsive are dead. */
-export interface DeadNodesStatus {
+export interface DeadNodeDetectionStatus {
   readonly kind: "dead-nodes"
   readonly fences: boolean
   readonly nodes: readonly {

@@ -1,7 +1,7 @@
 import { isDeepStrictEqual } from "node:util"
 import type { FrrBackendApi, FrrStatus } from "../../config/frr-host.ts"
 import { omitUndefined } from "../../common/omit-undefined.ts"
-import type { Actor, Context } from "../../supervision/actor.ts"
+import type { Actor, ActorContext } from "../../supervision/actor.ts"
 import type { ActorRef } from "../../supervision/reference.ts"
 import type { FrrConfiguration } from "../../protocols/frr/configuration.ts"
 import type { BgpCommand, BgpReport, DesiredBgpPeer, AdvertisedRoutesReport } from "../session/messages.ts"
@@ -105,7 +105,7 @@ export const frrActor: Actor<FrrActorConfig, FrrState, Message> = {
   stop: (state) => state.stop(),
 }
 
-function setPeers(state: FrrState, peers: readonly DesiredBgpPeer[], context: Context<Message>): FrrState {
+function setPeers(state: FrrState, peers: readonly DesiredBgpPeer[], context: ActorContext<Message>): FrrState {
   const { configuration, skippedPeers } = buildFrrConfiguration(peers)
   for (const [name, reason] of skippedPeers)
     if (state.skippedPeers.get(name) !== reason)
@@ -118,7 +118,7 @@ function setPeers(state: FrrState, peers: readonly DesiredBgpPeer[], context: Co
   return updateSessions({ ...state, peers, lastSent, skippedPeers, isConfigured }, context)
 }
 
-function updateSessions(state: FrrState, context: Context<Message>): FrrState {
+function updateSessions(state: FrrState, context: ActorContext<Message>): FrrState {
   const { peers = [], status, skippedPeers, histories: before } = state
   const histories = updateFrrSessionHistories(before, peers, status, skippedPeers, context.environment.clock.wallMs())
   for (const { name, session } of peers) {
@@ -134,14 +134,14 @@ function updateSessions(state: FrrState, context: Context<Message>): FrrState {
   return scheduleReport({ ...state, histories }, context)
 }
 
-function scheduleReport(state: FrrState, context: Context<Message>): FrrState {
+function scheduleReport(state: FrrState, context: ActorContext<Message>): FrrState {
   const waitMs = state.lastReportMs + reportEveryMs - context.environment.clock.monotonicMs()
   if (waitMs <= 0) return publish(state, context)
   context.timers.set("report", waitMs, { kind: "report-due" })
   return state
 }
 
-function publish(state: FrrState, context: Context<Message>): FrrState {
+function publish(state: FrrState, context: ActorContext<Message>): FrrState {
   const { subscriber, peers = [], histories, status, reported } = state
   if (subscriber === undefined) return state
   const report: BgpReport = omitUndefined({

@@ -5,7 +5,10 @@ import {
   type Layer2AnnouncementReason,
 } from "../../decisions/announcement/layer2-reasons.ts"
 import { findNodeToHandAddressTo } from "../../decisions/announcement/layer2.ts"
-import { describeCommonAnnouncementReason, type AnnouncementVerdict } from "../../decisions/announcement/service.ts"
+import {
+  describeCommonAnnouncementReason,
+  type ServiceAnnouncementVerdict,
+} from "../../decisions/announcement/service.ts"
 import { type AnnouncementProtocol, listAnnouncedAddresses } from "../../decisions/announcement/transition.ts"
 import type { HistoryEntry } from "./entry.ts"
 import type { AnnouncementChangedMessage } from "./messages.ts"
@@ -50,7 +53,7 @@ export function buildAnnouncementHistoryEntry(
 
 /** Returns one line that explains why a node does or does not announce a Service with `protocol`. */
 export function describeAnnouncementReasons(
-  { decision, reasons: serviceReasons }: AnnouncementVerdict,
+  { decision, reasons: serviceReasons }: ServiceAnnouncementVerdict,
   protocol: AnnouncementProtocol,
 ): string {
   if (decision.kind !== "considered") return serviceReasons.map(describeCommonAnnouncementReason).join("; ")

@@ -2,15 +2,15 @@ import { isDeepStrictEqual } from "node:util"
 import { omitUndefined } from "../../common/omit-undefined.ts"
 import { type HistoryEntry, parseHistoryEntry, doesHistoryEntryMentionAny } from "./entry.ts"
 import {
-  createReplayStartMarker,
-  type RecordedDecisionInput,
-  isRecordedDecisionInput,
-  isRecordedDecisionInputLine,
+  createDecisionReplayStartMarker,
+  type DecisionInputHistoryRecord,
+  isDecisionInputHistoryRecord,
+  isDecisionInputHistoryLine,
 } from "./facts.ts"
-import type { HistoryMetrics, HistoryPage, HistoryQuery } from "./messages.ts"
+import type { EventHistoryMetrics, HistoryPage, HistoryQuery } from "./messages.ts"
 
 /** The memory budget for one history entry, in characters. */
-export const historyEntryBudgetChars = 400
+export const maxAverageHistoryEntryChars = 400
 
 /**
  * A bounded list of history entries and recorded decision inputs, as JSON lines. When it is full, the oldest lines are dropped.
@@ -25,7 +25,7 @@ export class HistoryBuffer {
   /** The number of lines that have been dropped from the buffer because it was full. */
   #dropped = 0
   #characters = 0
-  /** How many lines in the buffer hold input data for replaying decisions (`RecordedDecisionInput`) rather than events. */
+  /** How many lines in the buffer hold input data for replaying decisions (`DecisionInputHistoryRecord`) rather than events. */
   #facts = 0
   /** Number of entries added so far. */
   #written = 0
@@ -45,7 +45,7 @@ export class HistoryBuffer {
   }
 
   /** Adds a history entry and returns its JSON line, or undefined if it only repeats state that is already recorded. */
-  add(entry: HistoryEntry | RecordedDecisionInput): string | undefined {
+  add(entry: HistoryEntry | DecisionInputHistoryRecord): string | undefined {
     const line = JSON.stringify(entry)
     const position = this.#dropped + this.#lines.length
     const subject = getSubject(entry)
@@ -55,7 +55,10 @@ export class HistoryBuffer {
     if (subject !== undefined) {
       const known = this.#active.get(subject)
       if (isActive(entry)) {
-        if (known !== undefined && isDuplicate(JSON.parse(known.line) as HistoryEntry | RecordedDecisionInput, entry))
+        if (
+          known !== undefined &&
+          isDuplicate(JSON.parse(known.line) as HistoryEntry | DecisionInputHistoryRecord, entry)
+        )
           return undefined
         this.#active.set(subject, { line, atMs: entry.atMs, position })
       } else this.#active.delete(subject)
@@ -65,7 +68,7 @@ export class HistoryBuffer {
     this.#characters += line.length
     if (entry.type === "fact") this.#facts++
     else this.#written++
-    while (this.counts.entries > this.#maxEntries || this.#characters > this.#maxEntries * historyEntryBudgetChars)
+    while (this.counts.entries > this.#maxEntries || this.#characters > this.#maxEntries * maxAverageHistoryEntryChars)
       this.#drop(Math.ceil(this.#lines.length / 10))
     return line
   }
@@ -80,7 +83,7 @@ export class HistoryBuffer {
       instanceId === this.#instanceId || after === undefined ? sinceMs : Math.max(sinceMs, Number(atMs))
     const isWanted = (line: string, at: number): boolean =>
       at > laterThanMs &&
-      (isRecordedDecisionInputLine(line) ? facts : subjects.length === 0 || lineMentionsAny(line, subjects))
+      (isDecisionInputHistoryLine(line) ? facts : subjects.length === 0 || lineMentionsAny(line, subjects))
     const olderActive = [...this.#active.values()]
       .filter(({ position: at }) => at < this.#dropped && at >= from)
       .toSorted((a, b) => a.position - b.position)
@@ -88,7 +91,8 @@ export class HistoryBuffer {
     const first = Math.max(0, from - this.#dropped)
     const lines = this.#lines.slice(first).filter((line, i) => isWanted(line, this.#atMs[first + i] ?? 0))
     const [oldestMs] = this.#atMs
-    const between = facts && olderActive.length > 0 ? [JSON.stringify(createReplayStartMarker(oldestMs ?? 0))] : []
+    const between =
+      facts && olderActive.length > 0 ? [JSON.stringify(createDecisionReplayStartMarker(oldestMs ?? 0))] : []
     return omitUndefined({
       lines: [...olderActive, ...between, ...lines],
       next: `${this.#instanceId}.${total}.${this.#atMs.at(-1) ?? 0}`,
@@ -102,10 +106,10 @@ export class HistoryBuffer {
    */
   listActiveLines(): readonly string[] {
     const lines = [...this.#active.values()].toSorted((a, b) => a.position - b.position).map(({ line }) => line)
-    return lines.filter((line) => !isRecordedDecisionInputLine(line))
+    return lines.filter((line) => !isDecisionInputHistoryLine(line))
   }
 
-  get counts(): Omit<HistoryMetrics, "lost"> {
+  get counts(): Omit<EventHistoryMetrics, "lost"> {
     return {
       entries: this.#lines.length - this.#facts,
       characters: this.#characters,
@@ -116,7 +120,7 @@ export class HistoryBuffer {
   #drop(count: number): void {
     for (const line of this.#lines.splice(0, count)) {
       this.#characters -= line.length
-      if (isRecordedDecisionInputLine(line)) this.#facts--
+      if (isDecisionInputHistoryLine(line)) this.#facts--
     }
     this.#atMs.splice(0, count)
     this.#dropped += count
@@ -124,7 +128,7 @@ export class HistoryBuffer {
   }
 
   /**
-   * Forgets the recorded state (`RecordedDecisionInput`) of each Service that has no address and is not announced. Deleting such
+   * Forgets the recorded state (`DecisionInputHistoryRecord`) of each Service that has no address and is not announced. Deleting such
    * a Service writes no history entry, so its state would stay forever. The next decision about the Service records it again.
    */
   #dropIdleServices(): void {
@@ -143,10 +147,10 @@ export class HistoryBuffer {
 }
 
 /** Parses a line of a history file. Returns undefined for an invalid line, such as one cut off by a killed process. */
-function parseLine(line: string): HistoryEntry | RecordedDecisionInput | undefined {
+function parseLine(line: string): HistoryEntry | DecisionInputHistoryRecord | undefined {
   try {
     const value: unknown = JSON.parse(line)
-    return isRecordedDecisionInput(value) ? value : parseHistoryEntry(value)
+    return isDecisionInputHistoryRecord(value) ? value : parseHistoryEntry(value)
   } catch {
     return undefined
   }
@@ -160,7 +164,7 @@ const lineMentionsAny = (line: string, names: readonly string[]): boolean =>
  * Returns a key for the state that a history entry describes, such as `session router-1`. A later entry with the same key
  * supersedes the earlier one. Returns undefined for an entry that describes no lasting state.
  */
-function getSubject(entry: HistoryEntry | RecordedDecisionInput): string | undefined {
+function getSubject(entry: HistoryEntry | DecisionInputHistoryRecord): string | undefined {
   switch (entry.type) {
     case "fact":
       return entry.subject === "everything" ? undefined : `fact ${entry.subject}`
@@ -202,12 +206,14 @@ const endings: ReadonlySet<string> = new Set<HistoryEntry["type"]>([
   "path-down",
   "configuration-adopted",
 ])
-const isActive = (entry: HistoryEntry | RecordedDecisionInput): boolean =>
+const isActive = (entry: HistoryEntry | DecisionInputHistoryRecord): boolean =>
   entry.type === "fact" ? entry.value !== undefined : !endings.has(entry.type)
 
 /**
  * Returns true if two history entries differ only in their timestamp, as when a restarted actor reports its state again. An entry
  * that records another program overwriting a Service's status never counts as a duplicate.
  */
-const isDuplicate = (a: HistoryEntry | RecordedDecisionInput, b: HistoryEntry | RecordedDecisionInput): boolean =>
-  !("overwrittenBy" in b) && isDeepStrictEqual({ ...a, atMs: 0 }, { ...b, atMs: 0 })
+const isDuplicate = (
+  a: HistoryEntry | DecisionInputHistoryRecord,
+  b: HistoryEntry | DecisionInputHistoryRecord,
+): boolean => !("overwrittenBy" in b) && isDeepStrictEqual({ ...a, atMs: 0 }, { ...b, atMs: 0 })

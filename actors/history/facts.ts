@@ -5,20 +5,20 @@ import type { Pool } from "../../config/snapshot.ts"
 import { omitUndefined } from "../../common/omit-undefined.ts"
 import { parseIp } from "../../protocols/ip.ts"
 import type { SharedAddressElection } from "../../decisions/announcement/candidates.ts"
-import type { ClusterView } from "../../decisions/announcement/cluster-view.ts"
+import type { SpeakerClusterView } from "../../decisions/announcement/cluster-view.ts"
 import { isEndpointReadyOrServing, isEndpointReady } from "../../decisions/announcement/endpoints.ts"
-import type { ElectionPolicyInputs } from "../../decisions/announcement/policies.ts"
-import { emptySpreadPolicyAssignment } from "../../decisions/announcement/spread.ts"
+import type { Layer2ElectionPolicyInputs } from "../../decisions/announcement/policies.ts"
+import { emptyAddressSpreadPolicyAssignment } from "../../decisions/announcement/spread.ts"
 import type { Layer2ElectionInput } from "../../decisions/announcement/shortlist.ts"
-import { toTaggedJson } from "./json-value.ts"
+import { encodeMapsAndSetsForJson } from "./json-value.ts"
 import type { AllocationInputs, RecordedPoolRequestAndResponse } from "./messages.ts"
-import type { RetentionAndConflictInputs } from "../../decisions/allocation/reservations.ts"
+import type { AddressRetentionAndConflictInputs } from "../../decisions/allocation/reservations.ts"
 
 /**
  * A snapshot of one input of a decision, such as a node or a pool, which `troupe history replay` uses to repeat the decision. It
  * is valid until the next snapshot of the same subject. It contains only the fields that decisions read, and no secrets.
  */
-export interface RecordedDecisionInput {
+export interface DecisionInputHistoryRecord {
   readonly atMs: number
   readonly type: "fact"
   /**
@@ -31,18 +31,18 @@ export interface RecordedDecisionInput {
 }
 
 /** Creates a history marker. Only decisions after the marker can be replayed, because older ones have lost some inputs. */
-export const createReplayStartMarker = (atMs: number): RecordedDecisionInput => ({
+export const createDecisionReplayStartMarker = (atMs: number): DecisionInputHistoryRecord => ({
   atMs,
   type: "fact",
   subject: "everything",
   value: "above",
 })
 
-/** Returns true if a JSON line is a `RecordedDecisionInput`. String values cannot match, as their quotes are escaped. */
-export const isRecordedDecisionInputLine = (line: string): boolean => line.includes('"type":"fact"')
+/** Returns true if a JSON line is a `DecisionInputHistoryRecord`. String values cannot match, as their quotes are escaped. */
+export const isDecisionInputHistoryLine = (line: string): boolean => line.includes('"type":"fact"')
 
 /** Validates parsed JSON from a file or another daemon. */
-export const isRecordedDecisionInput = (value: unknown): value is RecordedDecisionInput =>
+export const isDecisionInputHistoryRecord = (value: unknown): value is DecisionInputHistoryRecord =>
   typeof value === "object" &&
   value !== null &&
   "type" in value &&
@@ -53,7 +53,7 @@ export const isRecordedDecisionInput = (value: unknown): value is RecordedDecisi
   Number.isFinite(value.atMs)
 
 /** A speaker's view of the cluster as recorded in the event history, without nodes and pools, which are recorded separately. */
-export type RecordedClusterWideState = Omit<ClusterView, "nodes" | "snapshot" | "hasFailoverRanks">
+export type RecordedClusterWideDecisionInputs = Omit<SpeakerClusterView, "nodes" | "snapshot" | "hasFailoverRanks">
 
 /** The recorded inputs of the decisions about one Service, from which they can be replayed. */
 export interface RecordedServiceDecisionInputs {
@@ -71,23 +71,23 @@ export interface RecordedServiceDecisionInputs {
    * decision made more than `maxExchanges` requests.
    */
   readonly exchanges?: readonly RecordedPoolRequestAndResponse[]
-  readonly hints?: RetentionAndConflictInputs
+  readonly hints?: AddressRetentionAndConflictInputs
 }
 
 /** The maximum number of pool requests that are recorded for one decision, which may try many full pools. */
 const maxExchanges = 50
 
 /** Yields history records of the inputs that decided whether to announce a Service. Omits state unchanged since `before`. */
-export function* recordAnnouncementInputs(
+export function* buildAnnouncementInputRecords(
   atMs: number,
   key: ServiceKey,
   { service, endpoints, view, shared }: Layer2ElectionInput,
-  before: ClusterView | undefined,
-): Iterable<RecordedDecisionInput> {
-  if (before === undefined) yield createInputDeletionRecord(atMs, "everything")
+  before: SpeakerClusterView | undefined,
+): Iterable<DecisionInputHistoryRecord> {
+  if (before === undefined) yield createObjectDeletionHistoryRecord(atMs, "everything")
   if (view !== before) {
     const { nodes, snapshot, hasFailoverRanks: _, election, ...others } = view
-    const speaker = omitUndefined<RecordedClusterWideState>({
+    const speaker = omitUndefined<RecordedClusterWideDecisionInputs>({
       ...others,
       election: election && withoutAddresses(election),
     })
@@ -95,7 +95,7 @@ export function* recordAnnouncementInputs(
     yield* recordChanges(atMs, "node", nodes, before?.nodes, trimNode)
     yield* recordChanges(atMs, "pool", snapshot.pools, before?.snapshot.pools, (pool) => pool)
   }
-  if (service === undefined) return yield createInputDeletionRecord(atMs, `service ${key}`)
+  if (service === undefined) return yield createObjectDeletionHistoryRecord(atMs, `service ${key}`)
   const ip = shared?.ips[0] ?? parseIp(service.ingress[0]?.ip ?? "")
   const { claims, spread } = view.election?.kind === "on" ? view.election : {}
   const known = omitUndefined<RecordedServiceDecisionInputs>({
@@ -109,13 +109,13 @@ export function* recordAnnouncementInputs(
 }
 
 /** Yields history lines with the inputs of an address allocation. Omits unchanged pools; `before` has the last recorded pools. */
-export function* recordAllocationInputs(
+export function* buildAllocationInputRecords(
   atMs: number,
   key: ServiceKey,
   { service, pools, hints, exchanges }: AllocationInputs,
   before: ReadonlyMap<string, Pool> | undefined,
-): Iterable<RecordedDecisionInput> {
-  if (before === undefined) yield createInputDeletionRecord(atMs, "everything")
+): Iterable<DecisionInputHistoryRecord> {
+  if (before === undefined) yield createObjectDeletionHistoryRecord(atMs, "everything")
   if (pools !== before) yield* recordChanges(atMs, "pool", pools, before, (pool) => pool)
   const recorded = exchanges.length > maxExchanges ? undefined : exchanges
   const state = omitUndefined<RecordedServiceDecisionInputs>({
@@ -127,16 +127,16 @@ export function* recordAllocationInputs(
 }
 
 /** Creates a history record that discards the recorded state of `subject`, such as `node alpha` or `everything`. */
-export const createInputDeletionRecord = (atMs: number, subject: string): RecordedDecisionInput => ({
+export const createObjectDeletionHistoryRecord = (atMs: number, subject: string): DecisionInputHistoryRecord => ({
   atMs,
   type: "fact",
   subject,
 })
-const createFact = (atMs: number, subject: string, value: unknown): RecordedDecisionInput => ({
+const createFact = (atMs: number, subject: string, value: unknown): DecisionInputHistoryRecord => ({
   atMs,
   type: "fact",
   subject,
-  value: toTaggedJson(value),
+  value: encodeMapsAndSetsForJson(value),
 })
 
 function* recordChanges<T>(
@@ -145,15 +145,16 @@ function* recordChanges<T>(
   now: ReadonlyMap<string, T>,
   before: ReadonlyMap<string, T> | undefined,
   trim: (value: T) => T,
-): Iterable<RecordedDecisionInput> {
+): Iterable<DecisionInputHistoryRecord> {
   for (const [name, value] of now)
     if (before?.get(name) !== value) yield createFact(atMs, `${kind} ${name}`, trim(value))
-  for (const name of before?.keys() ?? []) if (!now.has(name)) yield createInputDeletionRecord(atMs, `${kind} ${name}`)
+  for (const name of before?.keys() ?? [])
+    if (!now.has(name)) yield createObjectDeletionHistoryRecord(atMs, `${kind} ${name}`)
 }
 
 /** Omits the `sticky` claims and `spread` assignments from the cluster-wide election inputs. They are recorded per Service. */
-const withoutAddresses = (election: ElectionPolicyInputs): ElectionPolicyInputs =>
-  election.kind === "off" ? election : { ...election, claims: new Map(), spread: emptySpreadPolicyAssignment }
+const withoutAddresses = (election: Layer2ElectionPolicyInputs): Layer2ElectionPolicyInputs =>
+  election.kind === "off" ? election : { ...election, claims: new Map(), spread: emptyAddressSpreadPolicyAssignment }
 
 /**
  * Removes all labels except `node.kubernetes.io/*` before a node is written to the history. The other labels matter only to node

@@ -2,7 +2,7 @@ import type { ServiceKey } from "../../config/facts.ts"
 import type { HistoryEntryWithSource } from "./merge.ts"
 
 /** The announcements and BGP sessions at one point in time. */
-export interface HistoricalAnnouncementState {
+export interface AnnouncementsAtPointInTime {
   /** The nodes that announce each address. Addresses are in order of first appearance. */
   readonly addresses: ReadonlyMap<string, AnnouncedAddress>
   readonly sessions: readonly { readonly node: string; readonly peer: string; readonly isUp: boolean }[]
@@ -21,9 +21,9 @@ interface AnnouncedAddress {
 export function reconstructStateFromHistory(
   entries: readonly HistoryEntryWithSource[],
   atMs: number,
-): HistoricalAnnouncementState {
+): AnnouncementsAtPointInTime {
   const addresses = new Map<string, AnnouncedAddress>()
-  const sessions = new Map<string, HistoricalAnnouncementState["sessions"][number]>()
+  const sessions = new Map<string, AnnouncementsAtPointInTime["sessions"][number]>()
   const change = (ips: readonly string[], update: (address: AnnouncedAddress) => AnnouncedAddress) => {
     for (const ip of ips) addresses.set(ip, update(addresses.get(ip) ?? { services: [], bgp: [] }))
   }

@@ -1,20 +1,20 @@
 import { truncateText } from "../../common/plain-text.ts"
 import type { Pool } from "../../config/snapshot.ts"
-import type { Actor, Context } from "../../supervision/actor.ts"
+import type { Actor, ActorContext } from "../../supervision/actor.ts"
 import type { ActorRef } from "../../supervision/reference.ts"
 import { createActorRef } from "../../supervision/system.ts"
-import type { ClusterView } from "../../decisions/announcement/cluster-view.ts"
+import type { SpeakerClusterView } from "../../decisions/announcement/cluster-view.ts"
 import type { BfdSessionReport } from "../bfd/messages.ts"
 import type { BgpSessionReport } from "../session/messages.ts"
 import { buildAllocationHistoryEntry } from "./addresses.ts"
 import { buildAnnouncementHistoryEntries } from "./announcements.ts"
 import type { HistoryEntry } from "./entry.ts"
-import { HistoryBuffer, historyEntryBudgetChars } from "./entry-list.ts"
+import { HistoryBuffer, maxAverageHistoryEntryChars } from "./entry-list.ts"
 import {
-  recordAllocationInputs,
-  recordAnnouncementInputs,
-  type RecordedDecisionInput,
-  createInputDeletionRecord,
+  buildAllocationInputRecords,
+  buildAnnouncementInputRecords,
+  type DecisionInputHistoryRecord,
+  createObjectDeletionHistoryRecord,
 } from "./facts.ts"
 import type { HistoryCommand, HistoryPage, ReadHistoryRequest } from "./messages.ts"
 import { buildBfdHistoryEntries, buildBgpSessionHistoryEntries } from "./sessions.ts"
@@ -72,7 +72,7 @@ interface EntriesState {
   readonly sessions: readonly BgpSessionReport[]
   readonly paths: readonly BfdSessionReport[]
   /** The cluster state that was last written to the history. It is kept so that only changes are written. */
-  readonly view?: ClusterView
+  readonly view?: SpeakerClusterView
   /** The address pools that were last written to the history. */
   readonly pools?: ReadonlyMap<string, Pool>
   /** The length of the current history file. */
@@ -104,14 +104,14 @@ const entriesActor: Actor<HistoryConfig, EntriesState, Message> = {
         return write(state, [message.entry], context)
       case "addresses-decided": {
         const { atMs, service, inputs } = message
-        const facts = recordAllocationInputs(atMs, service, inputs, state.pools)
+        const facts = buildAllocationInputRecords(atMs, service, inputs, state.pools)
         return write({ ...state, pools: inputs.pools }, [...facts, buildAllocationHistoryEntry(message)], context)
       }
       case "service-deleted": {
         const { atMs, service, ips } = message
         const reason = "the Service was deleted or changed its load-balancer class"
         const entry = { atMs, type: "address-released", service, ips, reason } as const
-        return write(state, [createInputDeletionRecord(atMs, `service ${service}`), entry], context)
+        return write(state, [createObjectDeletionHistoryRecord(atMs, `service ${service}`), entry], context)
       }
       case "configuration-checked": {
         const { atMs, condition } = message
@@ -120,7 +120,7 @@ const entriesActor: Actor<HistoryConfig, EntriesState, Message> = {
       }
       case "announcement-changed": {
         const { atMs, service, inputs } = message
-        const facts = recordAnnouncementInputs(atMs, service, inputs, state.view)
+        const facts = buildAnnouncementInputRecords(atMs, service, inputs, state.view)
         return write({ ...state, view: inputs.view }, [...facts, ...buildAnnouncementHistoryEntries(message)], context)
       }
       case "layer2-event":
@@ -158,8 +158,8 @@ const entriesActor: Actor<HistoryConfig, EntriesState, Message> = {
 
 function write(
   state: EntriesState,
-  entries: readonly (HistoryEntry | RecordedDecisionInput | undefined)[],
-  context: Context<Message>,
+  entries: readonly (HistoryEntry | DecisionInputHistoryRecord | undefined)[],
+  context: ActorContext<Message>,
 ): EntriesState {
   const lines = entries.flatMap((entry) => (entry && state.entries.add(truncateReason(entry))) ?? [])
   if (lines.length === 0) return state
@@ -167,7 +167,7 @@ function write(
   return state.waiting.size > 0 ? replyToWaiting(next, [...state.waiting.keys()], context, "if-not-empty") : next
 }
 
-const truncateReason = (entry: HistoryEntry | RecordedDecisionInput): HistoryEntry | RecordedDecisionInput =>
+const truncateReason = (entry: HistoryEntry | DecisionInputHistoryRecord): HistoryEntry | DecisionInputHistoryRecord =>
   entry.type === "fact" || entry.reason === undefined
     ? entry
     : { ...entry, reason: truncateText(entry.reason, maxReasonLength) }
@@ -196,11 +196,11 @@ function persist(state: EntriesState, lines: readonly string[]): EntriesState {
  * threshold is at least twice their length.
  */
 const computeRotationThreshold = ({ maxEntries }: HistoryConfig, activeCharacters: number): number =>
-  Math.max(maxEntries * historyEntryBudgetChars, 2 * activeCharacters)
+  Math.max(maxEntries * maxAverageHistoryEntryChars, 2 * activeCharacters)
 
 const countCharacters = (lines: readonly string[]): number => lines.reduce((sum, { length }) => sum + length + 1, 0)
 
-function read(state: EntriesState, request: ReadHistoryRequest, context: Context<Message>): EntriesState {
+function read(state: EntriesState, request: ReadHistoryRequest, context: ActorContext<Message>): EntriesState {
   const page = state.entries.read(request.query)
   if (page.lines.length > 0 || request.waitMs === 0 || state.waiting.size >= maxWaiting) {
     context.send(request.replyTo, page)
@@ -216,7 +216,7 @@ function read(state: EntriesState, request: ReadHistoryRequest, context: Context
 function replyToWaiting(
   state: EntriesState,
   ids: readonly number[],
-  context: Context<Message>,
+  context: ActorContext<Message>,
   when: "always" | "if-not-empty" = "always",
 ): EntriesState {
   const waiting = new Map(state.waiting)

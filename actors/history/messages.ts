@@ -4,7 +4,7 @@ import type { Pool } from "../../config/snapshot.ts"
 import type { ActorRef } from "../../supervision/reference.ts"
 import type { AllocationRequest, PoolAllocationResponse } from "../../decisions/allocation/allocation-table.ts"
 import type { AllocationDecision } from "../../decisions/allocation/outcome.ts"
-import type { AnnouncementVerdict } from "../../decisions/announcement/service.ts"
+import type { ServiceAnnouncementVerdict } from "../../decisions/announcement/service.ts"
 import type { ServiceAnnouncement } from "../../decisions/announcement/transition.ts"
 import type { Layer2ElectionInput } from "../../decisions/announcement/shortlist.ts"
 import type { BfdReport } from "../bfd/messages.ts"
@@ -12,7 +12,7 @@ import type { Layer2OwnershipEvent } from "../layer2/messages.ts"
 import type { BgpReport } from "../session/messages.ts"
 import type { HistoryEntry } from "./entry.ts"
 import type { AllocationReason } from "../../decisions/allocation/reasons.ts"
-import type { RetentionAndConflictInputs } from "../../decisions/allocation/reservations.ts"
+import type { AddressRetentionAndConflictInputs } from "../../decisions/allocation/reservations.ts"
 
 /**
  * Messages to the history actor. Senders pass raw data and do not wait for a reply. The history actor formats the data, so a
@@ -37,7 +37,7 @@ export type HistoryCommand =
   | ReadHistoryRequest
   /** Records that the daemon is shutting down. The reply is sent once the history file has been written. */
   | { readonly kind: "stopping"; readonly atMs: number; readonly replyTo: ActorRef<"written"> }
-  | { readonly kind: "metrics"; readonly replyTo: ActorRef<HistoryMetrics> }
+  | { readonly kind: "metrics"; readonly replyTo: ActorRef<EventHistoryMetrics> }
 
 /** Tells the history actor about an allocation decision that changed a Service. */
 export interface AllocationDecidedMessage {
@@ -57,7 +57,7 @@ export interface AllocationDecidedMessage {
 export interface AllocationInputs {
   readonly service: ServiceFacts
   readonly pools: ReadonlyMap<string, Pool>
-  readonly hints: RetentionAndConflictInputs
+  readonly hints: AddressRetentionAndConflictInputs
   /** The requests that the allocator sent to address pools while deciding on this Service, in order, with their responses. */
   readonly exchanges: readonly RecordedPoolRequestAndResponse[]
 }
@@ -75,7 +75,7 @@ export interface AnnouncementChangedMessage {
   readonly service: ServiceKey
   readonly before: ServiceAnnouncement | undefined
   readonly after: ServiceAnnouncement | undefined
-  readonly verdict: AnnouncementVerdict
+  readonly verdict: ServiceAnnouncementVerdict
   readonly inputs: Layer2ElectionInput
 }
 
@@ -102,7 +102,7 @@ export interface HistoryQuery {
 
 /** One page of the result of a `HistoryQuery`. */
 export interface HistoryPage {
-  /** JSON lines, oldest first. Each is a `HistoryEntry` or a `RecordedDecisionInput`. */
+  /** JSON lines, oldest first. Each is a `HistoryEntry` or a `DecisionInputHistoryRecord`. */
   readonly lines: readonly string[]
   /** The cursor for the next query. */
   readonly next: string
@@ -124,7 +124,7 @@ export interface DebugHistoryResponse extends Omit<HistoryPage, "lines"> {
 }
 
 /** The current values of the metrics about the daemon's event history. */
-export interface HistoryMetrics {
+export interface EventHistoryMetrics {
   readonly entries: number
   readonly characters: number
   /** The number of history entries recorded since the daemon started. */

@@ -5,11 +5,11 @@ import type { Pool } from "../../config/snapshot.ts"
 import { omitUndefined } from "../../common/omit-undefined.ts"
 import { parseIp } from "../../protocols/ip.ts"
 import type { AllocationRequest } from "../../decisions/allocation/allocation-table.ts"
-import { reconcileAllocation } from "../../decisions/allocation/decide.ts"
+import { reconcileServiceAddressAllocation } from "../../decisions/allocation/decide.ts"
 import { getIngressIps } from "../../decisions/allocation/pending-write.ts"
 import type { AllocationVerdict } from "../../decisions/allocation/outcome.ts"
-import type { ClusterView } from "../../decisions/announcement/cluster-view.ts"
-import type { ElectionPolicyInputs } from "../../decisions/announcement/policies.ts"
+import type { SpeakerClusterView } from "../../decisions/announcement/cluster-view.ts"
+import type { Layer2ElectionPolicyInputs } from "../../decisions/announcement/policies.ts"
 import { decideServiceAnnouncement } from "../../decisions/announcement/service.ts"
 import type { Layer2ElectionInput } from "../../decisions/announcement/shortlist.ts"
 import {
@@ -20,17 +20,21 @@ import {
 import { buildAllocationHistoryEntry } from "./addresses.ts"
 import { buildAnnouncementHistoryEntry, describeAnnouncementReasons } from "./announcements.ts"
 import type { HistoryEntry } from "./entry.ts"
-import type { RecordedDecisionInput, RecordedServiceDecisionInputs, RecordedClusterWideState } from "./facts.ts"
-import { fromTaggedJson, toTaggedJson } from "./json-value.ts"
+import type {
+  DecisionInputHistoryRecord,
+  RecordedServiceDecisionInputs,
+  RecordedClusterWideDecisionInputs,
+} from "./facts.ts"
+import { decodeMapsAndSetsFromJson, encodeMapsAndSetsForJson } from "./json-value.ts"
 import type { RecordedPoolRequestAndResponse } from "./messages.ts"
 
 /** The result of repeating a process's decisions with this version, from the recorded inputs. */
-export interface DecisionReplayResult {
+export interface RecordedDecisionsReplayResult {
   /** The node whose speaker recorded the replayed history. Absent for a controller's history, or one without decisions. */
   readonly nodeName?: string
   /** The number of recorded decisions that had the same result when they were computed again. */
   readonly same: number
-  readonly differences: readonly DecisionReplayDifference[]
+  readonly differences: readonly DecisionChangedOnReplay[]
   /** The number of past allocation and announcement decisions that cannot be replayed because the history lacks their inputs. */
   readonly unknown: number
 }
@@ -39,7 +43,7 @@ export interface DecisionReplayResult {
  * An allocation or announcement decision that had a different result when replayed. `was` is the recorded result, and `now` is
  * the new one. If the replay sent an address pool a request for which no response was recorded, `now` is that request.
  */
-export interface DecisionReplayDifference {
+export interface DecisionChangedOnReplay {
   readonly was: Decision
   readonly now: HistoryEntry | Unchanged | AllocationRequest
 }
@@ -53,16 +57,18 @@ interface Unchanged {
 /** A history entry that records an allocation or announcement decision. Only such entries can be replayed. */
 type Decision = Extract<HistoryEntry, { readonly type: `address-${string}` | `announcement-${string}` }>
 
-const isDecision = (entry: HistoryEntry | RecordedDecisionInput): entry is Decision =>
+const isDecision = (entry: HistoryEntry | DecisionInputHistoryRecord): entry is Decision =>
   entry.type.startsWith("address-") || entry.type.startsWith("announcement-")
 
 /**
  * Replays the allocation and announcement decisions in one daemon's history. The history must be sorted oldest first.
  * @throws {TypeError} if a recorded input is malformed.
  */
-export function replayDecisions(recorded: readonly (HistoryEntry | RecordedDecisionInput)[]): DecisionReplayResult {
+export function replayDecisions(
+  recorded: readonly (HistoryEntry | DecisionInputHistoryRecord)[],
+): RecordedDecisionsReplayResult {
   const facts = new FactStore()
-  const differences: DecisionReplayDifference[] = []
+  const differences: DecisionChangedOnReplay[] = []
   let [same, unknown] = [0, 0]
   for (const entry of recorded) {
     if (entry.type === "fact") facts.add(entry)
@@ -77,7 +83,7 @@ export function replayDecisions(recorded: readonly (HistoryEntry | RecordedDecis
 }
 
 /** Returns true if a replay gave the recorded result. Ignores the reason, whose wording may differ between versions. */
-const isSame = (was: Decision, now: DecisionReplayDifference["now"]): boolean =>
+const isSame = (was: Decision, now: DecisionChangedOnReplay["now"]): boolean =>
   "type" in now &&
   isDeepStrictEqual({ ...was, reason: "", overwrittenBy: "" }, { ...now, reason: "", overwrittenBy: "" })
 
@@ -105,7 +111,7 @@ function replayAnnouncement(
 function replayAllocation(
   entry: Extract<Decision, { readonly type: `address-${string}` }>,
   facts: FactStore,
-): DecisionReplayDifference["now"] | undefined {
+): DecisionChangedOnReplay["now"] | undefined {
   const { atMs, service: key } = entry
   const inputs = facts.getService(key)
   if (inputs === undefined) return undefined
@@ -113,7 +119,7 @@ function replayAllocation(
   if (inputs === "gone") return entry
   const { service, hints = {}, exchanges } = inputs
   if (exchanges === undefined) return undefined
-  const verdict = runWithRecordedResponses(reconcileAllocation(service, facts.pools, hints), exchanges)
+  const verdict = runWithRecordedResponses(reconcileServiceAddressAllocation(service, facts.pools, hints), exchanges)
   if ("kind" in verdict) return verdict
   return (
     buildAllocationHistoryEntry({ atMs, service: key, before: getIngressIps(service), ...verdict }) ?? {
@@ -127,12 +133,16 @@ function replayAllocation(
  * request that differs from the recording.
  */
 function runWithRecordedResponses(
-  steps: ReturnType<typeof reconcileAllocation>,
+  steps: ReturnType<typeof reconcileServiceAddressAllocation>,
   exchanges: readonly RecordedPoolRequestAndResponse[],
 ): AllocationVerdict | AllocationRequest {
   let step = steps.next()
   for (const { request, response } of exchanges) {
-    if (step.done === true || !isDeepStrictEqual(toTaggedJson(step.value), toTaggedJson(request))) break
+    if (
+      step.done === true ||
+      !isDeepStrictEqual(encodeMapsAndSetsForJson(step.value), encodeMapsAndSetsForJson(request))
+    )
+      break
     step = steps.next(response)
   }
   return step.value
@@ -142,14 +152,14 @@ function runWithRecordedResponses(
 class FactStore {
   readonly #facts = new Map<string, unknown>()
   #isComplete = false
-  #view: ClusterView | undefined
+  #view: SpeakerClusterView | undefined
   nodeName: string | undefined
 
-  add({ subject, value }: RecordedDecisionInput): void {
+  add({ subject, value }: DecisionInputHistoryRecord): void {
     if (subject === "everything") {
       this.#isComplete = true
       if (value === undefined) this.#facts.clear()
-    } else this.#facts.set(subject, value === undefined ? "gone" : fromTaggedJson(value))
+    } else this.#facts.set(subject, value === undefined ? "gone" : decodeMapsAndSetsFromJson(value))
     if (subject === "speaker") this.nodeName = this.#speaker?.nodeName
     if (!subject.startsWith("service ")) this.#view = undefined
   }
@@ -181,7 +191,7 @@ class FactStore {
     const ip = shared?.ips[0] ?? parseIp(service.ingress[0]?.ip ?? "")
     const { election } = view
     if (election?.kind !== "on" || ip === undefined) return { service, endpoints, shared, view }
-    const own: ElectionPolicyInputs = {
+    const own: Layer2ElectionPolicyInputs = {
       ...election,
       claims: new Map(claims && [[hashIpAddress(ip), claims]]),
       spread: { ...election.spread, orders: new Map(order && [[ip, order]]) },
@@ -189,8 +199,8 @@ class FactStore {
     return { service, endpoints, shared, view: { ...view, election: own } }
   }
 
-  get #speaker(): RecordedClusterWideState | undefined {
-    return this.#facts.get("speaker") as RecordedClusterWideState | undefined
+  get #speaker(): RecordedClusterWideDecisionInputs | undefined {
+    return this.#facts.get("speaker") as RecordedClusterWideDecisionInputs | undefined
   }
 
   *#listFacts<T>(kind: "node" | "pool"): Iterable<[string, T]> {

@@ -1,4 +1,4 @@
-import type { ElectionOverrides } from "../../cluster/liveness/state.ts"
+import type { Layer2ElectionOverrides } from "../../cluster/liveness/state.ts"
 import type { Ip } from "../../protocols/ip.ts"
 import type { Layer2AddressRole } from "./messages.ts"
 
@@ -28,10 +28,10 @@ export function locateAnnouncingInterface(
  * Returns where this node really announces an address. `elected` is the election result. Failure detection can override that
  * result, for example when this node takes the address over from a failed node.
  */
-export function applyElectionOverrides(
+export function applyLayer2ElectionOverrides(
   elected: AnnouncingInterfaceLocation,
   ip: Ip,
-  { taken, yielded, handingOver }: ElectionOverrides,
+  { taken, yielded, handingOver }: Layer2ElectionOverrides,
 ): AnnouncingInterfaceLocation {
   if (yielded.has(ip)) return undefined
   return taken.has(ip) || handingOver?.has(ip) === true ? "here" : elected
@@ -40,7 +40,10 @@ export function applyElectionOverrides(
 const none: ReadonlySet<Ip> = new Set()
 
 /** Returns the addresses that differ between two sets of election exceptions (taken over, given up or being handed over). */
-export const diffElectionOverrides = (before: ElectionOverrides, after: ElectionOverrides): readonly Ip[] =>
+export const diffLayer2ElectionOverrides = (
+  before: Layer2ElectionOverrides,
+  after: Layer2ElectionOverrides,
+): readonly Ip[] =>
   (["taken", "unannounced", "yielded", "handingOver"] as const).flatMap((kind) => [
     ...(before[kind] ?? none).symmetricDifference(after[kind] ?? none),
   ])

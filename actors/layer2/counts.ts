@@ -7,7 +7,7 @@ import {
   type ArpNdpRequestersByAddress,
   maxArpNdpRequestersPerAddress,
 } from "./requesters.ts"
-import type { Layer2Report } from "./messages.ts"
+import type { Layer2StatusReport } from "./messages.ts"
 
 /** The numbers of ARP and NDP frames by address, and of dropped frames by reason. */
 export interface ArpNdpFrameCounts {
@@ -149,7 +149,7 @@ export class NodeWideArpNdpFrameCounter {
    * Returns the ARP and NDP counters of each address. With the scope `changes`, unchanged counters are omitted to keep the
    * report small. If there are only a few addresses, all counters are always returned.
    */
-  report(scope: "all" | "changes"): Pick<Layer2Report, ArpNdpCounterName | "dropped" | "isPartial"> {
+  report(scope: "all" | "changes"): Pick<Layer2StatusReport, ArpNdpCounterName | "dropped" | "isPartial"> {
     const totals = this.#counts
     const changed = scope === "changes" ? takeAllFromSet(this.#changed) : []
     const isPartial = scope === "changes" && counters.some((counter) => totals[counter].size > maxFullReport)
@@ -168,10 +168,10 @@ export class NodeWideArpNdpFrameCounter {
 const maxFullReport = 16
 
 /** Fills in the unchanged ARP and NDP counters, which a partial report omits, from the previous report. Mutates `previous`. */
-export function mergeLayer2Reports(
-  previous: Layer2Report | undefined,
-  { isPartial, ...report }: Layer2Report,
-): Layer2Report {
+export function mergeLayer2StatusReports(
+  previous: Layer2StatusReport | undefined,
+  { isPartial, ...report }: Layer2StatusReport,
+): Layer2StatusReport {
   if (isPartial !== true || previous === undefined) return report
   for (const counter of counters) {
     const totals: Record<string, number> = previous[counter]

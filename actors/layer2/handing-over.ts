@@ -1,4 +1,4 @@
-import type { Context } from "../../supervision/actor.ts"
+import type { ActorContext } from "../../supervision/actor.ts"
 import type { ActorRef } from "../../supervision/reference.ts"
 import type { AddressHandOverReply } from "./messages.ts"
 
@@ -14,7 +14,7 @@ export interface PendingAddressHandOver {
 const maxWaiters = 16
 
 /** Registers the actor `waiter` to be notified when all `interfaces` have handed their addresses over to other nodes. */
-export const addAddressHandOverWaiter = (
+export const addActorAwaitingAddressHandOver = (
   handOver: PendingAddressHandOver | undefined,
   waiter: ActorRef<AddressHandOverReply>,
   interfaces: Iterable<string>,
@@ -27,7 +27,7 @@ export const addAddressHandOverWaiter = (
  * Records that an interface has handed its addresses over to other nodes. A removed or restarted interface counts as
  * finished.
  */
-export const markInterfaceHandOverDone = (
+export const markAddressHandOverDoneOnInterface = (
   handOver: PendingAddressHandOver | undefined,
   interfaceName: string,
 ): PendingAddressHandOver | undefined =>
@@ -39,7 +39,7 @@ export const markInterfaceHandOverDone = (
  */
 export function notifyWaitersIfHandedOver(
   handOver: PendingAddressHandOver | undefined,
-  context: Context<never>,
+  context: ActorContext<never>,
 ): PendingAddressHandOver | undefined {
   if (handOver === undefined || handOver.waitingFor.size > 0) return handOver
   for (const waiter of handOver.waiters) context.send(waiter, { kind: "handed-over" })

@@ -1,17 +1,17 @@
 import type { NetworkInterface } from "../../common/host-network.ts"
-import type { ElectionOverrides, AddressElectionRank } from "../../cluster/liveness/state.ts"
+import type { Layer2ElectionOverrides, AddressElectionRank } from "../../cluster/liveness/state.ts"
 import { setOrDelete } from "../../common/collections.ts"
 import { omitUndefined } from "../../common/omit-undefined.ts"
 import { formatMac, areBytesEqual } from "../../protocols/ethernet/mac.ts"
 import { getIpFamily, type Ip } from "../../protocols/ip.ts"
-import type { Actor, Context } from "../../supervision/actor.ts"
+import type { Actor, ActorContext } from "../../supervision/actor.ts"
 import type { ActorRef } from "../../supervision/reference.ts"
 import {
   type AnnouncingInterfaceLocation,
   locateAnnouncingInterface,
-  diffElectionOverrides,
+  diffLayer2ElectionOverrides,
   includesInterface,
-  applyElectionOverrides,
+  applyLayer2ElectionOverrides,
 } from "./answers.ts"
 import {
   queueGratuitousAnnouncements,
@@ -22,29 +22,29 @@ import {
   takeDueAnnouncements,
 } from "./bursts.ts"
 import { type ArpNdpFrameCounts, ArpNdpFrameCounter } from "./counts.ts"
-import type { Layer2AddressRole, Layer2LivenessConfig } from "./messages.ts"
-import { ArpNdpReceiveTracker } from "./link-activity.ts"
-import type { Layer2KeysAndRateLimits } from "./node-resources.ts"
+import type { Layer2AddressRole, HeartbeatAndAddressConflictConfig } from "./messages.ts"
+import { InboundArpNdpActivityTracker } from "./link-activity.ts"
+import type { HeartbeatKeysAndArpNdpRateLimits } from "./node-resources.ts"
 import { type ArpOrNdp, ArpNdpResponder } from "./responder.ts"
-import { toAddressElectionRank } from "./ranked-address.ts"
+import { getOwnElectionRankForAddress } from "./ranked-address.ts"
 import {
-  livenessActor,
-  type LivenessActorMessage,
-  type LivenessActorReport,
-  type LivenessActorOutput,
+  nodeFailureDetectorActor,
+  type NodeFailureDetectorMessage,
+  type FailureDetectorToLayer2RootMessage,
+  type FailureDetectorToInterfaceMessage,
 } from "./watch.ts"
-import { noElectionOverrides } from "./overrides.ts"
+import { noLayer2ElectionOverrides } from "./overrides.ts"
 
-export interface InterfaceActorConfig {
+export interface Layer2InterfaceActorConfig {
   readonly settings: InterfaceArpNdpSettings
-  readonly resources: Layer2KeysAndRateLimits
-  readonly parent: ActorRef<InterfaceActorReport | LivenessActorReport>
+  readonly resources: HeartbeatKeysAndArpNdpRateLimits
+  readonly parent: ActorRef<Layer2InterfaceActorReport | FailureDetectorToLayer2RootMessage>
   /** The election results by address, shared by all interfaces. The parent actor signals changes with a `desired` message. */
   readonly table: ReadonlyMap<Ip, Layer2AddressRole>
   readonly isOwnMac: (mac: string) => boolean
 }
 
-export type InterfaceActorReport =
+export type Layer2InterfaceActorReport =
   | { readonly kind: "counted"; readonly counts: ArpNdpFrameCounts }
   | { readonly kind: "interface-handed-over"; readonly name: string }
   | { readonly kind: "watch-changed"; readonly name: string; readonly isWatching: boolean }
@@ -68,16 +68,16 @@ interface InterfaceDesiredState {
    * The settings for detecting failed nodes on this interface. Undefined turns the detection off. `frozen` also turns it off,
    * but the interface keeps answering ARP and NDP for its current addresses.
    */
-  readonly watch: Layer2LivenessConfig | "frozen" | undefined
+  readonly watch: HeartbeatAndAddressConflictConfig | "frozen" | undefined
   /**
    * The Service addresses that this node had taken over from failed nodes on this interface, before the interface's actor
    * restarted. The field is used only when the detection of failed nodes starts on the interface.
    */
   readonly taken: ReadonlySet<Ip> | undefined
 }
-export type InterfaceActorMessage =
+export type Layer2InterfaceActorMessage =
   | InterfaceDesiredState
-  | LivenessActorOutput
+  | FailureDetectorToInterfaceMessage
   | { readonly kind: "watch-started" }
   | { readonly kind: "watch-late" }
   | { readonly kind: "burst" }
@@ -86,10 +86,10 @@ export type InterfaceActorMessage =
   | { readonly kind: "await-hand-over"; readonly name: string }
   | { readonly kind: "failed"; readonly error: Error }
 
-export interface InterfaceActorState {
-  readonly config: InterfaceActorConfig
+export interface Layer2InterfaceActorState {
+  readonly config: Layer2InterfaceActorConfig
   readonly frameCounter: ArpNdpFrameCounter
-  readonly activity: ArpNdpReceiveTracker
+  readonly activity: InboundArpNdpActivityTracker
   readonly desired: InterfaceDesiredState | undefined
   /**
    * The election result for each address: whether this node should announce it on this interface or on another one. Takeovers
@@ -104,9 +104,9 @@ export interface InterfaceActorState {
   /** The addresses that the interface's failure detection actor tracks. */
   readonly watched: Set<Ip>
   readonly isWatchStarted: boolean
-  readonly watch: ActorRef<LivenessActorMessage> | undefined
+  readonly watch: ActorRef<NodeFailureDetectorMessage> | undefined
   readonly generation: number
-  readonly overrides: ElectionOverrides
+  readonly overrides: Layer2ElectionOverrides
   readonly responders: Readonly<Partial<Record<ArpOrNdp, ArpNdpResponder>>>
   /** The addresses that this interface announces. An address is listed only while its ARP or NDP socket is open. */
   readonly announced: Set<Ip>
@@ -114,7 +114,7 @@ export interface InterfaceActorState {
   /** This interface's name, set while the parent actor waits for the interface to hand its addresses over to other nodes. */
   readonly handingOver?: string
 }
-type Self = Context<InterfaceActorMessage>
+type Self = ActorContext<Layer2InterfaceActorMessage>
 
 /** The delay before the interface's updated ARP and NDP frame counters are sent to the parent actor. */
 const flushMs = 2000
@@ -124,7 +124,11 @@ const limitRetryMs = 100
 const watchLateMs = 50
 
 /** Answers ARP and NDP on one interface, and announces new addresses. */
-export const layer2InterfaceActor: Actor<InterfaceActorConfig, InterfaceActorState, InterfaceActorMessage> = {
+export const layer2InterfaceActor: Actor<
+  Layer2InterfaceActorConfig,
+  Layer2InterfaceActorState,
+  Layer2InterfaceActorMessage
+> = {
   kind: "interface",
   supervision: {
     strategy: "one_for_one",
@@ -137,7 +141,7 @@ export const layer2InterfaceActor: Actor<InterfaceActorConfig, InterfaceActorSta
     frameCounter: new ArpNdpFrameCounter((isUrgent) =>
       context.timers.set("flush", isUrgent ? urgentFlushMs : flushMs, { kind: "flush" }),
     ),
-    activity: new ArpNdpReceiveTracker(),
+    activity: new InboundArpNdpActivityTracker(),
     desired: undefined,
     answers: new Map(),
     waiting: undefined,
@@ -145,7 +149,7 @@ export const layer2InterfaceActor: Actor<InterfaceActorConfig, InterfaceActorSta
     isWatchStarted: false,
     watch: undefined,
     generation: 0,
-    overrides: noElectionOverrides,
+    overrides: noLayer2ElectionOverrides,
     responders: {},
     announced: new Set(),
     bursts: new Map(),
@@ -186,7 +190,11 @@ export const layer2InterfaceActor: Actor<InterfaceActorConfig, InterfaceActorSta
  * Applies the interface's new desired state. New election results go to the failure detection actor before they take effect, so
  * that this node never announces an address that another node still holds.
  */
-function applyDesired(before: InterfaceActorState, message: InterfaceDesiredState, context: Self): InterfaceActorState {
+function applyDesired(
+  before: Layer2InterfaceActorState,
+  message: InterfaceDesiredState,
+  context: Self,
+): Layer2InterfaceActorState {
   const { config, watched, answers } = before
   const { link, taken } = message
   const livenessConfig = message.watch === "frozen" ? undefined : message.watch
@@ -200,7 +208,10 @@ function applyDesired(before: InterfaceActorState, message: InterfaceDesiredStat
     const answer = locateAnnouncingInterface(link.name, address)
     if (answer === answers.get(ip)) waiting.delete(ip)
     else waiting.set(ip, answer)
-    if (livenessConfig !== undefined && toAddressElectionRank(message, livenessConfig, ip, address) !== undefined)
+    if (
+      livenessConfig !== undefined &&
+      getOwnElectionRankForAddress(message, livenessConfig, ip, address) !== undefined
+    )
       watched.add(ip)
     else watched.delete(ip)
   }
@@ -218,7 +229,7 @@ function applyDesired(before: InterfaceActorState, message: InterfaceDesiredStat
   }
   if (!isWatching) {
     if (state.watch !== undefined) context.stop(state.watch)
-    const overrides = message.watch === "frozen" ? state.overrides : noElectionOverrides
+    const overrides = message.watch === "frozen" ? state.overrides : noLayer2ElectionOverrides
     return commit({ ...state, watch: undefined, isWatchStarted: false }, overrides, context)
   }
   const next = { ...state, watch: state.watch ?? spawnWatch(state, context), generation: state.generation + 1 }
@@ -235,32 +246,36 @@ const toSelectionKey = ({ arp, ndp, watch }: InterfaceDesiredState): string =>
   [arp, ndp, typeof watch === "object" ? watch.gossip !== undefined : watch].join()
 
 /** Applies the pending election results (`state.waiting`), so that the interface starts or stops answering for addresses. */
-function commit(state: InterfaceActorState, overrides: ElectionOverrides, context: Self): InterfaceActorState {
+function commit(
+  state: Layer2InterfaceActorState,
+  overrides: Layer2ElectionOverrides,
+  context: Self,
+): Layer2InterfaceActorState {
   context.timers.cancel("watch-late")
   for (const [ip, answer] of state.waiting ?? []) setOrDelete(state.answers, ip, answer)
   return reconcile({ ...state, waiting: undefined }, overrides, state.waiting?.keys() ?? [], context)
 }
 
 function spawnWatch(
-  { config: { parent, isOwnMac, resources }, activity }: InterfaceActorState,
+  { config: { parent, isOwnMac, resources }, activity }: Layer2InterfaceActorState,
   context: Self,
-): ActorRef<LivenessActorMessage> {
+): ActorRef<NodeFailureDetectorMessage> {
   return context.spawn({
     id: "watch",
-    actor: livenessActor,
+    actor: nodeFailureDetectorActor,
     config: { parent: context.self, reporter: parent, activity, resources, isOwnMac },
     started: () => ({ kind: "watch-started" }),
   })
 }
 
 /** Sends the election results for the `changed` addresses (by default, all) to the actor that detects failed nodes. */
-function updateWatch(state: InterfaceActorState, changed: readonly Ip[] | undefined, context: Self): void {
+function updateWatch(state: Layer2InterfaceActorState, changed: readonly Ip[] | undefined, context: Self): void {
   const { desired, watch, watched, generation, config } = state
   if (watch === undefined || typeof desired?.watch !== "object") return
   const { link, arp, ndp, watch: livenessConfig } = desired
   const { self, members, liveness, conflictPolicy } = livenessConfig
   const addresses = [...(changed ?? watched)].flatMap(
-    (ip) => toAddressElectionRank(desired, livenessConfig, ip, config.table.get(ip)) ?? [],
+    (ip) => getOwnElectionRankForAddress(desired, livenessConfig, ip, config.table.get(ip)) ?? [],
   )
   const mac = formatMac(link.mac)
   context.send(
@@ -283,9 +298,9 @@ function updateWatch(state: InterfaceActorState, changed: readonly Ip[] | undefi
  * an address without being elected or replacing a failed node, the address is marked as being handed over to another node.
  */
 function getInheritedOverrides(
-  { overrides, announced }: InterfaceActorState,
+  { overrides, announced }: Layer2InterfaceActorState,
   addresses: readonly AddressElectionRank[],
-): ElectionOverrides {
+): Layer2ElectionOverrides {
   const others = addresses.filter(({ ip, role }) => role !== "own" && announced.has(ip) && !overrides.taken.has(ip))
   if (others.length === 0) return overrides
   return {
@@ -295,20 +310,20 @@ function getInheritedOverrides(
 }
 
 function onOverrides(
-  state: InterfaceActorState,
-  { generation, overrides }: Extract<LivenessActorOutput, { kind: "overrides" }>,
+  state: Layer2InterfaceActorState,
+  { generation, overrides }: Extract<FailureDetectorToInterfaceMessage, { kind: "overrides" }>,
   context: Self,
-): InterfaceActorState {
+): Layer2InterfaceActorState {
   if (state.watch === undefined) return state
   return generation === state.generation ? commit(state, overrides, context) : reconcile(state, overrides, [], context)
 }
 
 function reannounce(
-  state: InterfaceActorState,
+  state: Layer2InterfaceActorState,
   ips: readonly Ip[],
   mode: "burst" | "once",
   context: Self,
-): InterfaceActorState {
+): Layer2InterfaceActorState {
   const announced = ips.filter((ip) => state.announced.has(ip))
   const nowMs = context.environment.clock.monotonicMs()
   const bursts =
@@ -318,7 +333,7 @@ function reannounce(
   return announce({ ...state, bursts }, context)
 }
 
-const tryAnnounce = ({ responders }: InterfaceActorState, ip: Ip): boolean =>
+const tryAnnounce = ({ responders }: Layer2InterfaceActorState, ip: Ip): boolean =>
   responders[getProtocol(ip)]?.announce(ip) !== false
 
 /**
@@ -326,22 +341,24 @@ const tryAnnounce = ({ responders }: InterfaceActorState, ip: Ip): boolean =>
  * this node deviates from the layer 2 election, such as those that it has taken over from a failed node.
  */
 function reconcile(
-  state: InterfaceActorState,
-  overrides: ElectionOverrides,
+  state: Layer2InterfaceActorState,
+  overrides: Layer2ElectionOverrides,
   changed: Iterable<Ip>,
   context: Self,
-): InterfaceActorState {
+): Layer2InterfaceActorState {
   const { desired, answers, announced } = state
   if (desired === undefined) return state
   const arp = ensureResponder("arp", state, desired, context)
   const ndp = ensureResponder("ndp", state, desired, context)
-  const responders: InterfaceActorState["responders"] = omitUndefined({ arp, ndp })
-  const effective = { get: (ip: Ip) => applyElectionOverrides(answers.get(ip), ip, overrides) }
+  const responders: Layer2InterfaceActorState["responders"] = omitUndefined({ arp, ndp })
+  const effective = { get: (ip: Ip) => applyLayer2ElectionOverrides(answers.get(ip), ip, overrides) }
   for (const responder of Object.values(responders)) responder.answers = effective
   const hasSameSockets = arp === state.responders.arp && ndp === state.responders.ndp
-  const all = hasSameSockets ? [] : [...answers.keys(), ...diffElectionOverrides(noElectionOverrides, overrides)]
+  const all = hasSameSockets
+    ? []
+    : [...answers.keys(), ...diffLayer2ElectionOverrides(noLayer2ElectionOverrides, overrides)]
   const [ended, started] = [new Set<Ip>(), new Set<Ip>()]
-  for (const ip of new Set([...changed, ...diffElectionOverrides(state.overrides, overrides), ...all])) {
+  for (const ip of new Set([...changed, ...diffLayer2ElectionOverrides(state.overrides, overrides), ...all])) {
     const protocol = getProtocol(ip)
     const isAnswered = responders[protocol] !== undefined && effective.get(ip) === "here"
     if (protocol === "ndp") ndp?.setListening(ip, isAnswered)
@@ -360,7 +377,7 @@ function reconcile(
   return reportHandOverEnd(announce({ ...next, bursts }, context), context)
 }
 
-function reportHandOverEnd(state: InterfaceActorState, context: Self): InterfaceActorState {
+function reportHandOverEnd(state: Layer2InterfaceActorState, context: Self): Layer2InterfaceActorState {
   const { handingOver: name, waiting, overrides, ...rest } = state
   if (name === undefined || waiting !== undefined || overrides.handingOver !== undefined) return state
   context.send(state.config.parent, { kind: "interface-handed-over", name })
@@ -375,7 +392,7 @@ const getProtocol = (ip: Ip): ArpOrNdp => (getIpFamily(ip) === "ipv4" ? "arp" : 
  */
 function ensureResponder(
   protocol: ArpOrNdp,
-  state: InterfaceActorState,
+  state: Layer2InterfaceActorState,
   desired: InterfaceDesiredState,
   context: Self,
 ): ArpNdpResponder | undefined {
@@ -402,7 +419,7 @@ function ensureResponder(
   return responder.open ? responder : undefined
 }
 
-function announce(state: InterfaceActorState, context: Self): InterfaceActorState {
+function announce(state: Layer2InterfaceActorState, context: Self): Layer2InterfaceActorState {
   const nowMs = context.environment.clock.monotonicMs()
   const { bursts, isLimited } = takeDueAnnouncements(state.bursts, nowMs, state.config.settings.repeatMs, (ip) =>
     tryAnnounce(state, ip),
@@ -413,7 +430,7 @@ function announce(state: InterfaceActorState, context: Self): InterfaceActorStat
   return { ...state, bursts }
 }
 
-function flush({ frameCounter, config }: InterfaceActorState, context: Self): void {
+function flush({ frameCounter, config }: Layer2InterfaceActorState, context: Self): void {
   const counts = frameCounter.take()
   if (counts !== undefined) context.send(config.parent, { kind: "counted", counts })
 }

@@ -1,34 +1,38 @@
 import { isDeepStrictEqual } from "node:util"
 import type { CancelFunction } from "../../common/host-network.ts"
 import { memoize } from "../../common/collections.ts"
-import { emptyFailureDetectionCounts } from "../../cluster/liveness/state.ts"
+import { emptyLayer2FailureDetectionCounts } from "../../cluster/liveness/state.ts"
 import type { GossipKeys } from "../../cluster/messages.ts"
 import { deriveHeartbeatKeys } from "../../protocols/heartbeat/frame.ts"
 import { areBytesEqual } from "../../protocols/ethernet/mac.ts"
 import type { Ip } from "../../protocols/ip.ts"
-import type { Actor, Context } from "../../supervision/actor.ts"
+import type { Actor, ActorContext } from "../../supervision/actor.ts"
 import { DesiredStateReplica } from "../../supervision/desired-state.ts"
 import type { ActorRef } from "../../supervision/reference.ts"
 import { listArpNdpRequesters } from "./requesters.ts"
 import { emptyArpNdpFrameCounts, NodeWideArpNdpFrameCounter } from "./counts.ts"
-import { notifyWaitersIfHandedOver, addAddressHandOverWaiter, markInterfaceHandOverDone } from "./handing-over.ts"
+import {
+  notifyWaitersIfHandedOver,
+  addActorAwaitingAddressHandOver,
+  markAddressHandOverDoneOnInterface,
+} from "./handing-over.ts"
 import {
   layer2InterfaceActor,
-  type InterfaceActorMessage,
-  type InterfaceActorReport,
+  type Layer2InterfaceActorMessage,
+  type Layer2InterfaceActorReport,
   type InterfaceArpNdpSettings,
 } from "./interface.ts"
-import type { Layer2Command, Layer2Report, Layer2AddressTableUpdate } from "./messages.ts"
+import type { Layer2Command, Layer2StatusReport, Layer2AddressTableUpdate } from "./messages.ts"
 import {
   summarizeLayer2Interfaces,
   listLayer2InterfaceMacs,
   formatLinkMac,
   getMastersByInterfaceName,
   mergeHeartbeatResultsOfInterfaces,
-  buildLayer2Report,
+  buildLayer2StatusReport,
   updateMonitoredNodesByInterface,
 } from "./report.ts"
-import { Layer2KeysAndRateLimits } from "./node-resources.ts"
+import { HeartbeatKeysAndArpNdpRateLimits } from "./node-resources.ts"
 import {
   compileInterfaceNamePattern,
   type InterfaceNamePatternField,
@@ -37,8 +41,8 @@ import {
 } from "./selection.ts"
 import { listArpNdpCountersByAddress } from "./request-counts.ts"
 import type { ArpNdpInterface, Layer2State } from "./state.ts"
-import type { LivenessActorReport } from "./watch.ts"
-import { sumFailureDetectionCounts } from "./overrides.ts"
+import type { FailureDetectorToLayer2RootMessage } from "./watch.ts"
+import { sumLayer2FailureDetectionCounts } from "./overrides.ts"
 
 /** Configuration of the layer 2 thread. It must survive structured cloning. */
 export interface Layer2Config {
@@ -60,15 +64,15 @@ export interface Layer2Config {
 /** All messages to the root actor of the layer 2 thread: commands, reports from child actors, timers and link events. */
 export type Layer2ActorMessage =
   | Layer2Command
-  | InterfaceActorReport
-  | LivenessActorReport
+  | Layer2InterfaceActorReport
+  | FailureDetectorToLayer2RootMessage
   | GossipKeys
   | { readonly kind: "links-changed" }
   | { readonly kind: "scan" }
   | { readonly kind: "ready"; readonly name: string }
   | { readonly kind: "report" }
 
-type Self = Context<Layer2ActorMessage>
+type Self = ActorContext<Layer2ActorMessage>
 
 /**
  * The interval between scans of the interfaces, as in MetalLB. Scans catch missed link events and retry failed sockets.
@@ -96,7 +100,7 @@ export const layer2Actor: Actor<Layer2Config, Layer2State, Layer2ActorMessage> =
     const table: Layer2State["table"] = new DesiredStateReplica()
     return {
       useOf: memoize((link) => decideInterfaceArpNdpSupport(link, exclude).decision),
-      resources: new Layer2KeysAndRateLimits(context.environment.clock, config.maxPacketsPerSecond),
+      resources: new HeartbeatKeysAndArpNdpRateLimits(context.environment.clock, config.maxPacketsPerSecond),
       settingsOf: compileInterfaceSettings(config),
       stopWatching: watchLinks(context),
       table,
@@ -112,7 +116,7 @@ export const layer2Actor: Actor<Layer2Config, Layer2State, Layer2ActorMessage> =
       macs: [],
       scannedMs: Number.NEGATIVE_INFINITY,
       totals: new NodeWideArpNdpFrameCounter(table.entries),
-      livenessTotals: emptyFailureDetectionCounts,
+      livenessTotals: emptyLayer2FailureDetectionCounts,
       watchReports: new Map(),
       reportedMs: Number.NEGATIVE_INFINITY,
       subscribers: [],
@@ -146,7 +150,7 @@ export const layer2Actor: Actor<Layer2Config, Layer2State, Layer2ActorMessage> =
       case "await-hand-over": {
         const { answering } = state
         for (const [name, { child }] of answering) context.send(child, { kind: "await-hand-over", name })
-        const handingOver = addAddressHandOverWaiter(state.handingOver, message.replyTo, answering.keys())
+        const handingOver = addActorAwaitingAddressHandOver(state.handingOver, message.replyTo, answering.keys())
         return { ...state, handingOver: notifyWaitersIfHandedOver(handingOver, context) }
       }
       case "get-request-counts": {
@@ -173,7 +177,11 @@ export const layer2Actor: Actor<Layer2Config, Layer2State, Layer2ActorMessage> =
         else watchReports.set(message.name, message)
         state.totals.add({ ...emptyArpNdpFrameCounts, dropped: message.dropped })
         return scheduleReport(
-          { ...state, watchReports, livenessTotals: sumFailureDetectionCounts(state.livenessTotals, message.counts) },
+          {
+            ...state,
+            watchReports,
+            livenessTotals: sumLayer2FailureDetectionCounts(state.livenessTotals, message.counts),
+          },
           context,
         )
       }
@@ -232,7 +240,7 @@ function publishNodes(state: Layer2State, context: Self): Layer2State {
 
 const onHandedOver = (state: Layer2State, name: string, context: Self): Layer2State => ({
   ...state,
-  handingOver: notifyWaitersIfHandedOver(markInterfaceHandOverDone(state.handingOver, name), context),
+  handingOver: notifyWaitersIfHandedOver(markAddressHandOverDoneOnInterface(state.handingOver, name), context),
 })
 
 function watchLinks(context: Self): CancelFunction | undefined {
@@ -317,7 +325,7 @@ function scan(state: Layer2State, mode: "changes-only" | "resync", context: Self
     .map(({ link }) => link)
   const interfaceNames = [...state.answering.keys()]
     .filter((name) => !names.has(name))
-    .reduce(markInterfaceHandOverDone, state.handingOver)
+    .reduce(markAddressHandOverDoneOnInterface, state.handingOver)
   const macs = listLayer2InterfaceMacs(answering)
   const next = {
     ...state,
@@ -346,7 +354,7 @@ function spawn(
   { settingsOf: compileInterfaceSettings, table, ownMacs, resources }: Layer2State,
   name: string,
   context: Self,
-): ActorRef<InterfaceActorMessage> {
+): ActorRef<Layer2InterfaceActorMessage> {
   return context.spawn({
     id: name,
     actor: layer2InterfaceActor,
@@ -368,11 +376,11 @@ function isSameUse(before: ArpNdpInterface | undefined, now: ArpNdpInterface): b
   return link.index === now.link.index && areBytesEqual(link.mac, now.link.mac) && arp === now.arp && ndp === now.ndp
 }
 
-function addSubscriber(state: Layer2State, subscriber: ActorRef<Layer2Report>, context: Self): Layer2State {
+function addSubscriber(state: Layer2State, subscriber: ActorRef<Layer2StatusReport>, context: Self): Layer2State {
   const others = state.subscribers.filter(
     ({ path, thread }) => path !== subscriber.path || thread !== subscriber.thread,
   )
-  context.send(subscriber, buildLayer2Report(state, "all"))
+  context.send(subscriber, buildLayer2StatusReport(state, "all"))
   return { ...state, subscribers: [...others, subscriber].slice(-maxSubscribers) }
 }
 
@@ -385,7 +393,7 @@ function scheduleReport(state: Layer2State, context: Self): Layer2State {
 
 function report(state: Layer2State, context: Self): Layer2State {
   context.timers.cancel("report")
-  const changes = buildLayer2Report(state, "changes")
+  const changes = buildLayer2StatusReport(state, "changes")
   for (const subscriber of state.subscribers) context.send(subscriber, changes)
   return { ...state, reportedMs: context.environment.clock.monotonicMs() }
 }

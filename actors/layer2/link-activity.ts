@@ -9,7 +9,7 @@ const sampleIntervalMs = 100
  * Tracks whether an interface still receives ARP or NDP packets. If a peer goes silent, these packets show that this node's own
  * link still works. This evidence is needed when no other speaker can confirm the peer's failure.
  */
-export class ArpNdpReceiveTracker {
+export class InboundArpNdpActivityTracker {
   /** When the last ARP or NDP packet arrived. */
   receivedMs = -Infinity
   /**

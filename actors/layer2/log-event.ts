@@ -1,8 +1,12 @@
-import type { LivenessEvent } from "../../cluster/liveness/state.ts"
+import type { AddressOwnerOrConflictEvent } from "../../cluster/liveness/state.ts"
 import type { Log } from "../../supervision/actor.ts"
 
 /** Logs a change of an address's owner, or a conflict over an address. `logFields` identifies the interface and its MAC. */
-export function logLivenessEvent(event: LivenessEvent, logFields: Readonly<Record<string, string>>, log: Log): void {
+export function logAddressOwnerOrConflictEvent(
+  event: AddressOwnerOrConflictEvent,
+  logFields: Readonly<Record<string, string>>,
+  log: Log,
+): void {
   switch (event.kind) {
     case "taken-over": {
       const { ip, from, cause, reasons } = event

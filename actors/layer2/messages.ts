@@ -1,7 +1,7 @@
 import type { HeartbeatStatus } from "../../cluster/liveness/segment.ts"
 import type {
-  LivenessEvent,
-  FailureDetectionCounts,
+  AddressOwnerOrConflictEvent,
+  Layer2FailureDetectionCounts,
   PeerSpeakerGossipInfo,
   NodeNamesByHeartbeatState,
 } from "../../cluster/liveness/state.ts"
@@ -16,7 +16,7 @@ import type { RecentArpNdpRequester } from "./requesters.ts"
 /** Commands for the layer 2 thread. */
 export type Layer2Command =
   | Layer2AddressTableUpdate
-  | { readonly kind: "subscribe"; readonly subscriber: ActorRef<Layer2Report> }
+  | { readonly kind: "subscribe"; readonly subscriber: ActorRef<Layer2StatusReport> }
   /** Subscribes to events about changes of address ownership and about address conflicts. Replaces the previous subscriber. */
   | { readonly kind: "subscribe-events"; readonly to: ActorRef<Layer2OwnershipEvent> }
   /** Subscribes to reports on whether other nodes answer this node's heartbeats. Replaces the previous subscriber. */
@@ -48,7 +48,7 @@ export interface Layer2AddressTableUpdate {
 
 /** The layer 2 settings that apply to all announced addresses. */
 export interface GlobalLayer2Settings {
-  readonly livenessConfig?: Layer2LivenessConfig
+  readonly livenessConfig?: HeartbeatAndAddressConflictConfig
 }
 
 /** The numbers of ARP and NDP requests for some addresses, in reply to a `get-request-counts` message. */
@@ -86,7 +86,7 @@ export interface Layer2AddressRole {
 }
 
 /** The settings of heartbeats and address conflict detection. Without them, other hosts' announcements are ignored. */
-export interface Layer2LivenessConfig {
+export interface HeartbeatAndAddressConflictConfig {
   /** This node's name. */
   readonly self: string
   /** Enables heartbeats to detect failed nodes. If false, only gossip detects them. Address conflicts are detected either way. */
@@ -112,7 +112,7 @@ export interface Layer2LivenessConfig {
  * The layer 2 thread's report: the state of the interfaces, and frame totals since it started. Changed totals are sent
  * at most once a second.
  */
-export interface Layer2Report {
+export interface Layer2StatusReport {
   readonly kind: "layer2-report"
   /** Names of all interfaces that are not excluded, whether they can answer or not. */
   readonly interfaces: readonly string[]
@@ -134,12 +134,12 @@ export interface Layer2Report {
   readonly gratuitousSent: Readonly<Record<string, number>>
   /** The number of dropped frames by reason. Absent if there are none. */
   readonly dropped?: Readonly<Record<string, number>>
-  readonly liveness?: Layer2LivenessReport
+  readonly liveness?: Layer2FailureDetectionReport
 }
 
 /** The state of failure detection on all interfaces. */
-export interface Layer2LivenessReport {
-  readonly counts: FailureDetectionCounts
+export interface Layer2FailureDetectionReport {
+  readonly counts: Layer2FailureDetectionCounts
   /** The state of heartbeats on each interface. Interfaces without other speakers are left out. */
   readonly heartbeats?: Readonly<Record<string, HeartbeatStatus>>
   /** Addresses that this node has taken over from a failed leader. */
@@ -168,5 +168,5 @@ export interface Layer2OwnershipEvent {
   readonly interface: string
   /** The MAC of the interface on which the event occurred. */
   readonly mac: string
-  readonly event: LivenessEvent
+  readonly event: AddressOwnerOrConflictEvent
 }

@@ -20,7 +20,7 @@ const unsolicitedShare = 2 / 3
 export const minArpNdpRateLimit = 3
 
 /** The heartbeat keys and packet rate limits that all interfaces of the layer 2 thread share. The object is mutable. */
-export class Layer2KeysAndRateLimits {
+export class HeartbeatKeysAndArpNdpRateLimits {
   /** Heartbeat keys. Empty until the gossip actor has sent its keys. */
   keys: HeartbeatKeys = []
   readonly #clock: ActorEnvironment["clock"]

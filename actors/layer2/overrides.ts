@@ -1,14 +1,14 @@
-import type { ElectionOverrides, FailureDetectionCounts } from "../../cluster/liveness/state.ts"
+import type { Layer2ElectionOverrides, Layer2FailureDetectionCounts } from "../../cluster/liveness/state.ts"
 import { nodeFailureCauses } from "../../protocols/heartbeat/message.ts"
 
 /** No exceptions to the election result: this node has neither taken over nor given up any address. */
-export const noElectionOverrides: ElectionOverrides = { taken: new Set(), yielded: new Set() }
+export const noLayer2ElectionOverrides: Layer2ElectionOverrides = { taken: new Set(), yielded: new Set() }
 
 /** Adds two sets of failure detection counters. */
-export function sumFailureDetectionCounts(
-  a: FailureDetectionCounts,
-  { takeovers: added, ...b }: FailureDetectionCounts,
-): FailureDetectionCounts {
+export function sumLayer2FailureDetectionCounts(
+  a: Layer2FailureDetectionCounts,
+  { takeovers: added, ...b }: Layer2FailureDetectionCounts,
+): Layer2FailureDetectionCounts {
   const sum = { ...a, takeovers: { ...a.takeovers } }
   for (const cause of nodeFailureCauses)
     if (added[cause] !== undefined) sum.takeovers[cause] = (a.takeovers[cause] ?? 0) + added[cause]

@@ -3,15 +3,15 @@ import type { AddressElectionRank } from "../../cluster/liveness/state.ts"
 import { omitUndefined } from "../../common/omit-undefined.ts"
 import { getIpFamily, type Ip } from "../../protocols/ip.ts"
 import { includesInterface } from "./answers.ts"
-import type { Layer2AddressRole, Layer2LivenessConfig } from "./messages.ts"
+import type { Layer2AddressRole, HeartbeatAndAddressConflictConfig } from "./messages.ts"
 
 /**
  * Returns this node's role in the layer 2 election for an address, and the nodes that rank higher. Returns undefined if the
  * address needs neither fail-over nor conflict detection on the interface `link`.
  */
-export function toAddressElectionRank(
+export function getOwnElectionRankForAddress(
   { link, arp, ndp }: { readonly link: NetworkInterface; readonly arp: boolean; readonly ndp: boolean },
-  livenessConfig: Layer2LivenessConfig,
+  livenessConfig: HeartbeatAndAddressConflictConfig,
   ip: Ip,
   address: Layer2AddressRole | undefined,
 ): AddressElectionRank | undefined {

@@ -1,12 +1,12 @@
 import type { NetworkInterface } from "../../common/host-network.ts"
-import type { ElectionOverrides } from "../../cluster/liveness/state.ts"
+import type { Layer2ElectionOverrides } from "../../cluster/liveness/state.ts"
 import { memoize } from "../../common/collections.ts"
 import { omitUndefined } from "../../common/omit-undefined.ts"
 import { formatMac } from "../../protocols/ethernet/mac.ts"
-import type { NodeHeartbeatReport, Layer2Report } from "./messages.ts"
+import type { NodeHeartbeatReport, Layer2StatusReport } from "./messages.ts"
 import type { Layer2State } from "./state.ts"
 import { collectInterfaceSubnets, getLinkSubnets } from "./subnets.ts"
-import type { InterfaceNodeHeartbeatReport } from "./watch.ts"
+import type { HeartbeatPeersOnInterfaceReport } from "./watch.ts"
 
 /** Returns the formatted MAC of an interface. Cached, because each scan needs it. */
 export const formatLinkMac = memoize(({ mac }: NetworkInterface) => formatMac(mac))
@@ -21,10 +21,10 @@ export function listLayer2InterfaceMacs(answering: Layer2State["answering"]): re
   return [...new Set([...addressed, ...links].map(formatLinkMac))]
 }
 
-/** Returns the fields of a `Layer2Report` that describe this node's network interfaces. Elections depend on these fields. */
+/** Returns the fields of a `Layer2StatusReport` that describe this node's network interfaces. Elections depend on these fields. */
 export const summarizeLayer2Interfaces = (
   state: Layer2State,
-): Pick<Layer2Report, "interfaces" | "masters" | "macs" | "subnets" | "down"> =>
+): Pick<Layer2StatusReport, "interfaces" | "masters" | "macs" | "subnets" | "down"> =>
   omitUndefined({
     interfaces: state.present,
     masters: state.masters.size > 0 ? state.masters : undefined,
@@ -33,7 +33,7 @@ export const summarizeLayer2Interfaces = (
     subnets: collectInterfaceSubnets(state.answering.values().map(({ link }) => link)),
   })
 
-function describeDownLinks({ down, answering }: Layer2State): NonNullable<Layer2Report["down"]> {
+function describeDownLinks({ down, answering }: Layer2State): NonNullable<Layer2StatusReport["down"]> {
   const up = new Set(
     collectInterfaceSubnets(answering.values().map(({ link }) => link)).list.map(({ prefix }) => prefix),
   )
@@ -49,7 +49,7 @@ function describeDownLinks({ down, answering }: Layer2State): NonNullable<Layer2
  */
 export function updateMonitoredNodesByInterface(
   nodesByInterface: Layer2State["monitoredNodes"],
-  { name, nodes }: InterfaceNodeHeartbeatReport,
+  { name, nodes }: HeartbeatPeersOnInterfaceReport,
 ): Layer2State["monitoredNodes"] {
   const next = new Map(nodesByInterface)
   if (nodes.responsive.length === 0 && nodes.silent.length === 0) next.delete(name)
@@ -65,9 +65,9 @@ export function mergeHeartbeatResultsOfInterfaces(interfaces: Layer2State["monit
 }
 
 /** Builds the layer 2 thread's status report. `scope` selects all ARP and NDP frame counters, or only those that changed. */
-export function buildLayer2Report(state: Layer2State, scope: "all" | "changes"): Layer2Report {
+export function buildLayer2StatusReport(state: Layer2State, scope: "all" | "changes"): Layer2StatusReport {
   const { totals, livenessConfig, watchReports, livenessTotals } = state
-  const collect = (kind: keyof ElectionOverrides) =>
+  const collect = (kind: keyof Layer2ElectionOverrides) =>
     [...new Set(watchReports.values().flatMap(({ overrides }) => overrides[kind] ?? []))].sort()
   const handingOver = collect("handingOver")
   const silentLeaders = findUnreachableAddresses(watchReports)

@@ -13,8 +13,8 @@ import { hasNdpNonceOption } from "../../protocols/ndp/solicitation.ts"
 import type { Log } from "../../supervision/actor.ts"
 import type { ActorEnvironment } from "../../supervision/environment.ts"
 import type { ArpNdpFrameCounter } from "./counts.ts"
-import type { ArpNdpReceiveTracker } from "./link-activity.ts"
-import type { Layer2KeysAndRateLimits } from "./node-resources.ts"
+import type { InboundArpNdpActivityTracker } from "./link-activity.ts"
+import type { HeartbeatKeysAndArpNdpRateLimits } from "./node-resources.ts"
 
 /** The frame handlers and log fields for ARP and for NDP. */
 const protocols = {
@@ -45,8 +45,8 @@ export interface ArpNdpResponderOptions {
   readonly environment: ActorEnvironment
   readonly log: Log
   readonly frameCounter: ArpNdpFrameCounter
-  readonly activity: ArpNdpReceiveTracker
-  readonly resources: Layer2KeysAndRateLimits
+  readonly activity: InboundArpNdpActivityTracker
+  readonly resources: HeartbeatKeysAndArpNdpRateLimits
   readonly receive: PacketFilter["receive"] | undefined
   /** Called if handling a frame throws, so that the actor can crash. */
   readonly failed: (error: Error) => void

@@ -1,26 +1,26 @@
 import type { CancelFunction, NetworkInterface } from "../../common/host-network.ts"
-import type { FailureDetectionCounts, NodeNamesByHeartbeatState } from "../../cluster/liveness/state.ts"
+import type { Layer2FailureDetectionCounts, NodeNamesByHeartbeatState } from "../../cluster/liveness/state.ts"
 import type { Ip } from "../../protocols/ip.ts"
 import type { DesiredStateReplica } from "../../supervision/desired-state.ts"
 import type { ActorRef } from "../../supervision/reference.ts"
 import type { NodeWideArpNdpFrameCounter } from "./counts.ts"
 import type { PendingAddressHandOver } from "./handing-over.ts"
-import type { InterfaceActorMessage, InterfaceArpNdpSettings } from "./interface.ts"
+import type { Layer2InterfaceActorMessage, InterfaceArpNdpSettings } from "./interface.ts"
 import type {
   Layer2AddressRole,
   Layer2OwnershipEvent,
   GlobalLayer2Settings,
   NodeHeartbeatReport,
-  Layer2Report,
-  Layer2LivenessConfig,
+  Layer2StatusReport,
+  HeartbeatAndAddressConflictConfig,
 } from "./messages.ts"
 import type { InterfaceArpNdpSupport } from "./selection.ts"
-import type { Layer2KeysAndRateLimits } from "./node-resources.ts"
+import type { HeartbeatKeysAndArpNdpRateLimits } from "./node-resources.ts"
 import type { FailureDetectionReport } from "./watch.ts"
 
 /** An interface that answers ARP or NDP, and its actor. */
 export interface ArpNdpInterface {
-  readonly child: ActorRef<InterfaceActorMessage>
+  readonly child: ActorRef<Layer2InterfaceActorMessage>
   readonly link: NetworkInterface
   readonly arp: boolean
   readonly ndp: boolean
@@ -29,7 +29,7 @@ export interface ArpNdpInterface {
 /** The state of the root actor of the layer 2 thread. */
 export interface Layer2State {
   readonly useOf: (link: NetworkInterface) => InterfaceArpNdpSupport
-  readonly resources: Layer2KeysAndRateLimits
+  readonly resources: HeartbeatKeysAndArpNdpRateLimits
   readonly settingsOf: (name: string) => InterfaceArpNdpSettings
   readonly stopWatching: CancelFunction | undefined
   readonly table: DesiredStateReplica<GlobalLayer2Settings, Ip, Layer2AddressRole>
@@ -45,7 +45,7 @@ export interface Layer2State {
    * interface actors share this set.
    */
   readonly ownMacs: Set<string>
-  readonly livenessConfig: Layer2LivenessConfig | undefined
+  readonly livenessConfig: HeartbeatAndAddressConflictConfig | undefined
   readonly isLeaving: boolean
   /** Interfaces that are administratively down or have no carrier. */
   readonly down: readonly NetworkInterface[]
@@ -56,11 +56,11 @@ export interface Layer2State {
   readonly macs: readonly string[]
   readonly scannedMs: number
   readonly totals: NodeWideArpNdpFrameCounter
-  readonly livenessTotals: FailureDetectionCounts
+  readonly livenessTotals: Layer2FailureDetectionCounts
   /** The last report of each interface's failure detection actor. */
   readonly watchReports: ReadonlyMap<string, Pick<FailureDetectionReport, "overrides" | "reachability" | "heartbeats">>
   readonly reportedMs: number
-  readonly subscribers: readonly ActorRef<Layer2Report>[]
+  readonly subscribers: readonly ActorRef<Layer2StatusReport>[]
   readonly eventSubscriber: ActorRef<Layer2OwnershipEvent> | undefined
   /** The nodes that this node monitors by heartbeats, by interface name. */
   readonly monitoredNodes: ReadonlyMap<string, NodeNamesByHeartbeatState>

@@ -1,47 +1,50 @@
 import { isDeepStrictEqual } from "node:util"
 import type { CancelFunction, NetworkInterface } from "../../common/host-network.ts"
 import type { ArpNdpReachabilityResult } from "../../cluster/liveness/reachability.ts"
-import { type HeartbeatStatus, SegmentLivenessMonitor } from "../../cluster/liveness/segment.ts"
+import { type HeartbeatStatus, SegmentSpeakerLivenessMonitor } from "../../cluster/liveness/segment.ts"
 import type {
-  ElectionOverrides,
+  Layer2ElectionOverrides,
   ArpNdpAddressClaim,
-  SegmentLivenessConfig,
-  LivenessEvent,
-  FailureDetectionCounts,
+  SegmentSpeakerLivenessConfig,
+  AddressOwnerOrConflictEvent,
+  Layer2FailureDetectionCounts,
   PeerSpeakerGossipInfo,
   NodeNamesByHeartbeatState,
-  SegmentLivenessEnvironment,
+  SegmentSpeakerLivenessEnvironment,
 } from "../../cluster/liveness/state.ts"
 import { decodeHeartbeats, encodeHeartbeats } from "../../protocols/heartbeat/frame.ts"
 import type { Heartbeat } from "../../protocols/heartbeat/message.ts"
 import type { Ip } from "../../protocols/ip.ts"
-import type { Actor, Context } from "../../supervision/actor.ts"
+import type { Actor, ActorContext } from "../../supervision/actor.ts"
 import type { ActorRef } from "../../supervision/reference.ts"
-import { logLivenessEvent } from "./log-event.ts"
+import { logAddressOwnerOrConflictEvent } from "./log-event.ts"
 import type { Layer2OwnershipEvent } from "./messages.ts"
-import type { ArpNdpReceiveTracker } from "./link-activity.ts"
-import type { Layer2KeysAndRateLimits } from "./node-resources.ts"
+import type { InboundArpNdpActivityTracker } from "./link-activity.ts"
+import type { HeartbeatKeysAndArpNdpRateLimits } from "./node-resources.ts"
 import { FailureDetectionSockets } from "./watch-sockets.ts"
 
-export interface LivenessActorConfig {
-  readonly parent: ActorRef<LivenessActorOutput>
-  readonly reporter: ActorRef<LivenessActorReport>
-  readonly activity: ArpNdpReceiveTracker
-  readonly resources: Layer2KeysAndRateLimits
+export interface NodeFailureDetectorConfig {
+  readonly parent: ActorRef<FailureDetectorToInterfaceMessage>
+  readonly reporter: ActorRef<FailureDetectorToLayer2RootMessage>
+  readonly activity: InboundArpNdpActivityTracker
+  readonly resources: HeartbeatKeysAndArpNdpRateLimits
   /** Returns true for the MAC of any interface of this node. */
   readonly isOwnMac: (mac: string) => boolean
 }
 
 /** Messages from a failure detection actor to the root actor of the layer 2 thread. */
-export type LivenessActorReport = Layer2OwnershipEvent | FailureDetectionReport | InterfaceNodeHeartbeatReport
+export type FailureDetectorToLayer2RootMessage =
+  | Layer2OwnershipEvent
+  | FailureDetectionReport
+  | HeartbeatPeersOnInterfaceReport
 
 /** Messages from a failure detection actor to its interface actor. */
-export type LivenessActorOutput =
+export type FailureDetectorToInterfaceMessage =
   /**
    * Reports the addresses that this node has taken over or given up despite the layer 2 election result. Sent when they change,
    * and to acknowledge each update of the desired state. `generation` is the sequence number of the latest such update.
    */
-  | { readonly kind: "overrides"; readonly generation: number; readonly overrides: ElectionOverrides }
+  | { readonly kind: "overrides"; readonly generation: number; readonly overrides: Layer2ElectionOverrides }
   | { readonly kind: "announce"; readonly ips: readonly Ip[]; readonly mode: "burst" | "once" }
 
 /** The counters and the state of failure detection on one interface. */
@@ -49,8 +52,8 @@ export interface FailureDetectionReport {
   readonly kind: "liveness-counted"
   readonly name: string
   /** The failure detection counters since the previous report. */
-  readonly counts: FailureDetectionCounts
-  readonly overrides: ElectionOverrides
+  readonly counts: Layer2FailureDetectionCounts
+  readonly overrides: Layer2ElectionOverrides
   readonly reachability: ArpNdpReachabilityResult
   readonly heartbeats: HeartbeatStatus
   /** The number of invalid frames since the previous report, by reason. */
@@ -58,7 +61,7 @@ export interface FailureDetectionReport {
 }
 
 /** Lists the nodes that this node monitors with heartbeats on one interface. Each report replaces the previous one. */
-export interface InterfaceNodeHeartbeatReport {
+export interface HeartbeatPeersOnInterfaceReport {
   readonly kind: "interface-nodes"
   readonly name: string
   readonly nodes: NodeNamesByHeartbeatState
@@ -74,40 +77,40 @@ interface LivenessDesiredState {
   readonly link: NetworkInterface
   readonly arp: boolean
   readonly ndp: boolean
-  readonly desired: SegmentLivenessConfig
+  readonly desired: SegmentSpeakerLivenessConfig
   /** The addresses to remove. If present, `desired.addresses` holds only the addresses that have changed. */
   readonly removed?: readonly Ip[]
   /** The interface's earlier address takeovers and handovers, which the failure detection actor resumes when it starts. */
-  readonly adopt: ElectionOverrides
+  readonly adopt: Layer2ElectionOverrides
 }
 
-export type LivenessActorMessage =
+export type NodeFailureDetectorMessage =
   | LivenessDesiredState
   | { readonly kind: "count" }
   | { readonly kind: "flush" }
   | { readonly kind: "failed"; readonly error: Error }
 
 /** Timeout of a connection to a peer's gossip port. */
-export const gossipPortProbeTimeoutMs = 900
+export const gossipPortConnectTimeoutMs = 900
 const countDelayMs = 200
 const countIntervalMs = 10_000
 /** The number of events that are logged at a time, so that a thousand log lines do not delay the announcements. */
 const eventBatchSize = 64
 
 /**
- * Connects a `SegmentLivenessMonitor` to the sockets and the clock of one interface. Frames and timers are handled directly in
+ * Connects a `SegmentSpeakerLivenessMonitor` to the sockets and the clock of one interface. Frames and timers are handled directly in
  * callbacks, without the actor's message queue.
  */
-class Watch implements SegmentLivenessEnvironment {
-  readonly #config: LivenessActorConfig
-  readonly #context: Context<LivenessActorMessage>
-  readonly #segment: SegmentLivenessMonitor
+class Watch implements SegmentSpeakerLivenessEnvironment {
+  readonly #config: NodeFailureDetectorConfig
+  readonly #context: ActorContext<NodeFailureDetectorMessage>
+  readonly #segment: SegmentSpeakerLivenessMonitor
   #current: LivenessDesiredState | undefined
   #sockets: FailureDetectionSockets | undefined
   #timer: { readonly dueMs: number; readonly cancel: CancelFunction } | undefined
   /** The number of open TCP probes of gossip ports. Node's event loop has to run while there are any. */
   #connections = 0
-  readonly #events: LivenessEvent[] = []
+  readonly #events: AddressOwnerOrConflictEvent[] = []
   readonly #announcements = { burst: [] as Ip[], once: [] as Ip[] }
   #dropped = new Map<string, number>()
   #nodes: NodeNamesByHeartbeatState = { responsive: [], silent: [] }
@@ -116,11 +119,11 @@ class Watch implements SegmentLivenessEnvironment {
   #isFlushQueued = false
   #isStopped = false
 
-  constructor(config: LivenessActorConfig, context: Context<LivenessActorMessage>) {
+  constructor(config: NodeFailureDetectorConfig, context: ActorContext<NodeFailureDetectorMessage>) {
     this.#config = config
     this.#context = context
     const { clock, random } = context.environment
-    this.#segment = new SegmentLivenessMonitor(this, {
+    this.#segment = new SegmentSpeakerLivenessMonitor(this, {
       session: random.u32(),
       clockOffsetMs: clock.wallMs() - clock.monotonicMs(),
     })
@@ -197,7 +200,7 @@ class Watch implements SegmentLivenessEnvironment {
   probePort({ name, address, port }: PeerSpeakerGossipInfo): void {
     this.#connections++
     const connection = this.#context.environment.network.connectTcp(
-      { address, port, timeoutMs: gossipPortProbeTimeoutMs },
+      { address, port, timeoutMs: gossipPortConnectTimeoutMs },
       {
         opened: () => {
           connection.destroy()
@@ -212,7 +215,7 @@ class Watch implements SegmentLivenessEnvironment {
     )
   }
 
-  resolve(ip: Ip, mac: string | undefined): ReturnType<SegmentLivenessEnvironment["resolve"]> {
+  resolve(ip: Ip, mac: string | undefined): ReturnType<SegmentSpeakerLivenessEnvironment["resolve"]> {
     if (!this.#config.resources.trySend("request", this.#current?.desired.mac ?? "")) return "limited"
     return this.#sockets?.resolve(ip, mac) === true ? "sent" : "failed"
   }
@@ -255,7 +258,7 @@ class Watch implements SegmentLivenessEnvironment {
     this.#countWithin(countDelayMs)
   }
 
-  report(event: LivenessEvent): void {
+  report(event: AddressOwnerOrConflictEvent): void {
     this.#events.push(event)
     this.#scheduleFlush()
   }
@@ -335,10 +338,10 @@ class Watch implements SegmentLivenessEnvironment {
     this.#context.send(this.#config.parent, { kind: "overrides", generation, overrides: this.#segment.answering })
   }
 
-  #log(event: LivenessEvent): void {
+  #log(event: AddressOwnerOrConflictEvent): void {
     if (this.#current === undefined) return
     const [{ name }, { mac }] = [this.#current.link, this.#current.desired]
-    logLivenessEvent(event, { interface: name, ownMAC: mac }, this.#context.log)
+    logAddressOwnerOrConflictEvent(event, { interface: name, ownMAC: mac }, this.#context.log)
     if (event.kind === "paused") return
     const atMs = this.#context.environment.clock.wallMs()
     this.#context.send(this.#config.reporter, { kind: "layer2-event", atMs, interface: name, mac, event })
@@ -346,7 +349,7 @@ class Watch implements SegmentLivenessEnvironment {
 }
 
 /** The actor that detects failed nodes on one interface. It runs the logic in `cluster/liveness`. Its actor kind is `watch`. */
-export const livenessActor: Actor<LivenessActorConfig, Watch, LivenessActorMessage> = {
+export const nodeFailureDetectorActor: Actor<NodeFailureDetectorConfig, Watch, NodeFailureDetectorMessage> = {
   kind: "watch",
   start: (config, context) => new Watch(config, context),
   receive(watch, message) {

@@ -1,36 +1,36 @@
 import { setOrDelete } from "../../common/collections.ts"
 import type { GossipCommand, GossipMemberPingResult } from "../../cluster/messages.ts"
 import {
-  type NodeProbeRoundResult,
-  nodeProbeTimeoutMs,
-  applyNodeProbeResults,
+  type NodeLivenessProbeRoundResult,
+  nodeLivenessProbeTimeoutMs,
+  applyNodeLivenessProbeResults,
   updateProbeScheduleFromHeartbeats,
-  planNodeProbeRound,
-  type NodeProbeSchedule,
-  initialNodeProbeSchedule,
-  type NodeProbeRound,
-  setNodesToProbe,
+  planNodeLivenessProbeRound,
+  type NodeLivenessProbeSchedule,
+  initialNodeLivenessProbeSchedule,
+  type NodeLivenessProbeRound,
+  setNodesToProbeForLiveness,
 } from "../../cluster/node-watch/watch.ts"
 import type { NodeNamesByHeartbeatState } from "../../cluster/liveness/state.ts"
 import type { ClusterApi } from "../../config/cluster-api.ts"
 import type { NodeFacts } from "../../config/facts.ts"
 import { hasNotReadyTaint } from "../../config/node-taints.ts"
-import type { Actor, Context } from "../../supervision/actor.ts"
+import type { Actor, ActorContext } from "../../supervision/actor.ts"
 import type { ActorRef } from "../../supervision/reference.ts"
 import { type KubernetesWatchMessage, kubernetesWatchActor } from "../api.ts"
 import type { Layer2Command, NodeHeartbeatReport } from "../layer2/messages.ts"
 import { probeNodeByTcp } from "./tcp-probe.ts"
 
-export interface NodeWatchConfig {
+export interface UnreachableNodeReporterConfig {
   readonly nodeName: string
   readonly api: ClusterApi
   readonly gossip: ActorRef<GossipCommand>
   readonly layer2: ActorRef<Layer2Command>
-  readonly ports: NodeProbeTcpPorts
+  readonly ports: NodeLivenessProbeTcpPorts
 }
 
 /** The TCP ports on which other nodes are probed. A refused connection counts as a reply. */
-export interface NodeProbeTcpPorts {
+export interface NodeLivenessProbeTcpPorts {
   /**
    * The TCP port for periodic liveness probes of healthy nodes. Speakers listen on this port only on loopback, so the probed
    * node's kernel refuses the connection. That refusal proves that the node is up.
@@ -41,13 +41,13 @@ export interface NodeProbeTcpPorts {
 }
 
 /** The messages of the actor that reports unreachable nodes to the controller. */
-export type NodeWatchMessage =
+export type UnreachableNodeReporterMessage =
   /** The layer 2 thread has started or restarted. */
   { readonly kind: "layer2-started" }
 
 type Message =
   | KubernetesWatchMessage
-  | NodeWatchMessage
+  | UnreachableNodeReporterMessage
   | NodeHeartbeatReport
   | { readonly kind: "start-round" }
   | { readonly kind: "retry-probes"; readonly round: number }
@@ -56,13 +56,13 @@ type Message =
   | GossipMemberPingResult
 
 interface NodeWatchState {
-  readonly config: NodeWatchConfig
+  readonly config: UnreachableNodeReporterConfig
   readonly nodes: Map<string, NodeFacts>
-  watch: NodeProbeSchedule
+  watch: NodeLivenessProbeSchedule
   /** The next round of probes and its start time. Undefined during a round, and before the Nodes are listed. */
-  planned: { readonly probeRound: NodeProbeRound; readonly atMs: number } | undefined
+  planned: { readonly probeRound: NodeLivenessProbeRound; readonly atMs: number } | undefined
   /** The round of probes that is running, if any. */
-  probeRound: NodeProbeRound | undefined
+  probeRound: NodeLivenessProbeRound | undefined
   /** The number of the current round of probes, so that a late reply does not count for a later round. */
   round: number
   requestedAtMs: number
@@ -78,7 +78,7 @@ const probeRetryMs = 110
  * Probes other nodes by TCP and reports those that do not respond. The kernel answers the probes, so a crashed speaker does not
  * look like a dead node. The controller decides whether a reported node is dead (`actors/dead-nodes/`).
  */
-export const nodeWatchActor: Actor<NodeWatchConfig, NodeWatchState, Message> = {
+export const unreachableNodeReporterActor: Actor<UnreachableNodeReporterConfig, NodeWatchState, Message> = {
   kind: "node-watch",
   start(config, context) {
     const { api, layer2 } = config
@@ -91,7 +91,7 @@ export const nodeWatchActor: Actor<NodeWatchConfig, NodeWatchState, Message> = {
     return {
       config,
       nodes: new Map(),
-      watch: initialNodeProbeSchedule,
+      watch: initialNodeLivenessProbeSchedule,
       planned: undefined,
       probeRound: undefined,
       round: 0,
@@ -105,7 +105,7 @@ export const nodeWatchActor: Actor<NodeWatchConfig, NodeWatchState, Message> = {
       case "node":
         return onNodeChanged(state, message.name, message.node, context)
       case "synced":
-        schedule(state, planNodeProbeRound(state.watch, getNowMs(context)), context)
+        schedule(state, planNodeLivenessProbeRound(state.watch, getNowMs(context)), context)
         return state
       case "layer2-started":
         context.send(state.config.layer2, { kind: "subscribe-nodes", to: context.self })
@@ -140,24 +140,29 @@ export const nodeWatchActor: Actor<NodeWatchConfig, NodeWatchState, Message> = {
   },
 }
 
-function onNodeChanged(state: NodeWatchState, name: string, node: NodeFacts | undefined, context: Context<Message>) {
+function onNodeChanged(
+  state: NodeWatchState,
+  name: string,
+  node: NodeFacts | undefined,
+  context: ActorContext<Message>,
+) {
   const { nodes, config } = state
   setOrDelete(nodes, name, node)
   // NotReady nodes are not probed, because Kubernetes has already removed them from all Services.
   const probed = [...nodes].flatMap(([key, facts]) =>
     hasNotReadyTaint(facts) || facts.internalIPs.length === 0 ? [] : key,
   )
-  state.watch = setNodesToProbe(state.watch, config.nodeName, probed, new Set(nodes.keys()))
-  scheduleEarlier(state, planNodeProbeRound(state.watch, getNowMs(context)), context)
+  state.watch = setNodesToProbeForLiveness(state.watch, config.nodeName, probed, new Set(nodes.keys()))
+  scheduleEarlier(state, planNodeLivenessProbeRound(state.watch, getNowMs(context)), context)
   return state
 }
 
-const getNowMs = (context: Context<Message>): number => context.environment.clock.monotonicMs()
+const getNowMs = (context: ActorContext<Message>): number => context.environment.clock.monotonicMs()
 
 function onLinkLiveness(
   state: NodeWatchState,
   nodes: NodeNamesByHeartbeatState,
-  context: Context<Message>,
+  context: ActorContext<Message>,
 ): NodeWatchState {
   const { watch, next } = updateProbeScheduleFromHeartbeats(state.watch, nodes, getNowMs(context))
   state.watch = watch
@@ -165,7 +170,7 @@ function onLinkLiveness(
   return state
 }
 
-function schedule(state: NodeWatchState, probeRound: NodeProbeRound, context: Context<Message>): void {
+function schedule(state: NodeWatchState, probeRound: NodeLivenessProbeRound, context: ActorContext<Message>): void {
   state.planned = { probeRound, atMs: getNowMs(context) + probeRound.inMs }
   context.timers.set("start-round", probeRound.inMs, { kind: "start-round" })
 }
@@ -174,7 +179,7 @@ function schedule(state: NodeWatchState, probeRound: NodeProbeRound, context: Co
  * Schedules `next`, a round of TCP probes of other nodes, if it starts sooner than the planned round. A running round is
  * replaced only if `next` is thorough (it probes several ports of each node) and the running round is not.
  */
-function scheduleEarlier(state: NodeWatchState, next: NodeProbeRound, context: Context<Message>): void {
+function scheduleEarlier(state: NodeWatchState, next: NodeLivenessProbeRound, context: ActorContext<Message>): void {
   const { probeRound, planned } = state
   const isEarlier =
     probeRound === undefined
@@ -185,7 +190,7 @@ function scheduleEarlier(state: NodeWatchState, next: NodeProbeRound, context: C
   schedule(state, next, context)
 }
 
-function startRound(state: NodeWatchState, context: Context<Message>): void {
+function startRound(state: NodeWatchState, context: ActorContext<Message>): void {
   // Ignore a stale timer message, which can arrive if the timer fired just before the round was rescheduled.
   if (state.planned === undefined) return
   state.probeRound = state.planned.probeRound
@@ -199,10 +204,13 @@ function startRound(state: NodeWatchState, context: Context<Message>): void {
     state.config.api.checkConnection()
     context.timers.set("retry-probes", probeRetryMs, { kind: "retry-probes", round })
   }
-  context.timers.set("round-timeout", nodeProbeTimeoutMs, { kind: "round-timeout", round })
+  context.timers.set("round-timeout", nodeLivenessProbeTimeoutMs, { kind: "round-timeout", round })
 }
 
-function sendProbes({ config, nodes, probeRound, answered, portOf, round }: NodeWatchState, context: Context<Message>) {
+function sendProbes(
+  { config, nodes, probeRound, answered, portOf, round }: NodeWatchState,
+  context: ActorContext<Message>,
+) {
   if (probeRound === undefined) return
   const { routine, others } = config.ports
   for (const name of probeRound.nodes) {
@@ -212,31 +220,31 @@ function sendProbes({ config, nodes, probeRound, answered, portOf, round }: Node
     const ports = probeRound.isThorough ? [known, ...[routine, ...others].filter((port) => port !== known)] : [known]
     for (const address of node.internalIPs)
       for (const port of ports)
-        probeNodeByTcp(context.environment.network, { address, port, timeoutMs: nodeProbeTimeoutMs }, () =>
+        probeNodeByTcp(context.environment.network, { address, port, timeoutMs: nodeLivenessProbeTimeoutMs }, () =>
           context.send(context.self, { kind: "reply", round, node: name, port }),
         )
     if (!probeRound.isThorough) continue
     // Also ask gossip to ping the node's speaker, directly and through other members.
-    const verify = { kind: "verify", name, timeoutMs: nodeProbeTimeoutMs - probeRetryMs } as const
+    const verify = { kind: "verify", name, timeoutMs: nodeLivenessProbeTimeoutMs - probeRetryMs } as const
     context.send(config.gossip, { ...verify, replyTo: context.self })
   }
 }
 
-function onReply(state: NodeWatchState, round: number, node: string, context: Context<Message>): void {
+function onReply(state: NodeWatchState, round: number, node: string, context: ActorContext<Message>): void {
   if (round !== state.round || state.probeRound === undefined) return
   state.answered.add(node)
   if (state.probeRound.nodes.every((name) => state.answered.has(name))) endRound(state, context)
 }
 
-function endRound(state: NodeWatchState, context: Context<Message>): void {
+function endRound(state: NodeWatchState, context: ActorContext<Message>): void {
   const { probeRound, answered, requestedAtMs, config } = state
   if (probeRound === undefined) return
   context.timers.cancel("round-timeout")
   context.timers.cancel("retry-probes")
   // End this round of node probes, so that late replies are ignored.
   state.probeRound = undefined
-  const answers: NodeProbeRoundResult = { probeRound, answered, requestedAtMs, nowMs: getNowMs(context) }
-  const { watch, next, silence } = applyNodeProbeResults(state.watch, answers)
+  const answers: NodeLivenessProbeRoundResult = { probeRound, answered, requestedAtMs, nowMs: getNowMs(context) }
+  const { watch, next, silence } = applyNodeLivenessProbeResults(state.watch, answers)
   state.watch = watch
   const wallMs = context.environment.clock.wallMs()
   if (silence !== undefined) config.api.reportSilentNodes({ nodeName: config.nodeName, ...silence, wallMs })

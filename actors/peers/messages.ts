@@ -1,7 +1,7 @@
 import type { ValidatedBgpPeer } from "../../config/snapshot.ts"
 import type {
   DesiredStateResyncRequest,
-  SavedDesiredState,
+  DesiredStateSavedForActorRestart,
   DesiredStateUpdate,
 } from "../../supervision/desired-state.ts"
 import type { ActorRef } from "../../supervision/reference.ts"
@@ -30,7 +30,7 @@ export type BgpPeerManagerCommand =
   /** Restores the desired peers and routes that this actor had before it restarted. They are used until new routes arrive. */
   | {
       readonly kind: "restore"
-      readonly saved: SavedDesiredState<DesiredPeersWithoutRoutes, string, AdvertisedRoutesForPrefix>
+      readonly saved: DesiredStateSavedForActorRestart<DesiredPeersWithoutRoutes, string, AdvertisedRoutesForPrefix>
     }
   | { readonly kind: "reports-started" }
   | { readonly kind: "status"; readonly replyTo: ActorRef<BgpPeeringStatus> }
@@ -59,7 +59,7 @@ export interface BgpPeerSelectionInputs {
 }
 
 /** A message that tells the speaker's root actor whether the BGP and BFD threads have to run. */
-export interface BgpAndBfdUsageMessage {
+export interface BgpAndBfdThreadsNeededMessage {
   readonly kind: "bgp-needed"
   readonly hasPeers: boolean
   /** True if a peer uses BFD. Absent if that is not known yet. */

@@ -1,8 +1,12 @@
 import { isDeepStrictEqual } from "node:util"
 import type { ClusterApi } from "../../config/cluster-api.ts"
 import { omitUndefined } from "../../common/omit-undefined.ts"
-import type { Actor, Context } from "../../supervision/actor.ts"
-import { DesiredState, DesiredStateReplica, desiredStateVersionIntervalMs } from "../../supervision/desired-state.ts"
+import type { Actor, ActorContext } from "../../supervision/actor.ts"
+import {
+  VersionedDesiredState,
+  DesiredStateReplica,
+  desiredStateSyncCheckIntervalMs,
+} from "../../supervision/desired-state.ts"
 import type { ActorRef } from "../../supervision/reference.ts"
 import type { BfdCommand, BfdReport } from "../bfd/messages.ts"
 import type { HistoryCommand } from "../history/messages.ts"
@@ -28,7 +32,7 @@ import type {
   AdvertisedRoutesUpdate,
   BgpPeerSelectionInputs,
   BgpOrBfdThreadName,
-  BgpAndBfdUsageMessage,
+  BgpAndBfdThreadsNeededMessage,
   BgpPeerManagerCommand,
   BgpPeeringStatus,
 } from "./messages.ts"
@@ -44,7 +48,7 @@ export interface BgpPeerManagerConfig {
   /** The actor that records the speaker's decisions for the `troupe history` command. Absent if recording is disabled. */
   readonly history?: ActorRef<HistoryCommand>
   /** The actor that starts and stops the BGP and BFD threads. It also backs up the desired peers and routes. */
-  readonly stateHolder: ActorRef<BgpAndBfdUsageMessage | DesiredPeersUpdate>
+  readonly stateHolder: ActorRef<BgpAndBfdThreadsNeededMessage | DesiredPeersUpdate>
   readonly secrets?: BgpPasswordSecretReader
 }
 
@@ -55,7 +59,7 @@ interface PeersState {
   readonly running: ReadonlySet<BgpOrBfdThreadName>
   readonly advertised: DesiredStateReplica<BgpPeerSelectionInputs, string, AdvertisedRoutesForPrefix>
   /** The desired peers and routes, which are replicated to the BGP thread. */
-  readonly desired: DesiredState<DesiredPeersWithoutRoutes, string, AdvertisedRoutesForPrefix>
+  readonly desired: VersionedDesiredState<DesiredPeersWithoutRoutes, string, AdvertisedRoutesForPrefix>
   /**
    * The desired BFD session of each peer. It is undefined until the first BGP settings arrive. Until then, the BFD thread keeps
    * its existing sessions.
@@ -78,12 +82,12 @@ interface PeersState {
 export const bgpPeerManagerActor: Actor<BgpPeerManagerConfig, PeersState, Message> = {
   kind: "peers",
   start(config, context) {
-    context.timers.every("check-versions", desiredStateVersionIntervalMs, { kind: "check-versions" })
+    context.timers.every("check-versions", desiredStateSyncCheckIntervalMs, { kind: "check-versions" })
     return {
       config,
       running: new Set(),
       advertised: new DesiredStateReplica(),
-      desired: new DesiredState(context.self, "peers"),
+      desired: new VersionedDesiredState(context.self, "peers"),
       bfdSessions: undefined,
       routerAddresses: new Map(),
       paths: {},
@@ -149,7 +153,7 @@ export const bgpPeerManagerActor: Actor<BgpPeerManagerConfig, PeersState, Messag
   },
 }
 
-function advertise(state: PeersState, { update }: AdvertisedRoutesUpdate, context: Context<Message>): PeersState {
+function advertise(state: PeersState, { update }: AdvertisedRoutesUpdate, context: ActorContext<Message>): PeersState {
   const { advertised, desired, config } = state
   const restored = advertised.header === undefined ? [...desired.entries.keys()] : []
   const previous = advertised.apply(update, context)
@@ -169,7 +173,7 @@ function advertise(state: PeersState, { update }: AdvertisedRoutesUpdate, contex
 function publish(
   { config, running }: PeersState,
   update: DesiredPeersUpdate["update"] | undefined,
-  context: Context<Message>,
+  context: ActorContext<Message>,
 ): void {
   if (update === undefined) return
   const message: DesiredPeersUpdate = { kind: "peers-update", update }
@@ -178,12 +182,16 @@ function publish(
   context.send(config.stateHolder, message)
 }
 
-function sendFullState({ desired }: PeersState, to: ActorRef<DesiredPeersUpdate>, context: Context<Message>): void {
+function sendFullState(
+  { desired }: PeersState,
+  to: ActorRef<DesiredPeersUpdate>,
+  context: ActorContext<Message>,
+): void {
   const update = desired.fullUpdate()
   if (update !== undefined) context.send(to, { kind: "peers-update", update })
 }
 
-function publishThreadDemand({ config, desired, bfdSessions }: PeersState, context: Context<Message>): void {
+function publishThreadDemand({ config, desired, bfdSessions }: PeersState, context: ActorContext<Message>): void {
   const hasPeers = (desired.header?.length ?? 0) > 0
   context.send(
     config.stateHolder,
@@ -192,7 +200,7 @@ function publishThreadDemand({ config, desired, bfdSessions }: PeersState, conte
 }
 
 /** Sends the desired sessions to the BFD thread if they changed. */
-function publishBfdSessions(state: PeersState, context: Context<Message>): PeersState {
+function publishBfdSessions(state: PeersState, context: ActorContext<Message>): PeersState {
   const { routerAddresses, config, running } = state
   const advertised = state.advertised.header
   if (advertised === undefined) return state
@@ -205,7 +213,7 @@ function publishBfdSessions(state: PeersState, context: Context<Message>): Peers
 }
 
 /** Sends the BFD states to the BGP thread if they changed. */
-function publishBfdStates(state: PeersState, context: Context<Message>): PeersState {
+function publishBfdStates(state: PeersState, context: ActorContext<Message>): PeersState {
   const paths = getBfdStatesByBgpPeer(state.bfdSessions ?? new Map(), state.bfd)
   if (isDeepStrictEqual(paths, state.paths)) return state
   if (state.running.has("bgp")) context.send(state.config.bgp, { kind: "paths", paths })
@@ -213,7 +221,7 @@ function publishBfdStates(state: PeersState, context: Context<Message>): PeersSt
 }
 
 /** Sends a started or restarted thread its full state. */
-function onThreadStarted(state: PeersState, thread: BgpOrBfdThreadName, context: Context<Message>): PeersState {
+function onThreadStarted(state: PeersState, thread: BgpOrBfdThreadName, context: ActorContext<Message>): PeersState {
   const { config, paths, bfdSessions } = state
   if (thread === "bfd") {
     context.send(config.bfd, { kind: "subscribe", subscriber: context.self })
@@ -228,7 +236,11 @@ function onThreadStarted(state: PeersState, thread: BgpOrBfdThreadName, context:
 }
 
 /** Logs a new or resolved FRR error and records it in the ConfigurationState. A new error also emits an Event. */
-function reportFrrError({ config, bgp }: PeersState, problem: string | undefined, context: Context<Message>): void {
+function reportFrrError(
+  { config, bgp }: PeersState,
+  problem: string | undefined,
+  context: ActorContext<Message>,
+): void {
   if (problem === bgp?.problem) return
   const { api, nodeName } = config
   const report = { component: "speaker", nodeName, source: "frr" } as const
@@ -267,7 +279,7 @@ const shortWriteDelayMs = 1_000
 const longWriteDelayMs = 10_000
 
 /** Schedules a write of the BGPSessionState objects if they have changed. Does nothing until the desired BGP peers are known. */
-function scheduleWrite(state: PeersState, context: Context<Message>): PeersState {
+function scheduleWrite(state: PeersState, context: ActorContext<Message>): PeersState {
   const states = computeSessionStates(state)
   const { written, writeInMs } = state
   if (states === undefined || isDeepStrictEqual(states, written)) return state

@@ -1,7 +1,7 @@
 import { formatMac, areBytesEqual } from "../../protocols/ethernet/mac.ts"
 import { type Ip, parseIp, isIpv6LinkLocal } from "../../protocols/ip.ts"
 import { deriveLinkLocalAddress } from "../../protocols/ndp/link-local.ts"
-import { type ProbeNetworkInterface, type DiagnosticProbeContext, maxNeighborEntriesToRead } from "./context.ts"
+import { type DiagnosticProbeInterface, type DiagnosticProbeContext, maxNeighborEntriesToRead } from "./context.ts"
 import { findOwnAddressInSameSubnet, resolveMac } from "./resolver.ts"
 import type { NextHopToBgpPeer } from "./router-path.ts"
 
@@ -17,7 +17,7 @@ const anyLinkLocal = "fe80::1" as Ip
  * Finds source and destination addresses that match no BGP neighbor on the peer, so that the peer expects no password. It uses a
  * second address of this node, or else link-local addresses. Returns undefined if neither is available.
  */
-export async function findAlternateBgpProbeAddresses(
+export async function findProbeIpsMatchingNoBgpNeighbor(
   { link, peer, gateway }: NextHopToBgpPeer,
   { source, mac }: { readonly source: Ip; readonly mac: Uint8Array },
   context: DiagnosticProbeContext,
@@ -40,7 +40,7 @@ export async function findAlternateBgpProbeAddresses(
 }
 
 const findSecondAddress = (
-  link: ProbeNetworkInterface,
+  link: DiagnosticProbeInterface,
   source: Ip,
   peer: Ip,
   services: readonly string[],

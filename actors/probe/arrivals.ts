@@ -1,25 +1,25 @@
-import type { ObservedArpNdpClient, NodeProbeResults } from "../../diagnosis/observations.ts"
+import type { ObservedArpNdpRequester, NodeDiagnosticProbeResults } from "../../diagnosis/observations.ts"
 import { omitUndefined } from "../../common/omit-undefined.ts"
 import { parseIp } from "../../protocols/ip.ts"
-import type { Context } from "../../supervision/actor.ts"
+import type { ActorContext } from "../../supervision/actor.ts"
 import type { ActorRef } from "../../supervision/reference.ts"
 import type { ServiceDiagnosisDetails, ServiceToDiagnose } from "../announcer/service-details.ts"
 import type { RecentArpNdpRequester } from "../layer2/requesters.ts"
 import type { ArpNdpRequestCountsReply, Layer2Command } from "../layer2/messages.ts"
-import { failAllProbes, sleepOnActorClock, toProbeSuccess } from "./context.ts"
-import type { NeighborRequestStatsProbeName } from "./messages.ts"
+import { buildFailedDiagnosticProbeResults, sleepOnActorClock, toProbeSuccess } from "./context.ts"
+import type { ArpNdpCounterProbeName } from "./messages.ts"
 
 /** The delay before the ARP and NDP request counters are read, so that the layer 2 thread has counted the latest requests. */
 const countedWithinMs = 300
 const answerWithinMs = 500
 
 /** Reads the ARP and NDP request counters and the recent clients from the layer 2 thread. */
-export async function readNeighborRequestStats<Message>(
+export async function readArpNdpRequestStats<Message>(
   layer2: ActorRef<Layer2Command>,
-  probeNames: readonly NeighborRequestStatsProbeName[],
+  probeNames: readonly ArpNdpCounterProbeName[],
   { known, members, nodes }: Pick<ServiceDiagnosisDetails, "members" | "nodes"> & { readonly known: ServiceToDiagnose },
-  context: Context<Message>,
-): Promise<NodeProbeResults["answers"]> {
+  context: ActorContext<Message>,
+): Promise<NodeDiagnosticProbeResults["answers"]> {
   if (probeNames.length === 0) return {}
   if (probeNames.includes("receivedRequests")) await sleepOnActorClock(context.environment, countedWithinMs)
   const addresses = known.addresses.flatMap((text) => parseIp(text) ?? [])
@@ -30,7 +30,10 @@ export async function readNeighborRequestStats<Message>(
   })
   const response = await context.ask<Layer2Command, ArpNdpRequestCountsReply>(layer2, buildRequest, answerWithinMs)
   if (!response.ok)
-    return failAllProbes(probeNames, "the speaker's layer 2 thread did not return its ARP and NDP counters in time")
+    return buildFailedDiagnosticProbeResults(
+      probeNames,
+      "the speaker's layer 2 thread did not return its ARP and NDP counters in time",
+    )
   const { requests, requesters } = response.value
   return omitUndefined({
     receivedRequests: probeNames.includes("receivedRequests") ? toProbeSuccess(requests) : undefined,
@@ -45,7 +48,7 @@ export function listExternalClients(
   requesters: readonly RecentArpNdpRequester[],
   members: ServiceDiagnosisDetails["members"],
   nodes: ServiceDiagnosisDetails["nodes"],
-): readonly ObservedArpNdpClient[] {
+): readonly ObservedArpNdpRequester[] {
   const macs = new Set([...members.values()].flatMap(({ nodeMeta }) => nodeMeta?.macs ?? []))
   const addresses = new Set<string>([
     ...[...members.values()].map(({ address }) => address),

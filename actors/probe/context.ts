@@ -4,25 +4,25 @@ import type {
   ProbeErrorReason,
   ObservedInterface,
   ProbeResult,
-  NodeProbeResults,
-  ProbeName,
+  NodeDiagnosticProbeResults,
+  DiagnosticProbeName,
 } from "../../diagnosis/observations.ts"
 import type { ActorEnvironment } from "../../supervision/environment.ts"
 import { decideInterfaceArpNdpSupport, type InterfaceNamePattern } from "../layer2/selection.ts"
 import type { ServiceProbeTargets } from "./messages.ts"
-import type { ProbeRateLimiter } from "./request-budget.ts"
+import type { ArpNdpProbeRateLimiter } from "./request-budget.ts"
 
 /** The input that every probe of `troupe diagnose` gets. */
 export interface DiagnosticProbeContext {
   readonly environment: ActorEnvironment
   readonly host: HostNetworkReader
-  readonly budget: ProbeRateLimiter
+  readonly budget: ArpNdpProbeRateLimiter
   readonly subject: ServiceProbeTargets
-  readonly links: readonly ProbeNetworkInterface[]
+  readonly links: readonly DiagnosticProbeInterface[]
 }
 
 /** An interface of this node, and whether its speaker can announce there. */
-export interface ProbeNetworkInterface extends NetworkInterface {
+export interface DiagnosticProbeInterface extends NetworkInterface {
   readonly canAnnounce: boolean
   /** The first reason why the speaker cannot answer ARP or NDP on this interface, if any. */
   readonly restriction?: ObservedInterface["restriction"]
@@ -32,10 +32,10 @@ export interface ProbeNetworkInterface extends NetworkInterface {
 export const maxNeighborEntriesToRead = 20_000
 
 /** Adds to each interface whether the speaker can announce on it. `exclude` matches the names of ignored interfaces. */
-export function listProbeInterfaces(
+export function markInterfacesThatCanAnnounce(
   interfaces: readonly NetworkInterface[],
   exclude: InterfaceNamePattern | undefined,
-): readonly ProbeNetworkInterface[] {
+): readonly DiagnosticProbeInterface[] {
   return interfaces.map((link) => {
     const { decision, reasons } = decideInterfaceArpNdpSupport(link, exclude)
     return { ...link, canAnnounce: decision.arp || decision.ndp, restriction: reasons[0]?.rule }
@@ -51,7 +51,10 @@ export const toProbeFailure = (reason: ProbeErrorReason, message: string): { rea
 })
 
 /** Builds a failed result with the same error message for each of the named probes. */
-export const failAllProbes = (probeNames: readonly ProbeName[], message: string): NodeProbeResults["answers"] =>
+export const buildFailedDiagnosticProbeResults = (
+  probeNames: readonly DiagnosticProbeName[],
+  message: string,
+): NodeDiagnosticProbeResults["answers"] =>
   Object.fromEntries(probeNames.map((name) => [name, toProbeFailure("failed", message)]))
 
 /** Converts the error of a system call to the result of a probe. */
@@ -59,7 +62,7 @@ export const toProbeFailureFromErrno = ({ code, message }: NetworkError): { read
   toProbeFailure(code === "EPERM" || code === "EACCES" ? "not-permitted" : "failed", message)
 
 /** Waits for concurrent probes and concatenates their results. If any of them failed, returns the first error instead. */
-export async function combineProbeResults<Item>(
+export async function combineDiagnosticProbeResults<Item>(
   pendingResults: readonly Promise<ProbeResult<readonly Item[]>>[],
 ): Promise<ProbeResult<readonly Item[]>> {
   const parts = await Promise.all(pendingResults)

@@ -6,7 +6,7 @@ import { type PortProbeResponse, decodePortProbeResponse, type TcpFlow } from ".
 import { buildEmptyUdpFrame, type TcpSegment, buildTcpFrame } from "../../protocols/tcp/packet.ts"
 import type { ActorEnvironment } from "../../supervision/environment.ts"
 import {
-  type ProbeNetworkInterface,
+  type DiagnosticProbeInterface,
   type DiagnosticProbeContext,
   toProbeFailureFromErrno,
   toProbeSuccess,
@@ -23,7 +23,7 @@ let probesSent = 0
 const timeoutMs = 500
 
 /** The addresses and port of one handshake probe. */
-export interface HandshakeProbeTarget {
+export interface RawPortProbeTarget {
   /** The source address of the probe, which is an address of this node. */
   readonly source: Ip
   readonly destination: Ip
@@ -34,7 +34,7 @@ export interface HandshakeProbeTarget {
   readonly mac: Uint8Array
 }
 
-export interface HandshakeProbeResult extends Omit<ConnectionProbeResult, "outcome"> {
+export interface RawPortProbeResult extends Omit<ConnectionProbeResult, "outcome"> {
   readonly outcome: ConnectionProbeResult["outcome"] | "looped-back"
   /** The source MAC of the response. */
   readonly mac?: string
@@ -43,20 +43,25 @@ export interface HandshakeProbeResult extends Omit<ConnectionProbeResult, "outco
 interface Waiting {
   readonly segment: TcpSegment
   readonly isUdp: boolean
-  readonly end: (result: Omit<HandshakeProbeResult, "afterMs">) => void
+  readonly end: (result: Omit<RawPortProbeResult, "afterMs">) => void
 }
 
 /**
  * Sends half-open TCP probes as raw frames on one interface. An ordinary socket cannot be used, because the rules of kube-proxy
  * on this node would intercept packets to a Service address.
  */
-export class HandshakeProber {
-  readonly #link: ProbeNetworkInterface
+export class RawPortProber {
+  readonly #link: DiagnosticProbeInterface
   readonly #environment: ActorEnvironment
   readonly #socket: PacketSocket
   readonly #waiting: Set<Waiting>
 
-  constructor(link: ProbeNetworkInterface, environment: ActorEnvironment, socket: PacketSocket, waiting: Set<Waiting>) {
+  constructor(
+    link: DiagnosticProbeInterface,
+    environment: ActorEnvironment,
+    socket: PacketSocket,
+    waiting: Set<Waiting>,
+  ) {
     this.#link = link
     this.#environment = environment
     this.#socket = socket
@@ -64,7 +69,7 @@ export class HandshakeProber {
   }
 
   /** Sends one SYN or datagram, and repeats it once if there is no response. */
-  async probe({ source, destination, port, mac, isUdp = false }: HandshakeProbeTarget): Promise<HandshakeProbeResult> {
+  async probe({ source, destination, port, mac, isUdp = false }: RawPortProbeTarget): Promise<RawPortProbeResult> {
     const { clock, timers, random } = this.#environment
     const segment: TcpSegment = {
       source,
@@ -79,8 +84,8 @@ export class HandshakeProber {
     }
     const frame = (isUdp ? buildEmptyUdpFrame : buildTcpFrame)(mac, this.#link.mac, segment)
     const sentMs = clock.monotonicMs()
-    const result = await new Promise<HandshakeProbeResult>((resolve) => {
-      const end = (outcome: Omit<HandshakeProbeResult, "afterMs">) => {
+    const result = await new Promise<RawPortProbeResult>((resolve) => {
+      const end = (outcome: Omit<RawPortProbeResult, "afterMs">) => {
         const afterMs = roundMs(clock.monotonicMs() - sentMs)
         // Resolve in an immediate callback, because the packet receive loop does not run promise callbacks between frames.
         this.#environment.immediate(() => resolve({ ...outcome, afterMs }))
@@ -114,11 +119,11 @@ export class HandshakeProber {
 }
 
 /** Opens a packet socket for handshake probes on one link. The caller must close the prober. */
-export function openHandshakeProber(
-  link: ProbeNetworkInterface,
+export function openRawPortProber(
+  link: DiagnosticProbeInterface,
   family: "ipv4" | "ipv6",
   environment: ActorEnvironment,
-): Result<HandshakeProber, NetworkError> {
+): Result<RawPortProber, NetworkError> {
   const waiting = new Set<Waiting>()
   const opened = environment.packets.open(
     { interfaceIndex: link.index, frames: family === "ipv4" ? "connection" : "connection-ipv6" },
@@ -129,7 +134,7 @@ export function openHandshakeProber(
         const isUdp = answer.value.kind === "undelivered" && answer.value.isUdp === true
         for (const probe of waiting) {
           if (probe.isUdp !== isUdp) continue
-          const outcome = classifyHandshakeResponse(probe.segment, answer.value)
+          const outcome = classifyRawPortProbeResponse(probe.segment, answer.value)
           if (outcome === undefined) continue
           waiting.delete(probe)
           probe.end(outcome)
@@ -138,7 +143,7 @@ export function openHandshakeProber(
       error: () => undefined,
     },
   )
-  return opened.ok ? { ok: true, value: new HandshakeProber(link, environment, opened.value, waiting) } : opened
+  return opened.ok ? { ok: true, value: new RawPortProber(link, environment, opened.value, waiting) } : opened
 }
 
 /**
@@ -146,14 +151,14 @@ export function openHandshakeProber(
  * each port gets the outcome `no-source`.
  */
 export async function probePorts(
-  link: ProbeNetworkInterface,
-  { source, destination, mac }: Pick<HandshakeProbeTarget, "destination" | "mac"> & { readonly source: Ip | undefined },
+  link: DiagnosticProbeInterface,
+  { source, destination, mac }: Pick<RawPortProbeTarget, "destination" | "mac"> & { readonly source: Ip | undefined },
   { environment, subject }: DiagnosticProbeContext,
 ): Promise<ProbeResult<readonly Omit<PortProbeResult, "mac">[]>> {
   const targets = subject.ports.map((port) => ({ ...port, address: destination, interface: link.name }))
   if (source === undefined)
     return toProbeSuccess(targets.map((target) => ({ ...target, outcome: "no-source", afterMs: 0 })))
-  const handshakes = openHandshakeProber(link, getIpFamily(destination), environment)
+  const handshakes = openRawPortProber(link, getIpFamily(destination), environment)
   if (!handshakes.ok) return toProbeFailureFromErrno(handshakes.error)
   const probes = targets.map(async (target) => ({
     ...target,
@@ -170,10 +175,10 @@ export async function probePorts(
 }
 
 /** Classifies a response to a probe (RFC 9293 §3.10.7.3). Returns undefined if it belongs to another probe. */
-export function classifyHandshakeResponse(
+export function classifyRawPortProbeResponse(
   sent: TcpSegment,
   answer: PortProbeResponse,
-): Omit<HandshakeProbeResult, "afterMs"> | undefined {
+): Omit<RawPortProbeResult, "afterMs"> | undefined {
   if (answer.kind === "undelivered") {
     const { by, reason, flow } = answer
     return isSameFlow(sent, flow) ? { outcome: "unreachable", unreachable: { by, reason } } : undefined

@@ -1,4 +1,9 @@
-import type { NodeProbeResults, ProbeRequestOptions, ProbeName, ServicePort } from "../../diagnosis/observations.ts"
+import type {
+  NodeDiagnosticProbeResults,
+  DiagnosticProbeRequestOptions,
+  DiagnosticProbeName,
+  ServicePort,
+} from "../../diagnosis/observations.ts"
 import type { ActorRef } from "../../supervision/reference.ts"
 import type { BgpSessionReport } from "../session/messages.ts"
 
@@ -8,36 +13,36 @@ import type { BgpSessionReport } from "../session/messages.ts"
  */
 
 /** A request to run probes for one Service. */
-export interface RunProbesCommand {
+export interface RunDiagnosticProbesCommand {
   readonly kind: "run-probes"
   /** The Service, as `namespace/name`. */
   readonly service: string
-  readonly probeNames: readonly ProbeName[]
-  readonly targets?: ProbeRequestOptions
-  readonly replyTo: ActorRef<RunProbesReply>
+  readonly probeNames: readonly DiagnosticProbeName[]
+  readonly targets?: DiagnosticProbeRequestOptions
+  readonly replyTo: ActorRef<RunDiagnosticProbesReply>
 }
 
-/** The reply to a `RunProbesCommand`. */
-export type RunProbesReply =
-  | { readonly kind: "observed"; readonly observations: NodeProbeResults }
+/** The reply to a `RunDiagnosticProbesCommand`. */
+export type RunDiagnosticProbesReply =
+  | { readonly kind: "observed"; readonly observations: NodeDiagnosticProbeResults }
   /** This speaker manages no Service of that name. */
   | { readonly kind: "unknown-service" }
 
 /** The names of the `troupe diagnose` probes that run in a separate thread. The rest only read ARP/NDP request statistics. */
-export type ProbeThreadProbeName = Exclude<ProbeName, NeighborRequestStatsProbeName>
-export type NeighborRequestStatsProbeName = "receivedRequests" | "clients"
+export type ThreadedDiagnosticProbeName = Exclude<DiagnosticProbeName, ArpNdpCounterProbeName>
+export type ArpNdpCounterProbeName = "receivedRequests" | "clients"
 
 /** A request to the probe thread to run probes. The thread sends packets only to the addresses in `subject`. */
-export interface ProbeThreadRequest {
+export interface DiagnosticProbeThreadRequest {
   readonly kind: "observe"
-  readonly probeNames: readonly ProbeThreadProbeName[]
+  readonly probeNames: readonly ThreadedDiagnosticProbeName[]
   readonly subject: ServiceProbeTargets
-  readonly replyTo: ActorRef<ProbeThreadReply>
+  readonly replyTo: ActorRef<DiagnosticProbeThreadReply>
 }
 
-export interface ProbeThreadReply {
+export interface DiagnosticProbeThreadReply {
   readonly kind: "observations"
-  readonly answers: NodeProbeResults["answers"]
+  readonly answers: NodeDiagnosticProbeResults["answers"]
 }
 
 /** Everything that the probes of one Service may send packets to. */

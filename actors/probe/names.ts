@@ -1,15 +1,15 @@
 import type {
   NeighborRequestsAndReplies,
-  NodeProbeResults,
+  NodeDiagnosticProbeResults,
   NeighborResolutionObservation,
 } from "../../diagnosis/observations.ts"
 import { omitUndefined } from "../../common/omit-undefined.ts"
 
 /** Adds the node name to each ARP or NDP reply. `findNode` returns undefined for a MAC outside the cluster. */
 export function addNodeNamesToReplies(
-  answers: NodeProbeResults["answers"],
+  answers: NodeDiagnosticProbeResults["answers"],
   findNode: (mac: string) => string | undefined,
-): NodeProbeResults["answers"] {
+): NodeDiagnosticProbeResults["answers"] {
   const { answerers } = answers
   if (answerers === undefined || "error" in answerers) return answers
   const addNodeNames = <Some extends NeighborRequestsAndReplies>(exchange: Some): Some => ({

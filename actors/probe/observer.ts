@@ -1,9 +1,18 @@
-import type { ProbeObservationsByName, ProbeResult, NodeProbeResults } from "../../diagnosis/observations.ts"
-import type { Actor, Context } from "../../supervision/actor.ts"
+import type {
+  DiagnosticProbeObservationsByName,
+  ProbeResult,
+  NodeDiagnosticProbeResults,
+} from "../../diagnosis/observations.ts"
+import type { Actor, ActorContext } from "../../supervision/actor.ts"
 import { formatThrownError } from "../../supervision/describe.ts"
 import { compileInterfaceNamePattern, type InterfaceNamePattern } from "../layer2/selection.ts"
-import { failAllProbes, toProbeFailure, listProbeInterfaces, type DiagnosticProbeContext } from "./context.ts"
-import type { ProbeThreadRequest, ProbeThreadProbeName } from "./messages.ts"
+import {
+  buildFailedDiagnosticProbeResults,
+  toProbeFailure,
+  markInterfacesThatCanAnnounce,
+  type DiagnosticProbeContext,
+} from "./context.ts"
+import type { DiagnosticProbeThreadRequest, ThreadedDiagnosticProbeName } from "./messages.ts"
 import { probeAddressResolution } from "./probes/answerers.ts"
 import { probeEndpoints } from "./probes/endpoints.ts"
 import { probeInterfaces } from "./probes/interfaces.ts"
@@ -11,23 +20,25 @@ import { probePortsViaBgpPeers } from "./probes/routers.ts"
 import { probeBgpSessions } from "./probes/sessions.ts"
 import { probePortsViaLayer2, probePortsViaBgpNextHop } from "./probes/ingress.ts"
 import { probeReturnPath } from "./probes/return-path.ts"
-import { ProbeRateLimiter } from "./request-budget.ts"
+import { ArpNdpProbeRateLimiter } from "./request-budget.ts"
 
 /** The configuration of the probe thread. It must be structured-cloneable. */
-export interface ProbeThreadActorConfig {
+export interface DiagnosticProbeThreadActorConfig {
   /** The regular expression of interfaces that the layer 2 thread ignores. */
   readonly excludeInterfaces?: string
 }
 
 interface ObserverState {
   readonly exclude: InterfaceNamePattern | undefined
-  readonly budget: ProbeRateLimiter
+  readonly budget: ArpNdpProbeRateLimiter
 }
 
 const probesByName: {
-  readonly [Name in ProbeThreadProbeName]: (
+  readonly [Name in ThreadedDiagnosticProbeName]: (
     context: DiagnosticProbeContext,
-  ) => ProbeResult<ProbeObservationsByName[Name]> | Promise<ProbeResult<ProbeObservationsByName[Name]>>
+  ) =>
+    | ProbeResult<DiagnosticProbeObservationsByName[Name]>
+    | Promise<ProbeResult<DiagnosticProbeObservationsByName[Name]>>
 } = {
   interfaces: probeInterfaces,
   answerers: probeAddressResolution,
@@ -40,11 +51,15 @@ const probesByName: {
 }
 
 /** Runs probes in a thread of its own, so that a slow or crashing probe cannot affect announcements or BGP sessions. */
-export const probeThreadActor: Actor<ProbeThreadActorConfig, ObserverState, ProbeThreadRequest> = {
+export const diagnosticProbeThreadActor: Actor<
+  DiagnosticProbeThreadActorConfig,
+  ObserverState,
+  DiagnosticProbeThreadRequest
+> = {
   kind: "observer",
   start({ excludeInterfaces }, { environment }) {
     const exclude = compileInterfaceNamePattern("excludeInterfaces", excludeInterfaces)
-    return { exclude: exclude.ok ? exclude.value : undefined, budget: new ProbeRateLimiter(environment.timers) }
+    return { exclude: exclude.ok ? exclude.value : undefined, budget: new ArpNdpProbeRateLimiter(environment.timers) }
   },
   receive(state, message, context) {
     // Do not await the probes, so that several probe requests can run concurrently.
@@ -57,21 +72,27 @@ export const probeThreadActor: Actor<ProbeThreadActorConfig, ObserverState, Prob
 
 async function runProbes(
   { exclude, budget }: ObserverState,
-  message: ProbeThreadRequest,
-  { environment }: Context<ProbeThreadRequest>,
-): Promise<NodeProbeResults["answers"]> {
+  message: DiagnosticProbeThreadRequest,
+  { environment }: ActorContext<DiagnosticProbeThreadRequest>,
+): Promise<NodeDiagnosticProbeResults["answers"]> {
   const { host } = environment
   const interfaces = environment.packets.interfaces()
   if (host === undefined)
-    return failAllProbes(message.probeNames, "the speaker cannot read this node's routes and network settings")
-  if (!interfaces.ok) return failAllProbes(message.probeNames, interfaces.error.message)
-  const links = listProbeInterfaces(interfaces.value, exclude)
+    return buildFailedDiagnosticProbeResults(
+      message.probeNames,
+      "the speaker cannot read this node's routes and network settings",
+    )
+  if (!interfaces.ok) return buildFailedDiagnosticProbeResults(message.probeNames, interfaces.error.message)
+  const links = markInterfacesThatCanAnnounce(interfaces.value, exclude)
   const context: DiagnosticProbeContext = { environment, host, budget, subject: message.subject, links }
   const running = message.probeNames.map(async (name) => [name, await runProbe(name, context)] as const)
   return Object.fromEntries(await Promise.all(running))
 }
 
-async function runProbe(name: ProbeThreadProbeName, context: DiagnosticProbeContext): Promise<ProbeResult<unknown>> {
+async function runProbe(
+  name: ThreadedDiagnosticProbeName,
+  context: DiagnosticProbeContext,
+): Promise<ProbeResult<unknown>> {
   try {
     return await probesByName[name](context)
   } catch (error) {

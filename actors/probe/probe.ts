@@ -1,43 +1,47 @@
-import type { NodeProbeResults, ProbeRequestOptions, ProbeName } from "../../diagnosis/observations.ts"
-import type { Actor, Context, ThreadEntryPoint } from "../../supervision/actor.ts"
+import type {
+  NodeDiagnosticProbeResults,
+  DiagnosticProbeRequestOptions,
+  DiagnosticProbeName,
+} from "../../diagnosis/observations.ts"
+import type { Actor, ActorContext, ThreadEntryPoint } from "../../supervision/actor.ts"
 import { formatThrownError } from "../../supervision/describe.ts"
 import type { ActorRef } from "../../supervision/reference.ts"
 import type { ServiceDiagnosisDetails, ServiceToDiagnose } from "../announcer/service-details.ts"
 import type { AnnouncerCommand } from "../announcer/messages.ts"
 import type { Layer2Command } from "../layer2/messages.ts"
 import type { BgpPeerManagerCommand, BgpPeeringStatus } from "../peers/messages.ts"
-import { readNeighborRequestStats } from "./arrivals.ts"
-import { failAllProbes } from "./context.ts"
+import { readArpNdpRequestStats } from "./arrivals.ts"
+import { buildFailedDiagnosticProbeResults } from "./context.ts"
 import type {
-  NeighborRequestStatsProbeName,
-  ProbeThreadRequest,
-  ProbeThreadProbeName,
-  RunProbesCommand,
-  ProbeThreadReply,
+  ArpNdpCounterProbeName,
+  DiagnosticProbeThreadRequest,
+  ThreadedDiagnosticProbeName,
+  RunDiagnosticProbesCommand,
+  DiagnosticProbeThreadReply,
 } from "./messages.ts"
 import { addNodeNamesToReplies } from "./names.ts"
 import { buildServiceProbeTargets } from "./subject.ts"
 
 /** The speaker's actors that the probe actor queries. */
-export interface ProbeActorConfig {
+export interface DiagnosticProbeActorConfig {
   readonly nodeName: string
   readonly announcer: ActorRef<AnnouncerCommand>
   readonly peers: ActorRef<BgpPeerManagerCommand>
   readonly layer2: ActorRef<Layer2Command>
   /** The entry point of the thread that sends the probes of `troupe diagnose`. The thread is started on demand. */
-  readonly observer: ThreadEntryPoint<ProbeThreadRequest>
+  readonly observer: ThreadEntryPoint<DiagnosticProbeThreadRequest>
 }
 
-type Message = RunProbesCommand | { readonly kind: "unneeded" }
+type Message = RunDiagnosticProbesCommand | { readonly kind: "unneeded" }
 
 interface ProbeState {
-  readonly config: ProbeActorConfig
-  readonly observer: ActorRef<ProbeThreadRequest> | undefined
+  readonly config: DiagnosticProbeActorConfig
+  readonly observer: ActorRef<DiagnosticProbeThreadRequest> | undefined
 }
 
 type KnownServiceDetails = Omit<ServiceDiagnosisDetails, "known"> & {
   readonly known: ServiceToDiagnose
-  readonly targets: ProbeRequestOptions
+  readonly targets: DiagnosticProbeRequestOptions
 }
 
 /** The idle time after which the probe thread stops. The thread uses about 14 MB. */
@@ -48,7 +52,7 @@ const queryTimeoutMs = 2_000
 const probeTimeoutMs = 25_000
 
 /** Serves the probe requests of `troupe diagnose`. */
-export const probeActor: Actor<ProbeActorConfig, ProbeState, Message> = {
+export const diagnosticProbeActor: Actor<DiagnosticProbeActorConfig, ProbeState, Message> = {
   kind: "probe",
   supervision: {
     strategy: "one_for_one",
@@ -77,8 +81,8 @@ export const probeActor: Actor<ProbeActorConfig, ProbeState, Message> = {
 
 async function handleRequest(
   state: ProbeState,
-  { service, probeNames, targets = {}, replyTo }: RunProbesCommand,
-  context: Context<Message>,
+  { service, probeNames, targets = {}, replyTo }: RunDiagnosticProbesCommand,
+  context: ActorContext<Message>,
 ) {
   const { clock } = context.environment
   const { announcer, nodeName } = state.config
@@ -94,24 +98,27 @@ async function handleRequest(
   const answers =
     reply.ok && known !== undefined
       ? await runProbes(state, probeNames, { ...reply.value, known, targets }, context)
-      : failAllProbes(probeNames, "the speaker did not return the Service's announcement state in time")
+      : buildFailedDiagnosticProbeResults(
+          probeNames,
+          "the speaker did not return the Service's announcement state in time",
+        )
   const durationMs = Math.round(clock.monotonicMs() - fromMs)
   context.send(replyTo, { kind: "observed", observations: { service, node: nodeName, atMs, durationMs, answers } })
 }
 
-const isArrivalProbe = (name: ProbeName): name is NeighborRequestStatsProbeName =>
+const isArrivalProbe = (name: DiagnosticProbeName): name is ArpNdpCounterProbeName =>
   name === "receivedRequests" || name === "clients"
 
 async function runProbes(
   { config, observer }: ProbeState,
-  probeNames: readonly ProbeName[],
+  probeNames: readonly DiagnosticProbeName[],
   details: KnownServiceDetails,
-  context: Context<Message>,
-): Promise<NodeProbeResults["answers"]> {
-  const others = probeNames.filter((name): name is ProbeThreadProbeName => !isArrivalProbe(name))
+  context: ActorContext<Message>,
+): Promise<NodeDiagnosticProbeResults["answers"]> {
+  const others = probeNames.filter((name): name is ThreadedDiagnosticProbeName => !isArrivalProbe(name))
   const [observed, arrived] = await Promise.all([
     observer && others.length > 0 ? observe(config, observer, others, details, context) : undefined,
-    readNeighborRequestStats(config.layer2, probeNames.filter(isArrivalProbe), details, context),
+    readArpNdpRequestStats(config.layer2, probeNames.filter(isArrivalProbe), details, context),
   ])
   const answers = { ...observed, ...arrived }
   const nodes = new Map(
@@ -121,12 +128,12 @@ async function runProbes(
 }
 
 async function observe(
-  { peers, nodeName }: ProbeActorConfig,
-  observer: ActorRef<ProbeThreadRequest>,
-  probeNames: readonly ProbeThreadProbeName[],
+  { peers, nodeName }: DiagnosticProbeActorConfig,
+  observer: ActorRef<DiagnosticProbeThreadRequest>,
+  probeNames: readonly ThreadedDiagnosticProbeName[],
   details: KnownServiceDetails,
-  context: Context<Message>,
-): Promise<NodeProbeResults["answers"]> {
+  context: ActorContext<Message>,
+): Promise<NodeDiagnosticProbeResults["answers"]> {
   const buildStatusRequest = (to: ActorRef<BgpPeeringStatus>): BgpPeerManagerCommand => ({
     kind: "status",
     replyTo: to,
@@ -136,14 +143,19 @@ async function observe(
     buildStatusRequest,
     queryTimeoutMs,
   )
-  if (!peersReply.ok) return failAllProbes(probeNames, "the state of the BGP sessions is not available")
+  if (!peersReply.ok)
+    return buildFailedDiagnosticProbeResults(probeNames, "the state of the BGP sessions is not available")
   const subject = buildServiceProbeTargets(details.known, details, peersReply.value.sessions, nodeName, details.targets)
-  const buildRequest = (to: ActorRef<ProbeThreadReply>): ProbeThreadRequest => ({
+  const buildRequest = (to: ActorRef<DiagnosticProbeThreadReply>): DiagnosticProbeThreadRequest => ({
     kind: "observe",
     probeNames,
     subject,
     replyTo: to,
   })
-  const reply = await context.ask<ProbeThreadRequest, ProbeThreadReply>(observer, buildRequest, probeTimeoutMs)
-  return reply.ok ? reply.value.answers : failAllProbes(probeNames, "the probe timed out")
+  const reply = await context.ask<DiagnosticProbeThreadRequest, DiagnosticProbeThreadReply>(
+    observer,
+    buildRequest,
+    probeTimeoutMs,
+  )
+  return reply.ok ? reply.value.answers : buildFailedDiagnosticProbeResults(probeNames, "the probe timed out")
 }

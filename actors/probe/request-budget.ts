@@ -8,7 +8,7 @@ const maxRequestsPerSecond = 4
 const maxQueueLength = 15 * maxRequestsPerSecond
 
 /** Limits the ARP and NDP requests of all probes of this node, over all interfaces, in any one second. */
-export class ProbeRateLimiter {
+export class ArpNdpProbeRateLimiter {
   readonly #timers: ActorEnvironment["timers"]
   readonly #queue: (() => void)[] = []
   #available = maxRequestsPerSecond

@@ -5,7 +5,7 @@ import { type IpFamily, getIpFamily, type Ip, parseIp, isIpv6LinkLocal } from ".
 import type { BgpSessionReport } from "../session/messages.ts"
 import {
   toProbeFailure,
-  type ProbeNetworkInterface,
+  type DiagnosticProbeInterface,
   type DiagnosticProbeContext,
   toProbeFailureFromErrno,
   toProbeSuccess,
@@ -15,7 +15,7 @@ import { findOwnAddressInSameSubnet, resolveMac } from "./resolver.ts"
 
 /** The egress interface and next hop towards a BGP peer. */
 export interface NextHopToBgpPeer {
-  readonly link: ProbeNetworkInterface
+  readonly link: DiagnosticProbeInterface
   readonly peer: Ip
   /** The next hop toward the peer. Absent if the peer is directly connected. */
   readonly gateway?: Ip
@@ -59,7 +59,7 @@ export async function resolveNextHopMac(
 }
 
 /** Selects a source address: one in the subnet of `target`, or else any that is not link-local. */
-export const selectSourceAddress = (link: ProbeNetworkInterface, family: IpFamily, target: Ip): Ip | undefined =>
+export const selectSourceAddress = (link: DiagnosticProbeInterface, family: IpFamily, target: Ip): Ip | undefined =>
   (getIpFamily(target) === family ? findOwnAddressInSameSubnet(link, target) : undefined) ??
   link.addresses
     .filter(({ tentative }) => !tentative)

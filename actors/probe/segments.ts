@@ -1,5 +1,5 @@
 import { type IpFamily, getIpFamily, type Ip, parseIp, isIpv6LinkLocal } from "../../protocols/ip.ts"
-import type { ProbeNetworkInterface } from "./context.ts"
+import type { DiagnosticProbeInterface } from "./context.ts"
 import type { AnnouncingNode } from "./messages.ts"
 import { findOwnAddressInSameSubnet } from "./resolver.ts"
 
@@ -11,11 +11,11 @@ const maxLinks = 4
  * 2. The interfaces that the L2Advertisement names. They are assumed to have the same names on all nodes.
  * 3. The segment of the announcing node, and interfaces without an address, such as a VLAN for Service traffic.
  */
-export function selectProbeInterfaces(
+export function selectDiagnosticProbeInterfaces(
   address: Ip,
-  links: readonly ProbeNetworkInterface[],
+  links: readonly DiagnosticProbeInterface[],
   leader: AnnouncingNode | undefined,
-): readonly ProbeNetworkInterface[] {
+): readonly DiagnosticProbeInterface[] {
   const family = getIpFamily(address)
   const eligible = links.filter(
     (link) => link.canAnnounce && (family === "ipv4" || link.addresses.some((own) => own.address.includes(":"))),
@@ -24,15 +24,15 @@ export function selectProbeInterfaces(
   const inSubnet = [...named, ...eligible].find((link) => findOwnAddressInSameSubnet(link, address) !== undefined)
   if (inSubnet !== undefined) return [inSubnet]
   if (leader === undefined) return []
-  const shared = named.filter((link) => findLeaderAddress(link, family, leader) !== undefined)
+  const shared = named.filter((link) => findAnnouncingNodeIpOnLink(link, family, leader) !== undefined)
   if (leader.interfaces !== undefined || shared.length === 0) return named.slice(0, maxLinks)
   const unnumbered = named.filter(({ addresses }) => addresses.every((own) => isIpv6LinkLocal(own.address)))
   return [...shared, ...unnumbered].slice(0, maxLinks)
 }
 
 /** Returns the IP address of the announcing node that is in a subnet of this node's interface `link`, if there is one. */
-export const findLeaderAddress = (
-  link: Pick<ProbeNetworkInterface, "addresses">,
+export const findAnnouncingNodeIpOnLink = (
+  link: Pick<DiagnosticProbeInterface, "addresses">,
   family: IpFamily,
   leader: AnnouncingNode | undefined,
 ): Ip | undefined =>

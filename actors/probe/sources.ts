@@ -31,7 +31,7 @@ export function pickAddressInPrefix(
 }
 
 /** Omits each client prefix whose replies are routed like those of the next wider prefix. Sorts the rest, longest first. */
-export function aggregateReturnRoutes(sources: readonly ReturnRouteForPrefix[]): readonly ReturnRouteForPrefix[] {
+export function removeRedundantReturnRoutes(sources: readonly ReturnRouteForPrefix[]): readonly ReturnRouteForPrefix[] {
   const parsed = sources.flatMap((source) => {
     const prefix = parsePrefix(source.prefix)
     return prefix === undefined ? [] : [{ source, prefix }]

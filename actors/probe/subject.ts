@@ -1,5 +1,5 @@
 import { omitUndefined } from "../../common/omit-undefined.ts"
-import type { ProbeRequestOptions } from "../../diagnosis/observations.ts"
+import type { DiagnosticProbeRequestOptions } from "../../diagnosis/observations.ts"
 import type { ServiceDiagnosisDetails, ServiceToDiagnose } from "../announcer/service-details.ts"
 import type { BgpSessionReport } from "../session/messages.ts"
 import type { EndpointProbeTarget, AnnouncingNode, ServiceProbeTargets } from "./messages.ts"
@@ -15,7 +15,7 @@ export function buildServiceProbeTargets(
   { members, nodes }: Pick<ServiceDiagnosisDetails, "members" | "nodes">,
   sessions: readonly BgpSessionReport[],
   nodeName: string,
-  targets: ProbeRequestOptions,
+  targets: DiagnosticProbeRequestOptions,
 ): ServiceProbeTargets {
   const endpoints = known.endpoints.flatMap(({ addresses, tcpPorts = [], nodeName: node, ready = true }) =>
     addresses.flatMap((address) =>
@@ -38,7 +38,7 @@ export function buildServiceProbeTargets(
 
 function findAnnouncingNode(
   known: ServiceToDiagnose,
-  { leader: node = known.leader, interfaces }: ProbeRequestOptions,
+  { leader: node = known.leader, interfaces }: DiagnosticProbeRequestOptions,
   members: ServiceDiagnosisDetails["members"],
   nodes: ServiceDiagnosisDetails["nodes"],
   nodeName: string,

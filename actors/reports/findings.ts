@@ -20,7 +20,7 @@ export const initialLastWrittenServiceReport: LastWrittenServiceReport = {
 const repeatReportMs = 15_000
 
 /** Writes the Services' problems to this node's ServiceReport when they change, and every 15 seconds while there are any. */
-export function writeServiceReportIfDue(
+export function reportServiceProblemsIfDue(
   lastReport: LastWrittenServiceReport,
   allProblems: readonly DetectedServiceProblem[],
   { self, nowMs, api, log }: ReportContext,

@@ -3,8 +3,8 @@ import type { ServiceKey } from "../../config/facts.ts"
 import {
   formatServiceFailureSummary,
   summarizeMissingArpNdpReply,
-  summarizeLostNeighborReplies,
-  summarizeLostNeighborRequests,
+  summarizeLostArpNdpReplies,
+  summarizeLostArpNdpRequests,
   type ServiceFailureSummary,
 } from "../../diagnosis/summary-line.ts"
 import { reachableCondition } from "../../decisions/service-conditions.ts"
@@ -66,7 +66,7 @@ function classifyLoss(
   requests: number,
   replies: number,
 ): readonly [ServiceProblemReason, ServiceFailureSummary] {
-  if (requests === 0) return ["RequestsLost", summarizeLostNeighborRequests(address, self)]
+  if (requests === 0) return ["RequestsLost", summarizeLostArpNdpRequests(address, self)]
   if (replies === 0) return ["NotAnswering", summarizeMissingArpNdpReply(address, self)]
-  return ["RepliesLost", summarizeLostNeighborReplies(address, self, true)]
+  return ["RepliesLost", summarizeLostArpNdpReplies(address, self, true)]
 }

@@ -2,7 +2,7 @@ import { setOrDelete } from "../../common/collections.ts"
 import type { SplitBrainWitnessConflict } from "../../cluster/witness/messages.ts"
 import type { ClusterApi, DetectedServiceProblem } from "../../config/cluster-api.ts"
 import type { ServiceKey } from "../../config/facts.ts"
-import type { Actor, Context } from "../../supervision/actor.ts"
+import type { Actor, ActorContext } from "../../supervision/actor.ts"
 import type { Layer2OwnershipEvent } from "../layer2/messages.ts"
 import {
   type SplitBrainRecords,
@@ -15,7 +15,11 @@ import {
   isServiceReportedUnreachable,
   diagnoseUnreachableServices,
 } from "./leader-findings.ts"
-import { initialLastWrittenServiceReport, type LastWrittenServiceReport, writeServiceReportIfDue } from "./findings.ts"
+import {
+  initialLastWrittenServiceReport,
+  type LastWrittenServiceReport,
+  reportServiceProblemsIfDue,
+} from "./findings.ts"
 import type { AnnounceableService, Layer2NetworkState, SpeakerStatusReporterCommand } from "./messages.ts"
 import { AnnouncementStatusTracker } from "./service-statuses.ts"
 import {
@@ -138,7 +142,7 @@ export const speakerStatusReporterActor: Actor<SpeakerStatusReporterConfig, Repo
 function onSessionsChanged(
   state: ReportsState,
   changes: Parameters<typeof updateBgpSessionOutages>[1],
-  context: Context<Message>,
+  context: ActorContext<Message>,
 ): ReportsState {
   const nowMs = context.environment.clock.monotonicMs()
   const sessions = updateBgpSessionOutages(state.sessions, changes, nowMs)
@@ -148,7 +152,7 @@ function onSessionsChanged(
   return { ...state, sessions }
 }
 
-function checkSessions(state: ReportsState, context: Context<Message>): ReportsState {
+function checkSessions(state: ReportsState, context: ActorContext<Message>): ReportsState {
   const { statuses, sessions } = state
   const { services } = statuses
   const sessionsCheckedMs = context.environment.clock.monotonicMs()
@@ -158,7 +162,7 @@ function checkSessions(state: ReportsState, context: Context<Message>): ReportsS
   return onSessionsChanged(scheduleCheck({ ...state, sessionsCheckedMs, withoutSession }, context), {}, context)
 }
 
-function scheduleWrite(state: ReportsState, context: Context<Message>): ReportsState {
+function scheduleWrite(state: ReportsState, context: ActorContext<Message>): ReportsState {
   const nowMs = context.environment.clock.monotonicMs()
   const writeByMs = state.writeByMs ?? nowMs + writeAtLatestMs
   // Each change restarts the debounce timer, unless the timer would then fire after the deadline.
@@ -173,7 +177,11 @@ function writeStatuses(state: ReportsState): ReportsState {
   return state
 }
 
-function onLayer2Event(state: ReportsState, message: Layer2OwnershipEvent, context: Context<Message>): ReportsState {
+function onLayer2Event(
+  state: ReportsState,
+  message: Layer2OwnershipEvent,
+  context: ActorContext<Message>,
+): ReportsState {
   const { config, networkState } = state
   const serviceEvent = toLayer2KubernetesEvent(message, config.nodeName, networkState.handOverReason)
   if (serviceEvent !== undefined) recordEvent(state, serviceEvent)
@@ -185,7 +193,7 @@ function onLayer2Event(state: ReportsState, message: Layer2OwnershipEvent, conte
 function onNetworkState(
   state: ReportsState,
   networkState: Layer2NetworkState,
-  context: Context<Message>,
+  context: ActorContext<Message>,
 ): ReportsState {
   const { config } = state
   const known = new Set(state.networkState.conflicts.map(getConflictKey))
@@ -215,7 +223,7 @@ function recordEvent({ config, statuses }: ReportsState, { ip, type, reason, mes
  * Schedules the next check for Service problems, such as split brains. Checks repeat while a problem exists or is still listed
  * in the ServiceReport.
  */
-function scheduleCheck(state: ReportsState, context: Context<Message>): ReportsState {
+function scheduleCheck(state: ReportsState, context: ActorContext<Message>): ReportsState {
   if (state.isCheckScheduled) return state
   const { splits, reported, networkState, withoutSession, unreachable, startedMs, checkedMs } = state
   const { yielded, silentLeaders, conflicts } = networkState
@@ -233,7 +241,7 @@ function scheduleCheck(state: ReportsState, context: Context<Message>): ReportsS
  * Checks the Services for split brains, lost ARP or NDP traffic and BGP outages. Writes the problems to this node's
  * ServiceReport resource.
  */
-function checkFindings(before: ReportsState, context: Context<Message>): ReportsState {
+function checkFindings(before: ReportsState, context: ActorContext<Message>): ReportsState {
   const { networkState, config } = before
   const { services } = before.statuses
   const nowMs = context.environment.clock.monotonicMs()
@@ -252,7 +260,7 @@ function checkFindings(before: ReportsState, context: Context<Message>): Reports
   ].sort((a, b) => Number(a.service > b.service) - Number(a.service < b.service))
   const reporting = { self: config.nodeName, nowMs, api: config.api, log: context.log }
   return scheduleCheck(
-    { ...state, splits, baselines, reported: writeServiceReportIfDue(state.reported, findings, reporting) },
+    { ...state, splits, baselines, reported: reportServiceProblemsIfDue(state.reported, findings, reporting) },
     context,
   )
 }

@@ -2,13 +2,13 @@ import { isDeepStrictEqual } from "node:util"
 import { ObjectNamesByKeyIndex, setOrDelete, takeAllFromSet } from "../../common/collections.ts"
 import type { DesiredServiceStatuses } from "../../config/cluster-api.ts"
 import type { ServiceKey } from "../../config/facts.ts"
-import type { Context } from "../../supervision/actor.ts"
+import type { ActorContext } from "../../supervision/actor.ts"
 import { DesiredStateReplica } from "../../supervision/desired-state.ts"
 import type { DesiredPeersWithoutRoutes, DesiredPeersUpdate, AdvertisedRoutesForPrefix } from "../session/messages.ts"
 import type { AnnounceableService, AnnounceableServicesUpdateHeader, AnnounceableServicesUpdate } from "./messages.ts"
 
 type Kind = DesiredServiceStatuses["kind"]
-type Sender = Pick<Context<never>, "send">
+type Sender = Pick<ActorContext<never>, "send">
 
 /** Keeps a copy of this node's Services and BGP routes, and derives the ServiceL2Status and ServiceBGPStatus objects from it. */
 export class AnnouncementStatusTracker {

@@ -6,7 +6,7 @@ import {
   speakerReportTtlMs,
 } from "../../config/cluster-api.ts"
 import type { ServiceCondition, ServiceFacts, ServiceKey } from "../../config/facts.ts"
-import type { Actor, Context } from "../../supervision/actor.ts"
+import type { Actor, ActorContext } from "../../supervision/actor.ts"
 import { type KubernetesWatchMessage, kubernetesWatchActor } from "../api.ts"
 import {
   splitBrainCondition,
@@ -16,7 +16,7 @@ import {
   reachableCondition,
 } from "../../decisions/service-conditions.ts"
 
-export interface ServiceConditionsConfig {
+export interface ServiceConditionsActorConfig {
   readonly api: ClusterApi
 }
 
@@ -58,7 +58,7 @@ const expiryCheckMs = 5_000
  * update a Service's status would let them redirect its traffic. The actor has its own watch, so its crashes do not
  * affect the allocator.
  */
-export const serviceConditionsActor: Actor<ServiceConditionsConfig, ServiceConditionsState, Message> = {
+export const serviceConditionsActor: Actor<ServiceConditionsActorConfig, ServiceConditionsState, Message> = {
   kind: "service-conditions",
   start({ api }, context) {
     const watched = { services: true, serviceReports: true }
@@ -103,7 +103,7 @@ function updateService(
 function onReports(
   state: ServiceConditionsState,
   reports: readonly ReceivedServiceProblemReport[],
-  context: Context<Message>,
+  context: ActorContext<Message>,
 ): void {
   const { received, hasListedReports } = state
   const nowMs = context.environment.clock.monotonicMs()
@@ -117,7 +117,7 @@ function onReports(
   state.hasListedReports = true
 }
 
-function reconcile(state: ServiceConditionsState, context: Context<Message>): void {
+function reconcile(state: ServiceConditionsState, context: ActorContext<Message>): void {
   const nowMs = context.environment.clock.monotonicMs()
   const unexpired = [...state.received.values()].filter(
     ({ report, atMs }) => report.findings.length > 0 && nowMs - atMs < speakerReportTtlMs,

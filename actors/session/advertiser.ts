@@ -1,5 +1,5 @@
 import { encodeRouterAdvertisement } from "../../protocols/ndp/router-advertisement.ts"
-import type { Actor, Context } from "../../supervision/actor.ts"
+import type { Actor, ActorContext } from "../../supervision/actor.ts"
 import type { ActorRef } from "../../supervision/reference.ts"
 import type { DesiredBgpPeer } from "./messages.ts"
 import { describeNetworkError } from "./network-error.ts"
@@ -10,7 +10,7 @@ export interface RouterAdvertiserConfig {
   readonly device: string
 }
 
-export interface RouterAdvertiserMessage {
+export interface SendRouterAdvertisementMessage {
   readonly kind: "advertise"
 }
 
@@ -35,13 +35,13 @@ const maxIntervalMs = 10_000
 /** The delay before a Router Advertisement is retried while the link is down or its address is tentative. */
 const retryMs = 1_000
 
-export const routerAdvertiserActor: Actor<RouterAdvertiserConfig, AdvertiserState, RouterAdvertiserMessage> = {
+export const routerAdvertiserActor: Actor<RouterAdvertiserConfig, AdvertiserState, SendRouterAdvertisementMessage> = {
   kind: "router-advertiser",
   start: ({ device }, context) => advertise({ device, sent: 0 }, context),
   receive: (state, _message, context) => advertise(state, context),
 }
 
-function advertise(state: AdvertiserState, context: Context<RouterAdvertiserMessage>): AdvertiserState {
+function advertise(state: AdvertiserState, context: ActorContext<SendRouterAdvertisementMessage>): AdvertiserState {
   const { device } = state
   const { network, random } = context.environment
   const outcome = network.sendToAllNodes?.(device, encodeRouterAdvertisement())
@@ -66,7 +66,7 @@ function advertise(state: AdvertiserState, context: Context<RouterAdvertiserMess
 }
 
 /** The actors that send IPv6 Router Advertisements, by interface name. */
-export type RouterAdvertisersByInterface = ReadonlyMap<string, ActorRef<RouterAdvertiserMessage>>
+export type RouterAdvertisersByInterface = ReadonlyMap<string, ActorRef<SendRouterAdvertisementMessage>>
 
 /**
  * Runs one actor that sends IPv6 Router Advertisements on each interface with an unnumbered BGP peer. Stops the actors of other
@@ -75,11 +75,11 @@ export type RouterAdvertisersByInterface = ReadonlyMap<string, ActorRef<RouterAd
 export function reconcileRouterAdvertisers<M>(
   advertisers: RouterAdvertisersByInterface,
   peers: readonly DesiredBgpPeer[],
-  context: Context<M>,
+  context: ActorContext<M>,
 ): RouterAdvertisersByInterface {
   if (context.environment.network.sendToAllNodes === undefined) return advertisers
   const devices = new Set(peers.flatMap(({ session }) => (isUnnumberedBgpPeer(session) ? [session.address] : [])))
-  const next = new Map<string, ActorRef<RouterAdvertiserMessage>>()
+  const next = new Map<string, ActorRef<SendRouterAdvertisementMessage>>()
   for (const [device, ref] of advertisers) {
     if (devices.has(device)) next.set(device, ref)
     else context.stop(ref)

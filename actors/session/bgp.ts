@@ -1,7 +1,7 @@
 import { ceaseSubcode } from "../../protocols/bgp/iana.ts"
 import { createCeaseNotification } from "../../protocols/bgp/notification.ts"
 import { omitUndefined } from "../../common/omit-undefined.ts"
-import type { Actor, Context, ActorExit } from "../../supervision/actor.ts"
+import type { Actor, ActorContext, ActorExit } from "../../supervision/actor.ts"
 import type { ActorRef } from "../../supervision/reference.ts"
 import { type RouterAdvertisersByInterface, reconcileRouterAdvertisers } from "./advertiser.ts"
 import type {
@@ -75,7 +75,7 @@ interface BgpState {
   readonly shutdown?: readonly ActorRef<{ readonly kind: "shut-down" }>[]
 }
 
-type BgpContext = Context<Message>
+type BgpContext = ActorContext<Message>
 
 const reportEveryMs = 100
 /** The maximum number of subscribers. Beyond it, a new subscriber replaces the oldest one. */

@@ -6,7 +6,7 @@ import {
   type BgpSessionConfig,
   step,
 } from "../../protocols/bgp/session.ts"
-import type { Context } from "../../supervision/actor.ts"
+import type { ActorContext } from "../../supervision/actor.ts"
 import type { BgpConnection } from "./connection.ts"
 
 /**
@@ -27,7 +27,7 @@ const timerNames: Readonly<Record<CollidingSessionTimer, string>> = {
 }
 
 /** The message that tells a peer actor that the hold or keepalive timer of its `CollidingBgpSession` has expired. */
-export interface CollidingSessionTimerMessage {
+export interface CollidingBgpSessionTimerExpiry {
   readonly kind: "second-timer"
   readonly timer: CollidingSessionTimer
 }
@@ -50,7 +50,7 @@ export function stepCollidingBgpSession(
   { session: before, connection: number }: CollidingBgpSession,
   event: BgpFsmEvent,
   connection: BgpConnection | undefined,
-  context: Context<CollidingSessionTimerMessage>,
+  context: ActorContext<CollidingBgpSessionTimerExpiry>,
 ): CollidingBgpSession | undefined {
   const [session, effects] = step(before, event, context.environment.random.u32())
   let isClosed = false
@@ -62,7 +62,7 @@ export function stepCollidingBgpSession(
 function perform(
   effect: BgpFsmEffect,
   connection: BgpConnection | undefined,
-  context: Context<CollidingSessionTimerMessage>,
+  context: ActorContext<CollidingBgpSessionTimerExpiry>,
 ): boolean {
   switch (effect.kind) {
     case "send":
@@ -79,7 +79,7 @@ function perform(
       return false
     }
     case "cancel-timers":
-      cancelCollidingSessionTimers(context)
+      cancelCollidingBgpSessionTimers(context)
       return false
     case "connect":
     case "refresh":
@@ -88,6 +88,6 @@ function perform(
   }
 }
 
-export function cancelCollidingSessionTimers({ timers }: Context<CollidingSessionTimerMessage>): void {
+export function cancelCollidingBgpSessionTimers({ timers }: ActorContext<CollidingBgpSessionTimerExpiry>): void {
   for (const name of Object.values(timerNames)) timers.cancel(name)
 }

@@ -20,7 +20,7 @@ import {
 import { getCurrentBgpConnection, type BgpPeerActorContext, type BgpPeerActorState } from "./peer-state.ts"
 import { listCapabilities } from "./report.ts"
 import {
-  cancelCollidingSessionTimers,
+  cancelCollidingBgpSessionTimers,
   createCollidingBgpSession,
   type CollidingBgpSession,
   stepCollidingBgpSession,
@@ -135,7 +135,7 @@ function settleCollision(state: BgpPeerActorState, context: BgpPeerActorContext)
 function dropSecond(state: BgpPeerActorState, context: BgpPeerActorContext): BgpPeerActorState {
   const { second, ...rest } = state
   if (second === undefined) return state
-  cancelCollidingSessionTimers(context)
+  cancelCollidingBgpSessionTimers(context)
   closeCollided(state.open.get(second.connection))
   return rest
 }
@@ -156,7 +156,7 @@ function replaceFirst(
   const isConnecting = before.state === "connect"
   if (isConnecting) getCurrentBgpConnection(state)?.finish()
   else closeCollided(getCurrentBgpConnection(state))
-  cancelCollidingSessionTimers(context)
+  cancelCollidingBgpSessionTimers(context)
   const { config, failures } = before
   const session: BgpSession = { ...second.session, config, failures }
   const effects: readonly BgpFsmEffect[] = [

@@ -3,7 +3,7 @@ import type { KernelRoute, KernelRoutingApi, KernelRoutingRule, RoutingChange } 
 import { omitUndefined } from "../../common/omit-undefined.ts"
 import { err, ok } from "../../common/result.ts"
 import { isIpv6LinkLocal } from "../../protocols/ip.ts"
-import type { Actor, Context } from "../../supervision/actor.ts"
+import type { Actor, ActorContext } from "../../supervision/actor.ts"
 import type { ActorRef } from "../../supervision/reference.ts"
 import {
   type PolicyRoutingSourcePrefixes,
@@ -55,7 +55,7 @@ interface KernelRoutesState {
   reported?: KernelRoutesReport
 }
 
-type KernelContext = Context<KernelRoutesActorMessage>
+type KernelContext = ActorContext<KernelRoutesActorMessage>
 
 /** The debounce delay before routes are written to the kernel, because UPDATEs arrive in bursts. */
 const debounceMs = 20

@@ -1,6 +1,6 @@
 import { omitUndefined } from "../../common/omit-undefined.ts"
 import { getIpFamily, parseIp } from "../../protocols/ip.ts"
-import type { Actor, Context } from "../../supervision/actor.ts"
+import type { Actor, ActorContext } from "../../supervision/actor.ts"
 import type { ActorRef } from "../../supervision/reference.ts"
 import type { TcpAuthenticationKey, TcpListenOptions, TcpListener } from "../../supervision/environment.ts"
 import { type InboundBgpConnection, createInboundTcpHandlers } from "./incoming.ts"
@@ -106,16 +106,16 @@ export const bgpListenerActor: Actor<BgpListenerConfig, ListenerState, BgpListen
   stop: ({ listener }) => listener?.close(),
 }
 
-const getDeviceIndex = ({ config: { at } }: ListenerState, { environment }: Context<BgpListenerMessage>) =>
+const getDeviceIndex = ({ config: { at } }: ListenerState, { environment }: ActorContext<BgpListenerMessage>) =>
   at.device === undefined ? undefined : environment.network.interfaceIndex?.(at.device)
 
-async function reopen(state: ListenerState, context: Context<BgpListenerMessage>): Promise<ListenerState> {
+async function reopen(state: ListenerState, context: ActorContext<BgpListenerMessage>): Promise<ListenerState> {
   state.listener?.close()
   const next = await open(state, context)
   return report(admit(next, [...next.admitted.values()], context), context)
 }
 
-async function open(state: ListenerState, context: Context<BgpListenerMessage>): Promise<ListenerState> {
+async function open(state: ListenerState, context: ActorContext<BgpListenerMessage>): Promise<ListenerState> {
   const { environment, self } = context
   const { at } = state.config
   const hasOptions = environment.network.supportsTcpListening === true
@@ -162,7 +162,7 @@ const buildLogFields = ({ config: { at } }: ListenerState): Readonly<Record<stri
 function admit(
   state: ListenerState,
   admissions: readonly AllowedInboundPeer[],
-  context: Context<BgpListenerMessage>,
+  context: ActorContext<BgpListenerMessage>,
 ): ListenerState {
   const { listener } = state
   const admitted = new Map<string, AllowedInboundPeer>()
@@ -192,7 +192,7 @@ function admit(
 function onAccept(
   state: ListenerState,
   { incoming, secure }: Extract<BgpListenerMessage, { kind: "accepted" }>,
-  context: Context<BgpListenerMessage>,
+  context: ActorContext<BgpListenerMessage>,
 ): ListenerState {
   const { address } = incoming.remote
   const admission = state.admitted.get(address)
@@ -210,7 +210,7 @@ function refuse(
   state: ListenerState,
   incoming: InboundBgpConnection,
   error: string,
-  { environment, log }: Context<BgpListenerMessage>,
+  { environment, log }: ActorContext<BgpListenerMessage>,
 ): ListenerState {
   incoming.refuse()
   const refused = state.refused + 1
@@ -221,7 +221,7 @@ function refuse(
   return { ...state, refused, refusalLoggedMs: nowMs }
 }
 
-function report(state: ListenerState, context: Context<BgpListenerMessage>): ListenerState {
+function report(state: ListenerState, context: ActorContext<BgpListenerMessage>): ListenerState {
   const { config, listener, error, admitted, accepted, refused } = state
   const { address, port, device } = config.at
   context.send(config.parent, {

@@ -1,5 +1,5 @@
 import { omitUndefined } from "../../common/omit-undefined.ts"
-import type { Context } from "../../supervision/actor.ts"
+import type { ActorContext } from "../../supervision/actor.ts"
 import type { ActorRef } from "../../supervision/reference.ts"
 import {
   type AllowedInboundPeer,
@@ -57,7 +57,7 @@ export function reconcileBgpListeners<M>(
   listeners: BgpListenersById,
   peers: readonly DesiredBgpPeer[],
   getPeerRef: (name: string) => ActorRef<BgpPeerActorMessage> | undefined,
-  context: Context<M>,
+  context: ActorContext<M>,
   started: (id: string) => M,
 ): BgpListenersById {
   const desired = listDesiredListeners(peers, getPeerRef)

@@ -1,8 +1,8 @@
 import type { BgpNotification } from "../../protocols/bgp/notification.ts"
 import type { RejectedRouteCounts } from "../../protocols/bgp/rib-in.ts"
-import type { BgpFsmEvent, BgpSession, BgpTimerName } from "../../protocols/bgp/session.ts"
+import type { BgpFsmEvent, BgpSession, BgpSessionTimerName } from "../../protocols/bgp/session.ts"
 import type { IpFamily } from "../../protocols/ip.ts"
-import type { Context } from "../../supervision/actor.ts"
+import type { ActorContext } from "../../supervision/actor.ts"
 import type { ActorRef } from "../../supervision/reference.ts"
 import type { TcpConnectOptions } from "../../supervision/environment.ts"
 import type { AdjRibOut } from "./adj-rib-out.ts"
@@ -19,7 +19,7 @@ import type {
   AdvertisedRoutesReport,
   BgpSessionReport,
 } from "./messages.ts"
-import type { CollidingBgpSession, CollidingSessionTimerMessage } from "./colliding-session.ts"
+import type { CollidingBgpSession, CollidingBgpSessionTimerExpiry } from "./colliding-session.ts"
 import type { BgpConnectBackoff } from "./settings.ts"
 
 export interface BgpPeerActorConfig {
@@ -51,12 +51,12 @@ type BgpPeerActorCommand =
 
 export type BgpPeerActorMessage =
   | BgpPeerActorCommand
-  | CollidingSessionTimerMessage
+  | CollidingBgpSessionTimerExpiry
   /** The peer has opened a connection to this node. */
   | { readonly kind: "incoming"; readonly incoming: InboundBgpConnection }
   /** The status of the socket that accepts this peer's connections. `error` is set if the peer cannot connect. */
   | { readonly kind: "listening"; readonly error?: string }
-  | { readonly kind: "timer"; readonly timer: BgpTimerName }
+  | { readonly kind: "timer"; readonly timer: BgpSessionTimerName }
   | { readonly kind: "received"; readonly connection: number; readonly events: readonly BgpFsmEvent[] }
   | { readonly kind: "gone"; readonly connection: number }
   | { readonly kind: "drained"; readonly connection: number }
@@ -119,7 +119,7 @@ export interface BgpPeerActorState {
   readonly reported?: BgpSessionReport
 }
 
-export type BgpPeerActorContext = Context<BgpPeerActorMessage>
+export type BgpPeerActorContext = ActorContext<BgpPeerActorMessage>
 
 export const getCurrentBgpConnection = (state: BgpPeerActorState): BgpConnection | undefined =>
   state.connection === undefined ? undefined : state.open.get(state.connection)

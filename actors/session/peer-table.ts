@@ -1,4 +1,4 @@
-import type { Context } from "../../supervision/actor.ts"
+import type { ActorContext } from "../../supervision/actor.ts"
 import { DesiredStateReplica } from "../../supervision/desired-state.ts"
 import type {
   DesiredBgpPeer,
@@ -24,7 +24,10 @@ export class DesiredBgpPeerTable {
    * Applies an incremental update, and returns all desired peers with their routes. Returns undefined if an earlier update was
    * missed, or if this update only checks that the sender and the receiver are in sync.
    */
-  apply({ update }: DesiredPeersUpdate, context: Pick<Context<never>, "send">): readonly DesiredBgpPeer[] | undefined {
+  apply(
+    { update }: DesiredPeersUpdate,
+    context: Pick<ActorContext<never>, "send">,
+  ): readonly DesiredBgpPeer[] | undefined {
     const previous = this.#replica.apply(update, context)
     if (previous === undefined) return undefined
     const { header = [], entries } = this.#replica

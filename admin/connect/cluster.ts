@@ -21,7 +21,7 @@ export interface ClusterSelectionOptions {
 }
 
 /** The cluster that a command connects to. If `kubeconfig` is absent, kubectl's default kubeconfig is used. */
-export interface ClusterSelection {
+export interface SelectedKubernetesCluster {
   readonly lab?: string
   readonly kubeconfig?: string
   readonly context?: string
@@ -31,7 +31,11 @@ export interface ClusterSelection {
  * Selects the named lab or kubectl's cluster. Without a kubeconfig, selects the only running lab.
  * @throws {UserError} if the flags conflict, or the lab is missing or ambiguous.
  */
-export async function selectCluster({ kubeconfig, context, lab }: ClusterSelectionOptions): Promise<ClusterSelection> {
+export async function selectCluster({
+  kubeconfig,
+  context,
+  lab,
+}: ClusterSelectionOptions): Promise<SelectedKubernetesCluster> {
   // Reject an empty value, as from `--context "$UNSET"`. It would otherwise select the default cluster.
   for (const [flag, value] of Object.entries({ kubeconfig, context, lab }))
     if (value === "") throw new UserError(`--${flag} needs a value.`)

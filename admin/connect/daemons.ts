@@ -9,7 +9,12 @@ import { type DaemonPod, selectDaemonPods } from "./pods.ts"
 import { UserError } from "../../common/user-error.ts"
 import type { DaemonDebugEndpoint, DebugTokenSource } from "./debug-client.ts"
 import { listApiCollection } from "../manifests/cluster.ts"
-import { type ClusterSelectionOptions, type ClusterSelection, selectCluster, withClusterClient } from "./cluster.ts"
+import {
+  type ClusterSelectionOptions,
+  type SelectedKubernetesCluster,
+  selectCluster,
+  withClusterClient,
+} from "./cluster.ts"
 import { defaultTroupeNamespace } from "./troupe-namespace.ts"
 
 /** A controller or speaker process, and the endpoint at which it serves debug requests. */
@@ -69,7 +74,10 @@ export async function withSelectedDaemons<T>(
  * Returns true if the command should use the speaker on this machine: no cluster or lab is selected, and either there is no
  * default kubeconfig or the command runs in a Pod.
  */
-function isLocalSpeaker({ kubeconfig, context, lab }: DaemonSelectionOptions, selection: ClusterSelection): boolean {
+function isLocalSpeaker(
+  { kubeconfig, context, lab }: DaemonSelectionOptions,
+  selection: SelectedKubernetesCluster,
+): boolean {
   const defaultFiles = findDefaultKubeconfig()
   const isNamed = [kubeconfig, context, lab, selection.kubeconfig, selection.lab].some((option) => option !== undefined)
   return !isNamed && (defaultFiles === undefined || defaultFiles === "pod")
@@ -86,7 +94,7 @@ export const areAllDaemonsSelected = async (options: DaemonSelectionOptions): Pr
  */
 export const findDaemons = async (
   cluster: ApiServerClient,
-  selection: ClusterSelection,
+  selection: SelectedKubernetesCluster,
   options: DaemonSelectionOptions,
 ): Promise<DaemonDiscoveryResult> =>
   selection.lab === undefined

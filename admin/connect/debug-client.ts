@@ -3,12 +3,16 @@ import type { Duplex } from "node:stream"
 import type { DrainStatus } from "../../actors/announcer/drain-messages.ts"
 import type { ServiceAnnouncementStatus, SpeakerStatus, SpeakerStatusQuery } from "../../actors/announcer/messages.ts"
 import type { CapturedFrames } from "../../actors/capture/messages.ts"
-import type { DeadNodesStatus } from "../../actors/dead-nodes/messages.ts"
+import type { DeadNodeDetectionStatus } from "../../actors/dead-nodes/messages.ts"
 import type { FetchedDaemonHistory } from "../../actors/history/merge.ts"
 import type { DebugHistoryResponse } from "../../actors/history/messages.ts"
 import type { AdvertisedRoutesReport } from "../../actors/session/messages.ts"
 import { omitUndefined } from "../../common/omit-undefined.ts"
-import type { NodeProbeResults, ProbeRequestOptions, ProbeName } from "../../diagnosis/observations.ts"
+import type {
+  NodeDiagnosticProbeResults,
+  DiagnosticProbeRequestOptions,
+  DiagnosticProbeName,
+} from "../../diagnosis/observations.ts"
 import type { ActorSystemCounters, ActorTreeNode } from "../../supervision/introspection.ts"
 import { UserError } from "../../common/user-error.ts"
 import { describeSystemError } from "../../common/output.ts"
@@ -70,7 +74,7 @@ export const fetchBgpRoutes = (endpoint: DaemonDebugEndpoint, peer: string): Pro
  * Asks the controller whether it considers `node`, and any unreachable nodes, to be dead. Returns null if the controller timed
  * out.
  */
-export const fetchDeadNodes = (endpoint: DaemonDebugEndpoint, node: string): Promise<DeadNodesStatus | null> =>
+export const fetchDeadNodes = (endpoint: DaemonDebugEndpoint, node: string): Promise<DeadNodeDetectionStatus | null> =>
   requestJson(endpoint, "GET", `/debug/dead-nodes?node=${encodeURIComponent(node)}`)
 
 /**
@@ -98,13 +102,13 @@ export async function requestDrain(
  * Requests probes of a Service from a speaker, and returns their results.
  * @throws {UserError} if the speaker refuses or does not respond.
  */
-export async function requestServiceProbes(
+export async function requestServiceDiagnosticProbes(
   endpoint: DaemonDebugEndpoint,
   service: string,
-  probeNames: readonly ProbeName[],
-  targets: ProbeRequestOptions = {},
+  probeNames: readonly DiagnosticProbeName[],
+  targets: DiagnosticProbeRequestOptions = {},
   signal?: AbortSignal,
-): Promise<NodeProbeResults> {
+): Promise<NodeDiagnosticProbeResults> {
   const query = new URLSearchParams({ service, probes: probeNames.join() })
   for (const [name, value] of Object.entries(targets)) query.set(name, String(value))
   return requestJson(endpoint, "POST", `/debug/probe?${query.toString()}`, probeTimeoutMs, signal)

@@ -1,7 +1,7 @@
 import { setMaxListeners } from "node:events"
 import { UserError } from "../../common/user-error.ts"
 import type { ServiceKey } from "../../config/facts.ts"
-import { combineDiagnosisAttempts, isDiagnosisConclusive } from "../../diagnosis/attempts.ts"
+import { combineSuccessiveDiagnoses, isDiagnosisConclusive } from "../../diagnosis/attempts.ts"
 import type { Diagnosis } from "../../diagnosis/diagnosis.ts"
 import { diagnose } from "../../diagnosis/diagnose.ts"
 import type { DiagnosisInput } from "../../diagnosis/input.ts"
@@ -77,7 +77,7 @@ export async function diagnoseServices(
       })
       await Promise.all(tests)
     } while (pending.size > 0 && !signal.aborted)
-    return [...attempts.values()].map((all) => all.reduce(combineDiagnosisAttempts))
+    return [...attempts.values()].map((all) => all.reduce(combineSuccessiveDiagnoses))
   })
 }
 

@@ -1,4 +1,4 @@
-import { findServicePool } from "../../decisions/announcement/service-pool.ts"
+import { findEffectiveServiceAddressPool } from "../../decisions/announcement/service-pool.ts"
 import type { SpeakerStatus } from "../../actors/announcer/messages.ts"
 import type { ServiceFacts, ServiceKey } from "../../config/facts.ts"
 import type { Pool } from "../../config/snapshot.ts"
@@ -28,7 +28,7 @@ import { AllocationSimulator } from "../planning/allocation.ts"
 import {
   predictAnnouncements,
   compileSpeakerConfiguration,
-  type AnnouncementPredictionContext,
+  type AnnouncingNodePredictionInputs,
 } from "../planning/announcements.ts"
 import { buildReportedAnnouncementState } from "../planning/live-state.ts"
 import type { DebugHistoryResponse } from "../../actors/history/messages.ts"
@@ -109,7 +109,7 @@ export function buildServiceDiagnosisInputs(gathered: ObservedClusterState): Ser
     const ips = ingress.flatMap(({ ip }) => parseIp(ip) ?? [])
     return ips.length === 0 || active.clusterWide === undefined
       ? undefined
-      : findServicePool(ips, active.clusterWide, labels)
+      : findEffectiveServiceAddressPool(ips, active.clusterWide, labels)
   }
 
   return {
@@ -121,7 +121,7 @@ export function buildServiceDiagnosisInputs(gathered: ObservedClusterState): Ser
       const service = facts.services.get(key)
       if (service === undefined) return undefined
       const endpoints = facts.endpoints.get(key)
-      const speakerContext = omitUndefined<AnnouncementPredictionContext>({
+      const speakerContext = omitUndefined<AnnouncingNodePredictionInputs>({
         nodes: facts.nodes,
         speakers,
         loadBalancerClass,

@@ -3,9 +3,9 @@ import { UserError } from "../../common/user-error.ts"
 import type { ServiceKey } from "../../config/facts.ts"
 import { flappingWindowMs } from "../../diagnosis/flapping.ts"
 import type { ApiServerClient } from "../../kubernetes/client/cluster.ts"
-import { configurationCollections } from "../../kubernetes/client/facts/configuration.ts"
+import { getMetallbConfigApiCollections } from "../../kubernetes/client/facts/configuration.ts"
 import type { Ip } from "../../protocols/ip.ts"
-import type { ClusterSelection } from "../connect/cluster.ts"
+import type { SelectedKubernetesCluster } from "../connect/cluster.ts"
 import { type Daemon, findDaemons, type DaemonDiscoveryResult } from "../connect/daemons.ts"
 import { selectDaemonPods } from "../connect/pods.ts"
 import { fetchDaemonHistories } from "../history.ts"
@@ -46,7 +46,7 @@ export interface DiagnosisClusterState extends ObservedClusterState {
  */
 export async function gatherClusterState(
   cluster: ApiServerClient,
-  selection: ClusterSelection,
+  selection: SelectedKubernetesCluster,
   { installNamespace, lbClass, client, service }: ClusterStateQueryOptions,
 ): Promise<DiagnosisClusterState> {
   const [listed, found, misplaced] = await Promise.all([
@@ -107,7 +107,7 @@ function toMissingDaemons(thrown: unknown): DaemonDiscoveryResult {
 
 /** Lists configuration resources outside Troupe's namespace, as far as the user may list them. */
 async function listMisplacedResources(cluster: ApiServerClient, installNamespace: string) {
-  const lists = Object.values(configurationCollections(installNamespace)).map((collection) =>
+  const lists = Object.values(getMetallbConfigApiCollections(installNamespace)).map((collection) =>
     listApiCollection(cluster, {
       ...collection,
       path: collection.path.replace(`/namespaces/${installNamespace}/`, "/"),

@@ -2,11 +2,15 @@ import { setTimeout } from "node:timers/promises"
 import { omitUndefined } from "../../common/omit-undefined.ts"
 import { UserError } from "../../common/user-error.ts"
 import type { DiagnosisInput, NetworkProbeResults } from "../../diagnosis/input.ts"
-import type { NodeProbeResults, ProbeRequestOptions, ProbeName } from "../../diagnosis/observations.ts"
+import type {
+  NodeDiagnosticProbeResults,
+  DiagnosticProbeRequestOptions,
+  DiagnosticProbeName,
+} from "../../diagnosis/observations.ts"
 import { planDiagnosisProbes } from "../../diagnosis/plan.ts"
 import { listServiceAddresses } from "../../diagnosis/text.ts"
 import type { Daemon } from "../connect/daemons.ts"
-import { RateLimitError, requestServiceProbes } from "../connect/debug-client.ts"
+import { RateLimitError, requestServiceDiagnosticProbes } from "../connect/debug-client.ts"
 
 /** The minimum time between a node's ARP or NDP probes. A speaker accepts at most 10 probe requests per second. */
 const packetIntervalMs = 150
@@ -65,10 +69,10 @@ export class ServiceProbeRunner {
     return setTimeout(ms, undefined, { signal: this.#signal }).catch(() => undefined)
   }
 
-  async #run(input: DiagnosisInput, shouldCountRequests: boolean): Promise<readonly NodeProbeResults[]> {
+  async #run(input: DiagnosisInput, shouldCountRequests: boolean): Promise<readonly NodeDiagnosticProbeResults[]> {
     const { probeNames, leader, nextHops } = planDiagnosisProbes(input)
     const { interfaces } = input.announced.layer2 ?? {}
-    const getTargets = (node: string): ProbeRequestOptions =>
+    const getTargets = (node: string): DiagnosticProbeRequestOptions =>
       omitUndefined({
         leader,
         interfaces: interfaces === "all" ? undefined : interfaces,
@@ -85,11 +89,11 @@ export class ServiceProbeRunner {
   async #request(
     input: DiagnosisInput,
     node: string,
-    probeNames: readonly ProbeName[],
-    targets: ProbeRequestOptions,
-  ): Promise<NodeProbeResults> {
+    probeNames: readonly DiagnosticProbeName[],
+    targets: DiagnosticProbeRequestOptions,
+  ): Promise<NodeDiagnosticProbeResults> {
     const service = input.service.key
-    const buildFailure = (message: string): NodeProbeResults => {
+    const buildFailure = (message: string): NodeDiagnosticProbeResults => {
       const answers = Object.fromEntries(probeNames.map((name) => [name, { error: { reason: "failed", message } }]))
       return { service, node, atMs: Date.now(), durationMs: 0, answers }
     }
@@ -97,7 +101,7 @@ export class ServiceProbeRunner {
     if (speaker === undefined || input.silentSpeakers.has(node)) return buildFailure("the speaker does not respond")
     for (let retries = 0; ; retries++) {
       try {
-        return await requestServiceProbes(speaker.at, service, probeNames, targets, this.#signal)
+        return await requestServiceDiagnosticProbes(speaker.at, service, probeNames, targets, this.#signal)
       } catch (thrown) {
         if (!(thrown instanceof UserError)) throw thrown
         if (this.#signal.aborted) return buildFailure(timedOut)
@@ -113,7 +117,10 @@ export class ServiceProbeRunner {
  * Returns how many ARP and NDP probes the announcing node received between two readings of its counters. Returns an empty list
  * if a reading is missing.
  */
-function subtractCounters(before: NodeProbeResults, after: NodeProbeResults): readonly NodeProbeResults[] {
+function subtractCounters(
+  before: NodeDiagnosticProbeResults,
+  after: NodeDiagnosticProbeResults,
+): readonly NodeDiagnosticProbeResults[] {
   const [old, now] = [before.answers.receivedRequests, after.answers.receivedRequests]
   if (old === undefined || now === undefined || !("observation" in old) || !("observation" in now)) return []
   const observation = now.observation.map((counts) => ({

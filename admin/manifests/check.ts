@@ -13,12 +13,12 @@ import {
   toKubernetesObjectKey,
   type KubernetesObjectId,
 } from "./objects.ts"
-import type { Manifest, ParsedManifests } from "./parse.ts"
-import type { UnrenderedManifest } from "./unrendered.ts"
+import type { ManifestObjectInFile, ParsedManifests } from "./parse.ts"
+import type { ManifestTemplateOrPatch } from "./unrendered.ts"
 import { findConfigurationWarnings } from "./warnings.ts"
 
 /** An error or warning of `troupe config check`. */
-export interface ManifestFinding {
+export interface ManifestCheckFinding {
   readonly severity: "error" | "warning"
   /** The file that contains the object. Absent for an object from the cluster. */
   readonly file?: string
@@ -39,7 +39,7 @@ export interface ManifestCheckReport {
   /** The number of kustomize patches and objects with unsubstituted variables, which could not be checked fully. */
   readonly unrendered: number
   /** The errors and warnings, in the order of files and lines. */
-  readonly findings: readonly ManifestFinding[]
+  readonly findings: readonly ManifestCheckFinding[]
 }
 
 /** The settings of the Troupe installation that the manifests are meant for. */
@@ -50,11 +50,11 @@ export interface ManifestCheckOptions {
   /** True if the checked objects include everything that MetalLB resources can refer to, such as Secrets. */
   readonly isComplete: boolean
   /** Patches and templates, which cannot be checked fully. They may define any object, so no object is reported as missing. */
-  readonly unrendered?: readonly UnrenderedManifest[]
+  readonly unrendered?: readonly ManifestTemplateOrPatch[]
 }
 
 /** An object with its source location. Objects from the cluster have no file. */
-export type ObjectWithFileLocation = Omit<Manifest, "file"> & { readonly file?: string }
+export type ObjectWithFileLocation = Omit<ManifestObjectInFile, "file"> & { readonly file?: string }
 
 /**
  * Validates each object as the API server would, and the whole configuration as the daemons would. The report includes
@@ -65,16 +65,20 @@ export function checkManifests(
   errors: ParsedManifests["errors"],
   { mode, installNamespace, isComplete, unrendered = [] }: ManifestCheckOptions,
 ): ManifestCheckReport {
-  const findings: ManifestFinding[] = errors.map((error) => ({ severity: "error", ...error }))
+  const findings: ManifestCheckFinding[] = errors.map((error) => ({ severity: "error", ...error }))
   for (const { errors, ...warning } of unrendered)
     findings.push(
       { severity: "warning", ...warning },
-      ...errors.map((error): ManifestFinding => ({ severity: "error", ...error })),
+      ...errors.map((error): ManifestCheckFinding => ({ severity: "error", ...error })),
     )
   const isPartial = unrendered.length > 0
   const known = new Map<string, ObjectWithFileLocation>()
-  const add = (severity: ManifestFinding["severity"], manifest: ObjectWithFileLocation, field: string, text: string) =>
-    findings.push(createFinding(severity, manifest, installNamespace, field, text))
+  const add = (
+    severity: ManifestCheckFinding["severity"],
+    manifest: ObjectWithFileLocation,
+    field: string,
+    text: string,
+  ) => findings.push(createFinding(severity, manifest, installNamespace, field, text))
   for (const manifest of manifests) {
     const key = toKubernetesObjectKey(getKubernetesObjectId(manifest.object, installNamespace))
     const { errors, warnings, isReadable } = validateMetallbResource(manifest.object)
@@ -124,7 +128,7 @@ function toConfigurationFinding(
   findManifest: (id: KubernetesObjectId) => ObjectWithFileLocation | undefined,
   installNamespace: string,
   isComplete: boolean,
-): ManifestFinding {
+): ManifestCheckFinding {
   const { object, field, text, isTransient = false, other } = error
   const isMissing = isTransient && !isComplete
   const hint = isMissing
@@ -168,14 +172,14 @@ function toFieldPath(field = ""): string {
 }
 
 function createFinding(
-  severity: ManifestFinding["severity"],
+  severity: ManifestCheckFinding["severity"],
   manifest: ObjectWithFileLocation | undefined,
   installNamespace: string,
   field: string,
   text: string,
   named?: { readonly kind: string; readonly name: string },
   path = field,
-): ManifestFinding {
+): ManifestCheckFinding {
   const id = manifest
     ? getKubernetesObjectId(manifest.object, installNamespace)
     : named && { ...named, namespace: installNamespace }
@@ -202,7 +206,7 @@ function isBgpExtras({ object }: ObjectWithFileLocation, installNamespace: strin
   return asString(getObjectAt(object, "data")["extras"]).trim() !== ""
 }
 
-function compareByLocation(a: ManifestFinding, b: ManifestFinding): number {
+function compareByLocation(a: ManifestCheckFinding, b: ManifestCheckFinding): number {
   const [fileA = "", fileB = ""] = [a.file, b.file]
   return fileA === fileB ? (a.line ?? 0) - (b.line ?? 0) : fileA < fileB ? -1 : 1
 }

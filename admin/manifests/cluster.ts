@@ -9,7 +9,7 @@ import {
   secretCollection,
   serviceCollection,
 } from "../../kubernetes/client/collections.ts"
-import { configurationCollections } from "../../kubernetes/client/facts/configuration.ts"
+import { getMetallbConfigApiCollections } from "../../kubernetes/client/facts/configuration.ts"
 import { isObject, type JsonObject, asArray, getObjectAt, asString } from "../../kubernetes/client/json.ts"
 import { type ClusterSelectionOptions, withClusterClient } from "../connect/cluster.ts"
 import { controllerConfigMapCollection } from "../../kubernetes/client/config-map-store.ts"
@@ -51,8 +51,8 @@ export const connectAndListClusterObjects = (
  * Returns the API collections to read in order to predict address allocation and announcements. The `essential` collections are
  * required, and the `useful` ones are optional.
  */
-export function listApiCollectionsForPlanning(installNamespace: string, scope: "everything" | "configuration") {
-  const resources = Object.values(configurationCollections(installNamespace))
+export function listApiCollectionsForServiceDryRun(installNamespace: string, scope: "everything" | "configuration") {
+  const resources = Object.values(getMetallbConfigApiCollections(installNamespace))
   return scope === "everything"
     ? {
         essential: [serviceCollection, endpointSliceCollection, nodeCollection, namespaceCollection, ...resources],
@@ -71,7 +71,7 @@ export async function listClusterObjects(
   scope: "everything" | "configuration",
   extraCollections: readonly ApiResourceCollection[] = [],
 ): Promise<ClusterObjects> {
-  const { essential, useful: optional } = listApiCollectionsForPlanning(installNamespace, scope)
+  const { essential, useful: optional } = listApiCollectionsForServiceDryRun(installNamespace, scope)
   const useful = [...optional, ...extraCollections]
   const listAll = (collections: readonly ApiResourceCollection[]) =>
     Promise.all(collections.map((collection) => listApiCollection(cluster, collection)))

@@ -11,7 +11,7 @@ import type {
   ServiceKey,
 } from "../../config/facts.ts"
 import { toNamespaceFacts, toNodeFacts } from "../../kubernetes/client/facts/cluster.ts"
-import { configurationCollections } from "../../kubernetes/client/facts/configuration.ts"
+import { getMetallbConfigApiCollections } from "../../kubernetes/client/facts/configuration.ts"
 import { toEndpointSliceFacts } from "../../kubernetes/client/facts/endpoints.ts"
 import { parseConfigurationResource } from "../../kubernetes/client/facts/resource.ts"
 import { createPasswordSecretParser } from "../../kubernetes/client/facts/secret.ts"
@@ -89,7 +89,7 @@ type Resources = Omit<ConfigurationFacts, "nodes" | "namespaces" | "passwordSecr
 function readResources(objects: KubernetesObjectMap, installNamespace: string) {
   const unreadable: { readonly id: KubernetesObjectId; readonly text: string }[] = []
   const found: Record<string, ResourceFacts[]> = {}
-  for (const [list, { kind }] of Object.entries(configurationCollections(installNamespace))) {
+  for (const [list, { kind }] of Object.entries(getMetallbConfigApiCollections(installNamespace))) {
     const all: ResourceFacts[] = []
     found[list] = all
     for (const object of objects.values()) {

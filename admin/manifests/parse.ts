@@ -19,7 +19,7 @@ export interface ManifestSource {
 }
 
 /** One object of a file. Each item of a List is a separate manifest. */
-export interface Manifest {
+export interface ManifestObjectInFile {
   readonly file: string
   readonly object: JsonObject
   /** Returns the line of a field such as `spec.addresses[0]`, or of its closest existing parent. */
@@ -35,7 +35,7 @@ export interface ManifestFileError {
 
 /** The objects that could be parsed, and the errors of the other documents. */
 export interface ParsedManifests {
-  readonly manifests: readonly Manifest[]
+  readonly manifests: readonly ManifestObjectInFile[]
   readonly errors: readonly ManifestFileError[]
 }
 
@@ -51,7 +51,7 @@ const maxObjects = 100_000
 
 /** Parses YAML or JSON documents and flattens Lists. Returns errors with their line. Never throws. */
 export function parseManifests(sources: readonly ManifestSource[]): ParsedManifests {
-  const manifests: Manifest[] = []
+  const manifests: ManifestObjectInFile[] = []
   const errors: ManifestFileError[] = []
   for (const source of sources) parseSource(source, manifests, errors)
   return { manifests, errors }
@@ -59,7 +59,11 @@ export function parseManifests(sources: readonly ManifestSource[]): ParsedManife
 
 type LineFinder = (path: string) => number
 
-function parseSource({ name: file, text }: ManifestSource, manifests: Manifest[], errors: ManifestFileError[]): void {
+function parseSource(
+  { name: file, text }: ManifestSource,
+  manifests: ManifestObjectInFile[],
+  errors: ManifestFileError[],
+): void {
   const add = (value: unknown, findLine: LineFinder) => {
     if (isJsonPatch(value)) errors.push({ file, line: findLine(""), text: unrenderedPatchMessage })
     else if (isObject(value) && /(^|[/\\])kustomization\.ya?ml$/.test(file))
@@ -141,7 +145,7 @@ function addObject(
   file: string,
   value: unknown,
   findLine: LineFinder,
-  manifests: Manifest[],
+  manifests: ManifestObjectInFile[],
   errors: ManifestFileError[],
 ): void {
   const addError = (text: string) => void errors.push({ file, line: findLine(""), text })

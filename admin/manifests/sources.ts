@@ -3,7 +3,7 @@ import path from "node:path"
 import { UserError } from "../../common/user-error.ts"
 import { describeSystemError } from "../../common/output.ts"
 import { parseManifests, type ManifestSource } from "./parse.ts"
-import { type RenderedAndUnrenderedManifests, separateUnrenderedManifests } from "./unrendered.ts"
+import { type ManifestsWithPatchesAndTemplates, separateUnrenderedManifests } from "./unrendered.ts"
 
 const maxBytes = 64 * 1024 * 1024
 const maxFiles = 10_000
@@ -33,7 +33,7 @@ export async function readManifestSources(paths: readonly string[], isRecursive:
 export async function loadManifests(
   paths: readonly string[],
   isRecursive: boolean,
-): Promise<RenderedAndUnrenderedManifests> {
+): Promise<ManifestsWithPatchesAndTemplates> {
   const sources = await readManifestSources(paths, isRecursive)
   const candidates = sources.flatMap(({ name }) =>
     ["kustomization.yaml", "kustomization.yml", "../kustomization.yaml"].map((file) =>

@@ -13,21 +13,21 @@ import { validateMetallbResource, type ResourceFieldError } from "./check-object
 import { isMetalLBResource, inferInstallNamespace } from "./objects.ts"
 import {
   type ManifestFileError,
-  type Manifest,
+  type ManifestObjectInFile,
   type ParsedManifests,
   unrenderedPatchMessage,
   unrenderedTemplateMessage,
 } from "./parse.ts"
 
 /** A kustomize patch, or a document with variables, that must be rendered before it is applied. `text` tells the user how. */
-export interface UnrenderedManifest extends ManifestFileError {
+export interface ManifestTemplateOrPatch extends ManifestFileError {
   /** The manifest's schema errors that applying it as a kustomize patch or substituting its variables would not fix. */
   readonly errors: readonly ManifestFileError[]
 }
 
 /** Parsed manifests, split into complete objects and documents that must be rendered first, such as kustomize patches. */
-export interface RenderedAndUnrenderedManifests extends ParsedManifests {
-  readonly unrendered: readonly UnrenderedManifest[]
+export interface ManifestsWithPatchesAndTemplates extends ParsedManifests {
+  readonly unrendered: readonly ManifestTemplateOrPatch[]
   /** The namespace of the MetalLB resources. Undefined if no file names one. */
   readonly namespace: string | undefined
 }
@@ -44,14 +44,16 @@ const needsRendering = ({ text }: ManifestFileError): boolean =>
  */
 export function separateUnrenderedManifests(
   { manifests, errors: parseErrors }: ParsedManifests,
-  nearby: readonly Manifest[] = [],
-): RenderedAndUnrenderedManifests {
+  nearby: readonly ManifestObjectInFile[] = [],
+): ManifestsWithPatchesAndTemplates {
   const kustomizations = [...manifests, ...nearby].filter(isKustomization)
   const patchFiles = new Set(
     kustomizations.flatMap((kustomization) => listReferencedFiles(kustomization, "patches", "patchesStrategicMerge")),
   )
-  const complete: Manifest[] = []
-  const unrendered: UnrenderedManifest[] = parseErrors.filter(needsRendering).map((patch) => ({ ...patch, errors: [] }))
+  const complete: ManifestObjectInFile[] = []
+  const unrendered: ManifestTemplateOrPatch[] = parseErrors
+    .filter(needsRendering)
+    .map((patch) => ({ ...patch, errors: [] }))
   for (const manifest of manifests) {
     const { file, object, findLine } = manifest
     const schemaErrors = validateMetallbResource(object).errors
@@ -84,17 +86,20 @@ export function separateUnrenderedManifests(
   return { manifests: complete, errors: parseErrors.filter((error) => !needsRendering(error)), unrendered, namespace }
 }
 
-const isKustomization = ({ object }: Manifest): boolean =>
+const isKustomization = ({ object }: ManifestObjectInFile): boolean =>
   asString(object["apiVersion"]).startsWith("kustomize.config.k8s.io/")
 
 /** Returns the absolute paths of the files that a kustomization lists in the given fields, such as `patches`. */
-const listReferencedFiles = ({ file, object }: Manifest, ...lists: readonly string[]): readonly string[] =>
+const listReferencedFiles = ({ file, object }: ManifestObjectInFile, ...lists: readonly string[]): readonly string[] =>
   asStringArray(
     lists.flatMap((list) => asArray(object[list])).map((item) => (isObject(item) ? item["path"] : item)),
   ).map((name) => path.resolve(path.dirname(file), name))
 
 /** Applies the namespace of the manifest's kustomization, which overrides the manifest's own. */
-function withKustomizedNamespace(manifest: Manifest, kustomizations: readonly Manifest[]): Manifest {
+function withKustomizedNamespace(
+  manifest: ManifestObjectInFile,
+  kustomizations: readonly ManifestObjectInFile[],
+): ManifestObjectInFile {
   const parent = kustomizations.find((kustomization) =>
     listReferencedFiles(kustomization, "resources").includes(path.resolve(manifest.file)),
   )

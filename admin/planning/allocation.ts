@@ -3,9 +3,9 @@ import { sortServicesByAddressCount } from "../../actors/allocator/allocator-sta
 import { needsAllocationReconcile } from "../../actors/allocator/allocator.ts"
 import { readAddressAssignment } from "../../actors/allocator/service.ts"
 import { parseDurationMs } from "../../common/duration.ts"
-import { decodeAddressProbeConflicts, addressProbeConfigMapName } from "../../config/address-probes.ts"
+import { decodeDetectedAddressConflicts, addressConflictProbeConfigMapName } from "../../config/address-probes.ts"
 import { parseAddressRetentionRecords, addressRetentionConfigMapName } from "../../config/address-records.ts"
-import { compileConfiguration, omitAnnouncementResources } from "../../config/compile.ts"
+import { compileConfiguration, omitSpeakerOnlyConfiguration } from "../../config/compile.ts"
 import type { ConfigurationFacts, ServiceFacts, ServiceKey } from "../../config/facts.ts"
 import type { ValidationError } from "../../config/validation-error.ts"
 import type { Pool } from "../../config/snapshot.ts"
@@ -70,7 +70,7 @@ export class AllocationSimulator {
     this.#options = options
     this.#reservations = new AddressReservationTracker(parseDurationMs(retention) ?? 0)
     this.#reservations.retention.merge(new Map(), parseAddressRetentionRecords(assignments).records, nowMs)
-    for (const [address, mac] of decodeAddressProbeConflicts(readConfigMap(addressProbeConfigMapName)))
+    for (const [address, mac] of decodeDetectedAddressConflicts(readConfigMap(addressConflictProbeConfigMapName)))
       this.#reservations.setProbeStatus(address, { kind: "conflict", mac })
     this.#queue = new ServiceReconcileQueue(this.#reservations.retention)
   }
@@ -84,7 +84,7 @@ export class AllocationSimulator {
   /** Applies a configuration. If the pools are invalid, returns their errors and keeps the previous pools. */
   configure(configuration: ConfigurationFacts): readonly ValidationError[] {
     this.#reservations.setKnownUses("configuration", findNodeAndPeerAddressesInUse(configuration))
-    const compiled = compileConfiguration(omitAnnouncementResources(configuration), {
+    const compiled = compileConfiguration(omitSpeakerOnlyConfiguration(configuration), {
       namespace: this.#options.namespace,
     })
     if (!compiled.ok) return compiled.error

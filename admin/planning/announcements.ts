@@ -1,5 +1,5 @@
-import type { ClusterView } from "../../decisions/announcement/cluster-view.ts"
-import { decideServiceAnnouncement, type AnnouncementVerdict } from "../../decisions/announcement/service.ts"
+import type { SpeakerClusterView } from "../../decisions/announcement/cluster-view.ts"
+import { decideServiceAnnouncement, type ServiceAnnouncementVerdict } from "../../decisions/announcement/service.ts"
 import {
   type ServiceWithEndpoints,
   findServicesSharingAddresses,
@@ -105,7 +105,7 @@ function compileValidSubset(configuration: ConfigurationFacts, namespace: string
 }
 
 /** The nodes and speakers for which announcements are predicted. If `speakers` is "off", every node is assumed to run one. */
-export interface AnnouncementPredictionContext {
+export interface AnnouncingNodePredictionInputs {
   readonly nodes: ReadonlyMap<string, NodeFacts>
   readonly speakers: ReadonlySet<string> | "off"
   readonly loadBalancerClass: string
@@ -124,16 +124,16 @@ export function predictAnnouncements(
   service: ServiceFacts,
   endpoints: EndpointFacts | undefined,
   { snapshots, listSharers, ignoresExcludeLabel }: ActiveSpeakerConfiguration,
-  speakerContext: AnnouncementPredictionContext,
+  speakerContext: AnnouncingNodePredictionInputs,
   electsOnEveryNode = false,
 ): ServiceAnnouncingNodes {
-  const verdicts = new Map<string, AnnouncementVerdict>()
+  const verdicts = new Map<string, ServiceAnnouncementVerdict>()
   const bgp: ServiceAnnouncingNodes["bgp"][number][] = []
   let leader: string | undefined
   let layer2: ServiceAnnouncingNodes["layer2"]
   const speakers = listSpeakerNodes(speakerContext, snapshots)
   const group = [{ service, endpoints }, ...listSharers(service)]
-  const decide = (on: ClusterView) =>
+  const decide = (on: SpeakerClusterView) =>
     decideServiceAnnouncement(service, endpoints, on, {
       shared: on.speakers === "unknown" ? undefined : buildSharedAddressElection(group, on),
     })
@@ -171,7 +171,7 @@ export function predictAnnouncements(
 
 /** Returns the nodes with a speaker, or all nodes if no speaker Pod is known. */
 function listSpeakerNodes(
-  { nodes, speakers, live }: AnnouncementPredictionContext,
+  { nodes, speakers, live }: AnnouncingNodePredictionInputs,
   snapshots: ActiveSpeakerConfiguration["snapshots"],
 ): readonly string[] {
   const all = live?.speakers ?? speakers
@@ -181,10 +181,10 @@ function listSpeakerNodes(
 function buildClusterView(
   nodeName: string,
   snapshot: ConfigurationSnapshot,
-  speakerContext: AnnouncementPredictionContext,
+  speakerContext: AnnouncingNodePredictionInputs,
   shouldElect: boolean,
   ignoreExcludeLoadBalancer: boolean,
-): ClusterView {
+): SpeakerClusterView {
   const { nodes, loadBalancerClass, live } = speakerContext
   const speakers = live?.speakers ?? speakerContext.speakers
   return omitUndefined({

@@ -14,7 +14,10 @@ import {
 } from "../../decisions/allocation/request.ts"
 import { describeBgpAnnouncementReason } from "../../decisions/announcement/bgp.ts"
 import { describeLayer2AnnouncementReason } from "../../decisions/announcement/layer2-reasons.ts"
-import { describeCommonAnnouncementReason, type AnnouncementVerdict } from "../../decisions/announcement/service.ts"
+import {
+  describeCommonAnnouncementReason,
+  type ServiceAnnouncementVerdict,
+} from "../../decisions/announcement/service.ts"
 import type { ServiceFacts, ServiceKey } from "../../config/facts.ts"
 import type { ValidationError } from "../../config/validation-error.ts"
 import type { Pool } from "../../config/snapshot.ts"
@@ -311,7 +314,7 @@ const describeDownSession = ({ peer, state, lastError }: ReportedBgpSession): st
 
 /** Explains why a node does or does not announce by layer 2, apart from the election result. */
 function describeLayer2Reasons(
-  verdict: AnnouncementVerdict,
+  verdict: ServiceAnnouncementVerdict,
   isLeader: boolean,
   leader: string | undefined,
 ): readonly string[] {
@@ -322,7 +325,7 @@ function describeLayer2Reasons(
   return isLeader || own.length > 0 ? own.map(describeLayer2AnnouncementReason) : [`${leader ?? "no node"} is elected`]
 }
 
-function describeBgpReasons(verdict: AnnouncementVerdict, peers: number): readonly string[] {
+function describeBgpReasons(verdict: ServiceAnnouncementVerdict, peers: number): readonly string[] {
   if (verdict.decision.kind !== "considered") return verdict.reasons.map(describeCommonAnnouncementReason)
   const { decision, reasons } = verdict.decision.bgp
   if (decision.kind === "withhold") return reasons.map(describeBgpAnnouncementReason)

@@ -16,14 +16,14 @@ import {
   toKubernetesObjectKey,
   type KubernetesObjectMap,
 } from "../manifests/objects.ts"
-import type { Manifest } from "../manifests/parse.ts"
+import type { ManifestObjectInFile } from "../manifests/parse.ts"
 import { AllocationSimulator, type SimulatedServiceAllocation } from "./allocation.ts"
 import {
   predictAnnouncements,
   type ActiveSpeakerConfiguration,
   compileSpeakerConfiguration,
   noServiceAnnouncers,
-  type AnnouncementPredictionContext,
+  type AnnouncingNodePredictionInputs,
 } from "./announcements.ts"
 import { type AnnouncementChange, compareAnnouncements } from "./announcement-change.ts"
 import { listServiceAddresses } from "../../diagnosis/text.ts"
@@ -75,7 +75,7 @@ export interface PlannedServiceChange {
 /** Predicts the changes that applying `manifests` to the `present` objects would cause. Does no I/O. */
 export function planManifestChanges(
   present: KubernetesObjectMap,
-  manifests: readonly Manifest[],
+  manifests: readonly ManifestObjectInFile[],
   options: ManifestPlanOptions,
 ): ManifestChangePlan {
   const { installNamespace } = options
@@ -160,7 +160,7 @@ interface AppliedManifests {
 
 function applyAll(
   present: KubernetesObjectMap,
-  manifests: readonly Manifest[],
+  manifests: readonly ManifestObjectInFile[],
   installNamespace: string,
 ): AppliedManifests {
   const { families, isCertain } = inferClusterFamilies(present)
@@ -243,7 +243,7 @@ function createComparer(
   { loadBalancerClass }: ManifestPlanOptions,
 ): (key: ServiceKey) => PlannedServiceChange | undefined {
   const reconcilesByService = Map.groupBy(reconciles, ({ key }) => key)
-  const toSpeakerContext = ({ nodes, speakers }: ClusterFacts): AnnouncementPredictionContext => ({
+  const toSpeakerContext = ({ nodes, speakers }: ClusterFacts): AnnouncingNodePredictionInputs => ({
     nodes,
     speakers,
     loadBalancerClass,
@@ -253,7 +253,7 @@ function createComparer(
     facts: ServiceFacts | undefined,
     endpoints: EndpointFacts | undefined,
     active: ActiveSpeakerConfiguration,
-    at: AnnouncementPredictionContext,
+    at: AnnouncingNodePredictionInputs,
   ) => (facts === undefined ? noServiceAnnouncers : predictAnnouncements(facts, endpoints, active, at))
   return (key) => {
     const previous = current.services.get(key)

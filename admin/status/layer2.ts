@@ -1,5 +1,9 @@
 import type { HeartbeatStatus } from "../../cluster/liveness/segment.ts"
-import type { ElectionPoliciesStatus, SpeakerStatus, SplitBrainWitnessStatus } from "../../actors/announcer/messages.ts"
+import type {
+  Layer2ElectionPoliciesStatus,
+  SpeakerStatus,
+  SplitBrainWitnessStatus,
+} from "../../actors/announcer/messages.ts"
 import { describeNodeIneligibleReason } from "../../decisions/announcement/node-eligibility.ts"
 import type { ServiceKey } from "../../config/facts.ts"
 import { listElectionCandidates } from "../../diagnosis/steps/unannounced/reasons.ts"
@@ -91,7 +95,7 @@ function describeHeartbeats(interfaces: Readonly<Record<string, HeartbeatStatus>
   return rows.length > 0 ? rows : [["heartbeats", "no heartbeats, so failover relies on gossip"]]
 }
 
-function describePolicies({ state, reason, claims }: ElectionPoliciesStatus): string {
+function describePolicies({ state, reason, claims }: Layer2ElectionPoliciesStatus): string {
   if (state === "off") return `policies are off: ${reason}`
   return `election policies are on; this node has ${claims} sticky addresses`
 }

@@ -2,9 +2,9 @@ import type { OpenApiSchema } from "../definition.ts"
 import { isJsonEqual, getOwnProperty, isObject } from "../object.ts"
 import {
   getFieldSchema,
-  toKeyedListItemPathElement,
+  toManagedFieldsKeyForMapListItem,
   getFieldMergeStrategy,
-  toSetItemPathElement,
+  toManagedFieldsKeyForSetItem,
 } from "../schema/shape.ts"
 import { FieldPathSet } from "./set.ts"
 
@@ -103,10 +103,11 @@ function listChildFields(schema: OpenApiSchema | undefined, value: unknown): Map
     for (const key of Object.keys(value))
       parts.set(`f:${key}`, { value: getOwnProperty(value, key), schema: getFieldSchema(schema, key) })
   } else if (shape === "set" && Array.isArray(value)) {
-    for (const item of value) parts.set(toSetItemPathElement(item), { value: item, schema: schema?.items })
+    for (const item of value) parts.set(toManagedFieldsKeyForSetItem(item), { value: item, schema: schema?.items })
   } else if (shape === "keyed-list" && Array.isArray(value)) {
     for (const item of value)
-      if (isObject(item)) parts.set(toKeyedListItemPathElement(schema, item), { value: item, schema: schema?.items })
+      if (isObject(item))
+        parts.set(toManagedFieldsKeyForMapListItem(schema, item), { value: item, schema: schema?.items })
   }
   return parts
 }

@@ -2,9 +2,9 @@ import type { OpenApiSchema } from "../definition.ts"
 import { cloneJson, getOwnProperty, isObject, type JsonObject, setOwnProperty } from "../object.ts"
 import {
   getFieldSchema,
-  toKeyedListItemPathElement,
+  toManagedFieldsKeyForMapListItem,
   getFieldMergeStrategy,
-  toSetItemPathElement,
+  toManagedFieldsKeyForSetItem,
 } from "../schema/shape.ts"
 import type { FieldPathSet } from "./set.ts"
 
@@ -82,4 +82,4 @@ function removeFromChild(
 }
 
 const toPathElement = (schema: OpenApiSchema | undefined, item: unknown): string =>
-  isObject(item) ? toKeyedListItemPathElement(schema, item) : toSetItemPathElement(item)
+  isObject(item) ? toManagedFieldsKeyForMapListItem(schema, item) : toManagedFieldsKeyForSetItem(item)

@@ -16,7 +16,7 @@ import {
   forbiddenFieldError,
 } from "../status.ts"
 import { validateCrd } from "./definition-validation.ts"
-import type { KindApiBehavior } from "./kind.ts"
+import type { KindApiServerRules } from "./kind.ts"
 
 // This file has the defaults and validation of the simpler built-in kinds. Services and Events have their own files.
 
@@ -32,7 +32,7 @@ export function enforceStatusSubresource(object: KubeObject, old: KubeObject | u
   else object[half] = cloneJson(before)
 }
 
-export const namespaceApiBehavior: KindApiBehavior = {
+export const namespaceApiServerRules: KindApiServerRules = {
   names: "label",
   hasStatusSubresource: true,
   shouldReturnDeletedObject: true,
@@ -69,7 +69,7 @@ const emptyNodeInfo = Object.fromEntries(
 )
 export const emptyNodeStatus = { daemonEndpoints: { kubeletEndpoint: { Port: 0 } }, nodeInfo: emptyNodeInfo }
 
-export const nodeApiBehavior: KindApiBehavior = {
+export const nodeApiServerRules: KindApiServerRules = {
   hasStatusSubresource: true,
   prepare: (node, old, subresource) => {
     node.spec ??= {}
@@ -95,7 +95,7 @@ function isReady(node: KubeObject): boolean {
   )
 }
 
-export const podApiBehavior: KindApiBehavior = {
+export const podApiServerRules: KindApiServerRules = {
   hasStatusSubresource: true,
   shouldReturnDeletedObject: true,
   prepare: (pod, old, subresource) => {
@@ -141,9 +141,9 @@ function checkKeys(object: KubeObject, old: KubeObject | undefined): StatusCause
   return out
 }
 
-export const configMapApiBehavior: KindApiBehavior = { validate: checkKeys }
+export const configMapApiServerRules: KindApiServerRules = { validate: checkKeys }
 
-export const secretApiBehavior: KindApiBehavior = {
+export const secretApiServerRules: KindApiServerRules = {
   applyDefaults: (secret) => {
     secret["type"] ??= "Opaque"
     const plain = secret["stringData"]
@@ -168,9 +168,9 @@ export const secretApiBehavior: KindApiBehavior = {
   selectable: { type: (secret) => getStringAt(secret, "type") },
 }
 
-export const serviceAccountApiBehavior: KindApiBehavior = { shouldReturnDeletedObject: true }
+export const serviceAccountApiServerRules: KindApiServerRules = { shouldReturnDeletedObject: true }
 
-export const endpointSliceApiBehavior: KindApiBehavior = {
+export const endpointSliceApiServerRules: KindApiServerRules = {
   hasGeneration: true,
   applyDefaults: (slice) => {
     for (const port of getArrayAt(slice, "ports")) {
@@ -197,7 +197,7 @@ export const endpointSliceApiBehavior: KindApiBehavior = {
   },
 }
 
-export const leaseApiBehavior: KindApiBehavior = {
+export const leaseApiServerRules: KindApiServerRules = {
   canCreateOnUpdate: true,
   needsResourceVersion: true,
   validate: (lease) => {
@@ -214,7 +214,7 @@ export const leaseApiBehavior: KindApiBehavior = {
   },
 }
 
-export const crdApiBehavior: KindApiBehavior = {
+export const crdApiServerRules: KindApiServerRules = {
   hasGeneration: true,
   hasStatusSubresource: true,
   applyDefaults: (definition) => {
@@ -251,7 +251,7 @@ export const crdApiBehavior: KindApiBehavior = {
  * The behavior of kinds that have `metadata.generation` and a status subresource, such as Deployment, Ingress and
  * PersistentVolume. The embedded API server only stores these objects. No controller acts on them.
  */
-export const workloadApiBehavior: KindApiBehavior = {
+export const workloadApiServerBehavior: KindApiServerRules = {
   hasGeneration: true,
   hasStatusSubresource: true,
   prepare: enforceStatusSubresource,

@@ -24,7 +24,7 @@ export function getFieldMergeStrategy(schema: OpenApiSchema | undefined, value: 
  * Returns the `managedFields` path element of a list item, such as `k:{"port":80,"protocol":"TCP"}`. If the item lacks a key
  * field, the default from the schema is used.
  */
-export function toKeyedListItemPathElement(schema: OpenApiSchema | undefined, item: JsonObject): string {
+export function toManagedFieldsKeyForMapListItem(schema: OpenApiSchema | undefined, item: JsonObject): string {
   const keys: JsonObject = {}
   for (const key of [...(schema?.["x-kubernetes-list-map-keys"] ?? [])].sort()) {
     const value = getOwnProperty(item, key) ?? getFieldSchema(schema?.items, key)?.default
@@ -34,7 +34,7 @@ export function toKeyedListItemPathElement(schema: OpenApiSchema | undefined, it
 }
 
 /** Returns the `managedFields` key (`v:<JSON>`) for an item of a list with `x-kubernetes-list-type: set`. */
-export function toSetItemPathElement(value: unknown): string {
+export function toManagedFieldsKeyForSetItem(value: unknown): string {
   return `v:${stringifyLosslessJson(value)}`
 }
 

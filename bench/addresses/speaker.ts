@@ -4,7 +4,7 @@ import type { Layer2ThreadConfig } from "../../daemon/threads/layer2.ts"
 import type { GossipThreadConfig } from "../../daemon/threads/gossip.ts"
 import { speakerActor } from "../../actors/speaker.ts"
 import type { BgpCommand } from "../../actors/session/messages.ts"
-import { nodeMetaVersion } from "../../cluster/node-meta.ts"
+import { gossipNodeMetaVersion } from "../../cluster/node-meta.ts"
 import { createFileDescriptorTable } from "../../io/descriptors.ts"
 import { createLabLayout } from "../../lab/layout.ts"
 import type { Actor, Log } from "../../supervision/actor.ts"
@@ -43,7 +43,7 @@ const gossip: GossipThreadConfig = {
   bindPort: 7946,
   profile: "lan",
   isSilentUntilPeers: true,
-  nodeMeta: { version: nodeMetaVersion, macs: [] },
+  nodeMeta: { version: gossipNodeMetaVersion, macs: [] },
 }
 const layer2: Layer2ThreadConfig = {
   logLevel: "error",

@@ -4,7 +4,7 @@ import { setTimeout } from "node:timers/promises"
 import { runProgram } from "../../lab/run.ts"
 import { pollUntil } from "../../lab/wait.ts"
 import type { DevCluster } from "../../dev-cluster/cluster.ts"
-import { waitForResponsesFromAllNodes } from "../../dev-cluster/demo.ts"
+import { waitForHttpResponseFromEveryNode } from "../../dev-cluster/demo.ts"
 import { wrapCommandToDieWithParent, killAndWait } from "../../dev-cluster/process.ts"
 import {
   type HttpPollResult,
@@ -77,7 +77,7 @@ export async function restore(cluster: DevCluster, { node, loses }: NodeLoss, ip
   await (loses === "power" ? cluster.powerOn(node) : setLink(cluster, node, "up"))
   await waitForSpeakerRollout(cluster)
   await proxiesFollow(cluster)
-  await waitForResponsesFromAllNodes(cluster, ip)
+  await waitForHttpResponseFromEveryNode(cluster, ip)
 }
 
 /** Flushes conntrack entries, which last two minutes and would otherwise affect the next run. */

@@ -7,9 +7,9 @@ import { createPacketSocketApi } from "../../io/packet-port.ts"
 import { createPollLoop } from "../../io/poll-loop.ts"
 import { parseIp } from "../../protocols/ip.ts"
 import { encodeGossipUdpMessage } from "../../protocols/memberlist/message.ts"
-import { memberlistVersionBytes } from "../../protocols/memberlist/numbers.ts"
+import { memberlistProtocolVersionBytes } from "../../protocols/memberlist/numbers.ts"
 import { buildUnsolicitedAdvertisementFrame } from "../../protocols/ndp/advertisement.ts"
-import { encodeCompoundMessage, compressGossipMessage } from "../../protocols/memberlist/wrapping.ts"
+import { encodeGossipCompoundMessage, compressGossipMessage } from "../../protocols/memberlist/wrapping.ts"
 
 const [kind = "", address = "", portText = "", secondsText = "", ...more] = process.argv.slice(2)
 const port = Number(portText)
@@ -73,7 +73,7 @@ const frames = [unfinishedFrame(20 << 20), unfinishedFrame(128 << 10)]
 /** Forged alive messages, 250 in a packet of 2 KiB. */
 const manyMembers = (from: number): Uint8Array =>
   compressGossipMessage(
-    encodeCompoundMessage(
+    encodeGossipCompoundMessage(
       Array.from({ length: 250 }, (_, i) => {
         const addr = Uint8Array.of(10, 0, (from + i) >> 8, (from + i) & 255)
         const node = `made-up-${from + i}`
@@ -84,7 +84,7 @@ const manyMembers = (from: number): Uint8Array =>
           addr,
           port,
           meta: undefined,
-          vsn: memberlistVersionBytes,
+          vsn: memberlistProtocolVersionBytes,
         })
       }),
     ),

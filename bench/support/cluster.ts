@@ -1,6 +1,6 @@
 import { awaitUnlessAborted } from "../../lab/wait.ts"
 import { type DevCluster, startDevCluster } from "../../dev-cluster/cluster.ts"
-import { waitForResponsesFromAllNodes } from "../../dev-cluster/demo.ts"
+import { waitForHttpResponseFromEveryNode } from "../../dev-cluster/demo.ts"
 import { findMissingDevClusterRequirements } from "../../dev-cluster/requirements.ts"
 import { createDemoService, buildDemoDeployment, applyLabConfiguration } from "../../dev-cluster/troupe.ts"
 import { exitWithUsageError } from "./arguments.ts"
@@ -46,6 +46,6 @@ export async function addWeb(cluster: DevCluster): Promise<string> {
   await cluster.apply([buildDemoDeployment(cluster.layout.nodes.length)])
   await applyLabConfiguration(cluster)
   const { ipv4 } = await createDemoService(cluster, "web")
-  await waitForResponsesFromAllNodes(cluster, ipv4)
+  await waitForHttpResponseFromEveryNode(cluster, ipv4)
   return ipv4
 }

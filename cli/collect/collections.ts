@@ -1,19 +1,19 @@
 import type { ApiResourceCollection } from "../../kubernetes/client/collections.ts"
 
-export interface SupportArchiveCollection extends ApiResourceCollection {
+export interface SupportArchiveResourceType extends ApiResourceCollection {
   /** File name in the archive. */
   readonly file: string
 }
 
 /** Returns the collections that go into the archive. */
-export function listSupportArchiveCollections(namespace: string): readonly SupportArchiveCollection[] {
+export function listResourceTypesForSupportArchive(namespace: string): readonly SupportArchiveResourceType[] {
   const createCollection = (
     apiVersion: string,
     resource: string,
     kind: string,
     isNamespaced: boolean,
-    rest: Partial<SupportArchiveCollection> = {},
-  ): SupportArchiveCollection => {
+    rest: Partial<SupportArchiveResourceType> = {},
+  ): SupportArchiveResourceType => {
     const root = apiVersion.includes("/") ? `/apis/${apiVersion}` : `/api/${apiVersion}`
     const path = `${root}${isNamespaced ? `/namespaces/${namespace}` : ""}/${resource}`
     return { path, resource, kind, apiVersion, file: resource, ...rest }

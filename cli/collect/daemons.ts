@@ -4,13 +4,13 @@ import type { ApiServerClient } from "../../kubernetes/client/cluster.ts"
 import { readStreamTail } from "../../admin/connect/log-text.ts"
 
 /** A controller or speaker, and the ways to connect to its debug endpoint, in order of preference. */
-export interface DaemonWithDebugTransports {
+export interface DaemonWithDebugEndpointClients {
   readonly name: string
-  readonly transports: readonly DaemonDebugTransport[]
+  readonly transports: readonly DebugEndpointClient[]
 }
 
 /** A way to send GET requests to a daemon's debug endpoint. */
-export interface DaemonDebugTransport {
+export interface DebugEndpointClient {
   /** A description of the transport for error messages, such as `debug socket /run/…`. */
   readonly name: string
   readonly get: (path: string) => Promise<DebugResult>
@@ -49,7 +49,7 @@ const maxStatusPages = 100
 async function addStatusPages(
   files: Record<string, string>,
   name: string,
-  transport: DaemonDebugTransport,
+  transport: DebugEndpointClient,
 ): Promise<readonly string[]> {
   let body = files["status.json"] ?? ""
   for (let page = 2; ; page++) {
@@ -67,7 +67,7 @@ async function addStatusPages(
 export async function collectDaemonDebugFiles({
   name,
   transports,
-}: DaemonWithDebugTransports): Promise<DaemonDebugFiles> {
+}: DaemonWithDebugEndpointClients): Promise<DaemonDebugFiles> {
   const failures: string[] = []
   for (const transport of transports) {
     const files: Record<string, string> = {}
@@ -95,13 +95,13 @@ export async function collectDaemonDebugFiles({
 }
 
 /** Connects to a daemon's debug socket on this machine. */
-export const createDebugSocketTransport = (socketPath: string): DaemonDebugTransport => ({
+export const createDebugSocketTransport = (socketPath: string): DebugEndpointClient => ({
   name: `debug socket ${socketPath}`,
   get: (path) => request({ socketPath, path }),
 })
 
 /** Connects directly to a daemon's health port. */
-export const createHealthPortTransport = (host: string, port: number): DaemonDebugTransport => ({
+export const createHealthPortTransport = (host: string, port: number): DebugEndpointClient => ({
   name: `${host}:${port}`,
   get: (path) => request({ host, port, path }),
 })
@@ -112,7 +112,7 @@ export const createPortForwardTransport = (
   namespace: string,
   pod: string,
   port: number,
-): DaemonDebugTransport => ({
+): DebugEndpointClient => ({
   name: "port forwarding",
   async get(path) {
     const forwarded = await cluster.forward({ namespace, pod, port })
@@ -133,7 +133,7 @@ export const createPodProxyTransport = (
   namespace: string,
   pod: string,
   port: number,
-): DaemonDebugTransport => ({
+): DebugEndpointClient => ({
   name: "the API server's proxy",
   async get(path) {
     const opened = await cluster.open({

@@ -1,4 +1,4 @@
-import { exportServiceAddresses, importServiceAddresses } from "../../admin/addresses.ts"
+import { exportAssignedAndRetainedIps, importIpsAsRetainedForServices } from "../../admin/addresses.ts"
 import { type ClusterSelectionOptions, withClusterClient } from "../../admin/connect/cluster.ts"
 import { readManifestSources } from "../../admin/manifests/sources.ts"
 import { exitCode } from "../../common/exit-code.ts"
@@ -16,7 +16,7 @@ interface AddressesOptions extends ClusterSelectionOptions {
  */
 export async function runAddressesExportCommand(options: AddressesOptions): Promise<number> {
   const records = await withClusterClient(options, (cluster) =>
-    exportServiceAddresses(cluster, options.troupeNamespace),
+    exportAssignedAndRetainedIps(cluster, options.troupeNamespace),
   )
   print(`# SERVICE ADDRESSES [RELEASED]\n${formatAddressRetentionRecords(records)}`.trimEnd())
   return exitCode.ok
@@ -38,7 +38,7 @@ export async function runAddressesImportCommand(
     )
   if (records.size === 0) throw new UserError(`${name} contains no assignments.`)
   const skipped = await withClusterClient(options, (cluster) =>
-    importServiceAddresses(cluster, options.troupeNamespace, records, Date.now()),
+    importIpsAsRetainedForServices(cluster, options.troupeNamespace, records, Date.now()),
   )
   print([...skipped, `Imported ${records.size - skipped.length} of ${records.size} assignments.`].join("\n"))
   return skipped.length === 0 ? exitCode.ok : exitCode.failed

@@ -1,9 +1,9 @@
 import type { TroupeCommand } from "../command.ts"
-import { addIgnoredNamespaceOptions, addClusterAndNamespaceOptions } from "../connect-options.ts"
+import { addNoOpNamespaceFlags, addClusterAndNamespaceOptions } from "../connect-options.ts"
 
 /** Adds `troupe collect`. */
 export function addCollectCommand(program: TroupeCommand, exit: (code: number) => void): void {
-  addIgnoredNamespaceOptions(addClusterAndNamespaceOptions(program.command("collect")))
+  addNoOpNamespaceFlags(addClusterAndNamespaceOptions(program.command("collect")))
     .description("Create a support archive, without secrets")
     .option("--out <file>", "Output file, or - (default: troupe-collect-<time>.tar.gz)")
     .option("--since <duration>", "Collect only logs newer than this duration, such as 90m (default: all)")
@@ -22,5 +22,5 @@ Secret data, passwords, tokens, private keys, and environment variables and anno
 wherever they occur, also in base64. Review the archive before you share it: it names your nodes, Services and addresses.
 
 Exit code: 0 the archive was written; 1 it was not.`)
-    .action(async (options) => exit(await (await import("./collect.ts")).runCollectCommand(options)))
+    .action(async (options) => exit(await (await import("./collect.ts")).runCollectSupportArchiveCommand(options)))
 }

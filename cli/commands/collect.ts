@@ -16,7 +16,7 @@ import {
   createPortForwardTransport,
   createPodProxyTransport,
   createDebugSocketTransport,
-  type DaemonWithDebugTransports,
+  type DaemonWithDebugEndpointClients,
 } from "../collect/daemons.ts"
 import { explainAllServices } from "../collect/explanations.ts"
 import { readHostNetworkState } from "../collect/local.ts"
@@ -24,15 +24,19 @@ import { readStreamTail, prependTruncationNote } from "../../admin/connect/log-t
 import { type DaemonPod, selectDaemonPods, readContainerLog } from "../../admin/connect/pods.ts"
 import { redactSecretsInObject, redactSecretsInText } from "../collect/redact.ts"
 import { SecretScrubber } from "../collect/scrub.ts"
-import { listSupportArchiveCollections } from "../collect/collections.ts"
+import { listResourceTypesForSupportArchive } from "../collect/collections.ts"
 import { UserError } from "../../common/user-error.ts"
 import { listApiCollection } from "../../admin/manifests/cluster.ts"
 import { findLoadBalancerClass } from "../../admin/manifests/load-balancer-class.ts"
 import { printError, describeSystemError } from "../../common/output.ts"
-import { type ClusterSelectionOptions, type ClusterSelection, selectCluster } from "../../admin/connect/cluster.ts"
+import {
+  type ClusterSelectionOptions,
+  type SelectedKubernetesCluster,
+  selectCluster,
+} from "../../admin/connect/cluster.ts"
 import { exitCode } from "../../common/exit-code.ts"
 
-export interface CollectCommandOptions extends ClusterSelectionOptions {
+export interface CollectSupportArchiveOptions extends ClusterSelectionOptions {
   readonly troupeNamespace: string
   readonly out?: string
   readonly since?: string
@@ -55,7 +59,7 @@ interface CollectContext {
  * Runs `troupe collect` and returns the exit code. Missing parts do not fail the command.
  * @throws {UserError} if a flag is invalid, or the archive cannot be written.
  */
-export async function runCollectCommand(options: CollectCommandOptions): Promise<number> {
+export async function runCollectSupportArchiveCommand(options: CollectSupportArchiveOptions): Promise<number> {
   const sinceSeconds = parseSinceSeconds(options.since)
   const logLimitBytes = parseMibAsBytes("--max-log-size", options.maxLogSize)
   const limitBytes = parseMibAsBytes("--max-size", options.maxSize)
@@ -95,7 +99,7 @@ function discard(file: string): void {
 
 async function collectAll(
   context: CollectContext,
-  options: CollectCommandOptions,
+  options: CollectSupportArchiveOptions,
   lab: string | undefined,
   connection: ApiServerClient | undefined,
   now: Date,
@@ -155,7 +159,7 @@ const sanitizePath = (name: string): string =>
 
 function describeCollection(
   { namespace }: CollectContext,
-  options: CollectCommandOptions,
+  options: CollectSupportArchiveOptions,
   cluster: ApiServerClient | undefined,
   kubernetes: unknown,
   now: Date,
@@ -184,7 +188,7 @@ async function readObjects(
   { namespace, errors }: CollectContext,
 ): Promise<readonly ObjectsOfFile[]> {
   const lists: ObjectsOfFile[] = []
-  for (const wanted of listSupportArchiveCollections(namespace)) {
+  for (const wanted of listResourceTypesForSupportArchive(namespace)) {
     const found = await listApiCollection(cluster, wanted, true)
     if ("failure" in found) errors.push(`objects/${wanted.file}: ${found.failure}`)
     else if (found.objects.length > 0) lists.push({ file: wanted.file, objects: found.objects })
@@ -245,7 +249,7 @@ const createSecretRecorder =
   (secret: string, isCertain: boolean): void =>
     scrubber.add(secret, isCertain)
 
-function listLabDaemons({ errors }: CollectContext, directory: string): readonly DaemonWithDebugTransports[] {
+function listLabDaemons({ errors }: CollectContext, directory: string): readonly DaemonWithDebugEndpointClients[] {
   const sockets = listFiles(directory, ".debug.sock")
   if (sockets.length === 0) errors.push(`daemons: no debug socket was found in the lab directory ${directory}`)
   return sockets.map((file) => ({
@@ -273,7 +277,7 @@ function listFiles(directory: string, ending: string): readonly string[] {
  */
 const createPodConnector =
   (cluster: ApiServerClient, namespace: string) =>
-  ({ name, component, healthPort }: DaemonPod): DaemonWithDebugTransports => ({
+  ({ name, component, healthPort }: DaemonPod): DaemonWithDebugEndpointClients => ({
     name,
     transports: [
       createPortForwardTransport(cluster, namespace, name, healthPort),
@@ -281,7 +285,7 @@ const createPodConnector =
     ],
   })
 
-async function addDaemon(context: CollectContext, daemon: DaemonWithDebugTransports): Promise<void> {
+async function addDaemon(context: CollectContext, daemon: DaemonWithDebugEndpointClients): Promise<void> {
   const { files, failures } = await collectDaemonDebugFiles(daemon)
   for (const [file, content] of Object.entries(files))
     await add(context, `daemons/${daemon.name}/${file}`, redactAndRecord(context, content))
@@ -295,7 +299,10 @@ async function addLocal(context: CollectContext): Promise<void> {
   }
 }
 
-async function connectToCluster(options: CollectCommandOptions, { kubeconfig, context }: ClusterSelection) {
+async function connectToCluster(
+  options: CollectSupportArchiveOptions,
+  { kubeconfig, context }: SelectedKubernetesCluster,
+) {
   const cluster = await loadApiServerClient(omitUndefined({ kubeconfig, context }))
   // Fail if the cluster cannot be loaded, unless --socket or --local provides another source of data.
   if (!cluster.ok && options.socket === undefined && options.local !== true) throw new UserError(cluster.error)

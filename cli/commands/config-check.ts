@@ -5,13 +5,13 @@ import {
   type ObjectWithFileLocation,
   checkManifests,
   type ManifestCheckReport,
-  type ManifestFinding,
+  type ManifestCheckFinding,
 } from "../../admin/manifests/check.ts"
 import { asString } from "../../kubernetes/client/json.ts"
 import { UserError } from "../../common/user-error.ts"
 import { exitCode } from "../../common/exit-code.ts"
 import { getKubernetesObjectId, isMetalLBResource, toKubernetesObjectKey } from "../../admin/manifests/objects.ts"
-import type { Manifest } from "../../admin/manifests/parse.ts"
+import type { ManifestObjectInFile } from "../../admin/manifests/parse.ts"
 import { loadManifests } from "../../admin/manifests/sources.ts"
 import { printError, print } from "../../common/output.ts"
 import type { ClusterSelectionOptions } from "../../admin/connect/cluster.ts"
@@ -60,7 +60,7 @@ export async function runConfigCheckCommand(options: ConfigCheckOptions): Promis
     isComplete,
     unrendered,
   })
-  const warnings: readonly ManifestFinding[] = [...(cluster?.listErrors.values() ?? [])].map((text) => ({
+  const warnings: readonly ManifestCheckFinding[] = [...(cluster?.listErrors.values() ?? [])].map((text) => ({
     severity: "warning",
     text,
   }))
@@ -81,7 +81,7 @@ export async function runConfigCheckCommand(options: ConfigCheckOptions): Promis
 }
 
 /** Lists the Kubernetes kinds in the manifests for an error message, so that users notice if they passed the wrong file. */
-function describeKinds(manifests: readonly Manifest[]): string {
+function describeKinds(manifests: readonly ManifestObjectInFile[]): string {
   const kinds = [...new Set(manifests.map(({ object }) => asString(object["kind"])))].sort()
   const more = kinds.length > 5 ? ", …" : ""
   return kinds.length === 0 ? "" : ` (only ${kinds.slice(0, 5).join(", ")}${more})`
@@ -97,7 +97,7 @@ function describeReport({ valid, mode, resources, unrendered, findings }: Manife
   return [...findings.map(describeFinding), `${summary}${counts}`].join("\n")
 }
 
-function describeFinding({ severity, file, line, object, field, text }: ManifestFinding): string {
+function describeFinding({ severity, file, line, object, field, text }: ManifestCheckFinding): string {
   const location = file === undefined ? "" : `${file}:${line}: `
   const noun = [object, field].filter((part) => part !== undefined).join(", ")
   const label = severity === "warning" ? "warning: " : ""

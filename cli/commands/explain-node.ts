@@ -1,4 +1,4 @@
-import type { DeadNodesStatus } from "../../actors/dead-nodes/messages.ts"
+import type { DeadNodeDetectionStatus } from "../../actors/dead-nodes/messages.ts"
 import { UserError } from "../../common/user-error.ts"
 import { fetchDeadNodes } from "../../admin/connect/debug-client.ts"
 import { exitCode } from "../../common/exit-code.ts"
@@ -32,7 +32,7 @@ export async function runExplainNodeCommand(name: string, options: ExplainNodeOp
   return node.dead ? exitCode.failed : exitCode.ok
 }
 
-function describeNode({ node, dead, reasons }: DeadNodesStatus["nodes"][number], isFencing: boolean): string {
+function describeNode({ node, dead, reasons }: DeadNodeDetectionStatus["nodes"][number], isFencing: boolean): string {
   const reason = reasons.join("; ")
   if (!dead) return `${node} does not count as dead: ${reason}`
   const consequence = isFencing

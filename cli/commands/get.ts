@@ -21,7 +21,7 @@ import {
   serviceCollection,
   silentNodeReportCollection,
 } from "../../kubernetes/client/collections.ts"
-import { configurationCollections } from "../../kubernetes/client/facts/configuration.ts"
+import { getMetallbConfigApiCollections } from "../../kubernetes/client/facts/configuration.ts"
 import type { JsonObject } from "../../kubernetes/client/json.ts"
 import { parseIp } from "../../protocols/ip.ts"
 import { buildClusterViewModel } from "../../ui/model/build-view-model.ts"
@@ -116,7 +116,7 @@ async function read(
   options: GetCommandOptions,
 ) {
   const { troupeNamespace: installNamespace, selector = "" } = options
-  const { pools, peers } = configurationCollections(installNamespace)
+  const { pools, peers } = getMetallbConfigApiCollections(installNamespace)
   const statuses = [
     podCollection(installNamespace, ""),
     silentNodeReportCollection(installNamespace),

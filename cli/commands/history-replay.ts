@@ -1,6 +1,6 @@
 import {
-  type DecisionReplayDifference,
-  type DecisionReplayResult,
+  type DecisionChangedOnReplay,
+  type RecordedDecisionsReplayResult,
   replayDecisions,
 } from "../../actors/history/replay.ts"
 import { describeHistoryEntry } from "../../actors/history/describe.ts"
@@ -30,7 +30,7 @@ export async function runHistoryReplayCommand(files: readonly string[], options:
   const differences = replays
     .flatMap(({ by, nodeName = by, differences: own }) => own.map((difference) => ({ by: nodeName, ...difference })))
     .toSorted((a, b) => a.was.atMs - b.was.atMs)
-  const count = (select: (replay: DecisionReplayResult) => number) =>
+  const count = (select: (replay: RecordedDecisionsReplayResult) => number) =>
     replays.reduce((sum, replay) => sum + select(replay), 0)
   const [same, unknown] = [count((replay) => replay.same), count((replay) => replay.unknown)]
   if (isStructuredOutput(options.output)) printJsonOrYaml(options.output, { same, unknown, differences })
@@ -54,7 +54,7 @@ async function fetchRecordings(options: ReplayOptions) {
   })
 }
 
-function replayRecording({ name, entries }: HistoryRecording): DecisionReplayResult {
+function replayRecording({ name, entries }: HistoryRecording): RecordedDecisionsReplayResult {
   try {
     return replayDecisions(entries)
   } catch (thrown) {
@@ -66,12 +66,12 @@ function replayRecording({ name, entries }: HistoryRecording): DecisionReplayRes
   }
 }
 
-const formatDifference = ({ by, was, now }: DecisionReplayDifference & { readonly by: string }) => [
+const formatDifference = ({ by, was, now }: DecisionChangedOnReplay & { readonly by: string }) => [
   [formatLocalTime(was.atMs), by, "then", describeHistoryEntry(was)],
   ["", "", "now", describeNow(now)],
 ]
 
-function describeNow(now: DecisionReplayDifference["now"]): string {
+function describeNow(now: DecisionChangedOnReplay["now"]): string {
   if ("type" in now && now.type === "unchanged") return `changes nothing${now.reason ? `: ${now.reason}` : ""}`
   if ("type" in now) return describeHistoryEntry(now)
   if (now.kind === "release") return "releases the Service's addresses before assigning new ones"

@@ -6,7 +6,7 @@ import { exitCode } from "../../common/exit-code.ts"
 import {
   listHistorySearchTerms,
   fetchDaemonHistories,
-  type DaemonHistories,
+  type DaemonHistoryFetchResults,
   filterHistoryByService,
 } from "../../admin/history.ts"
 import { followHistoryEntries } from "../history/follow.ts"
@@ -74,7 +74,7 @@ async function resolveSubjects(
   return services.map(getServiceKey)
 }
 
-interface QueryResult extends DaemonHistories {
+interface QueryResult extends DaemonHistoryFetchResults {
   readonly entries: readonly HistoryEntryWithSource[]
   /** The names that the user filtered the history by. For a Service, its IP addresses are included too. */
   readonly subjects: readonly string[]
@@ -98,7 +98,7 @@ async function queryHistories(
 function printHistoricalState(
   entries: readonly HistoryEntryWithSource[],
   atMs: number,
-  responses: DaemonHistories["responses"],
+  responses: DaemonHistoryFetchResults["responses"],
   output: OutputFormat,
 ): void {
   const state = reconstructStateFromHistory(entries, atMs)

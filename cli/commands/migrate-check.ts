@@ -9,7 +9,7 @@ import {
   deploymentCollection,
 } from "../../kubernetes/client/collections.ts"
 import type { JsonObject } from "../../kubernetes/client/json.ts"
-import { listSupportArchiveCollections } from "../collect/collections.ts"
+import { listResourceTypesForSupportArchive } from "../collect/collections.ts"
 import { UserError } from "../../common/user-error.ts"
 import { exitCode } from "../../common/exit-code.ts"
 import { listApiCollection } from "../../admin/manifests/cluster.ts"
@@ -51,7 +51,7 @@ export function runMigrateCheckCommand(options: MigrateCheckOptions): Promise<nu
     ])
     const namespace = detectInstallation(objects)?.namespace ?? options.troupeNamespace
     const known = new Set(["DaemonSet", "Deployment", "Event", "Lease", "ValidatingWebhookConfiguration"])
-    await read(listSupportArchiveCollections(namespace).filter(({ kind }) => !known.has(kind)))
+    await read(listResourceTypesForSupportArchive(namespace).filter(({ kind }) => !known.has(kind)))
     const unreadable: string[] = []
     for (const optional of [
       defineApiCollection("monitoring.coreos.com/v1", "prometheusrules", "PrometheusRule"),

@@ -7,7 +7,7 @@ import {
   createKubernetesObjectMap,
   type KubernetesObjectMap,
 } from "../../admin/manifests/objects.ts"
-import { type ManifestFileError, parseManifests, type Manifest } from "../../admin/manifests/parse.ts"
+import { type ManifestFileError, parseManifests, type ManifestObjectInFile } from "../../admin/manifests/parse.ts"
 import { loadManifests, readManifestSources } from "../../admin/manifests/sources.ts"
 import { print } from "../../common/output.ts"
 import type { PlannedBgpRoute } from "../../admin/planning/announcement-change.ts"
@@ -65,7 +65,7 @@ export async function runPlanCommand(options: PlanCommandOptions): Promise<numbe
   return hasFailed ? exitCode.failed : exitCode.ok
 }
 
-function withNamespace(manifest: Manifest, namespace: string): Manifest {
+function withNamespace(manifest: ManifestObjectInFile, namespace: string): ManifestObjectInFile {
   const { object } = manifest
   if (object["kind"] !== "Service" && object["kind"] !== "EndpointSlice") return manifest
   return { ...manifest, object: { ...object, metadata: { namespace, ...getObjectAt(object, "metadata") } } }

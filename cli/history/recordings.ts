@@ -1,6 +1,6 @@
 import fs from "node:fs"
 import { type HistoryEntry, parseHistoryEntry } from "../../actors/history/entry.ts"
-import { type RecordedDecisionInput, isRecordedDecisionInput } from "../../actors/history/facts.ts"
+import { type DecisionInputHistoryRecord, isDecisionInputHistoryRecord } from "../../actors/history/facts.ts"
 import type { DebugHistoryResponse } from "../../actors/history/messages.ts"
 import { UserError } from "../../common/user-error.ts"
 import { describeSystemError } from "../../common/output.ts"
@@ -9,7 +9,7 @@ import { parseJson } from "../../kubernetes/client/json.ts"
 /** The history of one process. */
 export interface HistoryRecording {
   readonly name: string
-  readonly entries: readonly (HistoryEntry | RecordedDecisionInput)[]
+  readonly entries: readonly (HistoryEntry | DecisionInputHistoryRecord)[]
 }
 
 /**
@@ -36,4 +36,4 @@ export function readHistoryRecording(file: string): HistoryRecording {
  * and drops everything else.
  */
 export const parseRecordedHistoryEntries = (values: readonly unknown[]): HistoryRecording["entries"] =>
-  values.flatMap((value) => (isRecordedDecisionInput(value) ? value : (parseHistoryEntry(value) ?? [])))
+  values.flatMap((value) => (isDecisionInputHistoryRecord(value) ? value : (parseHistoryEntry(value) ?? [])))

@@ -1,5 +1,5 @@
 import type { HistoryEntryWithSource } from "../../actors/history/merge.ts"
-import type { HistoricalAnnouncementState } from "../../actors/history/historical-state.ts"
+import type { AnnouncementsAtPointInTime } from "../../actors/history/historical-state.ts"
 import { describeHistoryEntry, formatHistoryEntrySource } from "../../actors/history/describe.ts"
 import { formatTable } from "../../admin/table.ts"
 import { formatLocalTime } from "./time.ts"
@@ -11,7 +11,7 @@ export const formatHistoryEntries = (entries: readonly HistoryEntryWithSource[])
   )
 
 /** Formats which nodes announced each address, and which BGP sessions had failed, at one time in the past. */
-export function describePastAnnouncements({ addresses, sessions }: HistoricalAnnouncementState): string {
+export function describePastAnnouncements({ addresses, sessions }: AnnouncementsAtPointInTime): string {
   const rows = [...addresses].flatMap(([ip, { services, layer2, bgp }]) =>
     services.length === 0 && layer2 === undefined && bgp.length === 0
       ? []

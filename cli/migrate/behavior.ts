@@ -10,7 +10,7 @@ import type { DaemonFlagsAndEnv } from "./settings.ts"
 import type { WorkloadToMigrate } from "./workloads.ts"
 
 /** The installed MetalLB and the cluster's objects, which `checkMigrationBehaviorChanges` examines. */
-export interface MigrationBehaviorCheckInput {
+export interface MigrationBehaviorChangeCheckInput {
   readonly installed: MetallbOrTroupeInstallation
   readonly objects: readonly JsonObject[]
   readonly facts: ClusterFacts
@@ -30,7 +30,7 @@ interface BehaviorChange {
 }
 
 /** Lists the changes of behavior that affect objects of this cluster, and the Services that lose their announcement. */
-export function* checkMigrationBehaviorChanges(input: MigrationBehaviorCheckInput): Iterable<MigrationFinding> {
+export function* checkMigrationBehaviorChanges(input: MigrationBehaviorChangeCheckInput): Iterable<MigrationFinding> {
   const { installed, speaker } = input
   if (!isInstallationOlderThan(installed, "0.17.0") || isInstallationOlderThan(installed, "0.13.0"))
     yield createMigrationFinding(
@@ -55,7 +55,7 @@ const ignoresExcludeLabel = (settings: DaemonFlagsAndEnv): boolean =>
 
 /** Returns the Services that at least one node announces with these settings. */
 function predictAnnouncedServices(
-  { facts, installed }: MigrationBehaviorCheckInput,
+  { facts, installed }: MigrationBehaviorChangeCheckInput,
   settings: DaemonFlagsAndEnv,
   ignoresLabel: boolean,
 ): ReadonlyMap<string, ServiceAnnouncingNodes> {
@@ -79,7 +79,7 @@ function predictAnnouncedServices(
 }
 
 function listBehaviorChanges(
-  input: MigrationBehaviorCheckInput,
+  input: MigrationBehaviorChangeCheckInput,
   announcedBefore: ReadonlyMap<string, ServiceAnnouncingNodes>,
   startsExcluding: boolean,
 ): readonly BehaviorChange[] {

@@ -10,8 +10,8 @@ import {
   toKubernetesObjectKey,
   createKubernetesObjectMap,
 } from "../../admin/manifests/objects.ts"
-import { LegacyNameSanitizer } from "./names.ts"
-import { LegacyConfigConversionError, LegacyConfigSection } from "./read.ts"
+import { LegacyConfigMapNameSanitizer } from "./names.ts"
+import { LegacyConfigConversionError, LegacyMetallbConfigSection } from "./read.ts"
 import { convertLegacyConfigToResources } from "./resources.ts"
 
 export interface LegacyConfigMapConversion {
@@ -31,10 +31,10 @@ export function convertLegacyConfigMap(text: string, isDataOnly: boolean): Resul
   try {
     const { config, namespace } = isDataOnly ? { config: text, namespace: "" } : findConfig(text)
     const installNamespace = namespace || "metallb-system"
-    const names = new LegacyNameSanitizer()
+    const names = new LegacyConfigMapNameSanitizer()
     // Errors must not quote the source, because it may contain a password.
     const document = parseDocument(config, { prettyErrors: false, merge: true, schema: "failsafe" })
-    const section = new LegacyConfigSection(readDocument(document, "the configuration"), "")
+    const section = new LegacyMetallbConfigSection(readDocument(document, "the configuration"), "")
     const resources = convertLegacyConfigToResources(section, installNamespace, names)
     const unknown = section.listUnreadKeys()
     if (resources.length === 0) {

@@ -8,10 +8,10 @@ export class LegacyConfigConversionError extends Error {}
  * MetalLB, keys are case-insensitive and unknown keys are ignored. The read methods throw `LegacyConfigConversionError` if a
  * value has the wrong type.
  */
-export class LegacyConfigSection {
+export class LegacyMetallbConfigSection {
   readonly #values: ReadonlyMap<string, unknown>
   readonly #readKeys = new Set<string>()
-  readonly #inside: LegacyConfigSection[] = []
+  readonly #inside: LegacyMetallbConfigSection[] = []
   readonly path: string
 
   constructor(value: unknown, path: string) {
@@ -58,9 +58,9 @@ export class LegacyConfigSection {
     })
   }
 
-  readSections(key: string): readonly LegacyConfigSection[] {
+  readSections(key: string): readonly LegacyMetallbConfigSection[] {
     const sections = this.#list(key).map(
-      (item, index) => new LegacyConfigSection(item, `${this.#getPath(key)}[${index}]`),
+      (item, index) => new LegacyMetallbConfigSection(item, `${this.#getPath(key)}[${index}]`),
     )
     this.#inside.push(...sections)
     return sections

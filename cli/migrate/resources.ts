@@ -1,8 +1,8 @@
 import { formatDuration, parseDurationMs } from "../../common/duration.ts"
-import { quoteGoString } from "../../config/go-text.ts"
+import { quoteStringLikeGo } from "../../config/go-text.ts"
 import type { JsonObject } from "../../kubernetes/client/json.ts"
-import type { LegacyNameSanitizer } from "./names.ts"
-import { LegacyConfigConversionError, type LegacyConfigSection } from "./read.ts"
+import type { LegacyConfigMapNameSanitizer } from "./names.ts"
+import { LegacyConfigConversionError, type LegacyMetallbConfigSection } from "./read.ts"
 import { omitUndefined } from "../../common/omit-undefined.ts"
 
 /**
@@ -10,9 +10,9 @@ import { omitUndefined } from "../../common/omit-undefined.ts"
  * @throws {LegacyConfigConversionError} for an invalid value.
  */
 export function convertLegacyConfigToResources(
-  config: LegacyConfigSection,
+  config: LegacyMetallbConfigSection,
   namespace: string,
-  names: LegacyNameSanitizer,
+  names: LegacyConfigMapNameSanitizer,
 ): readonly JsonObject[] {
   const createResource = (kind: string, name: string, spec: JsonObject, version = "v1beta1"): JsonObject => ({
     apiVersion: `metallb.io/${version}`,
@@ -56,7 +56,7 @@ export function convertLegacyConfigToResources(
 
 const omitIfEmpty = <T>(list: readonly T[]): readonly T[] | undefined => (list.length === 0 ? undefined : list)
 
-function convertPeer(peer: LegacyConfigSection, names: LegacyNameSanitizer): JsonObject {
+function convertPeer(peer: LegacyMetallbConfigSection, names: LegacyConfigMapNameSanitizer): JsonObject {
   const profile = peer.readText("bfd-profile")
   return {
     myASN: peer.readNumber("my-asn") ?? 0,
@@ -80,7 +80,7 @@ function convertHoldTime(text: string): string {
   if (text === "") return "1m30s"
   const seconds = parseWholeSeconds("hold", text)
   if (seconds !== 0 && seconds < 3)
-    throw new LegacyConfigConversionError(`invalid hold time ${quoteGoString(text)}: must be 0 or >=3s`)
+    throw new LegacyConfigConversionError(`invalid hold time ${quoteStringLikeGo(text)}: must be 0 or >=3s`)
   return formatDuration(seconds * 1000)
 }
 
@@ -90,13 +90,13 @@ const convertKeepaliveTime = (text: string): string | undefined =>
 function parseWholeSeconds(subject: string, text: string): number {
   const ms = parseDurationMs(text)
   if (ms === undefined) {
-    const inner = `time: invalid duration ${quoteGoString(text)}`
-    throw new LegacyConfigConversionError(`invalid ${subject} time ${quoteGoString(text)}: ${inner}`)
+    const inner = `time: invalid duration ${quoteStringLikeGo(text)}`
+    throw new LegacyConfigConversionError(`invalid ${subject} time ${quoteStringLikeGo(text)}: ${inner}`)
   }
   return Math.trunc(ms / 1000)
 }
 
-function convertSelector(section: LegacyConfigSection): JsonObject {
+function convertSelector(section: LegacyMetallbConfigSection): JsonObject {
   const labels = section.readStringMap("match-labels")
   const expressions = section.readSections("match-expressions").map((expression) =>
     omitUndefined<JsonObject>({
@@ -111,13 +111,13 @@ function convertSelector(section: LegacyConfigSection): JsonObject {
   })
 }
 
-const convertPool = (pool: LegacyConfigSection): JsonObject => ({
+const convertPool = (pool: LegacyMetallbConfigSection): JsonObject => ({
   addresses: pool.readTexts("addresses"),
   autoAssign: pool.readBoolean("auto-assign"),
   avoidBuggyIPs: pool.readBoolean("avoid-buggy-ips") || undefined,
 })
 
-const convertBgpAdvertisement = (advertisement: LegacyConfigSection, pool: string): JsonObject => ({
+const convertBgpAdvertisement = (advertisement: LegacyMetallbConfigSection, pool: string): JsonObject => ({
   aggregationLength: advertisement.readNumber("aggregation-length"),
   aggregationLengthV6: advertisement.readNumber("aggregation-length-v6"),
   localPref: advertisement.readNumber("localpref") || undefined,
@@ -125,7 +125,7 @@ const convertBgpAdvertisement = (advertisement: LegacyConfigSection, pool: strin
   ipAddressPools: [pool],
 })
 
-const convertBfdProfile = (profile: LegacyConfigSection): JsonObject => ({
+const convertBfdProfile = (profile: LegacyMetallbConfigSection): JsonObject => ({
   receiveInterval: profile.readNumber("receive-interval"),
   transmitInterval: profile.readNumber("transmit-interval"),
   detectMultiplier: profile.readNumber("detect-multiplier"),

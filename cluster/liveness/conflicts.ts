@@ -1,8 +1,8 @@
 import type { Ip } from "../../protocols/ip.ts"
 import type { FailureDetector } from "./detector.ts"
 import type { AddressOwnershipTracker } from "./ownership.ts"
-import { addressDefendIntervalMs, speakerPauseToleranceMs } from "./settings.ts"
-import type { ArpNdpAddressClaim, SegmentLivenessContext } from "./state.ts"
+import { addressDefendIntervalMs, speakerStallFailoverGraceMs } from "./settings.ts"
+import type { ArpNdpAddressClaim, SegmentSpeakerLivenessContext } from "./state.ts"
 
 /** A conflict in which another host has recently sent ARP or NDP packets for an address of this node. */
 interface Dispute {
@@ -33,7 +33,7 @@ const lookupValidMs = 60_000
  */
 export class AddressConflictHandler {
   dueMs = Infinity
-  readonly #context: SegmentLivenessContext
+  readonly #context: SegmentSpeakerLivenessContext
   readonly #detector: FailureDetector
   readonly #ownership: AddressOwnershipTracker
   readonly #disputes = new Map<Ip, Dispute>()
@@ -42,7 +42,7 @@ export class AddressConflictHandler {
   /** A cache of member names by MAC, built on demand. */
   #names: Map<string, string> | undefined
 
-  constructor(context: SegmentLivenessContext, detector: FailureDetector, ownership: AddressOwnershipTracker) {
+  constructor(context: SegmentSpeakerLivenessContext, detector: FailureDetector, ownership: AddressOwnershipTracker) {
     this.#context = context
     this.#detector = detector
     this.#ownership = ownership
@@ -115,7 +115,7 @@ export class AddressConflictHandler {
     const isReplaced = peer?.failure !== undefined && this.#isAhead(name, ip) && this.#ownership.isTakenOver(ip)
     // A peer that was declared down has announced the address. If its heartbeats are missing, the peer is up and the network
     // probably filters heartbeats. If its heartbeats arrive, the peer can send but not receive, so it still counts as down.
-    if (isReplaced && !peer.isFiltered && this.#context.host.nowMs() - peer.lastSeenMs > speakerPauseToleranceMs) {
+    if (isReplaced && !peer.isFiltered && this.#context.host.nowMs() - peer.lastSeenMs > speakerStallFailoverGraceMs) {
       peer.isFiltered = true
       // Monitor the peer by TCP probes. The peer's speaker may only be restarting, and another failure must still be detected.
       this.#detector.forwarding.track(peer)

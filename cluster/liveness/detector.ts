@@ -3,20 +3,20 @@ import {
   computePeerSilenceTimeoutMs,
   type MissedHeartbeatEvidence,
   diagnosePeerFailureCause,
-  computePingRetryIntervalMs,
+  computeHeartbeatPingRetryIntervalMs,
 } from "./silence.ts"
-import { FailedSpeakerKernelProber } from "./forwarding.ts"
+import { NodeAliveAfterSpeakerFailureTracker } from "./forwarding.ts"
 import { HeartbeatSendQueue } from "./outbox.ts"
-import { MonitoredPeerSpeaker, type SuspectedPeerState } from "./peer.ts"
+import { MonitoredPeerSpeaker, type PeerNodeFailureEvidence } from "./peer.ts"
 import {
   heartbeatIntervalMs,
   processPauseThresholdMs,
   minMissedPingsForFailure,
   minHeartbeatAckTimeoutMs,
   heartbeatMonitorsPerNode,
-  speakerPauseToleranceMs,
+  speakerStallFailoverGraceMs,
 } from "./settings.ts"
-import type { PeerSpeakerGossipInfo, SegmentLivenessContext } from "./state.ts"
+import type { PeerSpeakerGossipInfo, SegmentSpeakerLivenessContext } from "./state.ts"
 
 /**
  * The callbacks of a `FailureDetector`. They receive peer failures, and provide the address information that heartbeats
@@ -59,10 +59,10 @@ const portProbeIntervalMs = 10_000
 /** Finds out which other speakers are down on one segment. README.md describes the protocol. */
 export class FailureDetector {
   readonly peers = new Map<string, MonitoredPeerSpeaker>()
-  readonly forwarding: FailedSpeakerKernelProber
+  readonly forwarding: NodeAliveAfterSpeakerFailureTracker
   /** This node answers no heartbeat pings until this time, so that other nodes declare it down and take its addresses over. */
   mutedUntilMs = 0
-  readonly #context: SegmentLivenessContext
+  readonly #context: SegmentSpeakerLivenessContext
   readonly #listener: FailureDetectorListener
   readonly #options: FailureDetectorOptions
   readonly #outbox: HeartbeatSendQueue
@@ -82,11 +82,15 @@ export class FailureDetector {
   #nextHelloMs = 0
   #helloIntervalMs = heartbeatIntervalMs
 
-  constructor(context: SegmentLivenessContext, listener: FailureDetectorListener, options: FailureDetectorOptions) {
+  constructor(
+    context: SegmentSpeakerLivenessContext,
+    listener: FailureDetectorListener,
+    options: FailureDetectorOptions,
+  ) {
     this.#context = context
     this.#listener = listener
     this.#options = options
-    this.forwarding = new FailedSpeakerKernelProber(context)
+    this.forwarding = new NodeAliveAfterSpeakerFailureTracker(context)
     this.#outbox = new HeartbeatSendQueue(context.host)
   }
 
@@ -385,7 +389,7 @@ export class FailureDetector {
   }
 
   /** Pings a suspected peer again, and declares it down when it has been silent long enough and the failure is confirmed. */
-  #investigate(peer: MonitoredPeerSpeaker, suspicion: SuspectedPeerState, nowMs: number): void {
+  #investigate(peer: MonitoredPeerSpeaker, suspicion: PeerNodeFailureEvidence, nowMs: number): void {
     if (suspicion.hasLinkTestFailed === true && this.#context.host.receivedMs() >= (suspicion.linkTestMs ?? 0)) {
       // This node's own link was down, so the peer's silence proves nothing. The peer may have taken over this node's addresses.
       this.#resetSuspicions()
@@ -424,15 +428,15 @@ export class FailureDetector {
     if (cause !== undefined && !this.#isRelevant(peer) && nowMs - peer.queriedMs > maxAgeMs)
       return this.#endSuspicion(peer)
     const isRetry = suspicion.pings < minMissedPingsForFailure
-    const isRecent = evidence.silentMs < computePeerSilenceTimeoutMs(evidence) + speakerPauseToleranceMs
-    suspicion.dueMs = nowMs + (isRecent ? computePingRetryIntervalMs(evidence.timeoutMs) : heartbeatIntervalMs)
+    const isRecent = evidence.silentMs < computePeerSilenceTimeoutMs(evidence) + speakerStallFailoverGraceMs
+    suspicion.dueMs = nowMs + (isRecent ? computeHeartbeatPingRetryIntervalMs(evidence.timeoutMs) : heartbeatIntervalMs)
     const monitor = suspicion.monitors?.[(this.#options.session + suspicion.pings) % suspicion.monitors.length]
     if (isRetry && (isSubject || monitor !== undefined)) this.#ping(peer)
     else if (isRetry || (!isSubject && nowMs - peer.pingedMs >= evidence.silentMs / 4)) this.#defer(peer)
     if (isRetry && monitor !== undefined && !isConfirmed) this.#ping(monitor)
     // Probe the gossip port again. A killed process can appear to accept connections until the kernel has freed its memory.
     if (suspicion.port !== "accepts" || cause !== undefined || nowMs < peer.nextPortProbeMs) return
-    peer.nextPortProbeMs = nowMs + 2 * computePingRetryIntervalMs(evidence.timeoutMs)
+    peer.nextPortProbeMs = nowMs + 2 * computeHeartbeatPingRetryIntervalMs(evidence.timeoutMs)
     this.#probePort(peer)
   }
 
@@ -442,7 +446,7 @@ export class FailureDetector {
    */
   #findConfirmation(
     peer: MonitoredPeerSpeaker,
-    suspicion: SuspectedPeerState,
+    suspicion: PeerNodeFailureEvidence,
     { silentMs, timeoutMs }: MissedHeartbeatEvidence,
   ): string | undefined {
     const { host, members } = this.#context
@@ -451,13 +455,13 @@ export class FailureDetector {
     const member = members.get(peer.name)
     if (member?.state !== "alive") return `${peer.name} is not a live gossip member`
     const isOnlyPeer = this.#ring.length === 1 && this.#ring[0] === peer && peer.ackedMs > -Infinity
-    if (cause !== "process-dead" && !(isOnlyPeer && silentMs >= speakerPauseToleranceMs)) return undefined
+    if (cause !== "process-dead" && !(isOnlyPeer && silentMs >= speakerStallFailoverGraceMs)) return undefined
     // Before declaring the peer down, check that this node receives packets. Otherwise it must not take over addresses.
     if (linkTestMs !== undefined && host.receivedMs() >= linkTestMs)
       return "this node's own link works, because it receives ARP or NDP packets"
     if (
       linkTestMs === undefined ||
-      host.nowMs() - linkTestMs >= Math.max(speakerPauseToleranceMs, timeoutMs, silentMs / 8)
+      host.nowMs() - linkTestMs >= Math.max(speakerStallFailoverGraceMs, timeoutMs, silentMs / 8)
     ) {
       suspicion.hasLinkTestFailed = linkTestMs !== undefined
       suspicion.linkTestMs = host.nowMs()

@@ -1,12 +1,12 @@
 import type { MonitoredPeerSpeaker } from "./peer.ts"
-import { heartbeatIntervalMs, maxUnannouncedTakeoverMs } from "./settings.ts"
-import type { SegmentLivenessContext } from "./state.ts"
+import { heartbeatIntervalMs, maxTakeoverWithoutGratuitousArpNdpMs } from "./settings.ts"
+import type { SegmentSpeakerLivenessContext } from "./state.ts"
 
 /**
  * Tracks nodes whose speaker has failed while their kernel still answers TCP probes. Such a node still forwards the
  * traffic of its addresses, and moving its clients would break their connections.
  */
-export class FailedSpeakerKernelProber {
+export class NodeAliveAfterSpeakerFailureTracker {
   /** When `tick` has to run next. */
   dueMs = Infinity
   /**
@@ -14,11 +14,11 @@ export class FailedSpeakerKernelProber {
    * unanswered TCP probes are not counted.
    */
   lastAckMs = -Infinity
-  readonly #context: SegmentLivenessContext
+  readonly #context: SegmentSpeakerLivenessContext
   readonly #peers = new Map<MonitoredPeerSpeaker, { readonly endMs: number; silentMs: number }>()
   #probedMs = 0
 
-  constructor(context: SegmentLivenessContext) {
+  constructor(context: SegmentSpeakerLivenessContext) {
     this.#context = context
   }
 
@@ -33,12 +33,12 @@ export class FailedSpeakerKernelProber {
 
   /**
    * Starts TCP probes that check whether the node of a failed speaker is still up. Probing ends when the node stops answering,
-   * when gossip no longer lists the speaker as alive, or after `maxUnannouncedTakeoverMs`.
+   * when gossip no longer lists the speaker as alive, or after `maxTakeoverWithoutGratuitousArpNdpMs`.
    */
   track(peer: MonitoredPeerSpeaker): void {
     const nowMs = this.#context.host.nowMs()
     if (!this.has(peer) && !this.hasAnswered(peer)) peer.kernelSeenMs = -Infinity
-    this.#peers.set(peer, { endMs: nowMs + maxUnannouncedTakeoverMs, silentMs: 0 })
+    this.#peers.set(peer, { endMs: nowMs + maxTakeoverWithoutGratuitousArpNdpMs, silentMs: 0 })
     this.dueMs = Math.min(this.dueMs, nowMs + heartbeatIntervalMs)
   }
 

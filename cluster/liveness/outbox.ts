@@ -1,7 +1,7 @@
 import { countHeartbeatsPerFrame } from "../../protocols/heartbeat/frame.ts"
 import type { Heartbeat } from "../../protocols/heartbeat/message.ts"
-import { maxHeartbeatBurstFrames, heartbeatFramesPerSecond } from "./settings.ts"
-import type { SegmentLivenessEnvironment } from "./state.ts"
+import { maxHeartbeatFramesPerBurst, heartbeatFramesPerSecond } from "./settings.ts"
+import type { SegmentSpeakerLivenessEnvironment } from "./state.ts"
 
 interface Queued {
   readonly message: Heartbeat
@@ -16,7 +16,7 @@ const maxQueued = 1024
  * later sent together in one frame. That frame is a broadcast if it has several recipients.
  */
 export class HeartbeatSendQueue {
-  readonly #host: Pick<SegmentLivenessEnvironment, "nowMs" | "send" | "countDrop">
+  readonly #host: Pick<SegmentSpeakerLivenessEnvironment, "nowMs" | "send" | "countDrop">
   readonly #queues = { high: new Map<string, Queued>(), normal: new Map<string, Queued>() }
   /**
    * The time at which the token bucket was empty. The current number of tokens is computed from it. The bucket starts empty, so
@@ -24,7 +24,7 @@ export class HeartbeatSendQueue {
    */
   #emptyMs: number
 
-  constructor(host: Pick<SegmentLivenessEnvironment, "nowMs" | "send" | "countDrop">) {
+  constructor(host: Pick<SegmentSpeakerLivenessEnvironment, "nowMs" | "send" | "countDrop">) {
     this.#host = host
     this.#emptyMs = host.nowMs()
   }
@@ -39,7 +39,7 @@ export class HeartbeatSendQueue {
    * that they never delay regular heartbeats.
    */
   get spareMs(): number {
-    return this.#emptyMs + (maxHeartbeatBurstFrames - 1) * frameIntervalMs
+    return this.#emptyMs + (maxHeartbeatFramesPerBurst - 1) * frameIntervalMs
   }
 
   /** Sends a heartbeat to `mac`, or broadcasts it. Above the rate limit it is queued, or dropped if the queue is full. */
@@ -73,7 +73,7 @@ export class HeartbeatSendQueue {
   #takeToken(): boolean {
     const nowMs = this.#host.nowMs()
     if (nowMs < this.#emptyMs + frameIntervalMs) return false
-    this.#emptyMs = Math.max(this.#emptyMs, nowMs - maxHeartbeatBurstFrames * frameIntervalMs) + frameIntervalMs
+    this.#emptyMs = Math.max(this.#emptyMs, nowMs - maxHeartbeatFramesPerBurst * frameIntervalMs) + frameIntervalMs
     return true
   }
 }

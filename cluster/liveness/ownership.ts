@@ -14,7 +14,7 @@ import {
   addressHandOverTimeoutMs,
   minMissedPingsForFailure,
 } from "./settings.ts"
-import type { ElectionOverrides, SegmentLivenessContext, AddressElectionRank } from "./state.ts"
+import type { Layer2ElectionOverrides, SegmentSpeakerLivenessContext, AddressElectionRank } from "./state.ts"
 
 /** The state of an address that this node answers for or has given up. An address for which it is only a standby has no entry. */
 type Entry =
@@ -69,7 +69,7 @@ export class AddressOwnershipTracker {
   readonly queries = new Map<string, Set<Ip>>()
   /** The time of the next scheduled action: ending an address hand-over, or repeating a gratuitous announcement. */
   dueMs = Infinity
-  readonly #context: SegmentLivenessContext
+  readonly #context: SegmentSpeakerLivenessContext
   readonly #detector: FailureDetector
   readonly #entries = new Map<Ip, Entry>()
   readonly #deviations = {
@@ -84,12 +84,12 @@ export class AddressOwnershipTracker {
   #dependencies = new Set<string>()
   #previousDependencies = new Set<string>()
 
-  constructor(context: SegmentLivenessContext, detector: FailureDetector) {
+  constructor(context: SegmentSpeakerLivenessContext, detector: FailureDetector) {
     this.#context = context
     this.#detector = detector
   }
 
-  get answering(): ElectionOverrides {
+  get answering(): Layer2ElectionOverrides {
     const { taken, unannounced, yielded, handingOver } = this.#deviations
     return omitUndefined({
       taken: new Set(taken),

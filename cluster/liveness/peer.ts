@@ -5,7 +5,7 @@ import { minHeartbeatAckTimeoutMs } from "./settings.ts"
  * The evidence that a peer has failed. It is collected from the first unanswered ping until the peer answers or is declared
  * down.
  */
-export interface SuspectedPeerState {
+export interface PeerNodeFailureEvidence {
   readonly sinceMs: number
   pings: number
   /** When to ping the suspected peer again, or to re-evaluate whether it has failed. */
@@ -54,7 +54,7 @@ export class MonitoredPeerSpeaker {
   unansweredPings = 0
   /** When another node last asked this one to confirm the peer's failure. */
   queriedMs = -Infinity
-  suspicion: SuspectedPeerState | undefined
+  suspicion: PeerNodeFailureEvidence | undefined
   failure: PeerSpeakerFailure | undefined
   /**
    * True if the peer answers ARP or NDP although its heartbeats do not arrive. Then only gossip decides whether the peer is

@@ -6,13 +6,13 @@ import { AddressOwnershipTracker } from "./ownership.ts"
 import { ArpNdpReachabilityChecker, type ArpNdpReachabilityResult } from "./reachability.ts"
 import { heartbeatIntervalMs } from "./settings.ts"
 import {
-  type ElectionOverrides,
+  type Layer2ElectionOverrides,
   type ArpNdpAddressClaim,
-  type SegmentLivenessConfig,
-  type FailureDetectionCounts,
-  emptyFailureDetectionCounts,
-  type SegmentLivenessContext,
-  type SegmentLivenessEnvironment,
+  type SegmentSpeakerLivenessConfig,
+  type Layer2FailureDetectionCounts,
+  emptyLayer2FailureDetectionCounts,
+  type SegmentSpeakerLivenessContext,
+  type SegmentSpeakerLivenessEnvironment,
 } from "./state.ts"
 
 /** The state of heartbeats on one interface, for `troupe status`. */
@@ -27,17 +27,17 @@ export interface HeartbeatStatus {
  * Detects failed peers on one interface, and decides which addresses this node answers for. It is deterministic and does no
  * I/O. After each method call, the caller must schedule `tick` for `dueMs`.
  */
-export class SegmentLivenessMonitor {
-  readonly #context: SegmentLivenessContext
+export class SegmentSpeakerLivenessMonitor {
+  readonly #context: SegmentSpeakerLivenessContext
   readonly #detector: FailureDetector
   readonly #ownership: AddressOwnershipTracker
   readonly #conflicts: AddressConflictHandler
   readonly #reachability: ArpNdpReachabilityChecker
-  #members: SegmentLivenessConfig["members"] = []
+  #members: SegmentSpeakerLivenessConfig["members"] = []
 
-  constructor(host: SegmentLivenessEnvironment, options: FailureDetectorOptions) {
+  constructor(host: SegmentSpeakerLivenessEnvironment, options: FailureDetectorOptions) {
     const config = { self: "", mac: "", liveness: false, conflictPolicy: "defend" } as const
-    this.#context = { host, config, members: new Map(), counts: { ...emptyFailureDetectionCounts } }
+    this.#context = { host, config, members: new Map(), counts: { ...emptyLayer2FailureDetectionCounts } }
     this.#detector = new FailureDetector(this.#context, this.#createListener(), options)
     this.#ownership = new AddressOwnershipTracker(this.#context, this.#detector)
     this.#conflicts = new AddressConflictHandler(this.#context, this.#detector, this.#ownership)
@@ -50,7 +50,7 @@ export class SegmentLivenessMonitor {
   }
 
   /** A copy of the sets of addresses that this node has taken over or given up despite the election result. */
-  get answering(): ElectionOverrides {
+  get answering(): Layer2ElectionOverrides {
     return this.#ownership.answering
   }
 
@@ -66,9 +66,9 @@ export class SegmentLivenessMonitor {
   }
 
   /** Returns the failure detection counters and resets them. */
-  takeCounts(): FailureDetectionCounts {
+  takeCounts(): Layer2FailureDetectionCounts {
     const counts = { ...this.#context.counts }
-    Object.assign(this.#context.counts, emptyFailureDetectionCounts)
+    Object.assign(this.#context.counts, emptyLayer2FailureDetectionCounts)
     return counts
   }
 
@@ -76,7 +76,7 @@ export class SegmentLivenessMonitor {
    * Applies new layer 2 election results. `desired.addresses` lists all addresses or, if `removed` is given, only those that
    * changed. `inherited` has the addresses that the interface already answered for before failure detection started.
    */
-  update(desired: SegmentLivenessConfig, removed?: readonly Ip[], inherited?: ElectionOverrides): void {
+  update(desired: SegmentSpeakerLivenessConfig, removed?: readonly Ip[], inherited?: Layer2ElectionOverrides): void {
     const { self, mac, liveness, conflictPolicy, members, addresses } = desired
     const { config, members: before } = this.#context
     const ownership = this.#ownership
@@ -154,9 +154,9 @@ export class SegmentLivenessMonitor {
 }
 
 /** Caches the members by name for each member array. All interfaces of a node get the same array, so they share one map. */
-const indexes = new WeakMap<SegmentLivenessConfig["members"], SegmentLivenessContext["members"]>()
+const indexes = new WeakMap<SegmentSpeakerLivenessConfig["members"], SegmentSpeakerLivenessContext["members"]>()
 
-function indexByName(members: SegmentLivenessConfig["members"]): SegmentLivenessContext["members"] {
+function indexByName(members: SegmentSpeakerLivenessConfig["members"]): SegmentSpeakerLivenessContext["members"] {
   const index = indexes.get(members) ?? new Map(members.map((member) => [member.name, member]))
   indexes.set(members, index)
   return index

@@ -2,15 +2,15 @@
 export const heartbeatMonitorsPerNode = 3
 /** The interval between heartbeat pings to a peer. With three pings and three acks each time, a node sends 48 frames a second. */
 export const heartbeatIntervalMs = 125
-/** The refill rate of the token bucket for heartbeat frames. The size of the bucket is `maxHeartbeatBurstFrames`. */
+/** The refill rate of the token bucket for heartbeat frames. The size of the bucket is `maxHeartbeatFramesPerBurst`. */
 export const heartbeatFramesPerSecond = 57
-export const maxHeartbeatBurstFrames = 12
+export const maxHeartbeatFramesPerBurst = 12
 /** The minimum timeout for a heartbeat ack. The actual timeout adapts to the measured round-trip time. */
 export const minHeartbeatAckTimeoutMs = 15
 /** The minimum number of unanswered pings before a peer is declared down because of a timeout. */
 export const minMissedPingsForFailure = 6
 /** The extra wait before a silent peer is declared down, so that a speaker that pauses for up to 300 ms causes no failover. */
-export const speakerPauseToleranceMs = 310
+export const speakerStallFailoverGraceMs = 310
 /** The extra wait before an unresponsive node is declared down if no heartbeat from it has ever arrived on this segment. */
 export const peerDiscoveryGraceMs = 600
 /** If a timer fires later than this, this node assumes that its own process was paused. */
@@ -24,7 +24,7 @@ export const addressHandOverTimeoutMs = { standby: 10_000, "handing-over": 2000 
  * How long a node that takes over from a failed speaker may withhold gratuitous announcements, so that clients stay on the old
  * node while its kernel still forwards traffic. Gossip normally declares the speaker dead sooner, which also ends the wait.
  */
-export const maxUnannouncedTakeoverMs = 10_000
+export const maxTakeoverWithoutGratuitousArpNdpMs = 10_000
 /** Time in which gossip normally resolves a disagreement about the election. */
 export const gossipConvergenceMs = 1000
 /** The minimum time between two defences of an address against a host outside the cluster (DEFEND_INTERVAL, RFC 5227 §1.1). */

@@ -3,7 +3,7 @@ import {
   heartbeatIntervalMs,
   minMissedPingsForFailure,
   minHeartbeatAckTimeoutMs,
-  speakerPauseToleranceMs,
+  speakerStallFailoverGraceMs,
   peerDiscoveryGraceMs,
 } from "./settings.ts"
 
@@ -21,14 +21,14 @@ export interface MissedHeartbeatEvidence {
 }
 
 /** Returns the interval between repeated pings to a peer that does not answer, for a given ack timeout. */
-export const computePingRetryIntervalMs = (timeoutMs: number): number =>
+export const computeHeartbeatPingRetryIntervalMs = (timeoutMs: number): number =>
   Math.min(heartbeatIntervalMs, Math.max(minHeartbeatAckTimeoutMs, timeoutMs / 4))
 
 /** Returns the duration of silence after which `diagnosePeerFailureCause` finds a failure. */
 export function computePeerSilenceTimeoutMs({ timeoutMs, port, wasSeen }: MissedHeartbeatEvidence): number {
-  const retriesMs = 2 * timeoutMs + (minMissedPingsForFailure - 2) * computePingRetryIntervalMs(timeoutMs)
+  const retriesMs = 2 * timeoutMs + (minMissedPingsForFailure - 2) * computeHeartbeatPingRetryIntervalMs(timeoutMs)
   if (!wasSeen) return retriesMs + peerDiscoveryGraceMs
-  return port === "no-answer" ? retriesMs : retriesMs + speakerPauseToleranceMs
+  return port === "no-answer" ? retriesMs : retriesMs + speakerStallFailoverGraceMs
 }
 
 /** Returns why the peer has failed, as seen from this node, or undefined if it is too early to say. */

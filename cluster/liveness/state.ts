@@ -2,7 +2,7 @@ import type { NodeFailureCause, Heartbeat } from "../../protocols/heartbeat/mess
 import type { Ip } from "../../protocols/ip.ts"
 
 /** The gossip members and the election results for one layer 2 segment. */
-export interface SegmentLivenessConfig {
+export interface SegmentSpeakerLivenessConfig {
   readonly self: string
   /** MAC of this node's interface on the segment. */
   readonly mac: string
@@ -60,16 +60,16 @@ export interface ArpNdpAddressClaim {
 }
 
 /**
- * The clock, network access and callbacks that a `SegmentLivenessMonitor` uses. The methods must not call the `SegmentLivenessMonitor`
+ * The clock, network access and callbacks that a `SegmentSpeakerLivenessMonitor` uses. The methods must not call the `SegmentSpeakerLivenessMonitor`
  * synchronously.
  */
-export interface SegmentLivenessEnvironment {
+export interface SegmentSpeakerLivenessEnvironment {
   nowMs(): number
   /** Sends one frame with these messages to `mac`, or broadcasts it. */
   send(messages: readonly Heartbeat[], mac: string | undefined): void
   /** Counts a heartbeat that was dropped because the send queue was full. */
   countDrop(reason: "heartbeat-queue-full"): void
-  /** Opens a TCP connection to the member's gossip port. The result goes to `SegmentLivenessMonitor.onPortProbe`. */
+  /** Opens a TCP connection to the member's gossip port. The result goes to `SegmentSpeakerLivenessMonitor.onPortProbe`. */
   probePort(member: PeerSpeakerGossipInfo): void
   /** Sends an ARP request or Neighbor Solicitation to `mac`, or to all hosts. Returns `limited` if the rate limit prevents it. */
   resolve(ip: Ip, mac: string | undefined): "sent" | "limited" | "failed"
@@ -91,7 +91,7 @@ export interface SegmentLivenessEnvironment {
   /** Called when this node has taken over or given up an address despite the election result, or has ended such an exception. */
   onAnsweringChange(): void
   onNodesChange(nodes: NodeNamesByHeartbeatState): void
-  report(event: LivenessEvent): void
+  report(event: AddressOwnerOrConflictEvent): void
 }
 
 /** The nodes that this node monitors: those that answer heartbeats, and those that have stopped. */
@@ -104,7 +104,7 @@ export interface NodeNamesByHeartbeatState {
  * The exceptions to the election result on this node, such as addresses that it has taken over from a failed node. All sets are
  * empty in normal operation.
  */
-export interface ElectionOverrides {
+export interface Layer2ElectionOverrides {
   /** The addresses that this node has taken over, because all higher-ranked nodes are down on this segment. */
   readonly taken: ReadonlySet<Ip>
   /**
@@ -119,7 +119,7 @@ export interface ElectionOverrides {
 }
 
 /** The counters of failure detection, for the metrics. */
-export interface FailureDetectionCounts {
+export interface Layer2FailureDetectionCounts {
   readonly takeovers: Readonly<Partial<Record<NodeFailureCause, number>>>
   /** The number of addresses that this node has given up to a node that takes precedence in the election. */
   readonly yields: number
@@ -135,15 +135,15 @@ export interface FailureDetectionCounts {
 }
 
 /** The state shared by the components that, on one interface, detect failed speakers and decide which addresses to answer for. */
-export interface SegmentLivenessContext {
-  readonly host: SegmentLivenessEnvironment
-  readonly counts: { -readonly [Name in keyof FailureDetectionCounts]: FailureDetectionCounts[Name] }
-  config: Pick<SegmentLivenessConfig, "self" | "mac" | "liveness" | "conflictPolicy">
+export interface SegmentSpeakerLivenessContext {
+  readonly host: SegmentSpeakerLivenessEnvironment
+  readonly counts: { -readonly [Name in keyof Layer2FailureDetectionCounts]: Layer2FailureDetectionCounts[Name] }
+  config: Pick<SegmentSpeakerLivenessConfig, "self" | "mac" | "liveness" | "conflictPolicy">
   members: ReadonlyMap<string, PeerSpeakerGossipInfo>
 }
 
 /** The failure detection counters, all set to zero. */
-export const emptyFailureDetectionCounts: FailureDetectionCounts = {
+export const emptyLayer2FailureDetectionCounts: Layer2FailureDetectionCounts = {
   takeovers: {},
   yields: 0,
   contests: 0,
@@ -158,7 +158,7 @@ export const emptyFailureDetectionCounts: FailureDetectionCounts = {
  * A change of an address's owner, or a conflict over an address. It is recorded in logs, Kubernetes Events and the address
  * history.
  */
-export type LivenessEvent =
+export type AddressOwnerOrConflictEvent =
   | {
       readonly kind: "taken-over"
       readonly ip: Ip

@@ -2,7 +2,7 @@
  * The state of dead node detection. Each speaker probes the three nodes that follow its own by name. If one does not
  * answer, it probes up to 32, to distinguish a dead node from a network partition. `actors/node-watch/` sends the probes.
  */
-export interface NodeProbeSchedule {
+export interface NodeLivenessProbeSchedule {
   /** The other nodes in name order, starting after this node. */
   readonly others: readonly string[]
   /**
@@ -19,7 +19,7 @@ export interface NodeProbeSchedule {
 }
 
 /** The plan for the next round of probes that check whether other nodes are alive. */
-export interface NodeProbeRound {
+export interface NodeLivenessProbeRound {
   readonly nodes: readonly string[]
   /** If true, the liveness check tries harder: it retries once, tries several TCP ports, and asks other speakers to ping. */
   readonly isThorough: boolean
@@ -27,8 +27,8 @@ export interface NodeProbeRound {
 }
 
 /** The result of one round of TCP probes that check whether other nodes are alive: which nodes answered, and the timing. */
-export interface NodeProbeRoundResult {
-  readonly probeRound: NodeProbeRound
+export interface NodeLivenessProbeRoundResult {
+  readonly probeRound: NodeLivenessProbeRound
   readonly answered: ReadonlySet<string>
   readonly requestedAtMs: number
   readonly nowMs: number
@@ -43,7 +43,7 @@ export interface UnresponsiveNodeFindings {
 }
 
 /** The timeout of one round of the probes that check whether other nodes are alive. */
-export const nodeProbeTimeoutMs = 250
+export const nodeLivenessProbeTimeoutMs = 250
 /**
  * The number of nodes that each speaker probes routinely. Each node is thus probed by three speakers. If one of them is
  * restarting, the other two can still confirm a failure.
@@ -70,7 +70,7 @@ const fullRoundIntervalMs = 60_000
 const maxLatenessMs = 100
 
 /** The initial schedule of the probes that check whether other nodes are alive. It lists no nodes yet. */
-export const initialNodeProbeSchedule: NodeProbeSchedule = {
+export const initialNodeLivenessProbeSchedule: NodeLivenessProbeSchedule = {
   others: [],
   answeredMs: new Map(),
   silentSinceMs: new Map(),
@@ -82,12 +82,12 @@ export const initialNodeProbeSchedule: NodeProbeSchedule = {
  * Sets the nodes to probe for liveness. Keeps the time of the last answer of all `existingNodes`, even those that are not probed
  * now, because a node can be reported as unresponsive only if it is known to have answered before.
  */
-export function setNodesToProbe(
-  schedule: NodeProbeSchedule,
+export function setNodesToProbeForLiveness(
+  schedule: NodeLivenessProbeSchedule,
   ownNodeName: string,
   nodes: readonly string[],
   existingNodes: ReadonlySet<string>,
-): NodeProbeSchedule {
+): NodeLivenessProbeSchedule {
   const sorted = nodes.filter((name) => name !== ownNodeName).toSorted()
   const after = sorted.findIndex((name) => name > ownNodeName)
   const others = after < 0 ? sorted : [...sorted.slice(after), ...sorted.slice(0, after)]
@@ -108,23 +108,23 @@ export function setNodesToProbe(
 
 /** Records which nodes answer layer 2 heartbeats. If a node has just stopped answering, a round of probes starts immediately. */
 export function updateProbeScheduleFromHeartbeats(
-  before: NodeProbeSchedule,
+  before: NodeLivenessProbeSchedule,
   { responsive, silent }: { readonly responsive: readonly string[]; readonly silent: readonly string[] },
   nowMs: number,
-): { readonly watch: NodeProbeSchedule; readonly next: NodeProbeRound } {
+): { readonly watch: NodeLivenessProbeSchedule; readonly next: NodeLivenessProbeRound } {
   const watch = { ...before, responsive: new Set(responsive) }
   const hasBecomeSilent = silent.some((name) => before.responsive.has(name) && before.answeredMs.has(name))
-  return { watch, next: hasBecomeSilent ? planImmediateRound(watch) : planNodeProbeRound(watch, nowMs) }
+  return { watch, next: hasBecomeSilent ? planImmediateRound(watch) : planNodeLivenessProbeRound(watch, nowMs) }
 }
 
-const planImmediateRound = ({ others }: NodeProbeSchedule): NodeProbeRound => ({
+const planImmediateRound = ({ others }: NodeLivenessProbeSchedule): NodeLivenessProbeRound => ({
   nodes: others.slice(0, maxProbed),
   isThorough: true,
   inMs: 0,
 })
 
 /** Returns the nodes to probe next, and the delay until those probes are due. */
-export function planNodeProbeRound(schedule: NodeProbeSchedule, nowMs: number): NodeProbeRound {
+export function planNodeLivenessProbeRound(schedule: NodeLivenessProbeSchedule, nowMs: number): NodeLivenessProbeRound {
   const { others, answeredMs, silentSinceMs, probedAllMs, responsive } = schedule
   const all = others.slice(0, maxProbed)
   if (silentSinceMs.size > 0) {
@@ -147,14 +147,18 @@ export function planNodeProbeRound(schedule: NodeProbeSchedule, nowMs: number): 
  * Records which nodes answered a round of liveness probes, and plans the next round. If the result has `silence`, which lists the
  * unresponsive nodes, the caller must report it to the controller.
  */
-export function applyNodeProbeResults(
-  before: NodeProbeSchedule,
-  { probeRound, answered, requestedAtMs, nowMs }: NodeProbeRoundResult,
-): { readonly watch: NodeProbeSchedule; readonly next: NodeProbeRound; readonly silence?: UnresponsiveNodeFindings } {
+export function applyNodeLivenessProbeResults(
+  before: NodeLivenessProbeSchedule,
+  { probeRound, answered, requestedAtMs, nowMs }: NodeLivenessProbeRoundResult,
+): {
+  readonly watch: NodeLivenessProbeSchedule
+  readonly next: NodeLivenessProbeRound
+  readonly silence?: UnresponsiveNodeFindings
+} {
   const { nodes, isThorough } = probeRound
   const answeredMs = new Map(before.answeredMs)
   for (const node of nodes) if (answered.has(node)) answeredMs.set(node, nowMs)
-  const isLate = nowMs - requestedAtMs > nodeProbeTimeoutMs + maxLatenessMs
+  const isLate = nowMs - requestedAtMs > nodeLivenessProbeTimeoutMs + maxLatenessMs
   const silent = nodes.filter((node) => !answered.has(node) && answeredMs.has(node))
   const probedAllMs = nodes.length >= Math.min(before.others.length, maxProbed) ? nowMs : before.probedAllMs
   const watch = { ...before, answeredMs, probedAllMs }
@@ -162,11 +166,11 @@ export function applyNodeProbeResults(
     // Do not report unresponsive nodes to the controller after a single probe, or if this process may have been paused. If a
     // node has just stopped answering, probe again now, repeatedly and also through other speakers.
     const hasNewSilence = silent.some((node) => !before.silentSinceMs.has(node))
-    return { watch, next: hasNewSilence ? planImmediateRound(watch) : planNodeProbeRound(watch, nowMs) }
+    return { watch, next: hasNewSilence ? planImmediateRound(watch) : planNodeLivenessProbeRound(watch, nowMs) }
   }
   const silentSinceMs = new Map(silent.map((node) => [node, before.silentSinceMs.get(node) ?? requestedAtMs]))
   const after = { ...watch, silentSinceMs }
-  const next = planNodeProbeRound(after, nowMs)
+  const next = planNodeLivenessProbeRound(after, nowMs)
   if (silent.length === 0 && before.silentSinceMs.size === 0) return { watch: after, next }
   const silentForMs = new Map([...silentSinceMs].map(([node, sinceMs]) => [node, nowMs - sinceMs]))
   return { watch: after, next, silence: { silentForMs, answered: nodes.filter((node) => answered.has(node)) } }

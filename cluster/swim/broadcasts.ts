@@ -1,4 +1,4 @@
-import { memberlistLimits } from "../../protocols/memberlist/numbers.ts"
+import { memberlistMessageLimits } from "../../protocols/memberlist/numbers.ts"
 
 /** A message that waits to be gossiped, already encoded. */
 export interface GossipBroadcast {
@@ -16,7 +16,7 @@ export interface GossipBroadcast {
 
 const LENGTH_BYTES = 2
 /** The maximum number of broadcasts that can be added to a gossip packet. A packet holds 255 messages, including the main one. */
-const MAX_PARTS = memberlistLimits.compoundParts - 1
+const MAX_PARTS = memberlistMessageLimits.compoundParts - 1
 
 export interface GossipBroadcastBatch {
   readonly messages: Uint8Array[]

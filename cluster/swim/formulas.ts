@@ -1,6 +1,6 @@
-import type { SwimSettings } from "./settings.ts"
+import type { GossipProtocolSettings } from "./settings.ts"
 
-export interface SuspicionTimeoutRange {
+export interface GossipSuspicionTimeoutRange {
   readonly minMs: number
   readonly maxMs: number
 }
@@ -9,7 +9,10 @@ export interface SuspicionTimeoutRange {
  * Returns the minimum and maximum time for which gossip suspects a node before declaring it dead. Both grow with the logarithm of
  * `nodeCount`, which includes dead nodes. As in memberlist, that logarithm is truncated to three decimals.
  */
-export function computeSuspicionTimeoutRange(settings: SwimSettings, nodeCount: number): SuspicionTimeoutRange {
+export function computeGossipSuspicionTimeoutRange(
+  settings: GossipProtocolSettings,
+  nodeCount: number,
+): GossipSuspicionTimeoutRange {
   const scale = Math.floor(Math.max(1, Math.log10(Math.max(1, nodeCount))) * 1000) / 1000
   // Round away floating-point errors, so that 4 · 1.041 · 1000 is exactly 4164.
   const minMs = Math.round(settings.suspicionMult * scale * 1000) * (settings.probeIntervalMs / 1000)
@@ -20,7 +23,7 @@ export function computeSuspicionTimeoutRange(settings: SwimSettings, nodeCount: 
  * Returns how many members must confirm that a node is suspect for the suspicion timeout to shrink to its minimum. Returns 0 if
  * the cluster is too small.
  */
-export function countNeededSuspicionConfirmations(settings: SwimSettings, nodeCount: number): number {
+export function countNeededMemberFailureConfirmations(settings: GossipProtocolSettings, nodeCount: number): number {
   const wanted = Math.max(0, settings.suspicionMult - 2)
   return nodeCount - 2 < wanted ? 0 : wanted
 }
@@ -29,10 +32,10 @@ export function countNeededSuspicionConfirmations(settings: SwimSettings, nodeCo
  * Returns the time until gossip declares an unresponsive (suspected) node dead. The time shrinks as other nodes confirm that the
  * node does not respond. It is negative if the deadline has passed.
  */
-export function computeRemainingSuspicionMs(
+export function computeGossipSuspicionTimeLeftMs(
   confirmations: number,
   expectedConfirmations: number,
-  timeoutRange: SuspicionTimeoutRange,
+  timeoutRange: GossipSuspicionTimeoutRange,
   elapsedMs: number,
 ): number {
   const share = Math.log(confirmations + 1) / Math.log(expectedConfirmations + 1)
@@ -45,6 +48,6 @@ export function computeGossipRetransmitLimit(retransmitMult: number, nodeCount: 
 }
 
 /** Returns the interval between full state exchanges (push/pull). It grows with the cluster size above 32 nodes. */
-export function computePushPullDelayMs(intervalMs: number, nodeCount: number): number {
+export function computeGossipPushPullIntervalMs(intervalMs: number, nodeCount: number): number {
   return nodeCount <= 32 ? intervalMs : intervalMs * (Math.ceil(Math.log2(nodeCount) - Math.log2(32)) + 1)
 }

@@ -1,4 +1,4 @@
-import type { IncarnationRateLimit, SwimNode, SwimState } from "./state.ts"
+import type { GossipIncarnationRateLimit, GossipMemberRecord, GossipProtocolState } from "./state.ts"
 
 /**
  * An incarnation number is a node's 32-bit counter, which the node raises to refute a suspicion. A forged message with the
@@ -6,7 +6,7 @@ import type { IncarnationRateLimit, SwimNode, SwimState } from "./state.ts"
  */
 
 /** The highest incarnation that is sent or accepted. memberlist would wrap to 0 and then be ignored. */
-export const maxIncarnation = 0xffff_0000
+export const maxGossipIncarnationNumber = 0xffff_0000
 /**
  * The highest incarnation number (the version of a node's state in gossip) that is accepted if the node's previous number is
  * unknown, as this node's is after a restart.
@@ -21,19 +21,19 @@ const burst = 1000
  */
 const reserve = 500
 
-const computeAvailableSteps = ({ incarnationBudget }: SwimNode, nowMs: number): number =>
+const computeAvailableSteps = ({ incarnationBudget }: GossipMemberRecord, nowMs: number): number =>
   Math.min(burst, incarnationBudget.steps + ((nowMs - incarnationBudget.atMs) / 1000) * perSecond)
 
 /**
  * A token bucket limits how fast a node's incarnation number (the version of its gossip state) may grow. Returns the bucket after
  * deducting the increase to `incarnation`.
  */
-export function deductIncarnationIncrease(
-  node: SwimNode | undefined,
+export function chargeGossipIncarnationRateLimit(
+  node: GossipMemberRecord | undefined,
   incarnation: number,
   nowMs: number,
-): IncarnationRateLimit {
-  const full: IncarnationRateLimit = { steps: burst, atMs: nowMs }
+): GossipIncarnationRateLimit {
+  const full: GossipIncarnationRateLimit = { steps: burst, atMs: nowMs }
   if (!node || incarnation <= node.incarnation) return node?.incarnationBudget ?? full
   const steps = computeAvailableSteps(node, nowMs) - (incarnation - node.incarnation)
   return steps < 0 ? full : { steps, atMs: nowMs }
@@ -44,17 +44,17 @@ export function deductIncarnationIncrease(
  * `isVerified` is true if this node fetched the number over TCP from a trusted source. For another node's number, the trusted
  * source is that node. For this node's own number, it is any configured peer.
  */
-export function computeMaxIncarnation(
-  { name: self }: Pick<SwimState, "name">,
+export function computeMaxAcceptedGossipIncarnation(
+  { name: self }: Pick<GossipProtocolState, "name">,
   name: string,
-  knownNode: SwimNode | undefined,
+  knownNode: GossipMemberRecord | undefined,
   isVerified: boolean,
   nowMs: number,
 ): number {
   const isSelf = name === self
-  if (isVerified && !isSelf) return maxIncarnation
+  if (isVerified && !isSelf) return maxGossipIncarnationNumber
   if (!knownNode) return maxInitialIncarnation
   const reachable =
     knownNode.incarnation + Math.max(0, computeAvailableSteps(knownNode, nowMs) - (isSelf ? reserve : 0))
-  return Math.min(maxIncarnation, isVerified ? Math.max(reachable, maxInitialIncarnation) : reachable)
+  return Math.min(maxGossipIncarnationNumber, isVerified ? Math.max(reachable, maxInitialIncarnation) : reachable)
 }

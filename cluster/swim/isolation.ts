@@ -1,6 +1,6 @@
-import type { MemberSuspectMessage } from "../../protocols/memberlist/message.ts"
+import type { GossipMemberSuspectMessage } from "../../protocols/memberlist/message.ts"
 import { getNodeGossipEndpoint, isAliveOrSuspect } from "./state.ts"
-import { sendWithPiggybackedGossip, setSwimTimer, type SwimStepContext } from "./step-context.ts"
+import { sendWithPiggybackedGossip, setGossipProtocolTimer, type GossipProtocolStepContext } from "./step-context.ts"
 
 /**
  * A node that is cut off from the network suspects that all other gossip members have failed. With MetalLB's gossip library,
@@ -9,7 +9,7 @@ import { sendWithPiggybackedGossip, setSwimTimer, type SwimStepContext } from ".
  */
 
 /** Records inbound traffic, and recovers from isolation if there was none for three probe intervals. */
-export function onGossipTrafficReceived(context: SwimStepContext): void {
+export function onGossipTrafficReceived(context: GossipProtocolStepContext): void {
   const { draft, nowMs } = context
   const silentMs = nowMs - draft.lastReceivedMs
   draft.lastReceivedMs = nowMs
@@ -20,8 +20,8 @@ export function onGossipTrafficReceived(context: SwimStepContext): void {
     if (node === undefined || !isAliveOrSuspect(node)) continue
     const afterMs = Math.max(suspicion.minMs, suspicion.dueMs - nowMs)
     draft.suspicions.set(name, { ...suspicion, startedMs: nowMs, dueMs: nowMs + afterMs })
-    setSwimTimer(context, `suspicion/${name}`, afterMs)
-    const accused: MemberSuspectMessage = {
+    setGossipProtocolTimer(context, `suspicion/${name}`, afterMs)
+    const accused: GossipMemberSuspectMessage = {
       kind: "suspect",
       node: name,
       from: draft.name,

@@ -1,34 +1,38 @@
 import {
-  type MemberAliveMessage,
-  type MemberDeadMessage,
+  type GossipMemberAliveMessage,
+  type GossipMemberDeadMessage,
   encodeGossipUdpMessage,
   type GossipUdpMessage,
-  type PushPullMemberEntry,
-  type MemberSuspectMessage,
+  type GossipPushPullMemberEntry,
+  type GossipMemberSuspectMessage,
 } from "../../protocols/memberlist/message.ts"
-import { memberlistLimits, memberlistVersionBytes } from "../../protocols/memberlist/numbers.ts"
+import { memberlistMessageLimits, memberlistProtocolVersionBytes } from "../../protocols/memberlist/numbers.ts"
 import {
-  countNeededSuspicionConfirmations,
-  computeRemainingSuspicionMs,
-  computeSuspicionTimeoutRange,
+  countNeededMemberFailureConfirmations,
+  computeGossipSuspicionTimeLeftMs,
+  computeGossipSuspicionTimeoutRange,
 } from "./formulas.ts"
-import { adjustSwimHealthScore } from "./health.ts"
-import { computeMaxIncarnation, maxIncarnation, deductIncarnationIncrease } from "./incarnations.ts"
+import { adjustOwnGossipHealthScore } from "./health.ts"
+import {
+  computeMaxAcceptedGossipIncarnation,
+  maxGossipIncarnationNumber,
+  chargeGossipIncarnationRateLimit,
+} from "./incarnations.ts"
 import {
   formatGossipNodeAddress,
   type GossipEndpoint,
   getNodeGossipEndpoint,
   isAliveOrSuspect,
-  swimLimits,
-  type SwimNode,
+  gossipProtocolStateLimits,
+  type GossipMemberRecord,
 } from "./state.ts"
 import {
   completeGossipLeave,
   getOwnGossipAddress,
   rejectGossipMessage,
-  setSwimTimer,
-  type SwimStepContext,
-  swimNodeStatesByCode,
+  setGossipProtocolTimer,
+  type GossipProtocolStepContext,
+  gossipMemberStatesByWireCode,
 } from "./step-context.ts"
 
 /**
@@ -37,9 +41,9 @@ import {
  */
 
 /** Applies an alive message. `isBootstrap` is true if this node generated it. For `isVerified`, see `incarnations.ts`. */
-export function onGossipAliveMessage(
-  context: SwimStepContext,
-  message: MemberAliveMessage,
+export function onGossipMemberAliveMessage(
+  context: GossipProtocolStepContext,
+  message: GossipMemberAliveMessage,
   { isBootstrap = false, isVerified = false } = {},
 ): void {
   const { draft } = context
@@ -49,10 +53,11 @@ export function onGossipAliveMessage(
   const { addr, vsn = new Uint8Array() } = message
   // Never forward a protocol version list (`vsn`) of the wrong length. In memberlist 0.5.1, MetalLB's gossip library, a short
   // list causes a crash, and an empty list breaks later exchanges of the member list.
-  if (vsn.length !== memberlistVersionBytes.length) return rejectGossipMessage(context, "bad-versions", message.node)
+  if (vsn.length !== memberlistProtocolVersionBytes.length)
+    return rejectGossipMessage(context, "bad-versions", message.node)
   if (addr === undefined || formatGossipNodeAddress(addr) === "")
     return rejectGossipMessage(context, "bad-address", message.node)
-  if ((message.meta?.length ?? 0) > memberlistLimits.metaBytes)
+  if ((message.meta?.length ?? 0) > memberlistMessageLimits.metaBytes)
     return rejectGossipMessage(context, "meta-too-long", message.node)
   const [pmin = 0, pmax = 0] = vsn
   if (pmin === 0 || pmax === 0 || pmin > pmax) return rejectGossipMessage(context, "bad-versions", message.node)
@@ -85,9 +90,9 @@ export function onGossipAliveMessage(
   else if (!areOptionalBytesEqual(known.meta, meta)) emitMemberEvent(context, "update", node)
 }
 
-export function onGossipSuspectMessage(
-  context: SwimStepContext,
-  message: MemberSuspectMessage,
+export function onGossipMemberSuspectMessage(
+  context: GossipProtocolStepContext,
+  message: GossipMemberSuspectMessage,
   isVerified = false,
 ): void {
   const { draft } = context
@@ -105,7 +110,11 @@ export function onGossipSuspectMessage(
 }
 
 /** Applies a gossip message that declares a node dead. If a node declares itself dead, it has left the cluster gracefully. */
-export function onGossipDeadMessage(context: SwimStepContext, message: MemberDeadMessage, isVerified = false): void {
+export function onGossipMemberDeadMessage(
+  context: GossipProtocolStepContext,
+  message: GossipMemberDeadMessage,
+  isVerified = false,
+): void {
   const { draft } = context
   const known = draft.nodes.get(message.node)
   if (!known || message.incarnation < known.incarnation || !isPlausible(context, message, isVerified)) return
@@ -115,24 +124,25 @@ export function onGossipDeadMessage(context: SwimStepContext, message: MemberDea
   if (isSelf && draft.leaving === "no") return refute(context, known, message.incarnation)
   broadcast(context, message.node, message, isSelf)
   const state = message.from === message.node ? "left" : "dead"
-  const node: SwimNode = { ...known, incarnation: message.incarnation, state, changedMs: context.nowMs }
+  const node: GossipMemberRecord = { ...known, incarnation: message.incarnation, state, changedMs: context.nowMs }
   storeNode(context, node)
   emitMemberEvent(context, "leave", node)
 }
 
 function isPlausible(
-  context: SwimStepContext,
-  message: MemberAliveMessage | MemberSuspectMessage | MemberDeadMessage,
+  context: GossipProtocolStepContext,
+  message: GossipMemberAliveMessage | GossipMemberSuspectMessage | GossipMemberDeadMessage,
   isVerified: boolean,
 ): boolean {
   const { draft, nowMs } = context
   const { node, incarnation } = message
   // Limit the length of node names. A compressed packet could otherwise inject a megabyte-long name that all members store.
-  if (Math.max(node.length, "from" in message ? message.from.length : 0) > memberlistLimits.nameLength) {
+  if (Math.max(node.length, "from" in message ? message.from.length : 0) > memberlistMessageLimits.nameLength) {
     rejectGossipMessage(context, "name-too-long", node)
     return false
   }
-  if (incarnation <= computeMaxIncarnation(draft, node, draft.nodes.get(node), isVerified, nowMs)) return true
+  if (incarnation <= computeMaxAcceptedGossipIncarnation(draft, node, draft.nodes.get(node), isVerified, nowMs))
+    return true
   const detail = `the gossip ${message.kind} message about ${node} has an implausibly high incarnation number (the version of the node's membership record): ${incarnation}`
   context.effects.push({ kind: "refused", reason: "incarnation-too-high", detail, node })
   return false
@@ -143,8 +153,8 @@ function isPlausible(
  * still prove that it is alive. `remote` is the other node's endpoint, if this node started the exchange of lists (push/pull).
  */
 export function mergeRemoteMemberList(
-  context: SwimStepContext,
-  nodes: readonly PushPullMemberEntry[],
+  context: GossipProtocolStepContext,
+  nodes: readonly GossipPushPullMemberEntry[],
   remote?: GossipEndpoint,
 ): void {
   const { name: self, peers } = context.draft
@@ -153,16 +163,20 @@ export function mergeRemoteMemberList(
   for (const { name, addr, port, meta, incarnation, state, vsn } of nodes) {
     const isVerified =
       name === self ? isConfiguredPeer : isRemote(getNodeGossipEndpoint({ addr: addr ?? new Uint8Array(), port }))
-    switch (swimNodeStatesByCode[state]) {
+    switch (gossipMemberStatesByWireCode[state]) {
       case "alive":
-        onGossipAliveMessage(context, { kind: "alive", node: name, addr, port, meta, incarnation, vsn }, { isVerified })
+        onGossipMemberAliveMessage(
+          context,
+          { kind: "alive", node: name, addr, port, meta, incarnation, vsn },
+          { isVerified },
+        )
         break
       case "left":
-        onGossipDeadMessage(context, { kind: "dead", node: name, from: name, incarnation }, isVerified)
+        onGossipMemberDeadMessage(context, { kind: "dead", node: name, from: name, incarnation }, isVerified)
         break
       case "suspect":
       case "dead":
-        onGossipSuspectMessage(context, { kind: "suspect", node: name, from: self, incarnation }, isVerified)
+        onGossipMemberSuspectMessage(context, { kind: "suspect", node: name, from: self, incarnation }, isVerified)
         break
       case undefined:
         rejectGossipMessage(
@@ -175,13 +189,13 @@ export function mergeRemoteMemberList(
 }
 
 /** Refutes a message about this node, such as a suspicion, by broadcasting an alive message with a higher incarnation number. */
-function refute(context: SwimStepContext, self: SwimNode, accusation: number): void {
+function refute(context: GossipProtocolStepContext, self: GossipMemberRecord, accusation: number): void {
   const { draft } = context
   const next = Math.max(draft.incarnation, accusation) + 1
-  if (next > maxIncarnation) return leaveTemporarily(context)
+  if (next > maxGossipIncarnationNumber) return leaveTemporarily(context)
   draft.incarnation = next
   const node = { ...self, incarnation: next }
-  adjustSwimHealthScore(context, 1)
+  adjustOwnGossipHealthScore(context, 1)
   storeNode(context, node)
   const { name, addr, port, meta, vsn, incarnation } = node
   // A gossip message replaces a queued one with the same key. Use this node's address as the key, as the Go library memberlist
@@ -190,16 +204,16 @@ function refute(context: SwimStepContext, self: SwimNode, accusation: number): v
 }
 
 /** Tells the gossip members that this node is alive. Increments its incarnation number, so that older messages are superseded. */
-export function broadcastAliveMessage(context: SwimStepContext): void {
+export function broadcastOwnAliveGossipMessage(context: GossipProtocolStepContext): void {
   const { draft } = context
   const { port } = draft.advertise
-  if (draft.incarnation >= maxIncarnation) return leaveTemporarily(context)
+  if (draft.incarnation >= maxGossipIncarnationNumber) return leaveTemporarily(context)
   const incarnation = ++draft.incarnation
   const addr = getOwnGossipAddress(context)
   const { meta } = draft
-  onGossipAliveMessage(
+  onGossipMemberAliveMessage(
     context,
-    { kind: "alive", node: draft.name, addr, port, meta, vsn: memberlistVersionBytes, incarnation },
+    { kind: "alive", node: draft.name, addr, port, meta, vsn: memberlistProtocolVersionBytes, incarnation },
     { isBootstrap: true },
   )
 }
@@ -208,7 +222,7 @@ export function broadcastAliveMessage(context: SwimStepContext): void {
  * Leaves the gossip cluster because this node's incarnation number (the version counter of its member state) has reached its
  * maximum. The node rejoins with the counter at 1 after the other members have forgotten it.
  */
-function leaveTemporarily(context: SwimStepContext): void {
+function leaveTemporarily(context: GossipProtocolStepContext): void {
   const { draft } = context
   if (draft.leaving !== "no") return
   const { gossipToTheDeadMs, probeIntervalMs } = draft.settings
@@ -220,18 +234,23 @@ function leaveTemporarily(context: SwimStepContext): void {
     `this node is leaving the gossip cluster for ${Math.round(awayMs / 1000)} s to reset its incarnation number (the version of its membership record), which has reached the maximum`,
   )
   draft.leaving = "away"
-  onGossipDeadMessage(context, { kind: "dead", node: draft.name, from: draft.name, incarnation: draft.incarnation })
-  setSwimTimer(context, "return", awayMs)
+  onGossipMemberDeadMessage(context, {
+    kind: "dead",
+    node: draft.name,
+    from: draft.name,
+    incarnation: draft.incarnation,
+  })
+  setGossipProtocolTimer(context, "return", awayMs)
 }
 
-export function rejoinGossipCluster(context: SwimStepContext): void {
+export function rejoinGossipCluster(context: GossipProtocolStepContext): void {
   const { draft } = context
   if (draft.leaving !== "away") return
   draft.leaving = "no"
   draft.incarnation = 0
   draft.nodes.delete(draft.name)
   draft.ring = draft.ring.filter((name) => name !== draft.name)
-  broadcastAliveMessage(context)
+  broadcastOwnAliveGossipMessage(context)
 }
 
 /**
@@ -239,15 +258,19 @@ export function rejoinGossipCluster(context: SwimStepContext): void {
  * until the caller applies the `alive` message that introduced it.
  */
 function admit(
-  context: SwimStepContext,
-  { node: name, meta }: MemberAliveMessage,
+  context: GossipProtocolStepContext,
+  { node: name, meta }: GossipMemberAliveMessage,
   addr: Uint8Array,
   port: number,
   vsn: Uint8Array,
-): SwimNode | undefined {
+): GossipMemberRecord | undefined {
   const { draft, random } = context
   const place = draft.ring.length
-  if (place >= Math.min(swimLimits.nodes, swimLimits.unknownMembers + 2 * draft.peers.length)) return undefined
+  if (
+    place >=
+    Math.min(gossipProtocolStateLimits.nodes, gossipProtocolStateLimits.unknownMembers + 2 * draft.peers.length)
+  )
+    return undefined
   const node = { name, addr, port, meta, vsn, incarnation: 0, state: "dead" as const, changedMs: -Infinity }
   const swap = place === 0 ? 0 : random.u32() % place
   draft.ring.push(name)
@@ -259,11 +282,14 @@ function admit(
   return storeNode(context, node)
 }
 
-function storeNode(context: SwimStepContext, update: Omit<SwimNode, "incarnationBudget">): SwimNode {
+function storeNode(
+  context: GossipProtocolStepContext,
+  update: Omit<GossipMemberRecord, "incarnationBudget">,
+): GossipMemberRecord {
   const before = context.draft.nodes.get(update.name)
-  const node: SwimNode = {
+  const node: GossipMemberRecord = {
     ...update,
-    incarnationBudget: deductIncarnationIncrease(before, update.incarnation, context.nowMs),
+    incarnationBudget: chargeGossipIncarnationRateLimit(before, update.incarnation, context.nowMs),
   }
   context.draft.nodes.set(node.name, node)
   const isUnchanged =
@@ -276,11 +302,15 @@ function storeNode(context: SwimStepContext, update: Omit<SwimNode, "incarnation
   return node
 }
 
-function emitMemberEvent(context: SwimStepContext, event: "join" | "leave" | "update", node: SwimNode): void {
+function emitMemberEvent(
+  context: GossipProtocolStepContext,
+  event: "join" | "leave" | "update",
+  node: GossipMemberRecord,
+): void {
   context.effects.push({ kind: "member-event", event, node })
 }
 
-function broadcast(context: SwimStepContext, key: string, message: GossipUdpMessage, isLeave = false): void {
+function broadcast(context: GossipProtocolStepContext, key: string, message: GossipUdpMessage, isLeave = false): void {
   const { draft } = context
   const at = draft.queue.findIndex((waiting) => waiting.key === key)
   const [replaced] = at < 0 ? [] : draft.queue.splice(at, 1)
@@ -296,41 +326,41 @@ function broadcast(context: SwimStepContext, key: string, message: GossipUdpMess
   if (replaced?.isLeave) completeGossipLeave(context, true)
 }
 
-function beginSuspicion(context: SwimStepContext, message: MemberSuspectMessage): void {
+function beginSuspicion(context: GossipProtocolStepContext, message: GossipMemberSuspectMessage): void {
   const { settings, nodes, suspicions } = context.draft
-  const span = computeSuspicionTimeoutRange(settings, nodes.size)
-  const k = countNeededSuspicionConfirmations(settings, nodes.size)
+  const span = computeGossipSuspicionTimeoutRange(settings, nodes.size)
+  const k = countNeededMemberFailureConfirmations(settings, nodes.size)
   const afterMs = k === 0 ? span.minMs : span.maxMs
   const startedMs = context.nowMs
   const times = { startedMs, dueMs: startedMs + afterMs, changedMs: startedMs }
   suspicions.set(message.node, { ...span, ...times, k, accusers: [message.from] })
-  setSwimTimer(context, `suspicion/${message.node}`, afterMs)
+  setGossipProtocolTimer(context, `suspicion/${message.node}`, afterMs)
 }
 
 /**
  * Records that another gossip member also suspects a node of having failed, which shortens the wait until the node is declared
  * dead. Returns false if the message has no effect, for example because its sender was already counted.
  */
-function confirm(context: SwimStepContext, message: MemberSuspectMessage): boolean {
+function confirm(context: GossipProtocolStepContext, message: GossipMemberSuspectMessage): boolean {
   const { suspicions } = context.draft
   const suspicion = suspicions.get(message.node)
   if (!suspicion) return false
   const confirmations = suspicion.accusers.length - 1
   if (confirmations >= suspicion.k || suspicion.accusers.includes(message.from)) return false
   const elapsedMs = context.nowMs - suspicion.startedMs
-  const leftMs = Math.max(0, computeRemainingSuspicionMs(confirmations + 1, suspicion.k, suspicion, elapsedMs))
+  const leftMs = Math.max(0, computeGossipSuspicionTimeLeftMs(confirmations + 1, suspicion.k, suspicion, elapsedMs))
   const accusers = [...suspicion.accusers, message.from]
   suspicions.set(message.node, { ...suspicion, accusers, dueMs: context.nowMs + leftMs })
-  setSwimTimer(context, `suspicion/${message.node}`, leftMs)
+  setGossipProtocolTimer(context, `suspicion/${message.node}`, leftMs)
   return true
 }
 
-function dropSuspicion(context: SwimStepContext, name: string): void {
+function dropSuspicion(context: GossipProtocolStepContext, name: string): void {
   if (context.draft.suspicions.delete(name)) context.effects.push({ kind: "cancel-timer", timer: `suspicion/${name}` })
 }
 
 /** Declares a node dead if it has not refuted the suspicion in time. */
-export function onSuspicionTimeout(context: SwimStepContext, name: string): void {
+export function onGossipSuspicionTimeout(context: GossipProtocolStepContext, name: string): void {
   const { draft, nowMs } = context
   const suspicion = draft.suspicions.get(name)
   const node = draft.nodes.get(name)
@@ -339,13 +369,13 @@ export function onSuspicionTimeout(context: SwimStepContext, name: string): void
     // The timer fired late, so this process was paused. Extend the timeout, because an alive message from the suspected node
     // may be waiting in the socket buffer.
     draft.suspicions.set(name, { ...suspicion, dueMs: nowMs + draft.settings.probeIntervalMs })
-    return setSwimTimer(context, `suspicion/${name}`, draft.settings.probeIntervalMs)
+    return setGossipProtocolTimer(context, `suspicion/${name}`, draft.settings.probeIntervalMs)
   }
-  onGossipDeadMessage(context, { kind: "dead", node: name, from: draft.name, incarnation: node.incarnation })
+  onGossipMemberDeadMessage(context, { kind: "dead", node: name, from: draft.name, incarnation: node.incarnation })
 }
 
 /** Removes nodes that have been dead or gone for a long time. */
-export function removeLongDeadGossipMembers(context: SwimStepContext): void {
+export function removeLongDeadGossipMembers(context: GossipProtocolStepContext): void {
   const { draft, nowMs } = context
   const { gossipToTheDeadMs } = draft.settings
   for (const { name, state, changedMs } of draft.nodes.values()) {

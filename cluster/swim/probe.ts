@@ -2,21 +2,21 @@ import {
   type GossipAck,
   encodeGossipUdpMessage,
   type GossipIndirectPing,
-  type GossipNack,
+  type GossipIndirectPingNack,
   type GossipPing,
-  type MemberSuspectMessage,
+  type GossipMemberSuspectMessage,
 } from "../../protocols/memberlist/message.ts"
-import { encodeCompoundMessage } from "../../protocols/memberlist/wrapping.ts"
-import { adjustSwimHealthScore } from "./health.ts"
-import { removeLongDeadGossipMembers, onGossipSuspectMessage } from "./membership.ts"
+import { encodeGossipCompoundMessage } from "../../protocols/memberlist/wrapping.ts"
+import { adjustOwnGossipHealthScore } from "./health.ts"
+import { removeLongDeadGossipMembers, onGossipMemberSuspectMessage } from "./membership.ts"
 import { onMemberPingAck } from "./verify.ts"
 import {
   formatGossipNodeAddress,
   type GossipEndpoint,
   getNodeGossipEndpoint,
   isAliveOrSuspect,
-  swimLimits,
-  type SwimNode,
+  gossipProtocolStateLimits,
+  type GossipMemberRecord,
 } from "./state.ts"
 import {
   takeNextPingSequenceNumber,
@@ -24,25 +24,25 @@ import {
   pickRandom,
   rejectGossipMessage,
   sendWithPiggybackedGossip,
-  setSwimTimer,
+  setGossipProtocolTimer,
   shuffle,
-  getGossipPingSourceFields,
-  type SwimStepContext,
+  getOwnGossipAddressPortAndName,
+  type GossipProtocolStepContext,
 } from "./step-context.ts"
 
 /** Runs at a fixed interval and starts the next SWIM probe. If a probe is still running, the next one waits for its end. */
-export function onSwimProbeTick(context: SwimStepContext): void {
+export function onGossipMemberProbeTick(context: GossipProtocolStepContext): void {
   const { draft, nowMs } = context
   const { probeIntervalMs } = draft.settings
   const lateMs = Math.max(0, nowMs - draft.nextProbeMs)
   draft.nextProbeMs += (Math.floor(lateMs / probeIntervalMs) + 1) * probeIntervalMs
-  setSwimTimer(context, "probe", draft.nextProbeMs - nowMs)
+  setGossipProtocolTimer(context, "probe", draft.nextProbeMs - nowMs)
   if (draft.probe) draft.isProbeDue = true
   else probeNext(context)
 }
 
 /** Probes the next node. At the end of a round, removes long-dead nodes and shuffles the probe order. */
-function probeNext(context: SwimStepContext): void {
+function probeNext(context: GossipProtocolStepContext): void {
   const { draft } = context
   let considered = 0
   while (considered < draft.ring.length) {
@@ -61,7 +61,7 @@ function probeNext(context: SwimStepContext): void {
   }
 }
 
-function probe(context: SwimStepContext, target: SwimNode): void {
+function probe(context: GossipProtocolStepContext, target: GossipMemberRecord): void {
   const { draft, nowMs } = context
   const { probeIntervalMs, probeTimeoutMs } = draft.settings
   const seqNo = takeNextPingSequenceNumber(context)
@@ -69,11 +69,11 @@ function probe(context: SwimStepContext, target: SwimNode): void {
   const { name, incarnation } = target
   const counts = { nacksExpected: 0, nacksReceived: 0, hasTcpAck: false }
   draft.probe = { target: name, incarnation, seqNo, deadlineMs: nowMs + durationMs, ...counts }
-  const ping: GossipPing = { kind: "ping", node: name, seqNo, ...getGossipPingSourceFields(context) }
+  const ping: GossipPing = { kind: "ping", node: name, seqNo, ...getOwnGossipAddressPortAndName(context) }
   if (target.state === "suspect") {
     // Include the suspect message with the ping, so that the node learns of the suspicion and can refute it.
-    const accusation: MemberSuspectMessage = { kind: "suspect", node: name, incarnation, from: draft.name }
-    const payload = encodeCompoundMessage([encodeGossipUdpMessage(ping), encodeGossipUdpMessage(accusation)])
+    const accusation: GossipMemberSuspectMessage = { kind: "suspect", node: name, incarnation, from: draft.name }
+    const payload = encodeGossipCompoundMessage([encodeGossipUdpMessage(ping), encodeGossipUdpMessage(accusation)])
     context.effects.push({
       kind: "send",
       to: getNodeGossipEndpoint(target),
@@ -81,12 +81,12 @@ function probe(context: SwimStepContext, target: SwimNode): void {
       hasChecksum: supportsGossipChecksum(target),
     })
   } else sendWithPiggybackedGossip(context, getNodeGossipEndpoint(target), ping)
-  setSwimTimer(context, "probe-timeout", probeTimeoutMs)
-  setSwimTimer(context, "probe-deadline", durationMs)
+  setGossipProtocolTimer(context, "probe-timeout", probeTimeoutMs)
+  setGossipProtocolTimer(context, "probe-deadline", durationMs)
 }
 
 /** Handles a gossip member that has not answered a UDP ping in time: asks other members to ping it, and also pings it by TCP. */
-export function onDirectPingTimeout(context: SwimStepContext): void {
+export function onDirectPingTimeout(context: GossipProtocolStepContext): void {
   const { draft, nowMs } = context
   const { probe } = draft
   const target = probe && draft.nodes.get(probe.target)
@@ -107,17 +107,17 @@ export function onDirectPingTimeout(context: SwimStepContext): void {
       port,
       node: name,
       nack,
-      ...getGossipPingSourceFields(context),
+      ...getOwnGossipAddressPortAndName(context),
     })
   }
   draft.probe = { ...probe, nacksExpected }
   if (!draft.settings.disableTcpPings && getMaxProtocolVersion(target) >= 3) {
-    const ping: GossipPing = { kind: "ping", node: target.name, seqNo, ...getGossipPingSourceFields(context) }
+    const ping: GossipPing = { kind: "ping", node: target.name, seqNo, ...getOwnGossipAddressPortAndName(context) }
     openGossipStream(context, { kind: "ping", seqNo }, getNodeGossipEndpoint(target), ping, deadlineMs - nowMs)
   }
 }
 
-export function onSwimProbeDeadline(context: SwimStepContext): void {
+export function onGossipMemberProbeDeadline(context: GossipProtocolStepContext): void {
   const { draft, nowMs } = context
   const { probe } = draft
   if (!probe) return
@@ -128,15 +128,15 @@ export function onSwimProbeDeadline(context: SwimStepContext): void {
   }
   // A timer this late means that this process was paused, so the missing reply is no sign that the probed node has failed.
   if (nowMs - deadlineMs > draft.settings.probeIntervalMs) return endProbe(context, 1)
-  onGossipSuspectMessage(context, { kind: "suspect", node: target, incarnation, from: draft.name })
+  onGossipMemberSuspectMessage(context, { kind: "suspect", node: target, incarnation, from: draft.name })
   // Nodes that ping the target for this node send a negative acknowledgment (nack) if it does not answer. If the nacks are
   // missing too, this node's own network may be at fault, so give later probes more time by worsening its health score.
   endProbe(context, nacksExpected > 0 ? nacksExpected - nacksReceived : 1)
 }
 
-function endProbe(context: SwimStepContext, scoreChange: number): void {
+function endProbe(context: GossipProtocolStepContext, scoreChange: number): void {
   const { draft } = context
-  adjustSwimHealthScore(context, scoreChange)
+  adjustOwnGossipHealthScore(context, scoreChange)
   draft.probe = undefined
   for (const timer of ["probe-timeout", "probe-deadline"]) context.effects.push({ kind: "cancel-timer", timer })
   if (!draft.isProbeDue) return
@@ -145,7 +145,7 @@ function endProbe(context: SwimStepContext, scoreChange: number): void {
 }
 
 /** Handles the ack of a gossip ping. The ack is matched to its ping by sequence number only. */
-export function onGossipAck(context: SwimStepContext, { seqNo }: GossipAck): void {
+export function onGossipAck(context: GossipProtocolStepContext, { seqNo }: GossipAck): void {
   const { draft } = context
   if (draft.probe?.seqNo === seqNo) return endProbe(context, -1)
   if (onMemberPingAck(context, seqNo)) return
@@ -156,18 +156,18 @@ export function onGossipAck(context: SwimStepContext, { seqNo }: GossipAck): voi
   sendWithPiggybackedGossip(context, relay.requester, { kind: "ack", seqNo: relay.requesterSeqNo, payload: undefined })
 }
 
-export function onGossipNack(context: SwimStepContext, { seqNo }: GossipNack): void {
+export function onGossipIndirectPingNack(context: GossipProtocolStepContext, { seqNo }: GossipIndirectPingNack): void {
   const { probe } = context.draft
   if (probe?.seqNo === seqNo)
     context.draft.probe = { ...probe, nacksReceived: Math.min(probe.nacksExpected, probe.nacksReceived + 1) }
 }
 
-export function onTcpPingResult(context: SwimStepContext, seqNo: number, hasAck: boolean): void {
+export function onGossipTcpPingResult(context: GossipProtocolStepContext, seqNo: number, hasAck: boolean): void {
   const { probe } = context.draft
   if (hasAck && probe?.seqNo === seqNo) context.draft.probe = { ...probe, hasTcpAck: true }
 }
 
-export function onGossipPing(context: SwimStepContext, ping: GossipPing, from: GossipEndpoint): void {
+export function onGossipPing(context: GossipProtocolStepContext, ping: GossipPing, from: GossipEndpoint): void {
   if (!isAddressedToSelf(context, ping))
     return rejectGossipMessage(
       context,
@@ -181,11 +181,15 @@ export function onGossipPing(context: SwimStepContext, ping: GossipPing, from: G
   })
 }
 
-export const isAddressedToSelf = (context: SwimStepContext, ping: GossipPing): boolean =>
+export const isAddressedToSelf = (context: GossipProtocolStepContext, ping: GossipPing): boolean =>
   ping.node === "" || ping.node === context.draft.name
 
 /** Pings a node on behalf of another member. */
-export function onIndirectPing(context: SwimStepContext, request: GossipIndirectPing, from: GossipEndpoint): void {
+export function onGossipIndirectPingRequest(
+  context: GossipProtocolStepContext,
+  request: GossipIndirectPing,
+  from: GossipEndpoint,
+): void {
   const { draft, nowMs } = context
   const address = formatGossipNodeAddress(request.target ?? new Uint8Array())
   if (address === "")
@@ -194,7 +198,8 @@ export function onIndirectPing(context: SwimStepContext, request: GossipIndirect
       "bad-address",
       `${from.address} sent an indirect gossip ping with an invalid target address`,
     )
-  if (draft.relays.size >= swimLimits.relays) return rejectGossipMessage(context, "relays-full", from.address)
+  if (draft.relays.size >= gossipProtocolStateLimits.relays)
+    return rejectGossipMessage(context, "relays-full", from.address)
   const { probeTimeoutMs } = draft.settings
   const seqNo = takeNextPingSequenceNumber(context)
   const { nack, node } = request
@@ -206,13 +211,13 @@ export function onIndirectPing(context: SwimStepContext, request: GossipIndirect
     deadlineMs: nowMs + probeTimeoutMs,
   })
   const to = { address, port: request.port === 0 ? draft.advertise.port : request.port }
-  sendWithPiggybackedGossip(context, to, { kind: "ping", node, seqNo, ...getGossipPingSourceFields(context) })
+  sendWithPiggybackedGossip(context, to, { kind: "ping", node, seqNo, ...getOwnGossipAddressPortAndName(context) })
   // The member that requested this ping may want a negative acknowledgment (nack) if the target does not answer. Set the timer
   // to 80% of the timeout in that case, so that the nack arrives while that member is still waiting.
-  setSwimTimer(context, `relay/${seqNo}`, nack ? 0.8 * probeTimeoutMs : probeTimeoutMs)
+  setGossipProtocolTimer(context, `relay/${seqNo}`, nack ? 0.8 * probeTimeoutMs : probeTimeoutMs)
 }
 
-export function onIndirectPingTimer(context: SwimStepContext, seqNo: number): void {
+export function onGossipIndirectPingTimer(context: GossipProtocolStepContext, seqNo: number): void {
   const { draft, nowMs } = context
   const relay = draft.relays.get(seqNo)
   if (!relay) return
@@ -220,7 +225,7 @@ export function onIndirectPingTimer(context: SwimStepContext, seqNo: number): vo
   // Tell the member that asked for this indirect ping that the pinged node has not replied yet. A late reply is still forwarded.
   sendWithPiggybackedGossip(context, relay.requester, { kind: "nack", seqNo: relay.requesterSeqNo })
   draft.relays.set(seqNo, { ...relay, needsNack: false })
-  setSwimTimer(context, `relay/${seqNo}`, relay.deadlineMs - nowMs)
+  setGossipProtocolTimer(context, `relay/${seqNo}`, relay.deadlineMs - nowMs)
 }
 
 /** Returns the source address in the ping or, if it has none, that of the datagram. */
@@ -232,6 +237,6 @@ function getReplyEndpoint(
   return address === "" || sourcePort === 0 ? from : { address, port: sourcePort }
 }
 
-const getMaxProtocolVersion = (node: SwimNode): number => node.vsn[1] ?? 0
+const getMaxProtocolVersion = (node: GossipMemberRecord): number => node.vsn[1] ?? 0
 /** Returns true if the node supports memberlist protocol version 5, which added checksums to UDP packets. */
-export const supportsGossipChecksum = (node: SwimNode): boolean => getMaxProtocolVersion(node) >= 5
+export const supportsGossipChecksum = (node: GossipMemberRecord): boolean => getMaxProtocolVersion(node) >= 5

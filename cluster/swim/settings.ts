@@ -1,5 +1,5 @@
 /** The settings of the gossip protocol. They correspond to memberlist's configuration, with units added to the names. */
-export interface SwimSettings {
+export interface GossipProtocolSettings {
   /** The interval between probes. Each probe checks one member. */
   readonly probeIntervalMs: number
   /** How long this node waits for a gossip member to answer a ping before it asks other members to ping that member. */
@@ -34,9 +34,9 @@ export interface SwimSettings {
 }
 
 /** Selects one of memberlist's default timing profiles. */
-export type SwimProfileName = "lan" | "wan" | "local"
+export type GossipProfileName = "lan" | "wan" | "local"
 
-const lan: SwimSettings = {
+const lan: GossipProtocolSettings = {
   probeIntervalMs: 1000,
   probeTimeoutMs: 500,
   indirectChecks: 3,
@@ -57,7 +57,7 @@ const lan: SwimSettings = {
 }
 
 /** memberlist's profiles. MetalLB uses `lan`, or `wan` with `--ml-wan-config`. `local` is for a single machine. */
-export const swimProfiles: Readonly<Record<SwimProfileName, SwimSettings>> = {
+export const gossipSettingsByProfile: Readonly<Record<GossipProfileName, GossipProtocolSettings>> = {
   lan,
   wan: {
     ...lan,
@@ -84,6 +84,8 @@ export const swimProfiles: Readonly<Record<SwimProfileName, SwimSettings>> = {
 }
 
 /** Returns the gossip settings of a named profile. Partial settings override the `lan` profile, as in MetalLB. */
-export function resolveSwimSettings(profile: SwimProfileName | Partial<SwimSettings>): SwimSettings {
-  return typeof profile === "string" ? swimProfiles[profile] : { ...lan, ...profile }
+export function resolveGossipProtocolSettings(
+  profile: GossipProfileName | Partial<GossipProtocolSettings>,
+): GossipProtocolSettings {
+  return typeof profile === "string" ? gossipSettingsByProfile[profile] : { ...lan, ...profile }
 }

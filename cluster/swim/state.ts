@@ -3,9 +3,9 @@ import { type Ip, ipFromBytes } from "../../protocols/ip.ts"
 import type { GossipUdpMessage, GossipTcpMessage } from "../../protocols/memberlist/message.ts"
 import { maxGossipMembers } from "../../protocols/memberlist/numbers.ts"
 import type { GossipMember } from "../messages.ts"
-import { decodeNodeMeta } from "../node-meta.ts"
+import { decodeGossipNodeMeta } from "../node-meta.ts"
 import type { GossipBroadcast } from "./broadcasts.ts"
-import type { SwimSettings } from "./settings.ts"
+import type { GossipProtocolSettings } from "./settings.ts"
 
 /** The IP address and port on which a member listens for gossip. */
 export interface GossipEndpoint {
@@ -25,19 +25,19 @@ export interface RandomSource {
 }
 
 /** An entry of the gossip member list. The address, metadata and version bytes (`addr`, `meta`, `vsn`) are gossiped unchanged. */
-export interface SwimNode {
+export interface GossipMemberRecord {
   readonly name: string
   readonly addr: Uint8Array
   readonly port: number
   readonly meta: Uint8Array | undefined
   readonly vsn: Uint8Array
   readonly incarnation: number
-  readonly incarnationBudget: IncarnationRateLimit
+  readonly incarnationBudget: GossipIncarnationRateLimit
   readonly state: GossipMember["state"]
   readonly changedMs: number
 }
 
-export interface SwimSuspicion {
+export interface GossipMemberFailureSuspicion {
   readonly startedMs: number
   readonly minMs: number
   readonly maxMs: number
@@ -64,7 +64,7 @@ interface PendingSwimProbe {
 }
 
 /** A gossip ping that this node sends on behalf of another member, which got no direct reply from the target. */
-export interface RelayedIndirectPing {
+export interface RelayedGossipPing {
   readonly requester: GossipEndpoint
   readonly requesterSeqNo: number
   readonly needsNack: boolean
@@ -85,10 +85,10 @@ export interface GossipJoinRound {
   readonly errors: readonly string[]
 }
 
-export interface SwimConfig {
+export interface GossipProtocolConfig {
   readonly name: string
   readonly advertise: GossipIpEndpoint
-  readonly settings: SwimSettings
+  readonly settings: GossipProtocolSettings
   /** The number of bytes that encryption and the memberlist label add to each packet. */
   readonly overheadBytes: number
   /** This node's metadata. MetalLB's speakers have none. */
@@ -96,8 +96,8 @@ export interface SwimConfig {
 }
 
 /** The state of this node's gossip membership protocol (SWIM). */
-export interface SwimState extends SwimConfig {
-  readonly nodes: ReadonlyMap<string, SwimNode>
+export interface GossipProtocolState extends GossipProtocolConfig {
+  readonly nodes: ReadonlyMap<string, GossipMemberRecord>
   /** The names of the gossip members, in the order in which this node pings them to detect failures. */
   readonly ring: readonly string[]
   readonly ringIndex: number
@@ -110,7 +110,7 @@ export interface SwimState extends SwimConfig {
    * its member entry (the incarnation number), which has reached its maximum.
    */
   readonly leaving: "no" | "in-progress" | "done" | "away"
-  readonly suspicions: ReadonlyMap<string, SwimSuspicion>
+  readonly suspicions: ReadonlyMap<string, GossipMemberFailureSuspicion>
   /** When this node last received a gossip message. */
   readonly lastReceivedMs: number
   readonly queue: readonly GossipBroadcast[]
@@ -123,7 +123,7 @@ export interface SwimState extends SwimConfig {
   readonly nextProbeMs: number
   /** True if a probe became due while the previous one was running. The next one then starts at once. */
   readonly isProbeDue: boolean
-  readonly relays: ReadonlyMap<number, RelayedIndirectPing>
+  readonly relays: ReadonlyMap<number, RelayedGossipPing>
   /**
    * The pending pings that were sent on request (a `verify` event) to check whether a gossip member responds. Maps each ping's
    * sequence number to the request's ID.
@@ -139,7 +139,7 @@ export interface SwimState extends SwimConfig {
 }
 
 /** An input of the gossip state machine (SWIM). */
-export type SwimEvent =
+export type GossipProtocolEvent =
   | { readonly kind: "start" }
   | { readonly kind: "packet"; readonly messages: readonly GossipUdpMessage[]; readonly from: GossipEndpoint }
   /** Another node has sent a request on a gossip TCP connection. */
@@ -181,7 +181,7 @@ export type GossipRejectionReason =
   | "incarnations-used-up"
 
 /** An action that the gossip state machine (SWIM) requests, such as sending a packet. */
-export type SwimEffect =
+export type GossipProtocolEffect =
   | { readonly kind: "send"; readonly to: GossipEndpoint; readonly payload: Uint8Array; readonly hasChecksum: boolean }
   | {
       readonly kind: "open"
@@ -195,7 +195,11 @@ export type SwimEffect =
   /** Sets a timer, and replaces one of the same name. */
   | { readonly kind: "set-timer"; readonly timer: string; readonly afterMs: number }
   | { readonly kind: "cancel-timer"; readonly timer: string }
-  | { readonly kind: "member-event"; readonly event: "join" | "leave" | "update" | "conflict"; readonly node: SwimNode }
+  | {
+      readonly kind: "member-event"
+      readonly event: "join" | "leave" | "update" | "conflict"
+      readonly node: GossipMemberRecord
+    }
   /** The member list has changed. */
   | { readonly kind: "members-changed" }
   /** This node has finished one attempt to contact each expected peer that was not yet in its gossip member list. */
@@ -217,7 +221,7 @@ export type SwimEffect =
   /** The leave message was sent. `isComplete` is false if the timeout expired before its last retransmission. */
   | { readonly kind: "left"; readonly isComplete: boolean }
 
-export const swimLimits = {
+export const gossipProtocolStateLimits = {
   nodes: maxGossipMembers,
   /**
    * The allowance for unexpected members. The member list is limited to twice the number of configured peers, plus this number.
@@ -231,7 +235,7 @@ export const swimLimits = {
 } as const
 
 /** Returns the state before the `start` event, with an empty member table. */
-export function initialSwimState(config: SwimConfig): SwimState {
+export function createGossipProtocolState(config: GossipProtocolConfig): GossipProtocolState {
   return {
     ...config,
     nodes: new Map(),
@@ -262,7 +266,7 @@ export function initialSwimState(config: SwimConfig): SwimState {
 }
 
 /** Returns the gossip members, sorted by name. */
-export function listGossipMembers({ nodes }: SwimState): GossipMember[] {
+export function listGossipMembers({ nodes }: GossipProtocolState): GossipMember[] {
   return [...nodes.values()]
     .map(({ name, addr, port, state, meta }) =>
       omitUndefined<GossipMember>({
@@ -270,7 +274,7 @@ export function listGossipMembers({ nodes }: SwimState): GossipMember[] {
         address: formatGossipNodeAddress(addr),
         port,
         state,
-        nodeMeta: decodeNodeMeta(meta),
+        nodeMeta: decodeGossipNodeMeta(meta),
       }),
     )
     .sort((a, b) => (a.name < b.name ? -1 : 1))
@@ -279,15 +283,16 @@ export function listGossipMembers({ nodes }: SwimState): GossipMember[] {
 /** Formats the 4 or 16 bytes of an IP address as text. Returns an empty string for any other length. */
 export const formatGossipNodeAddress = (addr: Uint8Array): string => ipFromBytes(addr) ?? ""
 /** Returns the IP address, as text, and the port on which a member listens for gossip. */
-export const getNodeGossipEndpoint = (node: Pick<SwimNode, "addr" | "port">): GossipEndpoint => ({
+export const getNodeGossipEndpoint = (node: Pick<GossipMemberRecord, "addr" | "port">): GossipEndpoint => ({
   address: formatGossipNodeAddress(node.addr),
   port: node.port,
 })
 /** Returns true if gossip lists the node as alive, or suspects a failure but has not declared the node dead yet. */
-export const isAliveOrSuspect = (node: SwimNode): boolean => node.state === "alive" || node.state === "suspect"
+export const isAliveOrSuspect = (node: GossipMemberRecord): boolean =>
+  node.state === "alive" || node.state === "suspect"
 
 /** A token bucket that limits how fast a node's incarnation number (the version of its membership record) may rise. */
-export interface IncarnationRateLimit {
+export interface GossipIncarnationRateLimit {
   readonly steps: number
   readonly atMs: number
 }

@@ -3,47 +3,51 @@ import {
   encodeGossipUdpMessage,
   type GossipUdpMessage,
   type GossipPing,
-  type PushPullMemberEntry,
+  type GossipPushPullMemberEntry,
   type GossipTcpMessage,
 } from "../../protocols/memberlist/message.ts"
-import { encodeCompoundMessage } from "../../protocols/memberlist/wrapping.ts"
+import { encodeGossipCompoundMessage } from "../../protocols/memberlist/wrapping.ts"
 import { type GossipBroadcast, takeGossipBroadcastBatch } from "./broadcasts.ts"
 import { computeGossipRetransmitLimit } from "./formulas.ts"
 import type {
-  SwimEffect,
+  GossipProtocolEffect,
   GossipEndpoint,
-  SwimNode,
+  GossipMemberRecord,
   GossipStreamPurpose,
   RandomSource,
   GossipRejectionReason,
-  RelayedIndirectPing,
-  SwimState,
-  SwimSuspicion,
+  RelayedGossipPing,
+  GossipProtocolState,
+  GossipMemberFailureSuspicion,
 } from "./state.ts"
 
 type Mutable<T> = { -readonly [K in keyof T]: T[K] }
 type Draft = Omit<
-  Mutable<SwimState>,
+  Mutable<GossipProtocolState>,
   "nodes" | "ring" | "suspicions" | "queue" | "relays" | "verifications" | "exchanges"
 > & {
-  nodes: Map<string, SwimNode>
+  nodes: Map<string, GossipMemberRecord>
   ring: string[]
-  suspicions: Map<string, SwimSuspicion>
+  suspicions: Map<string, GossipMemberFailureSuspicion>
   queue: GossipBroadcast[]
-  relays: Map<number, RelayedIndirectPing>
+  relays: Map<number, RelayedGossipPing>
   verifications: Map<number, string>
   exchanges: Map<string, GossipStreamPurpose>
 }
 
 /** The context in which the SWIM state machine handles one event: a mutable copy of the state, and the effects so far. */
-export interface SwimStepContext {
+export interface GossipProtocolStepContext {
   readonly draft: Draft
-  readonly effects: SwimEffect[]
+  readonly effects: GossipProtocolEffect[]
   readonly nowMs: number
   readonly random: RandomSource
 }
 
-export function createSwimStepContext(state: SwimState, nowMs: number, random: RandomSource): SwimStepContext {
+export function createGossipProtocolStepContext(
+  state: GossipProtocolState,
+  nowMs: number,
+  random: RandomSource,
+): GossipProtocolStepContext {
   const draft: Draft = {
     ...state,
     nodes: new Map(state.nodes),
@@ -57,34 +61,38 @@ export function createSwimStepContext(state: SwimState, nowMs: number, random: R
   return { draft, effects: [], nowMs, random }
 }
 
-export function getOwnGossipAddress(context: SwimStepContext): Uint8Array {
+export function getOwnGossipAddress(context: GossipProtocolStepContext): Uint8Array {
   return ipToBytes(context.draft.advertise.address)
 }
 
 /** Returns this node's address, port and name, as the source fields of a ping. */
-export function getGossipPingSourceFields(
-  context: SwimStepContext,
+export function getOwnGossipAddressPortAndName(
+  context: GossipProtocolStepContext,
 ): Pick<GossipPing, "sourceAddr" | "sourcePort" | "sourceNode"> {
   const { advertise, name } = context.draft
   return { sourceAddr: getOwnGossipAddress(context), sourcePort: advertise.port, sourceNode: name }
 }
 
-export function takeNextPingSequenceNumber(context: SwimStepContext): number {
+export function takeNextPingSequenceNumber(context: GossipProtocolStepContext): number {
   context.draft.seqNo = (context.draft.seqNo + 1) >>> 0
   return context.draft.seqNo
 }
 
-export function setSwimTimer(context: SwimStepContext, timer: string, afterMs: number): void {
+export function setGossipProtocolTimer(context: GossipProtocolStepContext, timer: string, afterMs: number): void {
   context.effects.push({ kind: "set-timer", timer, afterMs: Math.max(0, afterMs) })
 }
 
-export function rejectGossipMessage(context: SwimStepContext, reason: GossipRejectionReason, detail: string): void {
+export function rejectGossipMessage(
+  context: GossipProtocolStepContext,
+  reason: GossipRejectionReason,
+  detail: string,
+): void {
   context.effects.push({ kind: "refused", reason, detail })
 }
 
 /** Opens a gossip TCP connection and sends `message`. The result arrives as a `reply` or `no-reply` event. */
 export function openGossipStream(
-  context: SwimStepContext,
+  context: GossipProtocolStepContext,
   purpose: GossipStreamPurpose,
   to: GossipEndpoint,
   message: GossipTcpMessage,
@@ -97,17 +105,17 @@ export function openGossipStream(
 
 /** Sends a message with as many piggybacked broadcasts as fit. */
 export function sendWithPiggybackedGossip(
-  context: SwimStepContext,
+  context: GossipProtocolStepContext,
   to: GossipEndpoint,
   message: GossipUdpMessage,
 ): void {
   const first = encodeGossipUdpMessage(message)
   const parts = [first, ...takeGossipBroadcastsForPacket(context, first.length)]
-  context.effects.push({ kind: "send", to, payload: encodeCompoundMessage(parts), hasChecksum: false })
+  context.effects.push({ kind: "send", to, payload: encodeGossipCompoundMessage(parts), hasChecksum: false })
 }
 
 /** Takes as many queued broadcasts as fit into a UDP packet that already holds `usedBytes`. */
-export function takeGossipBroadcastsForPacket(context: SwimStepContext, usedBytes: number): Uint8Array[] {
+export function takeGossipBroadcastsForPacket(context: GossipProtocolStepContext, usedBytes: number): Uint8Array[] {
   const { draft } = context
   const budget = draft.settings.udpBufferBytes - usedBytes - 2 - draft.overheadBytes
   const taken = takeGossipBroadcastBatch(
@@ -120,7 +128,7 @@ export function takeGossipBroadcastsForPacket(context: SwimStepContext, usedByte
   return taken.messages
 }
 
-export function completeGossipLeave(context: SwimStepContext, isComplete: boolean): void {
+export function completeGossipLeave(context: GossipProtocolStepContext, isComplete: boolean): void {
   if (context.draft.leaving !== "in-progress") return
   context.draft.leaving = "done"
   context.effects.push({ kind: "cancel-timer", timer: "leave" }, { kind: "left", isComplete })
@@ -141,17 +149,17 @@ export function shuffle(items: unknown[], random: RandomSource, count = items.le
   }
 }
 
-export const swimNodeStatesByCode = ["alive", "suspect", "dead", "left"] as const
-export const listPushPullMemberEntries = (context: SwimStepContext): PushPullMemberEntry[] =>
+export const gossipMemberStatesByWireCode = ["alive", "suspect", "dead", "left"] as const
+export const listGossipPushPullMemberEntries = (context: GossipProtocolStepContext): GossipPushPullMemberEntry[] =>
   [...context.draft.nodes.values()].map(toPushPullNode)
 
 /** Caches each node's entry in the member list that gossip peers exchange, so that an unchanged node yields the same object. */
-const entries = new WeakMap<SwimNode, PushPullMemberEntry>()
-function toPushPullNode(node: SwimNode): PushPullMemberEntry {
+const entries = new WeakMap<GossipMemberRecord, GossipPushPullMemberEntry>()
+function toPushPullNode(node: GossipMemberRecord): GossipPushPullMemberEntry {
   const { name, addr, port, meta, vsn, incarnation, state } = node
   const known = entries.get(node)
   if (known !== undefined) return known
-  const entry = { name, addr, port, meta, incarnation, state: swimNodeStatesByCode.indexOf(state), vsn }
+  const entry = { name, addr, port, meta, incarnation, state: gossipMemberStatesByWireCode.indexOf(state), vsn }
   entries.set(node, entry)
   return entry
 }

@@ -1,52 +1,52 @@
 import type { GossipUdpMessage } from "../../protocols/memberlist/message.ts"
-import { encodeCompoundMessage } from "../../protocols/memberlist/wrapping.ts"
+import { encodeGossipCompoundMessage } from "../../protocols/memberlist/wrapping.ts"
 import { onGossipTrafficReceived } from "./isolation.ts"
 import {
-  onGossipAliveMessage,
+  onGossipMemberAliveMessage,
   rejoinGossipCluster,
-  onGossipDeadMessage,
-  broadcastAliveMessage,
+  onGossipMemberDeadMessage,
+  broadcastOwnAliveGossipMessage,
   areOptionalBytesEqual,
-  onGossipSuspectMessage,
-  onSuspicionTimeout,
+  onGossipMemberSuspectMessage,
+  onGossipSuspicionTimeout,
 } from "./membership.ts"
 import {
   onGossipAck,
-  onIndirectPing,
-  onGossipNack,
+  onGossipIndirectPingRequest,
+  onGossipIndirectPingNack,
   onGossipPing,
-  onSwimProbeDeadline,
-  onSwimProbeTick,
+  onGossipMemberProbeDeadline,
+  onGossipMemberProbeTick,
   onDirectPingTimeout,
-  onIndirectPingTimer,
+  onGossipIndirectPingTimer,
   supportsGossipChecksum,
 } from "./probe.ts"
 import {
-  type SwimEffect,
+  type GossipProtocolEffect,
   type GossipEndpoint,
   getNodeGossipEndpoint,
-  type SwimEvent,
+  type GossipProtocolEvent,
   isAliveOrSuspect,
   type RandomSource,
-  type SwimState,
+  type GossipProtocolState,
 } from "./state.ts"
 import {
-  requestPushPullWithRevivedNode,
+  requestGossipPushPullAfterRevival,
   joinMissingGossipPeers,
-  onGossipStreamReply,
-  onGossipStreamRequest,
+  onGossipTcpReplyOrFailure,
+  onGossipTcpRequest,
   setExpectedGossipPeers,
-  onPushPullTick,
-  startPushPullWith,
+  onGossipPushPullTick,
+  startGossipPushPullWith,
 } from "./sync.ts"
-import { onMemberPingTimeout, startOnDemandMemberPing, startMemberPingGracePeriod } from "./verify.ts"
+import { onMemberPingTimeout, startOnDemandGossipMemberPing, startGossipPingLateAckTimer } from "./verify.ts"
 import {
-  createSwimStepContext,
+  createGossipProtocolStepContext,
   takeGossipBroadcastsForPacket,
   completeGossipLeave,
   pickRandom,
-  setSwimTimer,
-  type SwimStepContext,
+  setGossipProtocolTimer,
+  type GossipProtocolStepContext,
 } from "./step-context.ts"
 
 /** Timeout for sending the leave message, as in MetalLB. */
@@ -54,12 +54,12 @@ const LEAVE_MS = 1000
 
 /** Applies an event and returns the next state with its effects. Deterministic, and does not modify `state`. */
 export function step(
-  state: SwimState,
-  event: SwimEvent,
+  state: GossipProtocolState,
+  event: GossipProtocolEvent,
   nowMs: number,
   random: RandomSource,
-): [SwimState, readonly SwimEffect[]] {
-  const context = createSwimStepContext(state, nowMs, random)
+): [GossipProtocolState, readonly GossipProtocolEffect[]] {
+  const context = createGossipProtocolStepContext(state, nowMs, random)
   switch (event.kind) {
     case "start":
       start(context)
@@ -71,14 +71,14 @@ export function step(
       break
     case "request":
       onGossipTrafficReceived(context)
-      onGossipStreamRequest(context, event.exchange, event.message)
+      onGossipTcpRequest(context, event.exchange, event.message)
       break
     case "reply":
       onGossipTrafficReceived(context)
-      onGossipStreamReply(context, event.exchange, event.message)
+      onGossipTcpReplyOrFailure(context, event.exchange, event.message)
       break
     case "no-reply":
-      onGossipStreamReply(context, event.exchange, { kind: "nothing", reason: event.reason })
+      onGossipTcpReplyOrFailure(context, event.exchange, { kind: "nothing", reason: event.reason })
       break
     case "timer":
       onTimer(context, event.timer)
@@ -90,10 +90,10 @@ export function step(
       updateMeta(context, event.meta)
       break
     case "sync":
-      startPushPullWith(context, event.node)
+      startGossipPushPullWith(context, event.node)
       break
     case "verify":
-      startOnDemandMemberPing(context, event)
+      startOnDemandGossipMemberPing(context, event)
       break
     case "leave":
       leave(context)
@@ -106,52 +106,54 @@ export function step(
 }
 
 /** Exchanges member lists (push/pull) with each node that was considered dead and is now alive again. */
-function syncWithReturnedNodes(before: SwimState, context: SwimStepContext): void {
+function syncWithReturnedNodes(before: GossipProtocolState, context: GossipProtocolStepContext): void {
   for (const effect of context.effects) {
     // A gossip message about a node was rejected because its version (incarnation number) was implausibly high. Ask that node
     // directly, because such a number is trusted only if it comes from the node itself.
     if (effect.kind === "refused" && effect.reason === "incarnation-too-high")
-      requestPushPullWithRevivedNode(context, effect.node ?? "")
+      requestGossipPushPullAfterRevival(context, effect.node ?? "")
     if (effect.kind !== "member-event" || effect.event !== "join") continue
-    if (before.nodes.get(effect.node.name)?.state === "dead") requestPushPullWithRevivedNode(context, effect.node.name)
+    if (before.nodes.get(effect.node.name)?.state === "dead")
+      requestGossipPushPullAfterRevival(context, effect.node.name)
   }
 }
 
-function start(context: SwimStepContext): void {
+function start(context: GossipProtocolStepContext): void {
   const { draft, nowMs, random } = context
   const { probeIntervalMs, gossipIntervalMs, pushPullIntervalMs } = draft.settings
-  broadcastAliveMessage(context)
+  broadcastOwnAliveGossipMessage(context)
   draft.nextProbeMs = nowMs + probeIntervalMs
-  setSwimTimer(context, "probe", probeIntervalMs)
+  setGossipProtocolTimer(context, "probe", probeIntervalMs)
   draft.nextGossipMs = nowMs + gossipIntervalMs
   // Jitter keeps nodes that started together from synchronizing at the same time.
-  if (pushPullIntervalMs > 0) setSwimTimer(context, "push-pull", pushPullIntervalMs * (1 + random.u32() / 2 ** 32))
+  if (pushPullIntervalMs > 0)
+    setGossipProtocolTimer(context, "push-pull", pushPullIntervalMs * (1 + random.u32() / 2 ** 32))
 }
 
 /** Broadcasts this node's metadata if it has changed. */
-function updateMeta(context: SwimStepContext, meta: Uint8Array): void {
+function updateMeta(context: GossipProtocolStepContext, meta: Uint8Array): void {
   const { draft } = context
   if (areOptionalBytesEqual(draft.meta, meta)) return
   draft.meta = meta
-  if (draft.leaving === "no") broadcastAliveMessage(context)
+  if (draft.leaving === "no") broadcastOwnAliveGossipMessage(context)
 }
 
-function onMessage(context: SwimStepContext, message: GossipUdpMessage, from: GossipEndpoint): void {
+function onMessage(context: GossipProtocolStepContext, message: GossipUdpMessage, from: GossipEndpoint): void {
   switch (message.kind) {
     case "ping":
       return onGossipPing(context, message, from)
     case "indirect-ping":
-      return onIndirectPing(context, message, from)
+      return onGossipIndirectPingRequest(context, message, from)
     case "ack":
       return onGossipAck(context, message)
     case "nack":
-      return onGossipNack(context, message)
+      return onGossipIndirectPingNack(context, message)
     case "alive":
-      return onGossipAliveMessage(context, message)
+      return onGossipMemberAliveMessage(context, message)
     case "suspect":
-      return onGossipSuspectMessage(context, message)
+      return onGossipMemberSuspectMessage(context, message)
     case "dead":
-      return onGossipDeadMessage(context, message)
+      return onGossipMemberDeadMessage(context, message)
     case "user":
       return // These messages are for applications on top of memberlist. MetalLB sends none.
     default:
@@ -160,40 +162,40 @@ function onMessage(context: SwimStepContext, message: GossipUdpMessage, from: Go
 }
 
 /** The handlers by timer name. For a name such as `suspicion/node-a`, the part after the slash is passed to the handler. */
-const timers: Readonly<Record<string, (context: SwimStepContext, nodeName: string) => void>> = {
-  probe: onSwimProbeTick,
+const timers: Readonly<Record<string, (context: GossipProtocolStepContext, nodeName: string) => void>> = {
+  probe: onGossipMemberProbeTick,
   "probe-timeout": onDirectPingTimeout,
-  "probe-deadline": onSwimProbeDeadline,
+  "probe-deadline": onGossipMemberProbeDeadline,
   gossip,
-  "push-pull": onPushPullTick,
-  suspicion: onSuspicionTimeout,
-  relay: (context, seqNo) => onIndirectPingTimer(context, Number(seqNo)),
-  verify: (context, seqNo) => startMemberPingGracePeriod(context, Number(seqNo)),
+  "push-pull": onGossipPushPullTick,
+  suspicion: onGossipSuspicionTimeout,
+  relay: (context, seqNo) => onGossipIndirectPingTimer(context, Number(seqNo)),
+  verify: (context, seqNo) => startGossipPingLateAckTimer(context, Number(seqNo)),
   unverified: (context, seqNo) => onMemberPingTimeout(context, Number(seqNo)),
   join: joinMissingGossipPeers,
   return: rejoinGossipCluster,
   leave: (context) => completeGossipLeave(context, false),
 }
 
-function onTimer(context: SwimStepContext, timer: string): void {
+function onTimer(context: GossipProtocolStepContext, timer: string): void {
   const slash = timer.indexOf("/")
   const name = slash < 0 ? timer : timer.slice(0, slash)
   timers[name]?.(context, timer.slice(name.length + 1))
 }
 
 /** Starts the gossip timer if broadcasts are queued. The timer does not run while the queue is empty, which saves wake-ups. */
-function scheduleGossip(context: SwimStepContext): void {
+function scheduleGossip(context: GossipProtocolStepContext): void {
   const { draft, nowMs } = context
   if (draft.isGossiping || draft.queue.length === 0) return
   const { gossipIntervalMs } = draft.settings
   const passed = Math.max(0, Math.ceil((nowMs - draft.nextGossipMs) / gossipIntervalMs))
   draft.nextGossipMs += passed * gossipIntervalMs
   draft.isGossiping = true
-  setSwimTimer(context, "gossip", draft.nextGossipMs - nowMs)
+  setGossipProtocolTimer(context, "gossip", draft.nextGossipMs - nowMs)
 }
 
 /** Sends queued broadcasts to a few random nodes, including recently dead ones, but not those that have left. */
-function gossip(context: SwimStepContext): void {
+function gossip(context: GossipProtocolStepContext): void {
   const { draft, nowMs, random } = context
   const { gossipIntervalMs, gossipNodes, gossipToTheDeadMs } = draft.settings
   draft.isGossiping = false
@@ -206,7 +208,7 @@ function gossip(context: SwimStepContext): void {
   for (const node of pickRandom(reachable, gossipNodes, random)) {
     const messages = takeGossipBroadcastsForPacket(context, 0)
     if (messages.length === 0) return
-    const payload = encodeCompoundMessage(messages)
+    const payload = encodeGossipCompoundMessage(messages)
     context.effects.push({
       kind: "send",
       to: getNodeGossipEndpoint(node),
@@ -217,7 +219,7 @@ function gossip(context: SwimStepContext): void {
 }
 
 /** Starts leaving the gossip cluster gracefully. From now on, this node does not contradict messages that declare it dead. */
-function leave(context: SwimStepContext): void {
+function leave(context: GossipProtocolStepContext): void {
   const { draft } = context
   context.effects.push({ kind: "cancel-timer", timer: "return" })
   if (draft.leaving === "done") return void context.effects.push({ kind: "left", isComplete: true })
@@ -227,9 +229,14 @@ function leave(context: SwimStepContext): void {
   context.effects.push({ kind: "cancel-timer", timer: "join" })
   const self = draft.nodes.get(draft.name)
   if (self)
-    onGossipDeadMessage(context, { kind: "dead", node: draft.name, from: draft.name, incarnation: self.incarnation })
+    onGossipMemberDeadMessage(context, {
+      kind: "dead",
+      node: draft.name,
+      from: draft.name,
+      incarnation: self.incarnation,
+    })
   const hasOtherMembers = [...draft.nodes.values()].some((node) => node.name !== draft.name && isAliveOrSuspect(node))
-  if (hasOtherMembers) setSwimTimer(context, "leave", LEAVE_MS)
+  if (hasOtherMembers) setGossipProtocolTimer(context, "leave", LEAVE_MS)
   else completeGossipLeave(context, true)
 }
 

@@ -1,40 +1,44 @@
 import type {
   GossipPushPullMessage,
-  PushPullMemberEntry,
+  GossipPushPullMemberEntry,
   GossipTcpMessage,
 } from "../../protocols/memberlist/message.ts"
 import { memberlistNodeState } from "../../protocols/memberlist/numbers.ts"
-import { computePushPullDelayMs } from "./formulas.ts"
+import { computeGossipPushPullIntervalMs } from "./formulas.ts"
 import { mergeRemoteMemberList } from "./membership.ts"
-import { isAddressedToSelf, onTcpPingResult } from "./probe.ts"
+import { isAddressedToSelf, onGossipTcpPingResult } from "./probe.ts"
 import {
   type GossipEndpoint,
   getNodeGossipEndpoint,
   isAliveOrSuspect,
   type GossipJoinRound,
-  swimLimits,
-  type SwimNode,
+  gossipProtocolStateLimits,
+  type GossipMemberRecord,
 } from "./state.ts"
 import {
   openGossipStream,
   pickRandom,
-  listPushPullMemberEntries,
+  listGossipPushPullMemberEntries,
   rejectGossipMessage,
-  setSwimTimer,
-  type SwimStepContext,
+  setGossipProtocolTimer,
+  type GossipProtocolStepContext,
 } from "./step-context.ts"
 
 /** Starts the periodic exchange of member lists (push/pull) with a random member. */
-export function onPushPullTick(context: SwimStepContext): void {
+export function onGossipPushPullTick(context: GossipProtocolStepContext): void {
   const { draft, random } = context
-  setSwimTimer(context, "push-pull", computePushPullDelayMs(draft.settings.pushPullIntervalMs, draft.nodes.size))
+  setGossipProtocolTimer(
+    context,
+    "push-pull",
+    computeGossipPushPullIntervalMs(draft.settings.pushPullIntervalMs, draft.nodes.size),
+  )
   const others = [...draft.nodes.values()].filter((node) => node.state === "alive" && node.name !== draft.name)
   const [partner] = pickRandom(others, 1, random)
   if (partner) exchangeTables(context, partner)
 }
 
 /** Starts a push/pull (full state exchange) with the node now. */
-export function startPushPullWith(context: SwimStepContext, nodeName: string): void {
+export function startGossipPushPullWith(context: GossipProtocolStepContext, nodeName: string): void {
   const node = context.draft.nodes.get(nodeName)
   if (node && isAliveOrSuspect(node) && nodeName !== context.draft.name) exchangeTables(context, node)
 }
@@ -47,14 +51,14 @@ const catchUpEveryMs = 1000
  * Starts a push/pull (full state exchange) with a node that was considered dead, because both nodes have probably missed
  * updates. These exchanges are rate-limited.
  */
-export function requestPushPullWithRevivedNode(context: SwimStepContext, nodeName: string): void {
+export function requestGossipPushPullAfterRevival(context: GossipProtocolStepContext, nodeName: string): void {
   const { draft, nowMs, random } = context
   if (nowMs < draft.nextCatchUpMs || random.u32() % Math.max(1, draft.nodes.size) >= catchUpMembers) return
   draft.nextCatchUpMs = nowMs + catchUpEveryMs
-  startPushPullWith(context, nodeName)
+  startGossipPushPullWith(context, nodeName)
 }
 
-const exchangeTables = (context: SwimStepContext, partner: SwimNode): void =>
+const exchangeTables = (context: GossipProtocolStepContext, partner: GossipMemberRecord): void =>
   openGossipStream(
     context,
     { kind: "sync", peer: getNodeGossipEndpoint(partner) },
@@ -63,15 +67,19 @@ const exchangeTables = (context: SwimStepContext, partner: SwimNode): void =>
     context.draft.settings.tcpTimeoutMs,
   )
 
-const buildPushPull = (context: SwimStepContext, join: boolean): GossipPushPullMessage => ({
+const buildPushPull = (context: GossipProtocolStepContext, join: boolean): GossipPushPullMessage => ({
   kind: "push-pull",
   join,
-  nodes: listPushPullMemberEntries(context),
+  nodes: listGossipPushPullMemberEntries(context),
   userState: new Uint8Array(),
 })
 
 /** Handles a request that another node sent on a gossip TCP connection. */
-export function onGossipStreamRequest(context: SwimStepContext, exchange: string, message: GossipTcpMessage): void {
+export function onGossipTcpRequest(
+  context: GossipProtocolStepContext,
+  exchange: string,
+  message: GossipTcpMessage,
+): void {
   if (message.kind === "push-pull") {
     // Reply with this node's member list first, before merging the sender's list into it.
     context.effects.push({ kind: "answer", exchange, message: buildPushPull(context, message.join) })
@@ -95,8 +103,8 @@ export function onGossipStreamRequest(context: SwimStepContext, exchange: string
 }
 
 /** Handles the outcome of a gossip TCP request that this node sent: either the reply, or the reason why none arrived. */
-export function onGossipStreamReply(
-  context: SwimStepContext,
+export function onGossipTcpReplyOrFailure(
+  context: GossipProtocolStepContext,
   exchange: string,
   result: GossipTcpMessage | { kind: "nothing"; reason: string },
 ): void {
@@ -104,7 +112,7 @@ export function onGossipStreamReply(
   if (!purpose) return
   context.draft.exchanges.delete(exchange)
   if (purpose.kind === "ping") {
-    return onTcpPingResult(context, purpose.seqNo, result.kind === "ack" && result.seqNo === purpose.seqNo)
+    return onGossipTcpPingResult(context, purpose.seqNo, result.kind === "ack" && result.seqNo === purpose.seqNo)
   }
   let error: string | undefined
   if (result.kind === "push-pull") error = mergeTable(context, result.nodes, purpose.peer)
@@ -120,8 +128,8 @@ export function onGossipStreamReply(
  * `remote` is set if this node started the exchange.
  */
 function mergeTable(
-  context: SwimStepContext,
-  nodes: readonly PushPullMemberEntry[],
+  context: GossipProtocolStepContext,
+  nodes: readonly GossipPushPullMemberEntry[],
   remote?: GossipEndpoint,
 ): string | undefined {
   const error = checkGossipVersions(context, nodes)
@@ -134,10 +142,10 @@ function mergeTable(
  * support.
  */
 function checkGossipVersions(
-  context: SwimStepContext,
-  remoteMembers: readonly PushPullMemberEntry[],
+  context: GossipProtocolStepContext,
+  remoteMembers: readonly GossipPushPullMemberEntry[],
 ): string | undefined {
-  const all = [...listPushPullMemberEntries(context), ...remoteMembers]
+  const all = [...listGossipPushPullMemberEntries(context), ...remoteMembers]
   for (const [label, at] of [
     ["protocol", 0],
     ["application", 3],
@@ -159,10 +167,10 @@ function checkGossipVersions(
 }
 
 /** Sets the expected members. Joins are retried for those that are missing. */
-export function setExpectedGossipPeers(context: SwimStepContext, peers: readonly GossipEndpoint[]): void {
+export function setExpectedGossipPeers(context: GossipProtocolStepContext, peers: readonly GossipEndpoint[]): void {
   const { draft } = context
   const known = new Set(draft.peers.map(toEndpointKey))
-  draft.peers = peers.slice(0, swimLimits.peers)
+  draft.peers = peers.slice(0, gossipProtocolStateLimits.peers)
   draft.failedRounds = 0
   if (!draft.round) return joinMissingGossipPeers(context)
   // Add new peers to the running round of join attempts, because the next round may be a minute away.
@@ -175,29 +183,29 @@ const RETRY_MS = 1000
 /** The interval at which MetalLB's speakers retry missing peers. */
 const ROUND_MS = 60_000
 
-export function joinMissingGossipPeers(context: SwimStepContext): void {
+export function joinMissingGossipPeers(context: GossipProtocolStepContext): void {
   const { draft } = context
   // This node has left the gossip cluster temporarily to reset the version of its state (incarnation number). Join later.
-  if (draft.leaving === "away") return setSwimTimer(context, "join", ROUND_MS)
+  if (draft.leaving === "away") return setGossipProtocolTimer(context, "join", ROUND_MS)
   if (draft.leaving !== "no" || draft.round) return
   const waiting = listMissingPeers(context)
-  if (waiting.length === 0) return setSwimTimer(context, "join", ROUND_MS)
+  if (waiting.length === 0) return setGossipProtocolTimer(context, "join", ROUND_MS)
   draft.round = { waiting, active: 0, expected: waiting.length, joined: 0, errors: [] }
   advanceRound(context, draft.round)
 }
 
-function onJoinResult(context: SwimStepContext, peer: GossipEndpoint, error: string | undefined): void {
+function onJoinResult(context: GossipProtocolStepContext, peer: GossipEndpoint, error: string | undefined): void {
   const { round } = context.draft
   if (!round) return
   const errors = error ? [...round.errors, `${peer.address}:${peer.port}: ${error}`] : round.errors
   advanceRound(context, { ...round, active: round.active - 1, joined: round.joined + (error ? 0 : 1), errors })
 }
 
-function advanceRound(context: SwimStepContext, round: GossipJoinRound): void {
+function advanceRound(context: GossipProtocolStepContext, round: GossipJoinRound): void {
   const { draft, random } = context
   const stillMissing = new Set(listMissingPeers(context).map(toEndpointKey))
   let { waiting, active, joined } = round
-  while (active < swimLimits.concurrentJoins) {
+  while (active < gossipProtocolStateLimits.concurrentJoins) {
     const [peer, ...rest] = waiting
     if (!peer) break
     waiting = rest
@@ -217,11 +225,11 @@ function advanceRound(context: SwimStepContext, round: GossipJoinRound): void {
   draft.failedRounds = joined < expected ? draft.failedRounds + 1 : 0
   const retryMs = Math.min(ROUND_MS, RETRY_MS * 2 ** Math.min(10, draft.failedRounds - 1))
   const delayMs = draft.failedRounds > 0 ? retryMs * (0.8 + (0.4 * random.u32()) / 2 ** 32) : ROUND_MS
-  setSwimTimer(context, "join", delayMs)
+  setGossipProtocolTimer(context, "join", delayMs)
 }
 
 /** Returns the addresses of the nodes that should be in the gossip cluster, but have not joined, have left or are dead. */
-function listMissingPeers(context: SwimStepContext): GossipEndpoint[] {
+function listMissingPeers(context: GossipProtocolStepContext): GossipEndpoint[] {
   const { nodes, peers, advertise } = context.draft
   const taken = new Set(
     [...nodes.values()].filter(isAliveOrSuspect).map((node) => toEndpointKey(getNodeGossipEndpoint(node))),

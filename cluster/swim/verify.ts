@@ -1,16 +1,21 @@
 import { ipToBytes } from "../../protocols/ip.ts"
 import type { GossipIndirectPing, GossipPing } from "../../protocols/memberlist/message.ts"
-import { type SwimEvent, getNodeGossipEndpoint, swimLimits, type SwimNode } from "./state.ts"
+import {
+  type GossipProtocolEvent,
+  getNodeGossipEndpoint,
+  gossipProtocolStateLimits,
+  type GossipMemberRecord,
+} from "./state.ts"
 import {
   takeNextPingSequenceNumber,
   pickRandom,
   sendWithPiggybackedGossip,
-  setSwimTimer,
-  getGossipPingSourceFields,
-  type SwimStepContext,
+  setGossipProtocolTimer,
+  getOwnGossipAddressPortAndName,
+  type GossipProtocolStepContext,
 } from "./step-context.ts"
 
-type Target = Pick<SwimNode, "addr" | "port">
+type Target = Pick<GossipMemberRecord, "addr" | "port">
 
 /** The last part of a gossip ping's timeout, reserved for reading a received ack. Node.js runs timers before it reads sockets. */
 const readMs = 5
@@ -19,17 +24,17 @@ const readMs = 5
  * Checks whether a node responds now, by sending direct and indirect pings at once. The result does not affect membership.
  * `at` is the address to ping if the node is no longer in the member list.
  */
-export function startOnDemandMemberPing(
-  context: SwimStepContext,
-  { id, node: name, at, timeoutMs }: Extract<SwimEvent, { kind: "verify" }>,
+export function startOnDemandGossipMemberPing(
+  context: GossipProtocolStepContext,
+  { id, node: name, at, timeoutMs }: Extract<GossipProtocolEvent, { kind: "verify" }>,
 ): void {
   const { draft } = context
   const target: Target | undefined = draft.nodes.get(name) ?? (at && { addr: ipToBytes(at.address), port: at.port })
-  if (!target || name === draft.name || draft.verifications.size >= swimLimits.verifications)
+  if (!target || name === draft.name || draft.verifications.size >= gossipProtocolStateLimits.verifications)
     return void context.effects.push({ kind: "verified", id, outcome: "unknown" })
   const seqNo = takeNextPingSequenceNumber(context)
   draft.verifications.set(seqNo, id)
-  const ping: GossipPing = { kind: "ping", node: name, seqNo, ...getGossipPingSourceFields(context) }
+  const ping: GossipPing = { kind: "ping", node: name, seqNo, ...getOwnGossipAddressPortAndName(context) }
   sendWithPiggybackedGossip(context, getNodeGossipEndpoint(target), ping)
   const relays = [...draft.nodes.values()].filter(
     (node) => node.state === "alive" && node.name !== draft.name && node.name !== name,
@@ -42,18 +47,18 @@ export function startOnDemandMemberPing(
     port,
     node: name,
     nack: false,
-    ...getGossipPingSourceFields(context),
+    ...getOwnGossipAddressPortAndName(context),
   }
   for (const relay of pickRandom(relays, draft.settings.indirectChecks, context.random))
     sendWithPiggybackedGossip(context, getNodeGossipEndpoint(relay), indirect)
-  setSwimTimer(context, `verify/${seqNo}`, timeoutMs - readMs)
+  setGossipProtocolTimer(context, `verify/${seqNo}`, timeoutMs - readMs)
 }
 
 /**
  * Reports a member as alive if the ack answers a pending check of that member (a `verify` request). Returns false for other
  * acks.
  */
-export function onMemberPingAck(context: SwimStepContext, seqNo: number): boolean {
+export function onMemberPingAck(context: GossipProtocolStepContext, seqNo: number): boolean {
   const id = context.draft.verifications.get(seqNo)
   if (id === undefined) return false
   context.draft.verifications.delete(seqNo)
@@ -62,11 +67,11 @@ export function onMemberPingAck(context: SwimStepContext, seqNo: number): boolea
 }
 
 /** Waits a further `readMs` before a pinged member is reported as unresponsive, because its ack may be in the socket buffer. */
-export function startMemberPingGracePeriod(context: SwimStepContext, seqNo: number): void {
-  if (context.draft.verifications.has(seqNo)) setSwimTimer(context, `unverified/${seqNo}`, readMs)
+export function startGossipPingLateAckTimer(context: GossipProtocolStepContext, seqNo: number): void {
+  if (context.draft.verifications.has(seqNo)) setGossipProtocolTimer(context, `unverified/${seqNo}`, readMs)
 }
 
-export function onMemberPingTimeout(context: SwimStepContext, seqNo: number): void {
+export function onMemberPingTimeout(context: GossipProtocolStepContext, seqNo: number): void {
   const id = context.draft.verifications.get(seqNo)
   if (id === undefined) return
   context.draft.verifications.delete(seqNo)

@@ -1,4 +1,4 @@
-import type { SplitBrainWitnessResponse, SplitBrainWitnessClaim } from "./messages.ts"
+import type { SplitBrainWitnessResponse, SplitBrainWitnessAddressClaim } from "./messages.ts"
 
 /**
  * How long two nodes must both claim to announce the same address before this counts as a split brain. A brief overlap is normal
@@ -14,19 +14,19 @@ const splitAfterMs = 3000
 export function findConflictingAddressClaim({
   own,
   others,
-}: SplitBrainWitnessResponse): SplitBrainWitnessClaim | undefined {
+}: SplitBrainWitnessResponse): SplitBrainWitnessAddressClaim | undefined {
   const rivals = own === undefined ? others : others.filter((other) => computeOverlapMs(own, other) >= splitAfterMs)
-  return [...rivals].sort((a, b) => (winsOverAddressClaim(a, b) ? -1 : 1))[0]
+  return [...rivals].sort((a, b) => (isStrongerAddressClaim(a, b) ? -1 : 1))[0]
 }
 
-const computeOverlapMs = (a: SplitBrainWitnessClaim, b: SplitBrainWitnessClaim): number =>
+const computeOverlapMs = (a: SplitBrainWitnessAddressClaim, b: SplitBrainWitnessAddressClaim): number =>
   Math.min(a.renewedMs, b.renewedMs) - Math.max(a.sinceMs, b.sinceMs)
 
 /**
  * Compares two nodes' claims to announce the same address, and returns true if `a` wins. The claim with the higher sequence
  * number (`epoch`) wins. The numbers can be equal if the store of claims has lost its data; the lower node name then wins.
  */
-export const winsOverAddressClaim = (
-  a: Pick<SplitBrainWitnessClaim, "epoch" | "node">,
-  b: Pick<SplitBrainWitnessClaim, "epoch" | "node">,
+export const isStrongerAddressClaim = (
+  a: Pick<SplitBrainWitnessAddressClaim, "epoch" | "node">,
+  b: Pick<SplitBrainWitnessAddressClaim, "epoch" | "node">,
 ): boolean => (a.epoch === b.epoch ? a.node < b.node : a.epoch > b.epoch)

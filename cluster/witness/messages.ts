@@ -41,13 +41,13 @@ export interface SplitBrainWitnessRequest {
 /** The nodes that now claim an address, as returned by the external store that detects split brains (the witness). */
 export interface SplitBrainWitnessResponse {
   /** The witness's record that this node announces the address. Set only in the response to a `claim` request. */
-  readonly own?: SplitBrainWitnessClaim
+  readonly own?: SplitBrainWitnessAddressClaim
   /** The unexpired claims of other nodes to the address. The witness store limits their number. */
-  readonly others: readonly SplitBrainWitnessClaim[]
+  readonly others: readonly SplitBrainWitnessAddressClaim[]
 }
 
 /** A record in the split-brain witness that a node announces an address. Times are in milliseconds on the witness's clock. */
-export interface SplitBrainWitnessClaim {
+export interface SplitBrainWitnessAddressClaim {
   readonly node: string
   readonly macs: readonly string[]
   readonly epoch: number
@@ -65,13 +65,13 @@ export type SplitBrainWitnessCommand =
       readonly watch: readonly string[]
     }
   /** Subscribes an actor to status reports about the split-brain witness store. The actor replaces any previous subscriber. */
-  | { readonly kind: "subscribe"; readonly subscriber: ActorRef<SplitBrainWitnessReport> }
+  | { readonly kind: "subscribe"; readonly subscriber: ActorRef<SplitBrainWitnessStatusReport> }
 
 /**
  * The status of the split-brain witness, the external store in which nodes record the addresses that they announce. A
  * subscriber receives it at once and after each change.
  */
-export interface SplitBrainWitnessReport {
+export interface SplitBrainWitnessStatusReport {
   readonly kind: "witness-report"
   readonly displayUrl: string
   /** Whether the external store that detects split brains is reachable. Undefined until the first request has completed. */

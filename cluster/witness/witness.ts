@@ -1,6 +1,6 @@
 import { isDeepStrictEqual } from "node:util"
 import { omitUndefined } from "../../common/omit-undefined.ts"
-import type { Actor, Context } from "../../supervision/actor.ts"
+import type { Actor, ActorContext } from "../../supervision/actor.ts"
 import type { ActorRef } from "../../supervision/reference.ts"
 import { findConflictingAddressClaim } from "./claims.ts"
 import type {
@@ -9,7 +9,7 @@ import type {
   SplitBrainWitnessConflict,
   SplitBrainWitnessCounts,
   SplitBrainWitnessRequest,
-  SplitBrainWitnessReport,
+  SplitBrainWitnessStatusReport,
   SplitBrainWitnessStore,
 } from "./messages.ts"
 
@@ -28,7 +28,7 @@ const exchangeTimeoutMs = 2000
 const maxBackoffMs = 15_000
 const maxClaims = 4096
 
-export type SplitBrainWitnessMessage =
+export type SplitBrainWitnessActorMessage =
   | SplitBrainWitnessCommand
   | { readonly kind: "due" }
   | { readonly kind: "answered"; readonly exchange: number; readonly answers: readonly SplitBrainWitnessResponse[] }
@@ -51,16 +51,16 @@ interface WitnessState {
   readonly up: boolean | undefined
   readonly conflicts: readonly SplitBrainWitnessConflict[]
   readonly counts: SplitBrainWitnessCounts
-  readonly subscriber: ActorRef<SplitBrainWitnessReport> | undefined
-  readonly lastSent: SplitBrainWitnessReport | undefined
+  readonly subscriber: ActorRef<SplitBrainWitnessStatusReport> | undefined
+  readonly lastSent: SplitBrainWitnessStatusReport | undefined
 }
-type Self = Context<SplitBrainWitnessMessage>
+type Self = ActorContext<SplitBrainWitnessActorMessage>
 
 /**
  * Records this node's addresses in the split-brain witness, an external store, and reports when another node claims them too.
  * Announcements never wait for the witness. If it is unreachable, only a warning is logged.
  */
-export const splitBrainWitnessActor: Actor<SplitBrainWitnessConfig, WitnessState, SplitBrainWitnessMessage> = {
+export const splitBrainWitnessActor: Actor<SplitBrainWitnessConfig, WitnessState, SplitBrainWitnessActorMessage> = {
   kind: "witness",
   start: (config) => ({
     config,
@@ -136,7 +136,7 @@ function startExchange(state: WitnessState, context: Self): WitnessState {
   const requests = buildRequests(state)
   context.timers.set("due", exchangeTimeoutMs, { kind: "due" })
   const claimant = { node: config.nodeName, macs: announced.macs, ttlMs }
-  const sendToSelf = (message: SplitBrainWitnessMessage) => context.send(context.self, message)
+  const sendToSelf = (message: SplitBrainWitnessActorMessage) => context.send(context.self, message)
   config.store.exchange(claimant, requests).then(
     (answers) => sendToSelf({ kind: "answered", exchange: number, answers }),
     (error: unknown) =>
@@ -221,7 +221,7 @@ function onFailure(state: WitnessState, reason: string, context: Self): WitnessS
 
 function report(state: WitnessState, context: Self): WitnessState {
   const { subscriber, announced, config, up, conflicts, epochs, counts, lastSent } = state
-  const current: SplitBrainWitnessReport = {
+  const current: SplitBrainWitnessStatusReport = {
     kind: "witness-report",
     displayUrl: config.store.displayUrl,
     up,

@@ -7,7 +7,7 @@ import { RequestBodyReader } from "./bodies.ts"
 import { ConnectionLimiter } from "./connections.ts"
 import { createHttpServer, formatListenError, toTlsServerOptions, type ServerTlsConfig } from "./http-server.ts"
 import { removeStaleSocket } from "./stale-socket.ts"
-import { HttpRequestQueue, type RequestQueueRejection } from "./requests.ts"
+import { HttpRequestQueue, type HttpRequestRejectionReason } from "./requests.ts"
 
 /** The response of a handler. `type` is the Content-Type, and defaults to plain text. */
 export interface HttpHandlerResponse {
@@ -58,7 +58,7 @@ type HttpRejectionReason =
   | "headers"
   | "bodies"
   | "body-late"
-  | RequestQueueRejection
+  | HttpRequestRejectionReason
 
 /** Builds a plain-text response with a trailing newline. */
 export const textResponse = (body: string, status = 200): HttpHandlerResponse => ({ status, body: `${body}\n` })

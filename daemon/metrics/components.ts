@@ -1,4 +1,4 @@
-import type { HistoryMetrics } from "../../actors/history/messages.ts"
+import type { EventHistoryMetrics } from "../../actors/history/messages.ts"
 import {
   type MetricsExporter,
   type MetricSamples,
@@ -10,7 +10,7 @@ import type { GossipCounters } from "../../cluster/messages.ts"
 /** Exports the metrics of the event history: its size, and the number of recorded and lost entries. */
 export function exportEventHistoryMetrics(
   exporter: MetricsExporter,
-  { entries, characters, written, lost }: HistoryMetrics,
+  { entries, characters, written, lost }: EventHistoryMetrics,
 ): void {
   exporter.gauge(
     "troupe_history_entries",

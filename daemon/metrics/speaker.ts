@@ -1,5 +1,5 @@
-import type { ElectionPoliciesStatus, SpeakerMetrics } from "../../actors/announcer/messages.ts"
-import type { Layer2LivenessReport } from "../../actors/layer2/messages.ts"
+import type { Layer2ElectionPoliciesStatus, SpeakerMetrics } from "../../actors/announcer/messages.ts"
+import type { Layer2FailureDetectionReport } from "../../actors/layer2/messages.ts"
 import { exportBfdMetrics } from "./bfd.ts"
 import { exportBgpMetrics } from "./bgp.ts"
 import { type MetricsExporter, toUnlabeledMetricSample, toLabeledMetricSamples } from "./exporter.ts"
@@ -77,7 +77,7 @@ export function exportSpeakerMetrics(exporter: MetricsExporter, metrics: Speaker
 }
 
 /** Returns the metrics of the speaker's work queues. Each queue is named after the MetalLB controller that does the same work. */
-export function listSpeakerQueueMetrics({ deciding, configuring }: SpeakerMetrics): readonly WorkQueueMetrics[] {
+export function listSpeakerWorkQueueMetrics({ deciding, configuring }: SpeakerMetrics): readonly WorkQueueMetrics[] {
   return [
     ...(deciding ? [{ name: "service", counts: deciding, workers: 1 }] : []),
     ...(configuring ? [{ name: "bgppeer", counts: configuring, workers: 1, isUnqueued: true }] : []),
@@ -85,7 +85,7 @@ export function listSpeakerQueueMetrics({ deciding, configuring }: SpeakerMetric
 }
 
 /** Exports the metrics of election policies, which change how the node that announces a layer 2 address is chosen. */
-function exportPolicyMetrics(exporter: MetricsExporter, { state, claims }: ElectionPoliciesStatus): void {
+function exportPolicyMetrics(exporter: MetricsExporter, { state, claims }: Layer2ElectionPoliciesStatus): void {
   exporter.gauge(
     "troupe_layer2_election_policies",
     "1 while layer 2 election policies choose the announcing nodes, 0 while MetalLB's default election does",
@@ -101,7 +101,10 @@ function exportPolicyMetrics(exporter: MetricsExporter, { state, claims }: Elect
 }
 
 /** Exports the metrics of layer 2 failure detection. */
-function exportLivenessMetrics(exporter: MetricsExporter, { counts, taken, yielded }: Layer2LivenessReport): void {
+function exportLivenessMetrics(
+  exporter: MetricsExporter,
+  { counts, taken, yielded }: Layer2FailureDetectionReport,
+): void {
   exporter.counter(
     "troupe_layer2_takeovers_total",
     "Addresses taken over from a failed node before gossip detected the failure, by reason",

@@ -23,7 +23,7 @@ const example = "redis://HOST[:PORT][/DB], rediss://HOST[:PORT][/DB] or unix:///
  * Parses `redis://[USER[:PASSWORD]@]HOST[:PORT][/DB]`, `rediss://…` or `unix:///PATH`. The `password` option overrides
  * the URL's. The error never quotes the URL.
  */
-export function parseSplitBrainWitnessUrl(
+export function parseSplitBrainRedisUrl(
   text: string,
   { prefix, password, ca }: { readonly prefix: string; readonly password?: string; readonly ca?: string },
 ): Result<SplitBrainRedisConnectionInfo, string> {

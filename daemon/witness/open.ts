@@ -1,10 +1,10 @@
 import { readFileSync } from "node:fs"
-import { type SplitBrainAction, splitBrainActions } from "../../actors/announcer/yield-to-witness.ts"
+import { type ReactionToSplitBrain, validReactionsToSplitBrain } from "../../actors/announcer/yield-to-witness.ts"
 import type { SplitBrainWitnessStore } from "../../cluster/witness/messages.ts"
 import { omitUndefined } from "../../common/omit-undefined.ts"
 import { UserError } from "../../common/user-error.ts"
 import type { FlagValues } from "../flags/parse.ts"
-import { parseSplitBrainWitnessUrl } from "./address.ts"
+import { parseSplitBrainRedisUrl } from "./address.ts"
 
 /** The environment variable with the password of the witness, the Redis server that detects split brains. */
 export const redisPasswordEnvVariable = "TROUPE_WITNESS_PASSWORD"
@@ -17,16 +17,18 @@ export const redisPasswordEnvVariable = "TROUPE_WITNESS_PASSWORD"
 export function createSplitBrainWitnessClient(
   flags: Pick<FlagValues, "text">,
   env: Readonly<Record<string, string | undefined>>,
-): { readonly store: SplitBrainWitnessStore; readonly onSplit: SplitBrainAction } | undefined {
+): { readonly store: SplitBrainWitnessStore; readonly onSplit: ReactionToSplitBrain } | undefined {
   const text = flags.text("witness")
   const chosen = flags.text("witness-split")
-  const onSplit = splitBrainActions.find((choice) => choice === chosen)
+  const onSplit = validReactionsToSplitBrain.find((choice) => choice === chosen)
   if (onSplit === undefined) {
-    throw new UserError(`--witness-split must be one of ${splitBrainActions.join(", ")}, got ${JSON.stringify(chosen)}`)
+    throw new UserError(
+      `--witness-split must be one of ${validReactionsToSplitBrain.join(", ")}, got ${JSON.stringify(chosen)}`,
+    )
   }
   if (text === "") return undefined
   const prefix = flags.text("witness-prefix")
-  const address = parseSplitBrainWitnessUrl(text, { prefix })
+  const address = parseSplitBrainRedisUrl(text, { prefix })
   if (!address.ok) throw new UserError(address.error)
   const open = async () => {
     // A trailing newline is not part of the password.
@@ -34,7 +36,7 @@ export function createSplitBrainWitnessClient(
       readFlagFile(flags, "witness-password-file")?.replace(/\r?\n$/, "") ??
       (env[redisPasswordEnvVariable] || undefined)
     const ca = readFlagFile(flags, "witness-ca-file")
-    const withCredentials = parseSplitBrainWitnessUrl(text, omitUndefined({ prefix, password, ca }))
+    const withCredentials = parseSplitBrainRedisUrl(text, omitUndefined({ prefix, password, ca }))
     if (!withCredentials.ok) throw new Error(withCredentials.error)
     const { openRedisSplitBrainStore } = await import("./redis-store.ts")
     return openRedisSplitBrainStore(withCredentials.value)

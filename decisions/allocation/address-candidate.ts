@@ -25,7 +25,7 @@ export interface AddressReservation {
 export type ReservationsByAddress = ReadonlyMap<Ip, AddressReservation>
 
 /** An unassigned address of a pool, with any reasons to prefer another address, such as being retained for another Service. */
-export interface AllocationCandidateAddress extends AddressReservation {
+export interface UnassignedPoolAddress extends AddressReservation {
   readonly address: Ip
 }
 
@@ -34,7 +34,7 @@ export interface AllocationCandidateAddress extends AddressReservation {
  * last. Otherwise the order is: the Service's own previous address, free addresses, and addresses retained for other Services,
  * oldest first.
  */
-export function compareAddressCandidates(key: ServiceKey, a: AddressReservation, b: AddressReservation): number {
+export function compareAddressesForAllocation(key: ServiceKey, a: AddressReservation, b: AddressReservation): number {
   const getRank = ({ retention }: AddressReservation) =>
     retention?.service === key ? -2 : (retention?.releasedAtMs ?? -1)
   return Number(a.knownUse !== undefined) - Number(b.knownUse !== undefined) || getRank(a) - getRank(b)

@@ -53,7 +53,7 @@ export function handlePoolAllocationRequest(
 }
 
 /** Returns a Service's new assignment: the `addresses` that `pool` has just assigned, plus those that it keeps in `otherPool`. */
-export function mergeAddressesAssignedByPool(
+export function applyPoolResultToServiceAssignment(
   before: MultiPoolAddressAssignment | undefined,
   { pool, terms, otherPool }: PoolAllocationRequest,
   addresses: readonly Ip[],
@@ -87,7 +87,7 @@ export class AllocationTable {
     if (!response.ok || request.dryRun) return response
     const { key } = request.terms
     const before = this.#assignments.get(key)
-    const after = mergeAddressesAssignedByPool(before, request, response.value)
+    const after = applyPoolResultToServiceAssignment(before, request, response.value)
     for (const pool of before?.byPool.keys() ?? [])
       if (!after.byPool.has(pool)) this.#allocators.get(pool)?.release(key)
     this.#assignments.set(key, after)

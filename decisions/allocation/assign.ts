@@ -2,16 +2,16 @@ import { err, ok, type Result } from "../../common/result.ts"
 import type { ServiceFacts } from "../../config/facts.ts"
 import type { Pool } from "../../config/snapshot.ts"
 import { type IpFamily, type Ip, getIpFamily } from "../../protocols/ip.ts"
-import { type AllocationCandidateAddress, compareAddressCandidates } from "./address-candidate.ts"
+import { type UnassignedPoolAddress, compareAddressesForAllocation } from "./address-candidate.ts"
 import type { AllocationRequest, PoolAllocationResponse } from "./allocation-table.ts"
 import { checkPoolAccess } from "./compatibility.ts"
 import type { AllocationContext } from "./outcome.ts"
 import { groupByPool } from "./pool-index.ts"
 import type { AddressAllocationError } from "./reasons.ts"
-import { canUseTwoPools, parseCurrentAddresses } from "./request.ts"
+import { canTakeAddressesFromTwoPools, parseCurrentAddresses } from "./request.ts"
 
 /** An allocation decision as a generator. It yields each request for an address pool, and is resumed with the pool's response. */
-export type AllocationGenerator<T> = Generator<AllocationRequest, T, PoolAllocationResponse>
+export type AddressAllocationCoroutine<T> = Generator<AllocationRequest, T, PoolAllocationResponse>
 
 /** Addresses that a Service was granted. `pool` is the pool's name, or two names separated by a comma. */
 export interface GrantedAddresses {
@@ -29,7 +29,7 @@ export function groupByPermittedPool(
   addresses: readonly Ip[],
 ): Result<ReadonlyMap<Pool, readonly Ip[]>, AddressAllocationError> {
   const byPool = groupByPool(pools, addresses)
-  if (byPool === undefined || (byPool.size > 1 && !canUseTwoPools(service)))
+  if (byPool === undefined || (byPool.size > 1 && !canTakeAddressesFromTwoPools(service)))
     return err({ kind: "not-in-a-pool", addresses })
   for (const pool of byPool.keys()) {
     const refusal = checkPoolAccess(pool, service)
@@ -42,7 +42,7 @@ export function groupByPermittedPool(
 export function* assignSpecificAddresses(
   { service, terms, pools }: AllocationContext,
   addresses: readonly Ip[],
-): AllocationGenerator<AddressGrantResult> {
+): AddressAllocationCoroutine<AddressGrantResult> {
   const byPool = groupByPermittedPool(service, pools, addresses)
   if (!byPool.ok) return byPool
   const parts = [...byPool.value].map(
@@ -65,26 +65,26 @@ export function* assignSpecificAddresses(
   return ok({ addresses, pool: parts.map(({ pool }) => pool).join(",") })
 }
 
-/** Returns the reserved addresses that an exhausted pool offers as a last resort, as input for `assignReservedAddresses`. */
+/** Returns the reserved addresses that an exhausted pool offers as a last resort, as input for `assignReservedAddressesAsLastResort`. */
 export const listFallbackAddressChoices = (
   refusal: AddressAllocationError,
-): readonly (readonly AllocationCandidateAddress[])[] =>
+): readonly (readonly UnassignedPoolAddress[])[] =>
   refusal.kind === "pool-exhausted" && refusal.fallback !== undefined ? [refusal.fallback] : []
 
 /**
  * Assigns reserved addresses (retained for a Service or used elsewhere) when no free address is left. Each offer has one address
- * per IP family. Offers are ranked by their least suitable address (see `compareAddressCandidates`), and the best offer is
+ * per IP family. Offers are ranked by their least suitable address (see `compareAddressesForAllocation`), and the best offer is
  * assigned. The Service also keeps the addresses in `keep`. Returns undefined if `offers` is empty.
  */
-export function* assignReservedAddresses(
+export function* assignReservedAddressesAsLastResort(
   context: AllocationContext,
-  offers: readonly (readonly AllocationCandidateAddress[])[],
+  offers: readonly (readonly UnassignedPoolAddress[])[],
   keep: readonly Ip[] = [],
-): AllocationGenerator<AddressGrantResult | undefined> {
+): AddressAllocationCoroutine<AddressGrantResult | undefined> {
   const { key } = context.service
-  const findWorst = (offer: readonly AllocationCandidateAddress[]) =>
-    offer.toSorted((a, b) => compareAddressCandidates(key, a, b)).at(-1) ?? {}
-  const [best] = offers.toSorted((a, b) => compareAddressCandidates(key, findWorst(a), findWorst(b)))
+  const findWorst = (offer: readonly UnassignedPoolAddress[]) =>
+    offer.toSorted((a, b) => compareAddressesForAllocation(key, a, b)).at(-1) ?? {}
+  const [best] = offers.toSorted((a, b) => compareAddressesForAllocation(key, findWorst(a), findWorst(b)))
   if (best === undefined) return undefined
   const granted = yield* assignSpecificAddresses(context, [...keep, ...best.map(({ address }) => address)])
   for (const { address, retention, knownUse } of granted.ok ? best : []) {
@@ -104,17 +104,20 @@ export function* assignFromPool(
   names: readonly string[],
   families: readonly IpFamily[],
   keep: readonly Ip[] = [],
-): AllocationGenerator<AddressGrantResult> {
+): AddressAllocationCoroutine<AddressGrantResult> {
   const { terms } = context
   const [only] = names
   if (only !== undefined && names.length === 1) {
     const response = yield { kind: "take", pool: only, terms, families, keep }
     if (response.ok) return ok({ addresses: response.value, pool: only })
-    return (yield* assignReservedAddresses(context, listFallbackAddressChoices(response.error), keep)) ?? response
+    return (
+      (yield* assignReservedAddressesAsLastResort(context, listFallbackAddressChoices(response.error), keep)) ??
+      response
+    )
   }
-  const offer: AllocationCandidateAddress[] = []
+  const offer: UnassignedPoolAddress[] = []
   for (const family of families) {
-    const candidates: AllocationCandidateAddress[] = []
+    const candidates: UnassignedPoolAddress[] = []
     for (const pool of names) {
       const response = yield { kind: "take", pool, terms, families: [family], keep: [], dryRun: true }
       if (response.ok) {
@@ -123,9 +126,13 @@ export function* assignFromPool(
       }
       candidates.push(...listFallbackAddressChoices(response.error).flat())
     }
-    offer.push(...candidates.sort((a, b) => compareAddressCandidates(terms.key, a, b)).slice(0, 1))
+    offer.push(...candidates.sort((a, b) => compareAddressesForAllocation(terms.key, a, b)).slice(0, 1))
   }
-  const granted = yield* assignReservedAddresses(context, offer.length === families.length ? [offer] : [], keep)
+  const granted = yield* assignReservedAddressesAsLastResort(
+    context,
+    offer.length === families.length ? [offer] : [],
+    keep,
+  )
   const free = offer.map(({ address }) => getIpFamily(address))
   return granted ?? err({ kind: "pool-exhausted", pool: names.join(","), wanted: families, free })
 }
@@ -136,8 +143,8 @@ export function* assignFromPool(
  */
 export function* withAddressConflictChecks<T>(
   { service, pools, hints }: AllocationContext,
-  steps: AllocationGenerator<Result<T, AddressAllocationError>>,
-): AllocationGenerator<Result<T, AddressAllocationError>> {
+  steps: AddressAllocationCoroutine<Result<T, AddressAllocationError>>,
+): AddressAllocationCoroutine<Result<T, AddressAllocationError>> {
   let step = steps.next()
   while (step.done !== true) {
     let request = step.value

@@ -2,11 +2,11 @@ import { err, ok, type Result } from "../../common/result.ts"
 import type { ServiceFacts } from "../../config/facts.ts"
 import type { Pool } from "../../config/snapshot.ts"
 import { type IpFamily, getIpFamily, type Ip } from "../../protocols/ip.ts"
-import type { AllocationCandidateAddress } from "./address-candidate.ts"
+import type { UnassignedPoolAddress } from "./address-candidate.ts"
 import {
-  type AllocationGenerator,
+  type AddressAllocationCoroutine,
   assignSpecificAddresses,
-  assignReservedAddresses,
+  assignReservedAddressesAsLastResort,
   listFallbackAddressChoices,
   groupByPermittedPool,
   type GrantedAddresses,
@@ -31,7 +31,7 @@ const withMethod = (method: AddressAssignmentMethod, result: AddressGrantResult)
  * Chooses addresses for a Service that has none. In order of precedence: the requested addresses, its retained
  * addresses, addresses from the requested pool, addresses from any pool.
  */
-export function* chooseAddresses(context: AllocationContext): AllocationGenerator<Choice> {
+export function* chooseAddresses(context: AllocationContext): AddressAllocationCoroutine<Choice> {
   const { service, pools } = context
   const family = getIpFamilyOrDualStack(service.clusterIPs)
   if (!family.ok) return family
@@ -58,7 +58,7 @@ function* assignRequested(
   context: AllocationContext,
   family: IpFamilyOrDualStack,
   addresses: readonly Ip[],
-): AllocationGenerator<AddressGrantResult> {
+): AddressAllocationCoroutine<AddressGrantResult> {
   const { service, pools } = context
   const requestedFamily = getIpFamilyOrDualStack(addresses)
   if (!requestedFamily.ok || requestedFamily.value !== family) return err({ kind: "request-family", addresses })
@@ -89,7 +89,7 @@ function* restoreRetained(
   context: AllocationContext,
   names: readonly string[],
   options: FamilyOptions,
-): AllocationGenerator<GrantedAddresses | undefined> {
+): AddressAllocationCoroutine<GrantedAddresses | undefined> {
   const { service, pools, hints, reasons } = context
   const isEligible = (pool: Pool) =>
     names.length > 0 ? names.includes(pool.name) : canPoolAutoAssignToService(pool, service)
@@ -122,7 +122,7 @@ function* chooseFromPools(
   context: AllocationContext,
   names: readonly string[],
   options: FamilyOptions,
-): AllocationGenerator<AddressGrantResult> {
+): AddressAllocationCoroutine<AddressGrantResult> {
   let firstRefusal: AddressAllocationError | undefined
   // In a requested pool, MetalLB tries IPv4 before IPv6 regardless of the primary family.
   for (const families of options.toSorted((a, b) => b.length - a.length || (a.includes("ipv4") ? -1 : 1))) {
@@ -140,11 +140,11 @@ function* chooseFromPools(
  * and then the unrestricted pools. In each group, a pool that has all wanted IP families wins, regardless of priority. If no
  * address is free, it takes the one that has been retained longest, and as a last resort one that is known to be used elsewhere.
  */
-function* chooseFromAnyPool(context: AllocationContext, options: FamilyOptions): AllocationGenerator<Choice> {
+function* chooseFromAnyPool(context: AllocationContext, options: FamilyOptions): AddressAllocationCoroutine<Choice> {
   const { service, terms, pools, reasons } = context
   const { pinned, open, skipped } = rankPoolsForAutoAssignment(service, pools)
   reasons.push(...skipped)
-  const offers = new Map<string, { addresses: readonly AllocationCandidateAddress[]; families: readonly IpFamily[] }>()
+  const offers = new Map<string, { addresses: readonly UnassignedPoolAddress[]; families: readonly IpFamily[] }>()
   let acceptable = options
   for (const tier of [pinned, open])
     for (const families of options)
@@ -165,7 +165,7 @@ function* chooseFromAnyPool(context: AllocationContext, options: FamilyOptions):
       }
   const usable = [...offers.values()].filter(({ families }) => acceptable.includes(families))
   const candidates = usable.map(({ addresses }) => addresses)
-  const granted = yield* assignReservedAddresses(context, candidates)
+  const granted = yield* assignReservedAddressesAsLastResort(context, candidates)
   if (granted === undefined) return err({ kind: "none-available" })
   const isPinned = granted.ok && pinned.some(({ name }) => name === granted.value.pool)
   return withMethod(isPinned ? "pinned" : "automatic", granted)

@@ -68,7 +68,7 @@ export function buildAddressCondition(
  * Returns true if the Service's status must be written just to update its `AddressAssigned` condition. The condition is not added
  * to a Service that has all its addresses, so that migrating from MetalLB does not modify any Service.
  */
-export function needsAddressConditionUpdate(
+export function needsAddressAssignedConditionUpdate(
   { conditions }: ServiceFacts,
   wanted: ServiceCondition | undefined,
   isWaitingForRelease: boolean,

@@ -1,5 +1,5 @@
 import type { ServiceFacts } from "../../config/facts.ts"
-import { quoteGoString, quoteGoList } from "../../config/go-text.ts"
+import { quoteStringLikeGo, quoteStringListLikeGo } from "../../config/go-text.ts"
 import type { Pool } from "../../config/snapshot.ts"
 import type { AllocationTable } from "./allocation-table.ts"
 import { chooseAddresses } from "./choose.ts"
@@ -12,23 +12,28 @@ import {
   type AllocationContext,
   addNormalEvent,
   addWarningEvent,
-  recordAddressesUsedElsewhere,
+  addAddressInUseReasons,
 } from "./outcome.ts"
 import type { AddressAssignment } from "./pool-allocator.ts"
 import { type AllocationReason, describeAddressAllocationError, type AddressAllocationError } from "./reasons.ts"
 import { canAddSecondIpFamily, getRequestedPools, getAddressSharingConstraints } from "./request.ts"
-import { type AllocationGenerator, type GrantedAddresses, assignFromPool, withAddressConflictChecks } from "./assign.ts"
-import type { RetentionAndConflictInputs } from "./reservations.ts"
+import {
+  type AddressAllocationCoroutine,
+  type GrantedAddresses,
+  assignFromPool,
+  withAddressConflictChecks,
+} from "./assign.ts"
+import type { AddressRetentionAndConflictInputs } from "./reservations.ts"
 import { findPoolContainingAddresses } from "./pool-index.ts"
 import type { Ip } from "../../protocols/ip.ts"
 
-/** Chooses a Service's addresses synchronously with `reconcileAllocation`, and records the assignment in `table`. */
+/** Chooses a Service's addresses synchronously with `reconcileServiceAddressAllocation`, and records the assignment in `table`. */
 export function decideAllocation(
   service: ServiceFacts,
   table: Pick<AllocationTable, "pools" | "handle">,
-  hints: RetentionAndConflictInputs = {},
+  hints: AddressRetentionAndConflictInputs = {},
 ): AllocationVerdict {
-  const steps = reconcileAllocation(service, table.pools, hints)
+  const steps = reconcileServiceAddressAllocation(service, table.pools, hints)
   let step = steps.next()
   while (step.done !== true) step = steps.next(table.handle(step.value))
   return step.value
@@ -38,11 +43,11 @@ export function decideAllocation(
  * Determines which addresses a Service should have, in the same steps as MetalLB's `convergeBalancer`. Valid addresses are kept,
  * and missing ones are requested. This generator does no I/O: it yields requests to the pools, and the caller answers them.
  */
-export function* reconcileAllocation(
+export function* reconcileServiceAddressAllocation(
   service: ServiceFacts,
   pools: ReadonlyMap<string, Pool>,
-  hints: RetentionAndConflictInputs,
-): AllocationGenerator<AllocationVerdict> {
+  hints: AddressRetentionAndConflictInputs,
+): AddressAllocationCoroutine<AllocationVerdict> {
   const terms = getAddressSharingConstraints(service)
   const context: AllocationContext = { service, terms, pools, hints, reasons: [], events: [] }
   const unservable = checkPreconditions(service, pools)
@@ -79,20 +84,20 @@ function checkPreconditions(service: ServiceFacts, pools: ReadonlyMap<string, Po
   return undefined
 }
 
-function* allocate(context: AllocationContext): AllocationGenerator<DesiredServiceAddresses> {
+function* allocate(context: AllocationContext): AddressAllocationCoroutine<DesiredServiceAddresses> {
   const { service, reasons } = context
   const chosen = yield* withAddressConflictChecks(context, chooseAddresses(context))
   if (!chosen.ok) {
     reasons.push({ kind: "not-assigned", refusal: chosen.error })
-    const text = `Failed to allocate IP for ${quoteGoString(service.key)}: ${describeAddressAllocationError(chosen.error)}`
+    const text = `Failed to allocate IP for ${quoteStringLikeGo(service.key)}: ${describeAddressAllocationError(chosen.error)}`
     if (chosen.error.kind !== "probe-pending") addWarningEvent(context, "AllocationFailed", text)
     return { state: "waiting", ingress: [], isWaitingForRelease: isTransient(chosen.error) }
   }
   const { addresses, pool } = chosen.value
   reasons.push({ kind: "assigned", ...chosen.value })
-  if (chosen.value.method === "requested-addresses") recordAddressesUsedElsewhere(context, addresses)
+  if (chosen.value.method === "requested-addresses") addAddressInUseReasons(context, addresses)
   addSkippedProbes(context, addresses)
-  addNormalEvent(context, "IPAllocated", `Assigned IP ${quoteGoList(addresses)}`)
+  addNormalEvent(context, "IPAllocated", `Assigned IP ${quoteStringListLikeGo(addresses)}`)
   // Add the second IP family at once, because one reconcile must reach the final state. MetalLB adds it in the next reconcile.
   if (canAddSecondIpFamily(service, addresses)) return yield* addFamily(context, { addresses, pool })
   return { state: "assigned", ingress: addresses, pool, isWaitingForRelease: false }
@@ -102,7 +107,7 @@ function* allocate(context: AllocationContext): AllocationGenerator<DesiredServi
 function* addFamily(
   context: AllocationContext,
   { addresses, pool }: GrantedAddresses,
-): AllocationGenerator<DesiredServiceAddresses> {
+): AddressAllocationCoroutine<DesiredServiceAddresses> {
   const { service, pools, reasons } = context
   const names = [...new Set([pool, ...getRequestedPools(service)])].filter((name) => pools.has(name))
   const grown = yield* withAddressConflictChecks(
@@ -118,7 +123,7 @@ function* addFamily(
   const ingress = grown.value.addresses
   reasons.push({ kind: "assigned", ...grown.value, method: "added-family" })
   addSkippedProbes(context, ingress.slice(1))
-  addNormalEvent(context, "IPAllocated", `Assigned additional IP ${quoteGoString(ingress.at(-1) ?? "")}`)
+  addNormalEvent(context, "IPAllocated", `Assigned additional IP ${quoteStringLikeGo(ingress.at(-1) ?? "")}`)
   return { state: "assigned", ingress, pool: grown.value.pool, isWaitingForRelease: false }
 }
 

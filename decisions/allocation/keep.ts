@@ -1,6 +1,6 @@
-import { quoteGoString, quoteGoList } from "../../config/go-text.ts"
+import { quoteStringLikeGo, quoteStringListLikeGo } from "../../config/go-text.ts"
 import { type Ip, parseIp } from "../../protocols/ip.ts"
-import { type AllocationGenerator, assignSpecificAddresses } from "./assign.ts"
+import { type AddressAllocationCoroutine, assignSpecificAddresses } from "./assign.ts"
 import { prefersDualStack, hasSameAddresses, getIpFamilyOrDualStack } from "./families.ts"
 import {
   type DesiredServiceAddresses,
@@ -8,11 +8,11 @@ import {
   addNormalEvent,
   getCanonicalIngressIps,
   addWarningEvent,
-  recordAddressesUsedElsewhere,
+  addAddressInUseReasons,
 } from "./outcome.ts"
 import { describeAddressAllocationError, type IpFamilyError, type IpFamilyOrDualStack } from "./reasons.ts"
 import {
-  requestsOneOfTwoAssignedIps,
+  isRequestingOneOfItsDualStackIps,
   canAddSecondIpFamily,
   parseRequestedAddresses,
   getRequestedPool,
@@ -28,7 +28,7 @@ export type KeepAddressesResult =
   | { readonly kind: "settled"; readonly conclusion: DesiredServiceAddresses }
 
 /** Decides whether the Service keeps the addresses in its status. */
-export function* keepCurrentAddresses(context: AllocationContext): AllocationGenerator<KeepAddressesResult> {
+export function* keepCurrentAddresses(context: AllocationContext): AddressAllocationCoroutine<KeepAddressesResult> {
   const { service, reasons } = context
   const present = getCanonicalIngressIps(service)
   if (present.length === 0) return { kind: "needs" }
@@ -60,26 +60,29 @@ export function* keepCurrentAddresses(context: AllocationContext): AllocationGen
   if (!isUnchanged) return { kind: "needs" }
   if (requested.value.length > 0 && !hasSameAddresses(requested.value, current)) {
     reasons.push({ kind: "other-addresses-requested", addresses: requested.value, current })
-    if (!requestsOneOfTwoAssignedIps(service, requested.value, current)) return { kind: "needs" }
+    if (!isRequestingOneOfItsDualStackIps(service, requested.value, current)) return { kind: "needs" }
     const kept = yield* assignSpecificAddresses(context, requested.value)
     if (!kept.ok) return { kind: "needs" }
     reasons.push({ kind: "assigned", ...kept.value, method: "requested-addresses" })
-    addNormalEvent(context, "IPAllocated", `Assigned IP ${quoteGoList(requested.value)}`)
+    addNormalEvent(context, "IPAllocated", `Assigned IP ${quoteStringListLikeGo(requested.value)}`)
     return settle({ state: "assigned", ingress: requested.value, pool: kept.value.pool, isWaitingForRelease: false })
   }
   reasons.push({ kind: "kept", addresses: current, pool })
-  recordAddressesUsedElsewhere(context, current)
+  addAddressInUseReasons(context, current)
   if (canAddSecondIpFamily(service, current)) return { kind: "holds", addresses: current, pool }
   return settle({ state: "assigned", ingress: current, pool, isWaitingForRelease: false })
 }
 
 /** Asks the pools to confirm the Service's current addresses. Returns the pool name, or undefined if the request is refused. */
-function* readopt(context: AllocationContext, addresses: readonly Ip[]): AllocationGenerator<string | undefined> {
+function* readopt(
+  context: AllocationContext,
+  addresses: readonly Ip[],
+): AddressAllocationCoroutine<string | undefined> {
   const { service, reasons } = context
   const kept = yield* assignSpecificAddresses(context, addresses)
   if (kept.ok) return kept.value.pool
   reasons.push({ kind: "not-kept", addresses, refusal: kept.error })
-  const text = `current IP for ${quoteGoString(service.key)} not allowed by config, will attempt for new IP assignment`
+  const text = `current IP for ${quoteStringLikeGo(service.key)} not allowed by config, will attempt for new IP assignment`
   addNormalEvent(context, "ClearAssignment", `${text}: ${describeAddressAllocationError(kept.error)}`)
   return undefined
 }
@@ -96,7 +99,7 @@ function matchFamilies(
   const family = getIpFamilyOrDualStack(present)
   if (!family.ok) {
     reasons.push({ kind: "current-family-unknown", error: family.error })
-    const text = `Failed to retrieve LBIPs IPFamily for ${quoteGoList(present)}`
+    const text = `Failed to retrieve LBIPs IPFamily for ${quoteStringListLikeGo(present)}`
     addWarningEvent(context, "nolbIPsIPFamily", `${text}: ${describeAddressAllocationError(family.error)}`)
   }
   if (wanted === undefined) return undefined
@@ -109,6 +112,6 @@ function matchFamilies(
 function addUnknownFamily(context: AllocationContext, error: IpFamilyError): void {
   context.reasons.push({ kind: "service-family-unknown", error })
   const { clusterIPs } = context.service
-  const text = `Failed to retrieve ClusterIPs IPFamily for ${quoteGoList(clusterIPs)} ${clusterIPs[0] ?? ""}`
+  const text = `Failed to retrieve ClusterIPs IPFamily for ${quoteStringListLikeGo(clusterIPs)} ${clusterIPs[0] ?? ""}`
   addWarningEvent(context, "noclusterIPsIPFamily", `${text}: ${describeAddressAllocationError(error)}`)
 }

@@ -2,11 +2,11 @@ import type { ServiceCondition, ServiceFacts } from "../../config/facts.ts"
 import type { Pool } from "../../config/snapshot.ts"
 import { parseIp, type Ip } from "../../protocols/ip.ts"
 import type { Verdict } from "../verdict.ts"
-import { needsAddressConditionUpdate, buildAddressCondition } from "./condition.ts"
+import { needsAddressAssignedConditionUpdate, buildAddressCondition } from "./condition.ts"
 import type { AddressSharingConstraints } from "./pool-allocator.ts"
 import { type AllocationReason, describeAllocationReason } from "./reasons.ts"
 import { deprecatedAnnotationPrefix, allocatedFromPoolAnnotation } from "./request.ts"
-import type { RetentionAndConflictInputs } from "./reservations.ts"
+import type { AddressRetentionAndConflictInputs } from "./reservations.ts"
 
 /** The result of an allocation decision for one Service. */
 export interface AllocationDecision extends DesiredServiceAddresses {
@@ -52,7 +52,7 @@ export interface AllocationContext {
   readonly service: ServiceFacts
   readonly terms: AddressSharingConstraints
   readonly pools: ReadonlyMap<string, Pool>
-  readonly hints: RetentionAndConflictInputs
+  readonly hints: AddressRetentionAndConflictInputs
   readonly reasons: AllocationReason[]
   readonly events: PendingServiceEvent[]
 }
@@ -68,7 +68,7 @@ export function addNormalEvent(context: AllocationContext, reason: string, messa
 }
 
 /** Notes in the allocation's explanation each of these addresses that has another known use, such as a node's address. */
-export function recordAddressesUsedElsewhere({ hints, reasons }: AllocationContext, addresses: readonly Ip[]): void {
+export function addAddressInUseReasons({ hints, reasons }: AllocationContext, addresses: readonly Ip[]): void {
   for (const address of addresses) {
     const use = hints.knownUses?.get(address)
     if (use !== undefined) reasons.push({ kind: "address-in-use", address, use })
@@ -98,7 +98,7 @@ export function buildAllocationVerdict(
   const hasChanged =
     hasMoved ||
     Object.keys(annotations).length > 0 ||
-    needsAddressConditionUpdate(service, condition, result.isWaitingForRelease)
+    needsAddressAssignedConditionUpdate(service, condition, result.isWaitingForRelease)
   // Warn about deprecated annotations only when the Service is updated. Otherwise every reconcile would repeat the warnings.
   const deprecations = hasChanged ? buildDeprecationEvents(service) : []
   return {

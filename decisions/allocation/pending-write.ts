@@ -1,7 +1,7 @@
 import { isDeepStrictEqual } from "node:util"
 import { omitUndefined } from "../../common/omit-undefined.ts"
 import type { ServiceCondition, ServiceFacts } from "../../config/facts.ts"
-import { addressAssignedConditionType, needsAddressConditionUpdate } from "./condition.ts"
+import { addressAssignedConditionType, needsAddressAssignedConditionUpdate } from "./condition.ts"
 import type { AllocationDecision } from "./outcome.ts"
 import { allocatedFromPoolAnnotation } from "./request.ts"
 
@@ -72,7 +72,7 @@ export function buildDesiredServiceStatus(
   const isUnchanged =
     pool === facts.annotations[allocatedFromPoolAnnotation] &&
     isDeepStrictEqual(getIngressIps(facts), ingress) &&
-    !needsAddressConditionUpdate(facts, condition, isWaitingForRelease)
+    !needsAddressAssignedConditionUpdate(facts, condition, isWaitingForRelease)
   if (isUnchanged && !isStale) return undefined
   return {
     ingress,

@@ -3,8 +3,8 @@ import type { Pool } from "../../config/snapshot.ts"
 import { type IpFamily, getIpFamily, type Ip, ipFromNumber, ipToNumber } from "../../protocols/ip.ts"
 import { err, ok, type Result } from "../../common/result.ts"
 import {
-  type AllocationCandidateAddress,
-  compareAddressCandidates,
+  type UnassignedPoolAddress,
+  compareAddressesForAllocation,
   type ReservationsByAddress,
 } from "./address-candidate.ts"
 import { countPoolCapacity, isIpv4EndingIn0Or255, type AddressRange, listAssignableRanges } from "./capacity.ts"
@@ -61,7 +61,7 @@ interface Block extends AddressRange {
 export class PoolAllocator {
   readonly pool: Pool
   readonly #available: Record<IpFamily, bigint>
-  readonly #reservations = new TombstoneMap<Ip, AllocationCandidateAddress>()
+  readonly #reservations = new TombstoneMap<Ip, UnassignedPoolAddress>()
   readonly #blocks: readonly Block[]
   readonly #used = new TombstoneMap<Ip, AddressUsers>()
   readonly #assignments = new TombstoneMap<ServiceKey, AddressAssignment>()
@@ -139,15 +139,16 @@ export class PoolAllocator {
     return fallback.length === wanted.length ? { ...refusal, fallback } : refusal
   }
 
-  #findBestCandidate(terms: AddressSharingConstraints, family: IpFamily): AllocationCandidateAddress | undefined {
+  #findBestCandidate(terms: AddressSharingConstraints, family: IpFamily): UnassignedPoolAddress | undefined {
     const lowest = this.#findLowest(terms, family)
     if (lowest !== undefined) return { address: lowest }
-    let best: AllocationCandidateAddress | undefined
+    let best: UnassignedPoolAddress | undefined
     for (const candidate of this.#reservations.values()) {
       const { address, probe } = candidate
       if (getIpFamily(address) !== family || probe?.kind === "conflict") continue
       const order =
-        best && (compareAddressCandidates(terms.key, candidate, best) || ipToNumber(address) - ipToNumber(best.address))
+        best &&
+        (compareAddressesForAllocation(terms.key, candidate, best) || ipToNumber(address) - ipToNumber(best.address))
       if ((order ?? -1) < 0 && !this.#checkSharing(terms, address) && this.#findBlock(address, ipToNumber(address)))
         best = candidate
     }

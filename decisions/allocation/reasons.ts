@@ -1,10 +1,10 @@
 import type { ServiceKey } from "../../config/facts.ts"
-import { quoteGoString, quoteGoList } from "../../config/go-text.ts"
+import { quoteStringLikeGo, quoteStringListLikeGo } from "../../config/go-text.ts"
 import { formatKubectlSelector } from "../../config/selector.ts"
 import type { PoolServiceAllocation } from "../../config/snapshot.ts"
 import type { IpFamily, Ip } from "../../protocols/ip.ts"
 import { apiGroup } from "../../common/api-group.ts"
-import type { AllocationCandidateAddress } from "./address-candidate.ts"
+import type { UnassignedPoolAddress } from "./address-candidate.ts"
 
 /** The reason why an address was not assigned. */
 export type AddressAllocationError =
@@ -34,7 +34,7 @@ export type AddressAllocationError =
       readonly wanted: readonly IpFamily[]
       readonly free: readonly IpFamily[]
       /** Last-resort addresses, one per wanted IP family. The pool avoids them, for example because they are used elsewhere. */
-      readonly fallback?: readonly AllocationCandidateAddress[]
+      readonly fallback?: readonly UnassignedPoolAddress[]
     }
   | { readonly kind: "address-excluded"; readonly address: Ip; readonly pool: string }
   | { readonly kind: "address-conflict"; readonly address: Ip; readonly mac: string }
@@ -123,15 +123,15 @@ export const ipFamilyNames: Readonly<Record<IpFamilyOrDualStack, string>> = { ip
 export function describeAddressAllocationError(refusal: AddressAllocationError): string {
   switch (refusal.kind) {
     case "not-in-a-pool":
-      return `${quoteGoList(refusal.addresses)} is not allowed in config`
+      return `${quoteStringListLikeGo(refusal.addresses)} is not allowed in config`
     case "pool-incompatible":
       return `pool ${refusal.pool} not compatible for ip assignment: it is for ${describeAdmitted(refusal)}`
     case "sharing-conflict":
       if (refusal.cause === "pods")
-        return `${quoteGoString(refusal.service)} can't share the address of ${refusal.others.join(",")}: the sharing keys are equal, but both need the same externalTrafficPolicy and, if it is Local, the same selector`
-      return `can't change sharing key for ${quoteGoString(refusal.service)}, address also in use by ${refusal.others.join(",")}`
+        return `${quoteStringLikeGo(refusal.service)} can't share the address of ${refusal.others.join(",")}: the sharing keys are equal, but both need the same externalTrafficPolicy and, if it is Local, the same selector`
+      return `can't change sharing key for ${quoteStringLikeGo(refusal.service)}, address also in use by ${refusal.others.join(",")}`
     case "port-in-use":
-      return `port ${refusal.port} is already in use on ${quoteGoString(refusal.address)}`
+      return `port ${refusal.port} is already in use on ${quoteStringLikeGo(refusal.address)}`
     case "pool-exhausted":
       if (refusal.fallback !== undefined)
         return `the remaining addresses of pool ${refusal.pool} are retained for other Services or in use elsewhere`
@@ -143,25 +143,25 @@ export function describeAddressAllocationError(refusal: AddressAllocationError):
     case "probe-pending":
       return `waiting for a speaker to probe ${refusal.address} for an address conflict`
     case "pool-unknown":
-      return `unknown pool ${quoteGoString(refusal.pool)}`
+      return `unknown pool ${quoteStringLikeGo(refusal.pool)}`
     case "none-available":
       return "no available IPs"
     case "request-family":
-      return `requested loadBalancer IP(s) ${quoteGoList(refusal.addresses)} does not match the ipFamily of the service`
+      return `requested loadBalancer IP(s) ${quoteStringListLikeGo(refusal.addresses)} does not match the ipFamily of the service`
     case "request-pool":
-      return `requested loadBalancer IP(s) ${quoteGoList(refusal.addresses)} is not compatible with requested address pool ${refusal.pool}`
+      return `requested loadBalancer IP(s) ${quoteStringListLikeGo(refusal.addresses)} is not compatible with requested address pool ${refusal.pool}`
     case "requested-twice":
       return "service can not have both metallb.io/loadBalancerIPs and svc.Spec.LoadBalancerIP"
     case "annotation-unreadable":
-      return `invalid metallb.io/loadBalancerIPs: ${quoteGoString(refusal.text)}`
+      return `invalid metallb.io/loadBalancerIPs: ${quoteStringLikeGo(refusal.text)}`
     case "spec-ip-unreadable":
-      return `invalid spec.loadBalancerIP ${quoteGoString(refusal.text)}`
+      return `invalid spec.loadBalancerIP ${quoteStringLikeGo(refusal.text)}`
     case "addresses-unreadable":
-      return `IPFamilyForAddresses: Invalid address ${quoteGoList(refusal.addresses)}`
+      return `IPFamilyForAddresses: Invalid address ${quoteStringListLikeGo(refusal.addresses)}`
     case "addresses-same-family":
-      return `IPFamilyForAddresses: same address family ${quoteGoList(refusal.addresses)}`
+      return `IPFamilyForAddresses: same address family ${quoteStringListLikeGo(refusal.addresses)}`
     case "addresses-count":
-      return `IPFamilyForAddresses: invalid ips length ${refusal.addresses.length} ${quoteGoList(refusal.addresses)}`
+      return `IPFamilyForAddresses: invalid ips length ${refusal.addresses.length} ${quoteStringListLikeGo(refusal.addresses)}`
     default:
       return refusal satisfies never
   }
@@ -259,7 +259,7 @@ export const describeAddressReuseAndConflicts = (reasons: readonly AllocationRea
   })
 
 /** Returns the address that must be probed for conflicts by ARP or NDP before it can be assigned, if there is one. */
-export function findAddressAwaitingProbe(reasons: readonly AllocationReason[]): Ip | undefined {
+export function findAddressAwaitingConflictProbe(reasons: readonly AllocationReason[]): Ip | undefined {
   for (const reason of reasons)
     if ("refusal" in reason && reason.refusal.kind === "probe-pending") return reason.refusal.address
   return undefined

@@ -1,6 +1,6 @@
 import type { ServiceFacts, ServiceKey } from "../../config/facts.ts"
 import { getValidRequestedAddresses } from "./request.ts"
-import type { AddressRetentionTable } from "./retention-table.ts"
+import type { ServiceAddressRetentionTable } from "./retention-table.ts"
 
 /**
  * A priority queue of Services to reconcile. Services that request a specific address come first, then Services whose previous
@@ -8,9 +8,9 @@ import type { AddressRetentionTable } from "./retention-table.ts"
  */
 export class ServiceReconcileQueue {
   readonly #classes = [new Set<ServiceKey>(), new Set<ServiceKey>(), new Set<ServiceKey>()] as const
-  readonly #retention: AddressRetentionTable
+  readonly #retention: ServiceAddressRetentionTable
 
-  constructor(retention: AddressRetentionTable) {
+  constructor(retention: ServiceAddressRetentionTable) {
     this.#retention = retention
   }
 

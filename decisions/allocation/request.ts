@@ -26,7 +26,7 @@ export function getRequestedPools(service: ServiceFacts): readonly string[] {
 }
 
 /** Returns true if the Service requests two addresses or two pools, or was assigned addresses from two pools before. */
-export const canUseTwoPools = (service: ServiceFacts): boolean =>
+export const canTakeAddressesFromTwoPools = (service: ServiceFacts): boolean =>
   getValidRequestedAddresses(service).length === 2 ||
   getRequestedPools(service).length === 2 ||
   (service.annotations[allocatedFromPoolAnnotation]?.includes(",") ?? false)
@@ -75,7 +75,7 @@ export function canAddSecondIpFamily(service: ServiceFacts, addresses: readonly 
  * Returns true if a PreferDualStack Service has two addresses and requests only one of them. Troupe then keeps the requested
  * address, whereas MetalLB removes both.
  */
-export const requestsOneOfTwoAssignedIps = (
+export const isRequestingOneOfItsDualStackIps = (
   service: ServiceFacts,
   requested: readonly Ip[],
   current: readonly Ip[],

@@ -8,12 +8,12 @@ import type { AddressConflictProbeResult, AddressReservation, ReservationsByAddr
 import type { AddressesInUse } from "./addresses-in-use.ts"
 import { findPoolContainingAddresses } from "./pool-index.ts"
 import { parseCurrentAddresses, getValidRequestedAddresses } from "./request.ts"
-import { AddressRetentionTable } from "./retention-table.ts"
+import { ServiceAddressRetentionTable } from "./retention-table.ts"
 
 type Pools = ReadonlyMap<string, Pool>
 
 /** The inputs of an allocation decision besides the Service and the pools. */
-export interface RetentionAndConflictInputs {
+export interface AddressRetentionAndConflictInputs {
   /** Addresses that a Service of this namespace and name had, in order of preference. */
   readonly retained?: readonly Ip[]
   /** The addresses that the Service had, has or requests, but that something else uses, such as a node. */
@@ -30,14 +30,14 @@ export interface RetentionAndConflictInputs {
  * probe. The data is independent of the pools, so it survives their reconfiguration.
  */
 export class AddressReservationTracker {
-  readonly retention: AddressRetentionTable
+  readonly retention: ServiceAddressRetentionTable
   readonly #changed = new Set<Ip>()
   readonly #usesBySource = new Map<string, AddressesInUse>()
   readonly #sourcesByAddress = new Map<Ip, Set<string>>()
   readonly #probes = new Map<Ip, AddressConflictProbeResult>()
 
   constructor(retentionMs: number) {
-    this.retention = new AddressRetentionTable(retentionMs, (address) => this.#changed.add(address))
+    this.retention = new ServiceAddressRetentionTable(retentionMs, (address) => this.#changed.add(address))
   }
 
   /**
@@ -72,7 +72,7 @@ export class AddressReservationTracker {
     this.#changed.add(address)
   }
 
-  getHints(service: ServiceFacts): RetentionAndConflictInputs {
+  getHints(service: ServiceFacts): AddressRetentionAndConflictInputs {
     const retained = this.retention.records.get(service.key)?.addresses
     const knownUses = new Map<Ip, string>()
     const named = [...getValidRequestedAddresses(service), ...parseCurrentAddresses(service)]

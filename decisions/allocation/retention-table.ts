@@ -4,7 +4,7 @@ import {
   type AddressRetentionRecord,
   type AddressRetentionRecords,
   formatAddressRetentionRecord,
-  maxAddressRetentionBytes,
+  maxRetentionConfigMapBytes,
 } from "../../config/address-records.ts"
 import type { ServiceFacts, ServiceKey } from "../../config/facts.ts"
 import type { Pool } from "../../config/snapshot.ts"
@@ -21,7 +21,7 @@ import { getAddressSharingConstraints } from "./request.ts"
 const replacementGraceMs = 60_000
 
 /** The last addresses of each Service, by namespace and name. Times are Unix milliseconds. */
-export class AddressRetentionTable {
+export class ServiceAddressRetentionTable {
   readonly retentionMs: number
   /** A counter that is incremented whenever a record of a Service's addresses changes. */
   revision = 0
@@ -104,7 +104,7 @@ export class AddressRetentionTable {
     for (const [key, record] of [...this.#records].sort(([, a], [, b]) => getAgeMs(a) - getAgeMs(b))) {
       bytes += formatAddressRetentionRecord(key, record).length
       const isExpired = getAgeMs(record) >= this.retentionMs
-      if (!isExpired && bytes <= maxAddressRetentionBytes) continue
+      if (!isExpired && bytes <= maxRetentionConfigMapBytes) continue
       if (!isExpired) this.evictions++
       this.#set(key, undefined)
     }

@@ -2,7 +2,7 @@ import type { EndpointFacts, ServiceFacts, ServiceKey } from "../../config/facts
 import { matchesAnySelectorOrIsEmpty } from "../../config/selector.ts"
 import type { L2Advertisement } from "../../config/snapshot.ts"
 import type { Ip } from "../../protocols/ip.ts"
-import type { ClusterView } from "./cluster-view.ts"
+import type { SpeakerClusterView } from "./cluster-view.ts"
 import { isLinkDownForAddress } from "./down-links.ts"
 import { mergeAdvertisementInterfaces } from "./interfaces.ts"
 import type { ElectionRankingCriteria } from "./election.ts"
@@ -15,8 +15,8 @@ import {
 } from "./node-eligibility.ts"
 import {
   describeSubnetMismatch,
-  type ActiveElectionPolicies,
-  resolveElectionPolicies,
+  type ServiceLayer2ElectionPolicies,
+  resolveLayer2ElectionPolicies,
   type SubnetMismatch,
   findSubnetMismatch,
 } from "./policies.ts"
@@ -44,8 +44,8 @@ export interface Layer2ElectionContext {
   readonly preferred: Pick<ElectionRankingCriteria, "local">
   /** The node whose own IP is also a Service address. No other node can be elected. Undefined while any MetalLB speaker runs. */
   readonly owner: string | undefined
-  readonly policies: ActiveElectionPolicies | undefined
-  readonly view: ClusterView
+  readonly policies: ServiceLayer2ElectionPolicies | undefined
+  readonly view: SpeakerClusterView
 }
 
 /** The inputs of the single layer 2 election that is held for all Services that share an address. */
@@ -71,13 +71,13 @@ export function buildElectionContext(
   ips: readonly [Ip, ...Ip[]],
   advertisements: readonly L2Advertisement[],
   endpoints: EndpointFacts | undefined,
-  view: ClusterView,
+  view: SpeakerClusterView,
   shared?: SharedAddressElection,
 ): Layer2ElectionContext {
   const local =
     shared?.local ?? (hasLocalTrafficPolicy(service) ? countLocalEndpoints([{ service, endpoints }]) : undefined)
   const preferred = local === undefined || view.mixedRing === true ? {} : { local }
-  const { policies } = resolveElectionPolicies(advertisements, view.election)
+  const { policies } = resolveLayer2ElectionPolicies(advertisements, view.election)
   const all = shared?.ips ?? ips
   const owners = advertisements.flatMap(({ nodeAddresses }) => all.flatMap((ip) => nodeAddresses?.get(ip) ?? []))
   return {
@@ -104,7 +104,7 @@ const sharingAnnotations = ["metallb.io/allow-shared-ip", "metallb.universe.tf/a
  * If the Service has the annotation `allow-shared-ip`, returns an L2Advertisement that has `serviceSelectors`. MetalLB does not
  * announce a Service with that combination.
  */
-export const findSharedIpSelectorConflict = (
+export const findAdvertisementBlockingSharedIp = (
   advertisements: readonly L2Advertisement[],
   service: ServiceFacts,
 ): L2Advertisement | undefined =>
@@ -117,7 +117,7 @@ export const findSharedIpSelectorConflict = (
  * otherwise all Nodes and gossip members.
  */
 export function listNodesInElection(
-  view: ClusterView,
+  view: SpeakerClusterView,
   speakers: ReadonlySet<string> | "off",
   { shortlist }: Layer2ElectionOptions = {},
 ): readonly string[] {
@@ -137,11 +137,11 @@ export function findElectionExclusion(
 ): ElectionExclusionReason | undefined {
   // This node always counts as a member, even before gossip lists it.
   if (speakers !== "off" && !speakers.has(node) && node !== context.view.nodeName) return "not-a-member"
-  return findElectionExclusionIfAlive(node, context)
+  return findElectionExclusionAssumingAlive(node, context)
 }
 
 /** Returns the reason why a node would not be a candidate even if its speaker were alive, or undefined. */
-export function findElectionExclusionIfAlive(
+export function findElectionExclusionAssumingAlive(
   node: string,
   context: Layer2ElectionContext,
 ): ElectionExclusionReason | undefined {
@@ -171,7 +171,7 @@ function hasLostLink(node: string, { ips, advertisements, view }: Layer2Election
 function findNodeExclusion(node: string, context: Layer2ElectionContext): ElectionExclusionReason | undefined {
   const { ips, advertisements, policies, view } = context
   const ineligibleReason = findNodeIneligibleReason(view, node)
-  const metallbReason = findExclusionByMetallbRules(node, context)
+  const metallbReason = findMetallbNodeExclusionReason(node, context)
   if (metallbReason !== undefined) return metallbReason
   if (context.owner !== undefined && context.owner !== node) return "address-of-other-node"
   if (policies === undefined) return ineligibleReason
@@ -182,7 +182,7 @@ function findNodeExclusion(node: string, context: Layer2ElectionContext): Electi
 }
 
 /** Returns the reason why MetalLB's rules exclude a node, or undefined. These rules are checked before Troupe's. */
-export function findExclusionByMetallbRules(
+export function findMetallbNodeExclusionReason(
   node: string,
   { advertisements, local, view }: Layer2ElectionContext,
 ): "not-covered" | "no-local-endpoint" | NodeIneligibleReason | undefined {

@@ -1,10 +1,10 @@
 import type { DownInterfacesAndSubnets } from "../../cluster/node-meta.ts"
 import type { NodeFacts } from "../../config/facts.ts"
 import type { ConfigurationSnapshot } from "../../config/snapshot.ts"
-import type { ElectionPolicyInputs } from "./policies.ts"
+import type { Layer2ElectionPolicyInputs } from "./policies.ts"
 
 /** An immutable snapshot of the cluster state from which this speaker decides which Services to announce. */
-export interface ClusterView {
+export interface SpeakerClusterView {
   /** The node on which this speaker runs. */
   readonly nodeName: string
   readonly snapshot: ConfigurationSnapshot
@@ -37,5 +37,5 @@ export interface ClusterView {
   /** True if fast fail-over is on. The speaker then also computes which nodes rank before this node in each election. */
   readonly hasFailoverRanks?: boolean
   /** The inputs of election policies. Absent if no advertisement sets a policy, or without access to gossip. */
-  readonly election?: ElectionPolicyInputs
+  readonly election?: Layer2ElectionPolicyInputs
 }

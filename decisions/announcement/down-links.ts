@@ -1,12 +1,12 @@
 import { type DownInterfacesAndSubnets, hashInterfaceName } from "../../cluster/node-meta.ts"
 import type { Ip } from "../../protocols/ip.ts"
 import { parsePrefix, prefixContains } from "../../protocols/prefix.ts"
-import type { ClusterView } from "./cluster-view.ts"
+import type { SpeakerClusterView } from "./cluster-view.ts"
 
 /** Selects the down links that an L2Advertisement names or whose subnet overlaps a pool. Returns undefined if none does. */
 export function selectDownLinksAffectingLayer2(
   down: { readonly interfaces: readonly string[]; readonly subnets: DownInterfacesAndSubnets["subnets"] },
-  view: ClusterView,
+  view: SpeakerClusterView,
 ): DownInterfacesAndSubnets | undefined {
   const interfaces = down.interfaces.filter((name) => view.interfaces?.has(name)).map(hashInterfaceName)
   const subnets = down.subnets.filter((subnet) => {

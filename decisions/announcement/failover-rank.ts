@@ -8,23 +8,23 @@ import {
   type Layer2ElectionOptions,
   buildElectionContext,
   computeNodePreferenceScore,
-  findElectionExclusionIfAlive,
+  findElectionExclusionAssumingAlive,
   filterAdvertisementsBySubnet,
 } from "./candidates.ts"
-import type { ClusterView } from "./cluster-view.ts"
+import type { SpeakerClusterView } from "./cluster-view.ts"
 import { type ElectionRankingCriteria, rankElectionCandidates } from "./election.ts"
 import { mergeAdvertisementInterfaces } from "./interfaces.ts"
 import { getElectionRankingCriteria } from "./policies.ts"
 import type { AnnouncementDecision } from "./service.ts"
 
 /** This node's rank in the layer 2 election for a Service, computed as if all nodes were alive. */
-export interface FailoverRank {
+export interface OwnLayer2FailoverRank {
   /** The addresses of the Service. The first address is the input of the election hash. */
   readonly ips: readonly Ip[]
   readonly interfaces: "all" | readonly string[]
   /** The nodes that rank before this node in the election, best first. Nodes without a speaker are omitted. */
   readonly ahead: readonly string[]
-  /** Set if this node ranks too low to be a standby (see `maxLiveSpeakersAheadOfStandby`). `ahead` is then incomplete. */
+  /** Set if this node ranks too low to be a standby (see `maxLiveSpeakersOutrankingStandby`). `ahead` is then incomplete. */
   readonly isDistant?: true
   /** The interfaces on which each higher-ranked node announces the Service, unless it uses all of them. Absent if empty. */
   readonly interfacesOf?: Readonly<Record<string, readonly string[]>>
@@ -41,12 +41,12 @@ export interface FailoverRank {
 }
 
 /** A node is a fail-over standby for an address only if at most this many live speakers outrank it. */
-export const maxLiveSpeakersAheadOfStandby = 4
+export const maxLiveSpeakersOutrankingStandby = 4
 /**
- * The maximum number of dead speakers in `FailoverRank.ahead`. Dead speakers are listed because one that is only cut off from
+ * The maximum number of dead speakers in `OwnLayer2FailoverRank.ahead`. Dead speakers are listed because one that is only cut off from
  * gossip may still announce.
  */
-export const maxDeadSpeakersInFailoverRank = 16
+export const maxDeadSpeakersListedAsOutranking = 16
 
 /**
  * Computes this node's rank in the election as if all speakers were alive. Fast fail-over uses the rank to choose the node that
@@ -57,9 +57,9 @@ export function computeFailoverRank(
   { ips: all, layer2Ips: ips = all, layer2 }: Extract<AnnouncementDecision, { kind: "considered" }>,
   poolAdvertisements: readonly L2Advertisement[],
   endpoints: EndpointFacts | undefined,
-  view: ClusterView,
+  view: SpeakerClusterView,
   scope: Layer2ElectionOptions = {},
-): FailoverRank | undefined {
+): OwnLayer2FailoverRank | undefined {
   const me = view.nodeName
   const [first, ...others] = ips
   const election = layer2.reasons.find((reason) => reason.rule === "election")
@@ -72,8 +72,8 @@ export function computeFailoverRank(
   const nodes = listNodesInElection(view, speakers, scope).filter(
     (node) => node === me || view.speakerNodes?.has(node) !== false,
   )
-  const listEligible = (clusterView: ClusterView): readonly string[] =>
-    nodes.filter((node) => findElectionExclusionIfAlive(node, { ...context, view: clusterView }) === undefined)
+  const listEligible = (clusterView: SpeakerClusterView): readonly string[] =>
+    nodes.filter((node) => findElectionExclusionAssumingAlive(node, { ...context, view: clusterView }) === undefined)
   const eligible = listEligible(view)
   const precedence = getElectionRankingCriteria(election.ip, policies)
   const { claims, spread } = precedence
@@ -109,7 +109,7 @@ export function computeFailoverRank(
     ips: scope.shared?.ips ?? ips,
     interfaces: mergeAdvertisementInterfaces(filterAdvertisementsBySubnet(listCovering(me), context)),
     ahead,
-    isDistant: elected.indexOf(me) > maxLiveSpeakersAheadOfStandby || undefined,
+    isDistant: elected.indexOf(me) > maxLiveSpeakersOutrankingStandby || undefined,
     interfacesOf: limited.length > 0 ? Object.fromEntries(limited) : undefined,
     aheadWithStaleGossip: aheadWithStaleGossip.length > 0 ? aheadWithStaleGossip : undefined,
     sticky: policies?.isSticky ? { isDefaultLeader: rank(omitUndefined({ spread }))[0] === me } : undefined,
@@ -119,8 +119,8 @@ export function computeFailoverRank(
 function listAhead(order: readonly string[], self: string, liveMembers: ReadonlySet<string>): readonly string[] {
   let [alive, dead] = [0, 0]
   return order.slice(0, order.indexOf(self)).filter((node) => {
-    if (alive > maxLiveSpeakersAheadOfStandby) return false
-    if (!liveMembers.has(node)) return dead++ < maxDeadSpeakersInFailoverRank
+    if (alive > maxLiveSpeakersOutrankingStandby) return false
+    if (!liveMembers.has(node)) return dead++ < maxDeadSpeakersListedAsOutranking
     alive++
     return true
   })

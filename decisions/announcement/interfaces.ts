@@ -13,5 +13,7 @@ export function mergeAdvertisementInterfaces(
 }
 
 /** Returns true if none of the `wanted` interfaces exists. Returns false while the interfaces are unknown. */
-export const areInterfacesMissing = (wanted: readonly string[], existing: ReadonlySet<string> | undefined): boolean =>
-  existing !== undefined && !wanted.some((name) => existing.has(name))
+export const areAllWantedInterfacesMissing = (
+  wanted: readonly string[],
+  existing: ReadonlySet<string> | undefined,
+): boolean => existing !== undefined && !wanted.some((name) => existing.has(name))

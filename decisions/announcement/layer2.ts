@@ -9,24 +9,28 @@ import {
   type Layer2ElectionOptions,
   buildElectionContext,
   computeNodePreferenceScore,
-  findSharedIpSelectorConflict,
+  findAdvertisementBlockingSharedIp,
   findElectionExclusion,
   filterAdvertisementsBySubnet,
 } from "./candidates.ts"
-import type { ClusterView } from "./cluster-view.ts"
+import type { SpeakerClusterView } from "./cluster-view.ts"
 import { rankElectionCandidates } from "./election.ts"
 import { selectElectionCandidates, type NodeEligibility } from "./electorate.ts"
 import { hasLocalTrafficPolicy, listEndpointNodes, listServingEndpoints } from "./endpoints.ts"
-import { mergeAdvertisementInterfaces, areInterfacesMissing } from "./interfaces.ts"
+import { mergeAdvertisementInterfaces, areAllWantedInterfacesMissing } from "./interfaces.ts"
 import type { Layer2AnnouncementReason } from "./layer2-reasons.ts"
 import {
-  canAnnounceUntilHandOver,
+  canIneligibleNodeStillAnnounce,
   isIneligibilityIgnoredByMetallb,
   type NodeIneligibleReason,
   findNodeIneligibleReason,
   withdrawalReasonByIneligibility,
 } from "./node-eligibility.ts"
-import { resolveElectionPolicies, listElectionPolicyReasons, getElectionRankingCriteria } from "./policies.ts"
+import {
+  resolveLayer2ElectionPolicies,
+  listPolicyReasonsForLayer2Leader,
+  getElectionRankingCriteria,
+} from "./policies.ts"
 import type { WithdrawalReason } from "./withdrawal.ts"
 
 /** This node's layer 2 decision for a Service: the interfaces to answer ARP and NDP on, or the reason why it does not answer. */
@@ -50,7 +54,7 @@ export function decideLayer2Announcement(
   ips: readonly [Ip, ...Ip[]],
   poolAdvertisements: readonly L2Advertisement[],
   endpoints: EndpointFacts | undefined,
-  view: ClusterView,
+  view: SpeakerClusterView,
   scope: Layer2ElectionOptions = {},
 ): Verdict<Layer2AnnouncementDecision, Layer2AnnouncementReason> {
   const me = view.nodeName
@@ -61,7 +65,7 @@ export function decideLayer2Announcement(
   if (advertisements.length === 0) {
     return withhold("noMatchingAdvertisement", { rule: "no-advertisement-selects-service" })
   }
-  const advertisement = findSharedIpSelectorConflict(advertisements, service)?.name
+  const advertisement = findAdvertisementBlockingSharedIp(advertisements, service)?.name
   if (advertisement !== undefined)
     return withhold("sharedIPWithServiceSelector", { rule: "shared-ip-with-service-selector", advertisement })
   const covering = advertisements.filter(({ nodes }) => nodes.has(me))
@@ -75,7 +79,7 @@ export function decideLayer2Announcement(
     return { decision: { kind: "undecided" }, reasons: [{ rule: "members-unknown" }] }
   }
 
-  const { policies, reasons: policyReasons } = resolveElectionPolicies(advertisements, view.election)
+  const { policies, reasons: policyReasons } = resolveLayer2ElectionPolicies(advertisements, view.election)
   const { shared } = scope
   const context = buildElectionContext(service, ips, advertisements, endpoints, view, shared)
   const [ip] = context.ips
@@ -100,7 +104,11 @@ export function decideLayer2Announcement(
   if (candidates.length === 0) return withhold(withdrawal, ...reasons, { rule: "no-candidates" })
 
   const ranked = rank(candidates)
-  reasons.push(...listElectionPolicyReasons(ip, ranked[0], policies), { rule: "election", ip, candidates: ranked })
+  reasons.push(...listPolicyReasonsForLayer2Leader(ip, ranked[0], policies), {
+    rule: "election",
+    ip,
+    candidates: ranked,
+  })
   const leader = ranked[0]?.node
   if (
     services !== undefined &&
@@ -115,7 +123,7 @@ export function decideLayer2Announcement(
 
   const interfaces = mergeAdvertisementInterfaces(filterAdvertisementsBySubnet(covering, context))
   reasons.push({ rule: "interfaces", interfaces })
-  const interfacesMissing = interfaces !== "all" && areInterfacesMissing(interfaces, view.interfaces)
+  const interfacesMissing = interfaces !== "all" && areAllWantedInterfacesMissing(interfaces, view.interfaces)
   if (interfacesMissing) reasons.push({ rule: "interfaces-missing", interfaces })
   return { decision: { kind: "announce", interfaces, interfacesMissing }, reasons }
 }
@@ -138,7 +146,7 @@ export function findNodeToHandAddressTo(
   if (leader === undefined || leader === nodeName) return undefined
   const own = verdict.reasons.find((reason) => reason.rule === "candidate-excluded" && reason.node === nodeName)
   if (own?.rule !== "candidate-excluded") return leader
-  return isIneligibleReason(own.reason) && canAnnounceUntilHandOver(own.reason) ? leader : undefined
+  return isIneligibleReason(own.reason) && canIneligibleNodeStillAnnounce(own.reason) ? leader : undefined
 }
 
 /** Returns true if this node would be a candidate if it were not drained. */

@@ -1,6 +1,6 @@
 import { apiGroup } from "../../common/api-group.ts"
 import type { NodeFacts } from "../../config/facts.ts"
-import type { ClusterView } from "./cluster-view.ts"
+import type { SpeakerClusterView } from "./cluster-view.ts"
 import type { WithdrawalReason } from "./withdrawal.ts"
 
 /** Kubernetes' label that excludes a node from load balancers. Its value is ignored, even if it is `false`. */
@@ -20,7 +20,7 @@ export type NodeIneligibleReason =
   | "drain-command"
   | "leaving"
 
-type NodesView = Pick<ClusterView, "nodes" | "nodeName" | "ignoreExcludeLoadBalancer" | "drained" | "leaving">
+type NodesView = Pick<SpeakerClusterView, "nodes" | "nodeName" | "ignoreExcludeLoadBalancer" | "drained" | "leaving">
 
 /** Returns the reason why a node may not announce any Service, or undefined. An unknown Node is eligible. */
 export function findNodeIneligibleReason(view: NodesView, node: string): NodeIneligibleReason | undefined {
@@ -51,7 +51,7 @@ export const isIneligibilityIgnoredByMetallb = (reason: NodeIneligibleReason): b
   reason !== "network-unavailable" && reason !== "exclude-label"
 
 /** Returns true if a node that is ineligible for this reason still works, and can answer until another takes over. */
-export const canAnnounceUntilHandOver = (reason: NodeIneligibleReason): boolean =>
+export const canIneligibleNodeStillAnnounce = (reason: NodeIneligibleReason): boolean =>
   reason !== "network-unavailable" && reason !== "out-of-service"
 
 /** The withdrawal reason that is logged for an ineligible node. */

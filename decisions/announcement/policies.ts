@@ -1,20 +1,20 @@
 import { omitUndefined } from "../../common/omit-undefined.ts"
 import { hashIpAddress, hashInterfaceName, type NodeMeta } from "../../cluster/node-meta.ts"
-import type { ElectionPolicy } from "../../config/election-policy.ts"
+import type { Layer2ElectionPolicy } from "../../config/election-policy.ts"
 import type { L2Advertisement } from "../../config/snapshot.ts"
 import type { Ip } from "../../protocols/ip.ts"
 import { parsePrefix, type Prefix, prefixContains } from "../../protocols/prefix.ts"
 import type { ElectionRankingCriteria } from "./election.ts"
-import type { SpreadPolicyAssignment } from "./spread.ts"
+import type { AddressSpreadPolicyAssignment } from "./spread.ts"
 
 /** The data that the election policies `sticky`, `spread` and `subnet-aware` need. All speakers get the same data by gossip. */
-export type ElectionPolicyInputs =
+export type Layer2ElectionPolicyInputs =
   | {
       readonly kind: "on"
       readonly subnets: ReadonlyMap<string, NodeSubnets>
       /** The sequence number of each claim under the election policy `sticky`, keyed by `hashIpAddress` and then by node. */
       readonly claims: ReadonlyMap<number, ReadonlyMap<string, number>>
-      readonly spread: SpreadPolicyAssignment
+      readonly spread: AddressSpreadPolicyAssignment
     }
   /** Nodes are ranked as in MetalLB, because a speaker does not support election policies or fast fail-over is disabled. */
   | { readonly kind: "off"; readonly reason: string }
@@ -28,13 +28,13 @@ export interface NodeSubnets {
 
 /** How an election policy, such as `sticky` or `spread`, affected the election, or why it had no effect. */
 export type ElectionPolicyReason =
-  | { readonly rule: "policies-off"; readonly policies: readonly ElectionPolicy[]; readonly reason: string }
+  | { readonly rule: "policies-off"; readonly policies: readonly Layer2ElectionPolicy[]; readonly reason: string }
   /** The effect of the election policies is unknown: they need gossip data, which `troupe explain` and `troupe plan` lack. */
-  | { readonly rule: "policies-unknown"; readonly policies: readonly ElectionPolicy[] }
+  | { readonly rule: "policies-unknown"; readonly policies: readonly Layer2ElectionPolicy[] }
   /** The election policy does not apply, because the listed L2Advertisements select the Service but do not set the policy. */
   | {
       readonly rule: "policy-not-shared"
-      readonly policy: ElectionPolicy
+      readonly policy: Layer2ElectionPolicy
       readonly advertisements: readonly string[]
     }
   | { readonly rule: "kept"; readonly ip: Ip; readonly node: string; readonly epoch: number }
@@ -46,20 +46,20 @@ export type SubnetMismatch =
   | { readonly kind: "subnets-unknown" }
 
 /** The election policies that apply to one Service, with the gossip data that they need. */
-export interface ActiveElectionPolicies {
+export interface ServiceLayer2ElectionPolicies {
   readonly isSticky: boolean
   readonly isSpread: boolean
-  readonly facts: ElectionPolicyInputs & { readonly kind: "on" }
+  readonly facts: Layer2ElectionPolicyInputs & { readonly kind: "on" }
 }
 
 /**
  * Determines the election policies that apply to a Service. `sticky` and `spread` apply only if all of its L2Advertisements set
  * them. `policies` is undefined if MetalLB's default election applies.
  */
-export function resolveElectionPolicies(
+export function resolveLayer2ElectionPolicies(
   advertisements: readonly L2Advertisement[],
-  facts: ElectionPolicyInputs | undefined,
-): { readonly policies: ActiveElectionPolicies | undefined; readonly reasons: readonly ElectionPolicyReason[] } {
+  facts: Layer2ElectionPolicyInputs | undefined,
+): { readonly policies: ServiceLayer2ElectionPolicies | undefined; readonly reasons: readonly ElectionPolicyReason[] } {
   const named = [...new Set(advertisements.flatMap(({ election }) => election ?? []))].sort()
   if (named.length === 0) return { policies: undefined, reasons: [] }
   if (facts === undefined) return { policies: undefined, reasons: [{ rule: "policies-unknown", policies: named }] }
@@ -67,7 +67,7 @@ export function resolveElectionPolicies(
     return { policies: undefined, reasons: [{ rule: "policies-off", policies: named, reason: facts.reason }] }
   }
   const reasons: ElectionPolicyReason[] = []
-  const isSetByAll = (policy: ElectionPolicy): boolean => {
+  const isSetByAll = (policy: Layer2ElectionPolicy): boolean => {
     if (!named.includes(policy)) return false
     const without = advertisements.filter(({ election }) => election?.includes(policy) !== true)
     if (without.length === 0) return true
@@ -83,7 +83,7 @@ export function resolveElectionPolicies(
  */
 export function getElectionRankingCriteria(
   ip: Ip,
-  policies: ActiveElectionPolicies | undefined,
+  policies: ServiceLayer2ElectionPolicies | undefined,
 ): ElectionRankingCriteria {
   if (policies === undefined) return {}
   const { facts } = policies
@@ -93,10 +93,10 @@ export function getElectionRankingCriteria(
 }
 
 /** Explains how the election policy `sticky` or `spread` chose the announcing node. Returns an empty list if neither did. */
-export function listElectionPolicyReasons(
+export function listPolicyReasonsForLayer2Leader(
   ip: Ip,
   leader: { readonly node: string; readonly claim?: number; readonly place?: number } | undefined,
-  policies: ActiveElectionPolicies | undefined,
+  policies: ServiceLayer2ElectionPolicies | undefined,
 ): readonly ElectionPolicyReason[] {
   if (leader === undefined || policies === undefined) return []
   const { node, claim, place } = leader
@@ -111,7 +111,7 @@ export function findSubnetMismatch(
   { election, interfaces }: L2Advertisement,
   node: string,
   ips: readonly Ip[],
-  policies: ActiveElectionPolicies | undefined,
+  policies: ServiceLayer2ElectionPolicies | undefined,
 ): SubnetMismatch | undefined {
   if (policies === undefined || election?.includes("subnet-aware") !== true) return undefined
   const subnets = policies.facts.subnets.get(node)
@@ -128,8 +128,8 @@ export function findSubnetMismatch(
 /** Builds the inputs of the election policies from the metadata that all speakers publish by gossip. */
 export function buildElectionPolicyInputs(
   metas: ReadonlyMap<string, NodeMeta>,
-  spread: SpreadPolicyAssignment,
-): ElectionPolicyInputs {
+  spread: AddressSpreadPolicyAssignment,
+): Layer2ElectionPolicyInputs {
   const claims = new Map<number, Map<string, number>>()
   const subnets = new Map<string, NodeSubnets>()
   for (const [node, meta] of metas) {

@@ -4,7 +4,7 @@ import { getIpFamily, type Ip } from "../../protocols/ip.ts"
 import { prefixContains } from "../../protocols/prefix.ts"
 
 /** The pool of a Service. For addresses from two pools it is their combination, named `a,b`. */
-export interface ServicePool extends Pool {
+export interface EffectiveServiceAddressPool extends Pool {
   /** The only address to announce by layer 2. Set if the Service has addresses from two pools and just one pool uses layer 2. */
   readonly layer2Ips?: readonly [Ip]
 }
@@ -13,11 +13,11 @@ export interface ServicePool extends Pool {
  * Returns the pool that contains all addresses, or the combination of two pools for an IPv4 and an IPv6 address.
  * `labels` are those of the Service. Returns undefined if there is no such pool.
  */
-export function findServicePool(
+export function findEffectiveServiceAddressPool(
   ips: readonly Ip[],
   { pools }: ConfigurationSnapshot,
   labels: Readonly<Record<string, string>>,
-): ServicePool | undefined {
+): EffectiveServiceAddressPool | undefined {
   const parts = ips.flatMap((ip) => {
     const pool = pools.values().find(({ blocks }) => blocks.some((block) => prefixContains(block, ip)))
     return pool === undefined ? [] : { ip, pool }

@@ -5,11 +5,11 @@ import { type Ip, parseIp } from "../../protocols/ip.ts"
 import type { Verdict } from "../verdict.ts"
 import { type BgpAnnouncementDecision, type BgpAnnouncementReason, decideBgpAnnouncement } from "./bgp.ts"
 import type { Layer2ElectionOptions } from "./candidates.ts"
-import type { ClusterView } from "./cluster-view.ts"
+import type { SpeakerClusterView } from "./cluster-view.ts"
 import type { Layer2AnnouncementReason } from "./layer2-reasons.ts"
 import { decideLayer2Announcement, type Layer2AnnouncementDecision } from "./layer2.ts"
 import type { WithdrawalReason } from "./withdrawal.ts"
-import { findServicePool } from "./service-pool.ts"
+import { findEffectiveServiceAddressPool } from "./service-pool.ts"
 
 /** Whether and how one node announces one Service, by BGP and by layer 2. */
 export type AnnouncementDecision =
@@ -39,15 +39,15 @@ export type CommonAnnouncementReason =
   | { readonly rule: "pool"; readonly pool: string; readonly ips: readonly Ip[] }
 
 /** Whether and how a node announces a Service, together with the reasons. */
-export type AnnouncementVerdict = Verdict<AnnouncementDecision, CommonAnnouncementReason>
+export type ServiceAnnouncementVerdict = Verdict<AnnouncementDecision, CommonAnnouncementReason>
 
 /** Decides whether this node announces a Service by BGP and by layer 2. `service` is undefined if it was deleted. */
 export function decideServiceAnnouncement(
   service: ServiceFacts | undefined,
   endpoints: EndpointFacts | undefined,
-  view: ClusterView,
+  view: SpeakerClusterView,
   scope: Layer2ElectionOptions = {},
-): AnnouncementVerdict {
+): ServiceAnnouncementVerdict {
   if (service === undefined) return stop("serviceDeleted", { rule: "deleted" })
   if (!hasLoadBalancerClass(service, view.loadBalancerClass)) {
     const classes = { serviceClass: service.loadBalancerClass, ownClass: view.loadBalancerClass }
@@ -67,7 +67,7 @@ export function decideServiceAnnouncement(
   }
   const [first, ...others] = ips
   if (first === undefined) return stop("noIPAllocated", { rule: "no-address" })
-  const pool = findServicePool(ips, view.snapshot, service.labels)
+  const pool = findEffectiveServiceAddressPool(ips, view.snapshot, service.labels)
   if (pool === undefined) return stop("ipNotAllowed", { rule: "address-not-allowed", ips })
   const { name, layer2Ips, l2Advertisements } = pool
   const bgp = decideBgpAnnouncement(service, ips, pool, endpoints, view)
@@ -88,12 +88,12 @@ export function decideServiceAnnouncement(
 /** Returns the pool and the layer 2 addresses of a managed Service, if all its addresses are valid and in a pool. */
 export function findLayer2AddressesAndPool(
   service: ServiceFacts,
-  { snapshot, loadBalancerClass }: ClusterView,
+  { snapshot, loadBalancerClass }: SpeakerClusterView,
 ): { readonly ips: readonly [Ip, ...Ip[]]; readonly pool: Pool } | undefined {
   if (service.type !== "LoadBalancer" || !hasLoadBalancerClass(service, loadBalancerClass)) return undefined
   const [first, ...others] = service.ingress.map(({ ip }) => parseIp(ip))
   if (first === undefined || !others.every((ip) => ip !== undefined)) return undefined
-  const pool = findServicePool([first, ...others], snapshot, service.labels)
+  const pool = findEffectiveServiceAddressPool([first, ...others], snapshot, service.labels)
   return pool && { ips: pool.layer2Ips ?? [first, ...others], pool }
 }
 
@@ -101,7 +101,7 @@ export function findLayer2AddressesAndPool(
 export const hasLoadBalancerClass = (service: ServiceFacts, ownClass: string | undefined): boolean =>
   service.loadBalancerClass === ownClass
 
-function stop(reason: WithdrawalReason, cause: CommonAnnouncementReason): AnnouncementVerdict {
+function stop(reason: WithdrawalReason, cause: CommonAnnouncementReason): ServiceAnnouncementVerdict {
   return { decision: { kind: "stopped", reason }, reasons: [cause] }
 }
 

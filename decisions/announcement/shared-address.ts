@@ -3,9 +3,9 @@ import type { Ip } from "../../protocols/ip.ts"
 import {
   selectL2AdvertisementsForService,
   type SharedAddressElection,
-  findSharedIpSelectorConflict,
+  findAdvertisementBlockingSharedIp,
 } from "./candidates.ts"
-import type { ClusterView } from "./cluster-view.ts"
+import type { SpeakerClusterView } from "./cluster-view.ts"
 import { countLocalEndpoints, hasLocalTrafficPolicy, listServingEndpoints } from "./endpoints.ts"
 import { findLayer2AddressesAndPool } from "./service.ts"
 
@@ -25,14 +25,15 @@ const maxNamedServices = 5
  */
 export function buildSharedAddressElection(
   group: readonly ServiceWithEndpoints[],
-  view: ClusterView,
+  view: SpeakerClusterView,
 ): SharedAddressElection | undefined {
   if (group.length < 2 || view.mixedRing === true) return undefined
   const electing = group.flatMap(({ service, endpoints }) => {
     const found = findLayer2AddressesAndPool(service, view)
     if (found === undefined || listServingEndpoints(endpoints).length === 0) return []
     const advertisements = selectL2AdvertisementsForService(service, found.pool.l2Advertisements)
-    if (advertisements.length === 0 || findSharedIpSelectorConflict(advertisements, service) !== undefined) return []
+    if (advertisements.length === 0 || findAdvertisementBlockingSharedIp(advertisements, service) !== undefined)
+      return []
     return [{ service, endpoints, ips: found.ips }]
   })
   const [first] = electing.map(({ ips }) => ips[0]).sort()

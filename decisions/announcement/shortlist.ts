@@ -6,19 +6,19 @@ import {
   buildElectionContext,
   computeNodePreferenceScore,
   type SharedAddressElection,
-  findElectionExclusionIfAlive,
+  findElectionExclusionAssumingAlive,
 } from "./candidates.ts"
-import type { ClusterView } from "./cluster-view.ts"
+import type { SpeakerClusterView } from "./cluster-view.ts"
 import { compareElectionCandidates, type RankedElectionCandidate, toRankedElectionCandidate } from "./election.ts"
 import { getElectionRankingCriteria } from "./policies.ts"
 import { findLayer2AddressesAndPool } from "./service.ts"
-import { maxDeadSpeakersInFailoverRank, maxLiveSpeakersAheadOfStandby } from "./failover-rank.ts"
+import { maxDeadSpeakersListedAsOutranking, maxLiveSpeakersOutrankingStandby } from "./failover-rank.ts"
 
 /**
  * The few best-ranked nodes in a layer 2 election of a large cluster. An election among them gives the same leader and standbys
  * as one among all nodes, so the speaker can ignore changes to lower-ranked nodes.
  */
-export interface ElectionShortlist {
+export interface Layer2ElectionShortlist {
   /** The sorted names of the nodes that the layer 2 election must consider, including this speaker's own node. */
   readonly nodes: readonly string[]
   /** The rank that a node must beat to join this list of the best election candidates. Absent if all candidates are listed. */
@@ -29,7 +29,7 @@ export interface ElectionShortlist {
 export interface Layer2ElectionInput {
   readonly service: ServiceFacts | undefined
   readonly endpoints: EndpointFacts | undefined
-  readonly view: ClusterView
+  readonly view: SpeakerClusterView
   readonly shared?: SharedAddressElection | undefined
 }
 
@@ -40,7 +40,7 @@ const maxUnabridgedNodes = 8
  * Returns the few best-ranked nodes in a Service's layer 2 election. Returns undefined if the election must consider all nodes:
  * the cluster is small, the live speakers are unknown, or a node is drained while MetalLB speakers are running.
  */
-export function buildElectionShortlist(input: Layer2ElectionInput): ElectionShortlist | undefined {
+export function buildLayer2ElectionShortlist(input: Layer2ElectionInput): Layer2ElectionShortlist | undefined {
   const { nodes, speakers, speakerNodes, nodeName, withoutDrainSupport } = input.view
   if (nodes.size <= maxUnabridgedNodes || withoutDrainSupport !== undefined || speakers === "unknown") return undefined
   const context = buildContext(input)
@@ -51,14 +51,15 @@ export function buildElectionShortlist(input: Layer2ElectionInput): ElectionShor
   const considered = speakers === "off" ? nodes.keys() : (speakerNodes ?? speakers.union(nodes))
   for (const node of context.local?.isRequired === true ? context.local.byNode.keys() : considered) {
     const ranked = rankNode(context, node)
-    if (!isBefore(ranked, candidates[maxLiveSpeakersAheadOfStandby]) || !doesNodeHaveSpeaker(node, input.view)) continue
-    const reason = findElectionExclusionIfAlive(node, context)
-    if (reason === "drain-command") insert(drained, ranked, maxDeadSpeakersInFailoverRank)
+    if (!isBefore(ranked, candidates[maxLiveSpeakersOutrankingStandby]) || !doesNodeHaveSpeaker(node, input.view))
+      continue
+    const reason = findElectionExclusionAssumingAlive(node, context)
+    if (reason === "drain-command") insert(drained, ranked, maxDeadSpeakersListedAsOutranking)
     else if (reason !== undefined) continue
-    else if (speakers === "off" || speakers.has(node)) insert(candidates, ranked, maxLiveSpeakersAheadOfStandby + 1)
-    else insert(dead, ranked, maxDeadSpeakersInFailoverRank)
+    else if (speakers === "off" || speakers.has(node)) insert(candidates, ranked, maxLiveSpeakersOutrankingStandby + 1)
+    else insert(dead, ranked, maxDeadSpeakersListedAsOutranking)
   }
-  const cutoff = candidates[maxLiveSpeakersAheadOfStandby]
+  const cutoff = candidates[maxLiveSpeakersOutrankingStandby]
   const listed = [...candidates, ...[...dead, ...drained].filter((ranked) => isBefore(ranked, cutoff))]
   const { claims, spread = [] } = getElectionRankingCriteria(context.ips[0], context.policies)
   const names = new Set([nodeName, ...listed.map(({ node }) => node), ...(claims?.keys() ?? []), ...spread])
@@ -66,19 +67,19 @@ export function buildElectionShortlist(input: Layer2ElectionInput): ElectionShor
 }
 
 /** Returns true if `node` is now among the few best-ranked nodes that a Service's layer 2 election must consider. */
-export function belongsOnElectionShortlist(
+export function belongsOnLayer2ElectionShortlist(
   node: string,
-  { cutoff }: ElectionShortlist,
+  { cutoff }: Layer2ElectionShortlist,
   input: Layer2ElectionInput,
 ): boolean {
   const context = buildContext(input)
   if (context === undefined || !isBefore(rankNode(context, node), cutoff)) return false
-  const reason = findElectionExclusionIfAlive(node, context)
+  const reason = findElectionExclusionAssumingAlive(node, context)
   return reason === undefined || reason === "drain-command"
 }
 
 /** Returns true if the node has a speaker, alive or not. Without gossip, every Node counts. */
-export function doesNodeHaveSpeaker(node: string, { speakers, speakerNodes, nodes }: ClusterView): boolean {
+export function doesNodeHaveSpeaker(node: string, { speakers, speakerNodes, nodes }: SpeakerClusterView): boolean {
   return (speakerNodes ?? nodes).has(node) || (typeof speakers !== "string" && speakers.has(node))
 }
 

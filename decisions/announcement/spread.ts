@@ -11,7 +11,7 @@ export interface AddressWithEligibleNodes {
 }
 
 /** The assignment of addresses to nodes under the election policy `spread`, which balances the addresses per node. */
-export interface SpreadPolicyAssignment {
+export interface AddressSpreadPolicyAssignment {
   /** The nodes that should announce each address, best first: the choice if all are up, the current choice, and a standby. */
   readonly orders: ReadonlyMap<Ip, readonly string[]>
   /** The number of addresses that the election policy `spread` currently assigns to each node. */
@@ -19,7 +19,10 @@ export interface SpreadPolicyAssignment {
 }
 
 /** The assignment of addresses to nodes when no address uses the election policy `spread`. */
-export const emptySpreadPolicyAssignment: SpreadPolicyAssignment = { orders: new Map(), shares: new Map() }
+export const emptyAddressSpreadPolicyAssignment: AddressSpreadPolicyAssignment = {
+  orders: new Map(),
+  shares: new Map(),
+}
 
 type Loads = Map<string, number>
 
@@ -32,7 +35,7 @@ type Loads = Map<string, number>
  * A failure therefore moves only the failed node's addresses, and they return when it recovers. Among addresses with
  * the same nodes, the counts of two nodes differ by at most one.
  */
-export function spreadAddressesOverNodes(entries: readonly AddressWithEligibleNodes[]): SpreadPolicyAssignment {
+export function spreadAddressesOverNodes(entries: readonly AddressWithEligibleNodes[]): AddressSpreadPolicyAssignment {
   const places = new Map<Ip, string>()
   layOut(entries, ({ allowed }) => allowed, new Map(), places)
 

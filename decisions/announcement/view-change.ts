@@ -2,18 +2,18 @@ import { isDeepStrictEqual } from "node:util"
 import { hashIpAddress } from "../../cluster/node-meta.ts"
 import type { ConfigurationSnapshot } from "../../config/snapshot.ts"
 import type { Ip } from "../../protocols/ip.ts"
-import type { ClusterView } from "./cluster-view.ts"
+import type { SpeakerClusterView } from "./cluster-view.ts"
 import { hasLocalTrafficPolicy } from "./endpoints.ts"
 import { findNodeIneligibleReason } from "./node-eligibility.ts"
 import type { NodeSubnets } from "./policies.ts"
 import {
   type Layer2ElectionInput,
-  belongsOnElectionShortlist,
+  belongsOnLayer2ElectionShortlist,
   doesNodeHaveSpeaker,
-  type ElectionShortlist,
+  type Layer2ElectionShortlist,
 } from "./shortlist.ts"
 
-/** The changes in the cluster state (`ClusterView`) that can affect which node announces a Service. */
+/** The changes in the cluster state (`SpeakerClusterView`) that can affect which node announces a Service. */
 export interface ClusterViewChange {
   /** The names of the nodes whose state changed, not including this speaker's node. */
   readonly nodes: readonly string[]
@@ -29,9 +29,12 @@ const maxChangedNodes = 64
 /**
  * Compares two snapshots of the cluster state to find out which Services' announcements must be re-evaluated. Returns "all" if
  * any Service may be affected, and undefined if none is, for example after a change to a Node label that no selector uses. A
- * change to a `ClusterView` field without special handling affects all Services.
+ * change to a `SpeakerClusterView` field without special handling affects all Services.
  */
-export function compareClusterViews(before: ClusterView, after: ClusterView): ClusterViewChange | "all" | undefined {
+export function compareClusterViews(
+  before: SpeakerClusterView,
+  after: SpeakerClusterView,
+): ClusterViewChange | "all" | undefined {
   if (!isDeepStrictEqual(getClusterWideFacts(before), getClusterWideFacts(after))) return "all"
   const [readBefore, readAfter] = [createNodeReader(before), createNodeReader(after)]
   const nodes: string[] = []
@@ -55,9 +58,9 @@ export function compareClusterViews(before: ClusterView, after: ClusterView): Cl
  * Returns true if a change in the cluster requires a new announcement decision for a Service. `ips` (its addresses) and
  * `shortlist` (the best-ranked nodes in its layer 2 election) come from the last decision. `input` has the new state.
  */
-export function isAffectedByClusterChange(
+export function isServiceAffectedByClusterChange(
   { nodes, promoted, addressTags }: ClusterViewChange,
-  { ips, shortlist }: { readonly ips: readonly Ip[]; readonly shortlist: ElectionShortlist | undefined },
+  { ips, shortlist }: { readonly ips: readonly Ip[]; readonly shortlist: Layer2ElectionShortlist | undefined },
   input: Layer2ElectionInput,
 ): boolean {
   const { service, endpoints, shared } = input
@@ -71,17 +74,17 @@ export function isAffectedByClusterChange(
     endpoints?.endpoints.some(({ nodeName = "" }) => nodes.includes(nodeName))
   )
     return true
-  return promoted.some((node) => belongsOnElectionShortlist(node, shortlist, input))
+  return promoted.some((node) => belongsOnLayer2ElectionShortlist(node, shortlist, input))
 }
 
-const listNodes = ({ nodes, speakers, speakerNodes = new Set() }: ClusterView): readonly string[] => [
+const listNodes = ({ nodes, speakers, speakerNodes = new Set() }: SpeakerClusterView): readonly string[] => [
   ...nodes.keys(),
   ...speakerNodes,
   ...(typeof speakers === "string" ? [] : speakers),
 ]
 
-/** Returns the cluster-wide part of a `ClusterView`, without the data about individual nodes and addresses. */
-const getClusterWideFacts = (view: ClusterView) => ({
+/** Returns the cluster-wide part of a `SpeakerClusterView`, without the data about individual nodes and addresses. */
+const getClusterWideFacts = (view: SpeakerClusterView) => ({
   ...view,
   nodes: undefined,
   drained: view.drained?.has(view.nodeName) === true,
@@ -98,7 +101,7 @@ const getClusterWideFacts = (view: ClusterView) => ({
 })
 
 /** Returns a function that collects everything about one node that announcement decisions depend on. */
-function createNodeReader(view: ClusterView) {
+function createNodeReader(view: SpeakerClusterView) {
   const { nodes, speakers, nodesWithoutPeer, election, snapshot } = view
   const { layer2, bgp } = listAdvertisements(snapshot)
   return (node: string) => ({
@@ -130,8 +133,8 @@ function listAdvertisements({ pools }: ConfigurationSnapshot) {
 }
 
 function findChangedAddresses(
-  { election: before }: ClusterView,
-  { election: after }: ClusterView,
+  { election: before }: SpeakerClusterView,
+  { election: after }: SpeakerClusterView,
 ): ReadonlySet<number> {
   if (before?.kind !== "on" || after?.kind !== "on") return new Set()
   return new Set([

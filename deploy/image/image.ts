@@ -8,7 +8,7 @@ import { type OciPlatform, type SinglePlatformOciImage, writeOciArchive } from "
 import {
   bundleTroupeProgram,
   imageEntrypoint,
-  fetchKoffiFiles,
+  fetchNativeFfiAddonFiles,
   nodeJsArchitectureNames,
   buildImageLauncherScripts,
 } from "./program.ts"
@@ -51,7 +51,7 @@ export async function buildContainerImage(
         { description: "runtime", tar: await buildLayerTar(await buildRuntimeFiles(platform)) },
         {
           description: "troupe",
-          tar: await buildLayerTar([...program, ...(await fetchKoffiFiles(project, platform))]),
+          tar: await buildLayerTar([...program, ...(await fetchNativeFfiAddonFiles(project, platform))]),
         },
       ],
       entrypoint: imageEntrypoint,

@@ -141,7 +141,10 @@ function collectLicenses(project: string, inputs: readonly string[]): Buffer {
 }
 
 /** Downloads the native addon of koffi, the FFI library for system calls. Its JavaScript is bundled separately. */
-export async function fetchKoffiFiles(project: string, { architecture }: OciPlatform): Promise<ImageLayerFile[]> {
+export async function fetchNativeFfiAddonFiles(
+  project: string,
+  { architecture }: OciPlatform,
+): Promise<ImageLayerFile[]> {
   const arch = nodeJsArchitectureNames[architecture]
   const name = `@koromix/koffi-linux-${arch}`
   const files = await fetchNpmFiles(project, name, ["package.json", "index.js", `linux_${arch}/koffi.node`])

@@ -1,7 +1,7 @@
 // The Dockerfile runs this script. It writes Troupe's bundled program for this machine's architecture into a new directory.
 import fs from "node:fs"
 import path from "node:path"
-import { bundleTroupeProgram, fetchKoffiFiles, buildImageLauncherScripts } from "./program.ts"
+import { bundleTroupeProgram, fetchNativeFfiAddonFiles, buildImageLauncherScripts } from "./program.ts"
 
 const [directory] = process.argv.slice(2)
 if (directory === undefined || fs.existsSync(directory)) {
@@ -10,7 +10,7 @@ if (directory === undefined || fs.existsSync(directory)) {
 }
 
 const project = path.resolve(import.meta.dirname, "../..")
-const native = await fetchKoffiFiles(project, {
+const native = await fetchNativeFfiAddonFiles(project, {
   os: "linux",
   architecture: process.arch === "arm64" ? "arm64" : "amd64",
 })

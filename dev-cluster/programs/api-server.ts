@@ -19,7 +19,7 @@ import { isProgramInstalled } from "../../lab/run.ts"
 import { pollUntil } from "../../lab/wait.ts"
 import type { KubernetesApiCall } from "../roles.ts"
 import { prepareApiServerAuditFlags, readAuditedApiCalls } from "./audit.ts"
-import { getClusterBinaryPath, findMissingGoBuildPrerequisite } from "./build.ts"
+import { getDevClusterBinaryPath, findMissingGoBuildPrerequisite } from "./build.ts"
 import { killAndWait } from "../process.ts"
 
 /** Paths of etcd and kube-apiserver. The latter may have to be built first. */
@@ -43,7 +43,7 @@ export async function findApiServerBinaries(): Promise<ApiServerBinaries | strin
   if (!(await isProgramInstalled("etcd"))) return "needs etcd (Debian: etcd-server), or KUBEBUILDER_ASSETS"
   const reason = findMissingGoBuildPrerequisite()
   return reason === undefined
-    ? { etcd: "etcd", kubeApiServer: () => getClusterBinaryPath("kube-apiserver") }
+    ? { etcd: "etcd", kubeApiServer: () => getDevClusterBinaryPath("kube-apiserver") }
     : `${reason}, or KUBEBUILDER_ASSETS`
 }
 

@@ -5,7 +5,7 @@ import { buildGoBinariesIfRunAsScript, getFastGoBuildFlags, createGoBinaryBuilde
 /** The Kubernetes binaries to build from source. To build ahead of time, run this file with `node bin/with-node.mjs`. */
 
 const kubernetes = ["kube-apiserver", "kube-controller-manager", "kube-scheduler", "kube-proxy", "kubelet"] as const
-export type ClusterBinaryName = (typeof kubernetes)[number] | "helm" | "pause"
+export type DevClusterBinaryName = (typeof kubernetes)[number] | "helm" | "pause"
 
 const modules = readFileSync(path.join(import.meta.dirname, "go.mod"), "utf8")
 const readModuleVersion = (module: string): string => new RegExp(`^\\s*${module} (v\\S+)`, "m").exec(modules)?.[1] ?? ""
@@ -25,7 +25,7 @@ const stamped = {
   "helm.sh/helm/v3/pkg/lint/rules.k8sVersionMinor": minor,
 }
 
-export const clusterBinaryBuilder = createGoBinaryBuilder({
+export const devClusterBinaryBuilder = createGoBinaryBuilder({
   directory: import.meta.dirname,
   name: `kubernetes-${kubernetesVersion}`,
   sources: ["go.mod", "go.sum", "main.go", "pause/main.go"],
@@ -38,11 +38,11 @@ export const clusterBinaryBuilder = createGoBinaryBuilder({
 })
 
 /** Returns what this machine lacks to build the binaries, or undefined if they are cached or can be built. */
-export const findMissingGoBuildPrerequisite = clusterBinaryBuilder.findMissingPrerequisite
+export const findMissingGoBuildPrerequisite = devClusterBinaryBuilder.findMissingPrerequisite
 /** Returns true if the Kubernetes binaries are in the build cache. */
-export const areClusterBinariesBuilt = clusterBinaryBuilder.isBuilt
+export const areDevClusterBinariesBuilt = devClusterBinaryBuilder.isBuilt
 /** Returns the path of a binary, and builds all binaries first if they are not cached. */
-export const getClusterBinaryPath = async (name: ClusterBinaryName): Promise<string> =>
-  path.join(await clusterBinaryBuilder.directory(), name)
+export const getDevClusterBinaryPath = async (name: DevClusterBinaryName): Promise<string> =>
+  path.join(await devClusterBinaryBuilder.directory(), name)
 
-await buildGoBinariesIfRunAsScript(import.meta.url, "Kubernetes", clusterBinaryBuilder)
+await buildGoBinariesIfRunAsScript(import.meta.url, "Kubernetes", devClusterBinaryBuilder)

@@ -2,7 +2,7 @@ import type { FailureCauseExplanation, DiagnosisFinding } from "../diagnosis.ts"
 import { getNeighborProtocol } from "../summary-line.ts"
 import type { DiagnosisInput } from "../input.ts"
 import type { ObservedNeighborReply } from "../observations.ts"
-import { getProbeObservation } from "../checks.ts"
+import { getDiagnosticProbeObservation } from "../checks.ts"
 import { listNodeInterfaces } from "../subnets.ts"
 import { formatList, formatSysctlName, deduplicate } from "../text.ts"
 import type { NeighborResolutionAttempt } from "./unanswered.ts"
@@ -32,7 +32,9 @@ export function findAddressConflict(
 }
 
 function explainOtherHost(input: DiagnosisInput, address: string, mac: string): FailureCauseExplanation {
-  const neighbors = input.speakers.flatMap((node) => getProbeObservation(input, node, "interfaces")?.neighbors ?? [])
+  const neighbors = input.speakers.flatMap(
+    (node) => getDiagnosticProbeObservation(input, node, "interfaces")?.neighbors ?? [],
+  )
   const addresses = deduplicate(
     neighbors.flatMap((entry) => (entry.mac === mac && entry.address !== address ? entry.address : [])),
   )

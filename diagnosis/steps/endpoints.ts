@@ -6,7 +6,7 @@ import {
   buildFailedCheck,
   buildMissingProbeResultCheck,
   buildPassedCheck,
-  getProbeObservation,
+  getDiagnosticProbeObservation,
   buildInconclusiveCheck,
 } from "../checks.ts"
 import { isSameIpFamily } from "../subnets.ts"
@@ -28,7 +28,7 @@ export function checkEndpoints(
   if (!ports.some(({ protocol }) => protocol === "TCP"))
     return [{ result: "not-applicable", message: "the Service has no TCP port" }]
   return announcers.flatMap((node) => {
-    const observation = getProbeObservation(input, node, "endpoints")
+    const observation = getDiagnosticProbeObservation(input, node, "endpoints")
     if (observation === undefined) return buildMissingProbeResultCheck(input, node, "endpoints", { node })
     const used = observation.endpoints.filter(
       (endpoint) =>
@@ -96,7 +96,7 @@ function explainEndpointFailure(
       candidates: [nodeDown, { text: "A firewall blocks all traffic between the nodes" }],
     }
   const acceptsLocally = ({ node = "", address }: EndpointConnectionResult) =>
-    getProbeObservation(input, node, "endpoints")?.endpoints.some(
+    getDiagnosticProbeObservation(input, node, "endpoints")?.endpoints.some(
       (endpoint) => endpoint.address === address && endpoint.port === port && endpoint.outcome === "accepted",
     )
   if (bad.some(acceptsLocally))

@@ -10,12 +10,12 @@ import type { PortProbeResult, ServicePort } from "../observations.ts"
 import type { DiagnosisProbePlan } from "../plan.ts"
 import {
   buildFailedCheck,
-  isProbeInapplicable,
+  isDiagnosticProbeInapplicable,
   buildMissingProbeResultCheck,
   buildPassedCheck,
-  getProbeObservation,
+  getDiagnosticProbeObservation,
   buildInconclusiveCheck,
-  buildUntestableCheck,
+  buildUntestableFromClusterResult,
 } from "../checks.ts"
 import { findInterfacesInSubnet, listNodeInterfaces, isSameIpFamily, findSubnet } from "../subnets.ts"
 import {
@@ -27,7 +27,7 @@ import {
   doesAddressUseProtocol,
 } from "../text.ts"
 import { isDroppedByRpFilter } from "./return-path.ts"
-import { groupProbeResultsByRouter } from "./routes.ts"
+import { groupDiagnosticProbesByBgpRouter } from "./routes.ts"
 
 type Probe = PortProbeResult & { readonly from: string }
 
@@ -79,17 +79,21 @@ export function checkServicePortsReachable(
     const untestable = "traffic to a node that has no other node on its layer 2 segment"
     if (probers.length === 0)
       return [
-        buildUntestableCheck(subject, untestable, `${node} cannot be probed because no other node is on its segment`),
+        buildUntestableFromClusterResult(
+          subject,
+          untestable,
+          `${node} cannot be probed because no other node is on its segment`,
+        ),
       ]
     return probers.flatMap((from) => {
-      const probes = getProbeObservation(input, from, probeName)?.filter((probe) => probe.address === address)
+      const probes = getDiagnosticProbeObservation(input, from, probeName)?.filter((probe) => probe.address === address)
       if (probes === undefined) return buildMissingProbeResultCheck(input, from, probeName, subject)
       return checkPath({ kind, subject, name: node, probes: probes.map((probe) => ({ ...probe, from })) })
     })
   }
   const direct = listServiceAddresses(input).flatMap((address) => {
     const hasResolved = (node: string) =>
-      getProbeObservation(input, node, "answerers")?.some(
+      getDiagnosticProbeObservation(input, node, "answerers")?.some(
         (resolution) => resolution.address === address && resolution.byBroadcast.replies.length > 0,
       )
     return [
@@ -97,12 +101,12 @@ export function checkServicePortsReachable(
         ? []
         : checkNode("layer2", leader, address, resolvers.filter(hasResolved))),
       ...(doesAddressUseProtocol(input, address, "bgp") ? nextHops : []).flatMap(({ node, prober }) => {
-        const canProbe = prober !== undefined && !isProbeInapplicable(input, prober, "nextHop")
+        const canProbe = prober !== undefined && !isDiagnosticProbeInapplicable(input, prober, "nextHop")
         return checkNode("next-hop", node, address, canProbe ? [prober] : [])
       }),
     ]
   })
-  const routed = groupProbeResultsByRouter(input, plan).flatMap(({ address, peer, probes }) =>
+  const routed = groupDiagnosticProbesByBgpRouter(input, plan).flatMap(({ address, peer, probes }) =>
     checkPath({ kind: "router", subject: { address }, name: peer, probes }),
   )
   return [...direct, ...routed]
@@ -113,11 +117,12 @@ const describePath = ({ kind, name }: Path): string => `${kind === "router" ? "t
 function checkPort(input: DiagnosisInput, path: Path, { protocol, port }: ServicePort): ServiceDiagnosticCheck {
   const subject = { ...path.subject, protocol, port }
   const [name, place] = [formatPorts([subject]), describePath(path)]
-  if (protocol !== "TCP" && protocol !== "UDP") return buildUntestableCheck(subject, name, `${protocol} is not probed`)
+  if (protocol !== "TCP" && protocol !== "UDP")
+    return buildUntestableFromClusterResult(subject, name, `${protocol} is not probed`)
   const all = path.probes.filter((probe) => probe.protocol === protocol && probe.port === port)
   if (all.length === 0) return buildInconclusiveCheck(subject, `${name} was not probed ${place}`)
   const reportUntestable = (reason: string) =>
-    buildUntestableCheck(subject, `${name} (${reason})`, `${name} cannot be probed because ${reason}`)
+    buildUntestableFromClusterResult(subject, `${name} (${reason})`, `${name} cannot be probed because ${reason}`)
   const sent = all.filter(({ source }) => source !== undefined)
   if (sent.length === 0) return reportUntestable("the nodes that send test packets have no source IP address")
   const allowed = sent.filter(({ source = "", outcome }) => outcome === "accepted" || isAllowed(input, source))
@@ -126,9 +131,9 @@ function checkPort(input: DiagnosisInput, path: Path, { protocol, port }: Servic
   const bad = probes.find(({ outcome }) => outcome !== "accepted" && (protocol === "TCP" || outcome !== "silent"))
   if (bad !== undefined) return buildFailedCheck(subject, explainPortFailure(input, path, bad))
   if (protocol === "UDP")
-    return buildUntestableCheck(subject, name, `${name} returned no ICMP error, so it is open or filtered`)
+    return buildUntestableFromClusterResult(subject, name, `${name} returned no ICMP error, so it is open or filtered`)
   if (probes.length > 0) return buildPassedCheck(subject, `${name} accepts connections ${place}`)
-  return buildUntestableCheck(
+  return buildUntestableFromClusterResult(
     subject,
     `connections ${place}`,
     `the router ${path.name} sent every test packet back to the node that it came from, and a node cannot test itself`,

@@ -8,9 +8,9 @@ import {
   buildFailedCheck,
   buildMissingProbeResultCheck,
   buildPassedCheck,
-  getProbeObservation,
+  getDiagnosticProbeObservation,
   buildInconclusiveCheck,
-  buildUntestableCheck,
+  buildUntestableFromClusterResult,
 } from "../checks.ts"
 import { findInterfacesInSubnet, listNodeInterfaces, findSubnet, findAttachedSubnet } from "../subnets.ts"
 import { listServiceAddresses, formatList, deduplicate, doesAddressUseProtocol } from "../text.ts"
@@ -30,10 +30,10 @@ export function checkNeighborResolution(
 ): readonly ServiceDiagnosticCheck[] {
   return listServiceAddresses(input).flatMap((address) => {
     const missing = resolvers
-      .filter((node) => getProbeObservation(input, node, "answerers") === undefined)
+      .filter((node) => getDiagnosticProbeObservation(input, node, "answerers") === undefined)
       .map((node) => buildMissingProbeResultCheck(input, node, "answerers", { address }))
     const resolutions = resolvers.flatMap((node) =>
-      (getProbeObservation(input, node, "answerers") ?? [])
+      (getDiagnosticProbeObservation(input, node, "answerers") ?? [])
         .filter((attempt) => attempt.address === address)
         .map((attempt) => ({ ...attempt, node })),
     )
@@ -53,7 +53,7 @@ function checkLayer2(
 ): readonly ServiceDiagnosticCheck[] {
   const subject = { address, node }
   const protocol = getNeighborProtocol(address)
-  if (getProbeObservation(input, node, "interfaces") === undefined)
+  if (getDiagnosticProbeObservation(input, node, "interfaces") === undefined)
     return [buildMissingProbeResultCheck(input, node, "interfaces", subject)]
   const finding = findInterfaceProblem(input, node, address) ?? findAddressConflict(input, node, all)
   if (finding !== undefined) return [buildFailedCheck(subject, finding)]
@@ -68,7 +68,7 @@ function checkLayer2(
             subject,
             `${protocol} was not tested because no other speaker on the segment responded`,
           )
-        : buildUntestableCheck(
+        : buildUntestableFromClusterResult(
             subject,
             `${protocol} replies from the only node on a network segment`,
             `${protocol} cannot be tested because no other node is on the segment of ${node}`,
@@ -115,7 +115,7 @@ function checkForeignSubnet(input: DiagnosisInput, node: string, address: string
   )
   return [
     isIntended
-      ? buildUntestableCheck({ address }, "whether the pool's subnet exists on the nodes' segment", message)
+      ? buildUntestableFromClusterResult({ address }, "whether the pool's subnet exists on the nodes' segment", message)
       : buildInconclusiveCheck({ address }, message),
   ]
 }

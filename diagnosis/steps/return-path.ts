@@ -1,17 +1,17 @@
 import { apiGroup } from "../../common/api-group.ts"
-import { type ReturnPathCheckClient, selectClientForReturnPathCheck } from "../client.ts"
+import { type ClientForReturnPathCheck, selectClientForReturnPathCheck } from "../client.ts"
 import type { DiagnosisFinding, ServiceDiagnosticCheck } from "../diagnosis.ts"
 import type { DiagnosisInput } from "../input.ts"
-import type { IngressInterface, ReturnPathObservation, ReturnRouteForPrefix } from "../observations.ts"
+import type { IngressInterface, ClientReturnPathObservation, ReturnRouteForPrefix } from "../observations.ts"
 import type { DiagnosisProbePlan } from "../plan.ts"
 import {
   buildFailedCheck,
-  isProbeInapplicable,
+  isDiagnosticProbeInapplicable,
   buildMissingProbeResultCheck,
   buildPassedCheck,
-  getProbeObservation,
+  getDiagnosticProbeObservation,
   buildInconclusiveCheck,
-  buildUntestableCheck,
+  buildUntestableFromClusterResult,
 } from "../checks.ts"
 import { findInterfacesInSubnet, isSameIpFamily, findSubnet } from "../subnets.ts"
 import { listServiceAddresses, formatList, formatSysctlName } from "../text.ts"
@@ -30,11 +30,11 @@ export function checkReturnPath(
   )
     return [buildInconclusiveCheck({}, `the Service has no address in the IP family of ${input.client}`)]
   const checks = announcers.flatMap((node) => {
-    if (isProbeInapplicable(input, node, "returnPath") || client?.address.includes(":")) return []
-    const observation = getProbeObservation(input, node, "returnPath")
+    if (isDiagnosticProbeInapplicable(input, node, "returnPath") || client?.address.includes(":")) return []
+    const observation = getDiagnosticProbeObservation(input, node, "returnPath")
     if (observation === undefined) return buildMissingProbeResultCheck(input, node, "returnPath", { node })
     const needed = ["interfaces", ...(node === leader ? (["clients"] as const) : ["routers" as const])] as const
-    const missing = needed.find((probeName) => getProbeObservation(input, node, probeName) === undefined)
+    const missing = needed.find((probeName) => getDiagnosticProbeObservation(input, node, probeName) === undefined)
     if (missing !== undefined) return buildMissingProbeResultCheck(input, node, missing, { node })
     const links = selectIngressLinks(input, node, observation)
     if (links.length === 0) return []
@@ -47,18 +47,18 @@ export function checkReturnPath(
     client === undefined
       ? "no client address is known. Pass one with --from"
       : "the network path outside the cluster cannot be probed"
-  return [...checks, buildUntestableCheck({}, outsidePath, message)]
+  return [...checks, buildUntestableFromClusterResult({}, outsidePath, message)]
 }
 
 /** Selects the interfaces on which the Service's traffic arrives: those in its subnet, and those towards its routers. */
 function selectIngressLinks(
   input: DiagnosisInput,
   node: string,
-  { arriving }: ReturnPathObservation,
+  { arriving }: ClientReturnPathObservation,
 ): readonly IngressInterface[] {
   const { layer2, bgp } = input.announced
   const peers = bgp.flatMap((route) => (route.node === node ? route.peers : []))
-  const routed = (getProbeObservation(input, node, "routers") ?? []).flatMap((probe) =>
+  const routed = (getDiagnosticProbeObservation(input, node, "routers") ?? []).flatMap((probe) =>
     peers.includes(probe.peer) ? probe.interface : [],
   )
   const attached = listServiceAddresses(input).flatMap((address) =>
@@ -81,7 +81,7 @@ export const isDroppedByRpFilter = (
   interfaceName: string,
   source: string,
 ): boolean =>
-  (getProbeObservation(input, node, "returnPath")?.arriving ?? []).some(
+  (getDiagnosticProbeObservation(input, node, "returnPath")?.arriving ?? []).some(
     (link) => link.interface === interfaceName && link.rpFilter === 1 && findRoute(link, source)?.accepted === false,
   )
 
@@ -89,10 +89,10 @@ function checkClient(
   input: DiagnosisInput,
   node: string,
   links: readonly IngressInterface[],
-  { address, origin }: ReturnPathCheckClient,
+  { address, origin }: ClientForReturnPathCheck,
 ): ServiceDiagnosticCheck {
   if (links.some(({ omittedSources }) => omittedSources > 0))
-    return buildUntestableCheck(
+    return buildUntestableFromClusterResult(
       { node },
       "the route back to the client on nodes whose routing table is too large",
       `${node} has too many routes to check`,
@@ -131,7 +131,7 @@ function checkRoutedClients(
   input: DiagnosisInput,
   node: string,
   links: readonly IngressInterface[],
-  observation: ReturnPathObservation,
+  observation: ClientReturnPathObservation,
 ): readonly ServiceDiagnosticCheck[] {
   const link = links.find(({ rpFilter }) => rpFilter === 1)
   const route = link?.sources.find(

@@ -5,11 +5,11 @@ import type { RouterPortProbeResult } from "../observations.ts"
 import type { DiagnosisProbePlan } from "../plan.ts"
 import {
   buildFailedCheck,
-  isProbeInapplicable,
+  isDiagnosticProbeInapplicable,
   buildMissingProbeResultCheck,
   buildPassedCheck,
-  getProbeObservation,
-  buildUntestableCheck,
+  getDiagnosticProbeObservation,
+  buildUntestableFromClusterResult,
 } from "../checks.ts"
 import { listServiceAddresses, describeUnreachableAddresses, deduplicate, doesAddressUseProtocol } from "../text.ts"
 
@@ -24,7 +24,7 @@ const listRouterProbers = ({ probeNames }: DiagnosisProbePlan): readonly string[
   [...probeNames].flatMap(([node, names]) => (names.includes("routers") ? node : []))
 
 /** Collects the results of the probes that were sent through BGP routers, grouped by Service address and router. */
-export function groupProbeResultsByRouter(
+export function groupDiagnosticProbesByBgpRouter(
   input: DiagnosisInput,
   plan: DiagnosisProbePlan,
 ): readonly RouterProbeResultsForAddress[] {
@@ -33,7 +33,7 @@ export function groupProbeResultsByRouter(
     sessions.some((session) => session.node === node && session.peer === peer && session.state !== "established")
   const peers = deduplicate(announced.bgp.flatMap((route) => route.peers.filter((peer) => !isDown(route.node, peer))))
   const all = listRouterProbers(plan).flatMap((from) =>
-    (getProbeObservation(input, from, "routers") ?? []).map((probe) => ({ ...probe, from })),
+    (getDiagnosticProbeObservation(input, from, "routers") ?? []).map((probe) => ({ ...probe, from })),
   )
   // Returns the BGP peers whose sessions carry the address's IP family. If there are none, returns all peers, so that probes
   // through them reveal that the route is missing.
@@ -61,10 +61,11 @@ export function checkRoutesOnRouters(
   const missing = listRouterProbers(plan)
     .filter(
       (node) =>
-        getProbeObservation(input, node, "routers") === undefined && !isProbeInapplicable(input, node, "routers"),
+        getDiagnosticProbeObservation(input, node, "routers") === undefined &&
+        !isDiagnosticProbeInapplicable(input, node, "routers"),
     )
     .map((node) => buildMissingProbeResultCheck(input, node, "routers", {}))
-  const checks = groupProbeResultsByRouter(input, plan).map(({ address, peer, probes }) => {
+  const checks = groupDiagnosticProbesByBgpRouter(input, plan).map(({ address, peer, probes }) => {
     if (probes.some(({ outcome }) => outcome === "accepted" || outcome === "looped-back"))
       return buildPassedCheck({ address }, `${peer} forwards packets for ${address}`)
     const filtered: readonly string[] = [icmpErrorTexts.portClosed, icmpErrorTexts.prohibited]
@@ -73,7 +74,7 @@ export function checkRoutesOnRouters(
     )
     if (rejected !== undefined) return buildFailedCheck({ address }, explainMissingRoute(rejected))
     // Silence does not prove that the route is missing. `checkServicePortsReachable` reports unanswered probes.
-    return buildUntestableCheck(
+    return buildUntestableFromClusterResult(
       { address },
       `the route on ${peer}`,
       `no test packet confirmed that ${peer} has a route to ${address}`,

@@ -2,7 +2,7 @@ import { formatElapsedTime } from "../../common/elapsed.ts"
 import { icmpErrorTexts } from "../../protocols/tcp/answer.ts"
 import type { DiagnosisAdvice, DiagnosisFinding } from "../diagnosis.ts"
 import type { DiagnosisInput, NodeBgpSession } from "../input.ts"
-import { getProbeObservation } from "../checks.ts"
+import { getDiagnosticProbeObservation } from "../checks.ts"
 import {
   classifyBgpConnectionError,
   classifyBgpNotification,
@@ -18,7 +18,7 @@ type SessionFinding = BgpSessionDownCause &
 /** Explains why none of the BGP sessions for the Service's routes is established. Examines only the session `firstSession`. */
 export function explainBgpSessionsDown(input: DiagnosisInput, firstSession: NodeBgpSession): DiagnosisFinding {
   const { sessions = [], nowMs, installNamespace, announced } = input
-  const probed = getProbeObservation(input, firstSession.node, "sessions")?.sessions.find(
+  const probed = getDiagnosticProbeObservation(input, firstSession.node, "sessions")?.sessions.find(
     ({ peer }) => peer === firstSession.peer,
   )
   const session = { ...firstSession, ...probed }

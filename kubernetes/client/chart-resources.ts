@@ -5,7 +5,7 @@ import type { ConfigurationFacts } from "../../config/facts.ts"
 import type { ConfigurationKind } from "../../config/validation-error.ts"
 import type { ApiRequest, ApiServerClient } from "./cluster.ts"
 import { type ApiResourceCollection, secretCollection, withNameFieldSelector } from "./collections.ts"
-import { configurationCollections } from "./facts/configuration.ts"
+import { getMetallbConfigApiCollections } from "./facts/configuration.ts"
 import { parseConfigurationResource } from "./facts/resource.ts"
 import type { ApiFailure } from "./failure.ts"
 import { type Informer, startInformer } from "./informer.ts"
@@ -51,7 +51,7 @@ const leaderPollMs = 1_000
  */
 export class HelmResourceReconciler {
   readonly #options: HelmResourceReconcilerOptions
-  readonly #collections: ReturnType<typeof configurationCollections>
+  readonly #collections: ReturnType<typeof getMetallbConfigApiCollections>
   readonly #secret: Informer<JsonObject>
   readonly #reconciler: Reconciler
   /**
@@ -64,7 +64,7 @@ export class HelmResourceReconciler {
   constructor(options: HelmResourceReconcilerOptions) {
     const { cluster, namespace, secretName, log, time } = options
     this.#options = options
-    this.#collections = configurationCollections(namespace)
+    this.#collections = getMetallbConfigApiCollections(namespace)
     const reconcile = (_key: string, signal: AbortSignal) => this.#reconcile(signal)
     this.#reconciler = startReconciler({
       description: "resources from the Helm values",

@@ -18,7 +18,7 @@ import { getObjectCacheKey } from "./object-cache.ts"
 import { type EventRecorderCounts, createEventRecorder } from "./events.ts"
 import { toNamespaceFacts, toNodeFacts, toSpeakerPodFacts } from "./facts/cluster.ts"
 import {
-  configurationCollections,
+  getMetallbConfigApiCollections,
   toConfigurationFacts,
   createCustomResourceParser,
   type ConfigurationInformers,
@@ -43,14 +43,14 @@ import { createLoadBalancerStatusWriter } from "./status-write.ts"
 import { systemClock, type ApiClientClock } from "./time.ts"
 import {
   createEndpointsChangeFeed,
-  createPerObjectChangeFeed,
+  createInformerObjectChangeFeed,
   type ClusterChangeFeed,
-  createSnapshotChangeFeed,
+  createDebouncedFullStateFeed,
 } from "./topics.ts"
 import { subscribeToChangeFeeds } from "./watch.ts"
-import type { ResourceWriterDependencies } from "./writer.ts"
+import type { KubernetesObjectWriterDependencies } from "./writer.ts"
 
-export interface ClusterApiOptions {
+export interface KubernetesClusterApiOptions {
   /** The namespace in which Troupe is installed. */
   readonly namespace: string
   /** The name of this Pod, which becomes the owner of the objects that it writes. */
@@ -97,9 +97,9 @@ interface CachedService extends ServiceFactsForPodReadiness {
  * Creates the `ClusterApi` through which Troupe watches and writes Kubernetes objects. Each collection has a single watch, which
  * runs from its first use until `stop`. A component that restarts and subscribes again gets the cached objects.
  */
-export function createClusterApi(
+export function createKubernetesClusterApi(
   cluster: ApiServerClient,
-  { namespace, podName, readExtras, isSpeaker = false, log, time = systemClock }: ClusterApiOptions,
+  { namespace, podName, readExtras, isSpeaker = false, log, time = systemClock }: KubernetesClusterApiOptions,
 ): KubernetesClusterApi {
   const informers: { stop(): Promise<void> }[] = []
   const events = createEventRecorder(cluster, time)
@@ -109,7 +109,14 @@ export function createClusterApi(
   const started: { service?: Informer<CachedService> } = {}
   const topics = new Map<string, ClusterChangeFeed>()
   const getOwnPod = createPodOwnerReferenceGetter(cluster, namespace, podName, log)
-  const context: ResourceWriterDependencies = { cluster, namespace, getOwnPod, startInformer: addInformer, log, time }
+  const context: KubernetesObjectWriterDependencies = {
+    cluster,
+    namespace,
+    getOwnPod,
+    startInformer: addInformer,
+    log,
+    time,
+  }
   const poolStatuses = createPoolStatusWriter(cluster, namespace, log, time)
   const states = createConfigurationStateWriter(context)
   const statuses = {
@@ -145,7 +152,7 @@ export function createClusterApi(
     })
     started.service = serviceInformer
     serviceInformer.listen({ changed: (key, service) => writer.observe(key, service?.object) })
-    return createPerObjectChangeFeed(serviceInformer, (key, service) => (on) => on.service?.(key, service?.facts))
+    return createInformerObjectChangeFeed(serviceInformer, (key, service) => (on) => on.service?.(key, service?.facts))
   }
 
   const startEndpointsTopic = () =>
@@ -162,7 +169,7 @@ export function createClusterApi(
   const getNodeInformer = once(() => addInformer(nodeCollection, toNodeFacts))
 
   const getResourceInformers = once(() => {
-    const collections = Object.entries(configurationCollections(namespace))
+    const collections = Object.entries(getMetallbConfigApiCollections(namespace))
     const informers = collections.map(([name, collection]) => {
       const keep = createCustomResourceParser(collection, log)
       // Pass each IPAddressPool to the status writer, which corrects a status that another client has changed.
@@ -185,7 +192,7 @@ export function createClusterApi(
     const resources = getResourceInformers()
     const secrets = hasSecrets ? getSecretInformer() : undefined
     const others = [getNodeInformer(), getNamespaceInformer(), ...(secrets ? [secrets] : [])]
-    return createSnapshotChangeFeed(
+    return createDebouncedFullStateFeed(
       [...Object.values(resources), ...others],
       () => {
         const facts = toConfigurationFacts(resources, getNodeInformer(), getNamespaceInformer(), secrets)
@@ -202,7 +209,7 @@ export function createClusterApi(
     deliver: (on: ClusterWatchHandlers, all: readonly T[]) => void,
   ) => {
     const objects = addInformer(collection, keep)
-    return createSnapshotChangeFeed(
+    return createDebouncedFullStateFeed(
       [objects],
       () => {
         const all = [...objects.values.values()]
@@ -240,7 +247,7 @@ export function createClusterApi(
       ...(nodes
         ? [
             getTopic("nodes", () =>
-              createPerObjectChangeFeed(getNodeInformer(), (name, node) => (on) => on.node?.(name, node)),
+              createInformerObjectChangeFeed(getNodeInformer(), (name, node) => (on) => on.node?.(name, node)),
             ),
           ]
         : []),

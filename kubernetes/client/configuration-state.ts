@@ -11,7 +11,7 @@ import {
   pickLabelsOwnersAndStatus,
   reconcilePodOwnedObject,
   type ApiRequestSender,
-  type ResourceWriterDependencies,
+  type KubernetesObjectWriterDependencies,
 } from "./writer.ts"
 
 /**
@@ -34,7 +34,7 @@ interface DesiredState {
 }
 
 /** Reconciles this daemon's ConfigurationState: existence, owner, conditions and overall result. */
-export function createConfigurationStateWriter(context: ResourceWriterDependencies) {
+export function createConfigurationStateWriter(context: KubernetesObjectWriterDependencies) {
   const { namespace, startInformer, log, time } = context
   const collection = metallbCollection(namespace, "configurationstates", "ConfigurationState")
   const { path, resource, apiVersion, kind } = collection

@@ -1,13 +1,13 @@
 import { configMapCollection, withNameFieldSelector } from "./collections.ts"
 import { getObjectAt, asString } from "./json.ts"
-import type { ResourceWriterDependencies } from "./writer.ts"
+import type { KubernetesObjectWriterDependencies } from "./writer.ts"
 
 /**
  * Watches MetalLB's ConfigMap `bgpextras`, which holds raw FRR configuration, and passes its text to `onText`. Without
  * `onText`, logs that the ConfigMap has no effect.
  */
 export function watchBgpExtrasConfigMap(
-  context: ResourceWriterDependencies,
+  context: KubernetesObjectWriterDependencies,
   onText: ((text: string) => void) | undefined,
 ): void {
   const { namespace, log } = context

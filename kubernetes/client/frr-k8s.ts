@@ -16,7 +16,7 @@ import { findConflictingFrrConfigurations } from "./frr-k8s-conflicts.ts"
 import { isObject, type JsonObject, getObjectAt, asString, getListItems } from "./json.ts"
 import { getUid, getResourceVersion } from "./metadata.ts"
 import { toReconcileResult, type ReconcileResult, type Reconciler, startReconciler } from "./reconciler.ts"
-import type { ResourceWriterDependencies } from "./writer.ts"
+import type { KubernetesObjectWriterDependencies } from "./writer.ts"
 
 /**
  * How long to wait for more changes before writing the FRRConfiguration. The wait is longer right after a write, because more
@@ -34,7 +34,7 @@ const crdRetryMs = 90_000
  */
 export function createFrrK8sBackend(
   nodeName: string,
-  context: Omit<ResourceWriterDependencies, "getOwnPod">,
+  context: Omit<KubernetesObjectWriterDependencies, "getOwnPod">,
 ): FrrBackendApi & { readonly reconciler: Reconciler } {
   const { cluster, namespace, startInformer, log, time } = context
   const name = `metallb-${nodeName}`

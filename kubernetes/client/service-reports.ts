@@ -6,12 +6,12 @@ import { serviceReportCollection } from "./collections.ts"
 import type { JsonObject } from "./json.ts"
 import { createSpeakerReportWriter } from "./speaker-reports.ts"
 import { formatMicroTimestamp } from "./time.ts"
-import type { ResourceWriterDependencies } from "./writer.ts"
+import type { KubernetesObjectWriterDependencies } from "./writer.ts"
 
 const maxMessageLength = 1024
 
 /** Writes this node's ServiceReport. */
-export const createServiceReportWriter = (context: ResourceWriterDependencies) =>
+export const createServiceReportWriter = (context: KubernetesObjectWriterDependencies) =>
   createSpeakerReportWriter(serviceReportCollection(context.namespace), buildSpec, context)
 
 function buildSpec({ nodeName, findings }: ServiceReport, wallMs: number): JsonObject {

@@ -22,7 +22,7 @@ import {
   parseAnnouncementStatusObject,
   type DesiredAnnouncementStatus,
 } from "./service-status-plan.ts"
-import { mergePatchContentType, type ResourceWriterDependencies } from "./writer.ts"
+import { mergePatchContentType, type KubernetesObjectWriterDependencies } from "./writer.ts"
 
 const kinds = {
   layer2: { resource: "servicel2statuses", kind: "ServiceL2Status", generateName: "l2-" },
@@ -36,7 +36,10 @@ const watchLagMs = 10_000
  * Reconciles the ServiceL2Status or ServiceBGPStatus objects of the Services that this node announces. The informer's cache lags
  * behind writes, so the reconciler remembers each written object until the cache catches up. This prevents duplicate writes.
  */
-export function createAnnouncementStatusWriter(kind: AnnouncementStatusKind, context: ResourceWriterDependencies) {
+export function createAnnouncementStatusWriter(
+  kind: AnnouncementStatusKind,
+  context: KubernetesObjectWriterDependencies,
+) {
   const { cluster, namespace, getOwnPod, startInformer, log, time } = context
   const names = kinds[kind]
   const collection = metallbCollection(namespace, names.resource, names.kind)

@@ -16,7 +16,7 @@ import {
   pickLabelsOwnersAndStatus,
   reconcilePodOwnedObject,
   type ApiRequestSender,
-  type ResourceWriterDependencies,
+  type KubernetesObjectWriterDependencies,
 } from "./writer.ts"
 
 const labelNames = { node: `${apiGroup}/node`, peer: `${apiGroup}/peer` } as const
@@ -24,7 +24,7 @@ const labelNames = { node: `${apiGroup}/node`, peer: `${apiGroup}/peer` } as con
 const crdRetryMs = 90_000
 
 /** Reconciles one BGPSessionState for each session of this node, and deletes stale ones. Writes nothing without the CRD. */
-export function createBgpSessionStateWriter(context: ResourceWriterDependencies) {
+export function createBgpSessionStateWriter(context: KubernetesObjectWriterDependencies) {
   const { cluster, namespace, startInformer, log, time } = context
   const collection = bgpSessionStateCollection(namespace)
   const { path, resource } = collection

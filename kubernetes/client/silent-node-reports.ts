@@ -5,10 +5,10 @@ import { silentNodeReportCollection } from "./collections.ts"
 import type { JsonObject } from "./json.ts"
 import { createSpeakerReportWriter } from "./speaker-reports.ts"
 import { formatMicroTimestamp } from "./time.ts"
-import type { ResourceWriterDependencies } from "./writer.ts"
+import type { KubernetesObjectWriterDependencies } from "./writer.ts"
 
 /** Creates the writer of this node's SilentNodeReport, the object that tells the controller which nodes do not answer probes. */
-export const createSilentNodeReportWriter = (context: ResourceWriterDependencies) =>
+export const createSilentNodeReportWriter = (context: KubernetesObjectWriterDependencies) =>
   createSpeakerReportWriter(silentNodeReportCollection(context.namespace), buildSpec, context, { isUrgent: true })
 
 function buildSpec({ nodeName, silentForMs, answered, wallMs }: SilentNodeReport, nowMs: number): JsonObject {

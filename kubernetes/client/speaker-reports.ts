@@ -4,7 +4,7 @@ import { toReconcileResult, type ReconcileResult, startReconciler } from "./reco
 import type { ApiResourceCollection } from "./collections.ts"
 import { sendHedgedRequest } from "./hedge.ts"
 import type { JsonObject } from "./json.ts"
-import type { ResourceWriterDependencies } from "./writer.ts"
+import type { KubernetesObjectWriterDependencies } from "./writer.ts"
 
 /**
  * Creates a writer for a custom resource in which a speaker reports its state, such as a ServiceReport. The object is named after
@@ -13,7 +13,7 @@ import type { ResourceWriterDependencies } from "./writer.ts"
 export function createSpeakerReportWriter<Report extends { readonly nodeName: string }>(
   { path, resource, apiVersion, kind }: ApiResourceCollection,
   buildSpec: (report: Report, wallMs: number) => JsonObject,
-  { cluster, namespace, getOwnPod, log, time }: ResourceWriterDependencies,
+  { cluster, namespace, getOwnPod, log, time }: KubernetesObjectWriterDependencies,
   { isUrgent = false } = {},
 ) {
   const reconciler = startReconciler({ description: kind, workers: 1, reconcile, log, time })

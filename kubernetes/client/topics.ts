@@ -25,7 +25,7 @@ interface ChangeFeedListener {
 }
 
 /** Creates a `ClusterChangeFeed` that sends one notification for each changed object of the informer. */
-export function createPerObjectChangeFeed<T>(
+export function createInformerObjectChangeFeed<T>(
   informer: Informer<T>,
   toNotification: (key: string, value: T | undefined) => WatchHandlerInvocation,
 ): ClusterChangeFeed {
@@ -123,7 +123,7 @@ export function createEndpointsChangeFeed(
 const burstMs = 25
 
 /** Creates a feed that sends the complete state after each burst of changes, once every informer has listed its collection. */
-export function createSnapshotChangeFeed(
+export function createDebouncedFullStateFeed(
   informers: readonly Informer<unknown>[],
   toNotification: () => WatchHandlerInvocation,
   time: ApiClientClock,

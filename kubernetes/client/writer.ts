@@ -12,7 +12,7 @@ import { type ReconcileResult, toReconcileResult } from "./reconciler.ts"
 import type { ApiClientClock } from "./time.ts"
 
 /** The dependencies of a reconciler that writes the Kubernetes objects of one kind. */
-export interface ResourceWriterDependencies {
+export interface KubernetesObjectWriterDependencies {
   readonly cluster: ApiServerClient
   readonly namespace: string
   readonly getOwnPod: PodOwnerReferenceGetter
@@ -46,7 +46,7 @@ interface OwnedObject {
  * then writes its status.
  */
 export async function reconcilePodOwnedObject(
-  { cluster, namespace, getOwnPod }: ResourceWriterDependencies,
+  { cluster, namespace, getOwnPod }: KubernetesObjectWriterDependencies,
   { collection: { path, resource, apiVersion, kind }, name, labels, spec, writeStatus }: OwnedObject,
   signal: AbortSignal,
 ): Promise<ReconcileResult> {

@@ -1,5 +1,5 @@
 import { apiGroup } from "../../common/api-group.ts"
-import { maxSilentNodesPerReport } from "../../config/cluster-api.ts"
+import { maxUnresponsiveNodesPerReport } from "../../config/cluster-api.ts"
 import { integerSchema, arraySchema, objectSchema, stringSchema } from "../../config/resources/schema.ts"
 import type { CrdDescription } from "./kind.ts"
 
@@ -26,11 +26,11 @@ export const silentNodeReportSpecSchema = objectSchema(
         "When the speaker last wrote this SilentNodeReport. It does so every second while any node is unresponsive.",
     }),
     silent: arraySchema(silent, {
-      maxItems: maxSilentNodesPerReport,
+      maxItems: maxUnresponsiveNodesPerReport,
       description: "The nodes that do not answer the speaker's probes. Empty if all nodes answer.",
     }),
     answered: arraySchema(stringSchema(), {
-      maxItems: maxSilentNodesPerReport,
+      maxItems: maxUnresponsiveNodesPerReport,
       description: "The nodes that still answer the speaker's probes.",
     }),
   },

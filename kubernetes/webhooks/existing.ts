@@ -4,10 +4,10 @@ import { err, ok, type Result } from "../../common/result.ts"
 import type { ApiServerClient } from "../client/cluster.ts"
 import { type ApiResourceCollection, nodeCollection } from "../client/collections.ts"
 import { toNodeFacts } from "../client/facts/cluster.ts"
-import { configurationCollections } from "../client/facts/configuration.ts"
+import { getMetallbConfigApiCollections } from "../client/facts/configuration.ts"
 import { parseConfigurationResource } from "../client/facts/resource.ts"
 import { type JsonObject, getObjectAt, asString, getListItems } from "../client/json.ts"
-import type { ConfigurationFactsListKey } from "./review.ts"
+import type { ResourceListNameForValidation } from "./review.ts"
 
 // The timeout for listing the configuration. The API server waits only ten seconds for a webhook.
 const listTimeoutMs = 8_000
@@ -21,11 +21,11 @@ const maxPages = 200
 export async function listExistingConfiguration(
   cluster: ApiServerClient,
   namespace: string,
-  needed: readonly ConfigurationFactsListKey[],
+  needed: readonly ResourceListNameForValidation[],
 ): Promise<Result<Partial<ConfigurationFacts>, string>> {
-  const collections = { ...configurationCollections(namespace), nodes: nodeCollection }
+  const collections = { ...getMetallbConfigApiCollections(namespace), nodes: nodeCollection }
   const lists = await Promise.all(needed.map((name) => list(cluster, collections[name])))
-  const found: Partial<Record<ConfigurationFactsListKey, unknown>> = {}
+  const found: Partial<Record<ResourceListNameForValidation, unknown>> = {}
   for (const [index, name] of needed.entries()) {
     const listed = lists[index]
     if (listed === undefined) continue
@@ -37,8 +37,8 @@ export async function listExistingConfiguration(
 }
 
 function formatListError(
-  name: ConfigurationFactsListKey,
-  needed: readonly ConfigurationFactsListKey[],
+  name: ResourceListNameForValidation,
+  needed: readonly ResourceListNameForValidation[],
   kind: string,
   inner: string,
 ): string {

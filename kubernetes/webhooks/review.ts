@@ -20,7 +20,7 @@ export type AdmissionDecision =
   | { readonly decision: "denied"; readonly text: string }
 
 /** The name of a list of existing resources, such as `pools`, that the admission webhook may need for validation. */
-export type ConfigurationFactsListKey = Exclude<
+export type ResourceListNameForValidation = Exclude<
   keyof ConfigurationFacts,
   "bfdProfiles" | "passwordSecrets" | "namespaces"
 >
@@ -30,7 +30,7 @@ const deny = (text: string): AdmissionDecision => ({ decision: "denied", text })
 const maxErrorsShown = 10
 const deprecated = "disable mp is deprecated and has no effect since it's the default behavior now"
 
-type ListNames = readonly [ConfigurationFactsListKey, ...ConfigurationFactsListKey[]]
+type ListNames = readonly [ResourceListNameForValidation, ...ResourceListNameForValidation[]]
 
 /** For each kind, the resource lists that the webhook needs to validate an object. The kind's own list comes first. */
 const listsByKind: Readonly<Record<Exclude<ConfigurationKind, "BFDProfile">, ListNames>> = {
@@ -48,7 +48,7 @@ const listsByKind: Readonly<Record<Exclude<ConfigurationKind, "BFDProfile">, Lis
 export function precheckAdmissionRequest(
   { kind, operation, namespace }: WebhookValidationRequest,
   installNamespace: string,
-): { readonly review: AdmissionDecision } | { readonly needed: readonly ConfigurationFactsListKey[] } {
+): { readonly review: AdmissionDecision } | { readonly needed: readonly ResourceListNameForValidation[] } {
   // Troupe ignores objects in other namespaces. Deny their creation, but still allow updating and deleting them.
   if (operation === "CREATE" && namespace !== installNamespace)
     return { review: deny(`resource must be created in ${installNamespace} namespace`) }

@@ -5,7 +5,7 @@ import type { Ip } from "../ip.ts"
 import { err, ok, type Result } from "../../common/result.ts"
 import { type ArpDecodeError, buildArpFrame, decodeArp, arpOperations } from "./packet.ts"
 
-export type ArpBindingDecodeError =
+export type ArpIpMacBindingDecodeError =
   | ArpDecodeError
   | TruncatedInputError
   | { readonly kind: "ether-type"; readonly actual: number }
@@ -16,7 +16,7 @@ export type ArpBindingDecodeError =
   | { readonly kind: "probe" }
 
 /** Decodes an ARP reply or ARP Announcement (RFC 5227 §2.3) into the sender's address and MAC. Never throws. */
-export function decodeArpIpMacBinding(bytes: Uint8Array): Result<IpMacBinding, ArpBindingDecodeError> {
+export function decodeArpIpMacBinding(bytes: Uint8Array): Result<IpMacBinding, ArpIpMacBindingDecodeError> {
   const frame = decodeEthernetFrame(bytes)
   if (!frame.ok) return frame
   const { destination, etherType, payload } = frame.value

@@ -17,7 +17,7 @@ export const capabilityCode = {
 } as const
 
 /** Short forms of the capability names that IANA registers. */
-export const capabilityNames: Readonly<Record<number, string>> = {
+export const bgpCapabilityNames: Readonly<Record<number, string>> = {
   1: "multiprotocol",
   2: "route refresh",
   3: "outbound route filtering",

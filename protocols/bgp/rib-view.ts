@@ -24,10 +24,10 @@ export function groupSentAndPendingRoutes(
       byKey.set(key, (group = { ...attributes, communities, sent: [], waiting: [] }))
     }
     const previous = sent.get(prefix)
-    ;(previous === key || previous === resendRouteMarker ? group.sent : group.waiting).push(prefix)
+    ;(previous === key || previous === bgpRouteResendMarker ? group.sent : group.waiting).push(prefix)
   }
   return [...byKey.values()]
 }
 
 /** A placeholder stored as a sent route's attributes after a ROUTE-REFRESH. It matches no real ones, so the route is resent. */
-export const resendRouteMarker = "?"
+export const bgpRouteResendMarker = "?"

@@ -113,7 +113,7 @@ function buildOffer({ config, wasEstablished }: BgpSession): OfferedBgpCapabilit
 }
 
 /** The timers of a BGP session. `stable` fires when the session has been up long enough to reset the reconnect back-off. */
-export type BgpTimerName = "retry" | "hold" | "keepalive" | "stable"
+export type BgpSessionTimerName = "retry" | "hold" | "keepalive" | "stable"
 
 /** An action that the caller of `step` must perform. */
 export type BgpFsmEffect =
@@ -122,7 +122,7 @@ export type BgpFsmEffect =
   /** Flushes and closes the connection. Later input is ignored. */
   | { readonly kind: "close" }
   /** Starts the named timer, and replaces it if it is already running. */
-  | { readonly kind: "set-timer"; readonly timer: BgpTimerName; readonly afterMs: number }
+  | { readonly kind: "set-timer"; readonly timer: BgpSessionTimerName; readonly afterMs: number }
   /** Cancels all timers of the session. */
   | { readonly kind: "cancel-timers" }
   /** The peer has requested a route refresh for the family. */

@@ -10,7 +10,7 @@ import {
 import {
   type DecodedMsgpackStruct,
   msgpackBoolFieldCodec,
-  msgpackCountFieldCodec,
+  msgpackNonNegativeInt32FieldCodec,
   createOptionalMsgpackFieldCodec,
   msgpackBytesFieldCodec,
   type MsgpackStructCodec,
@@ -61,8 +61,8 @@ const aliveFields = {
 }
 const errorFields = { Error: msgpackStringFieldCodec }
 const pushPullHeaderFields = {
-  Nodes: msgpackCountFieldCodec,
-  UserStateLen: msgpackCountFieldCodec,
+  Nodes: msgpackNonNegativeInt32FieldCodec,
+  UserStateLen: msgpackNonNegativeInt32FieldCodec,
   Join: msgpackBoolFieldCodec,
 }
 const pushPullNodeFields = {
@@ -71,10 +71,10 @@ const pushPullNodeFields = {
   Port: msgpackUint16FieldCodec,
   Meta: msgpackBytesFieldCodec,
   Incarnation: msgpackUint32FieldCodec,
-  State: msgpackCountFieldCodec,
+  State: msgpackNonNegativeInt32FieldCodec,
   Vsn: msgpackBytesFieldCodec,
 }
-const userHeaderFields = { UserMsgLen: msgpackCountFieldCodec }
+const userHeaderFields = { UserMsgLen: msgpackNonNegativeInt32FieldCodec }
 
 /**
  * A gossip ping, which tests whether the member named `node` is alive. If `node` is empty, any receiver answers. The ack is
@@ -86,27 +86,27 @@ export type GossipIndirectPing = { readonly kind: "indirect-ping" } & DecodedMsg
 /** The reply to a ping, with the same sequence number. */
 export type GossipAck = { readonly kind: "ack" } & DecodedMsgpackStruct<typeof ackFields>
 /** The reply of a member that was asked to ping another member (an indirect ping) and got no answer. */
-export type GossipNack = { readonly kind: "nack" } & DecodedMsgpackStruct<typeof nackFields>
+export type GossipIndirectPingNack = { readonly kind: "nack" } & DecodedMsgpackStruct<typeof nackFields>
 /**
  * A gossip message that says that a member may have failed. The member can refute it by announcing a higher incarnation number.
  */
-export type MemberSuspectMessage = { readonly kind: "suspect" } & DecodedMsgpackStruct<typeof accusationFields>
+export type GossipMemberSuspectMessage = { readonly kind: "suspect" } & DecodedMsgpackStruct<typeof accusationFields>
 /** A gossip message that declares a member dead. If `from` names that same member, the member has left gracefully. */
-export type MemberDeadMessage = { readonly kind: "dead" } & DecodedMsgpackStruct<typeof accusationFields>
+export type GossipMemberDeadMessage = { readonly kind: "dead" } & DecodedMsgpackStruct<typeof accusationFields>
 /**
  * A gossip message that declares a member alive. `addr` is the member's IP address in 4 or 16 bytes. It is forwarded unchanged,
  * because memberlist compares the raw bytes.
  */
-export type MemberAliveMessage = { readonly kind: "alive" } & DecodedMsgpackStruct<typeof aliveFields>
+export type GossipMemberAliveMessage = { readonly kind: "alive" } & DecodedMsgpackStruct<typeof aliveFields>
 type GossipUserMessage = { readonly kind: "user"; readonly payload: Uint8Array }
 type GossipErrorMessage = { readonly kind: "error" } & DecodedMsgpackStruct<typeof errorFields>
 /** One member's entry in a push/pull, the exchange of full member tables. `memberlistNodeState` lists the values of `state`. */
-export type PushPullMemberEntry = DecodedMsgpackStruct<typeof pushPullNodeFields>
+export type GossipPushPullMemberEntry = DecodedMsgpackStruct<typeof pushPullNodeFields>
 /** The full member table, which two nodes exchange over TCP. */
 export interface GossipPushPullMessage {
   readonly kind: "push-pull"
   readonly join: boolean
-  readonly nodes: readonly PushPullMemberEntry[]
+  readonly nodes: readonly GossipPushPullMemberEntry[]
   readonly userState: Uint8Array
 }
 
@@ -115,10 +115,10 @@ export type GossipUdpMessage =
   | GossipPing
   | GossipIndirectPing
   | GossipAck
-  | GossipNack
-  | MemberSuspectMessage
-  | MemberAliveMessage
-  | MemberDeadMessage
+  | GossipIndirectPingNack
+  | GossipMemberSuspectMessage
+  | GossipMemberAliveMessage
+  | GossipMemberDeadMessage
   | GossipUserMessage
 /** The gossip messages that are sent over TCP. */
 export type GossipTcpMessage = GossipPing | GossipAck | GossipErrorMessage | GossipPushPullMessage | GossipUserMessage
@@ -209,10 +209,10 @@ export function encodeGossipTcpMessage(message: GossipTcpMessage): Uint8Array {
 /** How much of a push/pull message (a full member list) has been decoded. Decoding resumes there when more bytes arrive. */
 export interface GossipPushPullDecodeProgress {
   header?: DecodedMsgpackStruct<typeof pushPullHeaderFields> | undefined
-  readonly nodes: PushPullMemberEntry[]
+  readonly nodes: GossipPushPullMemberEntry[]
   offset: number
 }
-export const createPushPullDecodeProgress = (): GossipPushPullDecodeProgress => ({ nodes: [], offset: 1 })
+export const createGossipPushPullDecodeProgress = (): GossipPushPullDecodeProgress => ({ nodes: [], offset: 1 })
 
 /**
  * Decodes a gossip message received over TCP. After a `truncated` error, call it again with more bytes and the same `progress`.
@@ -221,7 +221,7 @@ export const createPushPullDecodeProgress = (): GossipPushPullDecodeProgress => 
 export function decodeGossipTcpMessage(
   bytes: Uint8Array,
   limits: GossipStreamLimits = computeGossipStreamLimits(maxGossipMembers),
-  progress: GossipPushPullDecodeProgress = createPushPullDecodeProgress(),
+  progress: GossipPushPullDecodeProgress = createGossipPushPullDecodeProgress(),
 ): Result<GossipTcpMessage, GossipMessageDecodeError> {
   const type = bytes[0]
   const reader = new MsgpackReader(bytes, 1)

@@ -25,10 +25,10 @@ export const memberlistNodeState = { alive: 0, suspect: 1, dead: 2, left: 3 } as
  * of the memberlist protocol. The last three are the same for the application. Troupe always sends all six, because memberlist
  * 0.5.1 crashes on fewer.
  */
-export const memberlistVersionBytes: Uint8Array = Uint8Array.of(1, 5, 2, 0, 0, 0)
+export const memberlistProtocolVersionBytes: Uint8Array = Uint8Array.of(1, 5, 2, 0, 0, 0)
 
 /** The size limits of gossip messages. */
-export const memberlistLimits = {
+export const memberlistMessageLimits = {
   /** The maximum number of gossip messages that one compound message can bundle. The number is stored in one byte. */
   compoundParts: 255,
   metaBytes: 512,
@@ -62,6 +62,6 @@ export interface GossipStreamLimits {
  * bytes, and compression can make that up to 50% larger.
  */
 export const computeGossipStreamLimits = (knownNodes: number): GossipStreamLimits => ({
-  bytes: Math.min(memberlistLimits.streamBytes, (128 << 10) + (knownNodes << 11)),
+  bytes: Math.min(memberlistMessageLimits.streamBytes, (128 << 10) + (knownNodes << 11)),
   nodes: 1024 + 2 * knownNodes,
 })

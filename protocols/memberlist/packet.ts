@@ -6,15 +6,15 @@ import {
   type GossipEncryptionParameters,
 } from "./encryption.ts"
 import { decodeGossipUdpMessage, type GossipMessageDecodeError, type GossipUdpMessage } from "./message.ts"
-import { memberlistLimits, memberlistMessageType } from "./numbers.ts"
+import { memberlistMessageLimits, memberlistMessageType } from "./numbers.ts"
 import {
   verifyAndStripGossipChecksum,
-  decodeCompoundMessage,
+  decodeGossipCompoundMessage,
   decompressGossipMessage,
   prependGossipChecksum,
   compressGossipMessage,
-  encodeGossipLabelHeader,
-  readGossipLabelHeaderLength,
+  encodeGossipClusterLabelHeader,
+  readGossipClusterLabelHeaderLength,
   type GossipEnvelopeDecodeError,
 } from "./wrapping.ts"
 
@@ -64,7 +64,7 @@ export function encodeGossipPacket(message: Uint8Array, options: GossipPacketEnc
   }
   if (options.hasChecksum) bytes = prependGossipChecksum(bytes)
   if (options.encryption) bytes = encryptGossip(bytes, options.encryption, options.label)
-  return options.label.length > 0 ? Buffer.concat([encodeGossipLabelHeader(options.label), bytes]) : bytes
+  return options.label.length > 0 ? Buffer.concat([encodeGossipClusterLabelHeader(options.label), bytes]) : bytes
 }
 
 /** Decrypts, decompresses and decodes a datagram. Never throws. */
@@ -72,7 +72,7 @@ export function decodeGossipPacket(
   bytes: Uint8Array,
   security: GossipDecryptionOptions,
 ): Result<GossipPacket, GossipPacketDecodeError> {
-  const header = readGossipLabelHeaderLength(bytes)
+  const header = readGossipClusterLabelHeaderLength(bytes)
   if (!header.ok) return header
   if (header.value === undefined) return err({ kind: bytes.length === 0 ? "empty" : "bad-label-header" })
   const label = header.value > 0 ? bytes.subarray(2, header.value) : bytes.subarray(0, 0)
@@ -89,13 +89,13 @@ export function decodeGossipPacket(
 
   const messages: GossipUdpMessage[] = []
   const errors: GossipPacketDecodeError[] = []
-  let inflatable: number = memberlistLimits.packetInflatedBytes
+  let inflatable: number = memberlistMessageLimits.packetInflatedBytes
   const unwrap = (part: Uint8Array, depth: number): void => {
-    if (messages.length + errors.length >= memberlistLimits.packetMessages) return
-    if (depth > memberlistLimits.packetDepth) {
+    if (messages.length + errors.length >= memberlistMessageLimits.packetMessages) return
+    if (depth > memberlistMessageLimits.packetDepth) {
       errors.push({ kind: "nested-too-deep" })
     } else if (part[0] === memberlistMessageType.compound) {
-      const compound = decodeCompoundMessage(part)
+      const compound = decodeGossipCompoundMessage(part)
       if (!compound.ok) return void errors.push(compound.error)
       for (const inner of compound.value.parts) unwrap(inner, depth + 1)
       if (compound.value.truncated > 0) errors.push({ kind: "compound-truncated", actual: part.length })

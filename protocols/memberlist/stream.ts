@@ -10,7 +10,7 @@ import {
   decodeGossipTcpMessage,
   encodeGossipTcpMessage,
   type GossipMessageDecodeError,
-  createPushPullDecodeProgress,
+  createGossipPushPullDecodeProgress,
   type GossipTcpMessage,
 } from "./message.ts"
 import { MsgpackWriter } from "./msgpack-writer.ts"
@@ -24,8 +24,8 @@ import type { GossipDecryptionOptions } from "./packet.ts"
 import {
   decompressGossipMessage,
   compressGossipMessage,
-  encodeGossipLabelHeader,
-  readGossipLabelHeaderLength,
+  encodeGossipClusterLabelHeader,
+  readGossipClusterLabelHeaderLength,
   type GossipEnvelopeDecodeError,
 } from "./wrapping.ts"
 
@@ -63,9 +63,9 @@ export function encodeAndCompressGossipTcpMessage(message: GossipTcpMessage, sho
 }
 
 /** Encrypts the result of `encodeAndCompressGossipTcpMessage` if `options` has a key. A request also gets memberlist's label header. */
-export function encryptAndLabelGossipTcpMessage(packed: Uint8Array, options: GossipStreamEncodingOptions): Uint8Array {
+export function encryptAndFrameGossipTcpMessage(packed: Uint8Array, options: GossipStreamEncodingOptions): Uint8Array {
   const { direction, label, encryption } = options
-  const header = direction === "request" ? encodeGossipLabelHeader(label) : new Uint8Array()
+  const header = direction === "request" ? encodeGossipClusterLabelHeader(label) : new Uint8Array()
   if (!encryption) return Buffer.concat([header, packed])
   const frame = encodeFrameHeader(getEncryptedLength(packed.length, encryption.version))
   return Buffer.concat([header, frame, encryptGossip(packed, encryption, Buffer.concat([frame, label]))])
@@ -113,7 +113,7 @@ export class GossipStreamDecoder {
   readonly #security: GossipDecryptionOptions
   readonly #direction: GossipStreamDirection
   readonly #limits: GossipStreamLimits
-  readonly #progress = createPushPullDecodeProgress()
+  readonly #progress = createGossipPushPullDecodeProgress()
   #buffer = new Uint8Array()
   #length = 0
   /** The number of bytes that must be buffered before decoding is tried again. */
@@ -177,7 +177,7 @@ export class GossipStreamDecoder {
 
   #decode(bytes: Uint8Array): Result<GossipTcpMessage, GossipStreamDecodeError> | undefined {
     const { label, keys, acceptsPlaintext } = this.#security
-    const header = this.#direction === "request" ? readGossipLabelHeaderLength(bytes) : ok(0)
+    const header = this.#direction === "request" ? readGossipClusterLabelHeaderLength(bytes) : ok(0)
     if (!header.ok) return header
     if (header.value === undefined) return undefined
     if (this.#direction === "request") {

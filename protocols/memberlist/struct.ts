@@ -17,7 +17,7 @@ export const msgpackUint32FieldCodec: Field<number> = createUnsignedField(0xffff
  * The codec of a msgpack field that holds a number of items. The field is signed in Go, but this codec rejects negative values,
  * because they crash memberlist 0.5.1.
  */
-export const msgpackCountFieldCodec: Field<number> = {
+export const msgpackNonNegativeInt32FieldCodec: Field<number> = {
   zero: 0,
   read: (reader, name) => reader.readBounded(name, 0x7fff_ffff),
   write: (writer, value) => writer.signed(value),

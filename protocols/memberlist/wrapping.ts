@@ -19,7 +19,7 @@ export type GossipEnvelopeDecodeError =
  * Bundles gossip messages into one compound message: the number of messages, their lengths, then the messages. A single message
  * is returned unchanged.
  */
-export function encodeCompoundMessage(messages: readonly Uint8Array[]): Uint8Array {
+export function encodeGossipCompoundMessage(messages: readonly Uint8Array[]): Uint8Array {
   const [only] = messages
   if (only && messages.length === 1) return only
   const writer = new MsgpackWriter()
@@ -35,7 +35,9 @@ export interface GossipCompoundMessage {
   readonly parts: readonly Uint8Array[]
   readonly truncated: number
 }
-export function decodeCompoundMessage(bytes: Uint8Array): Result<GossipCompoundMessage, GossipEnvelopeDecodeError> {
+export function decodeGossipCompoundMessage(
+  bytes: Uint8Array,
+): Result<GossipCompoundMessage, GossipEnvelopeDecodeError> {
   const count = bytes[1]
   if (count === undefined || bytes.length < 2 + 2 * count)
     return err({ kind: "compound-truncated", actual: bytes.length })
@@ -96,7 +98,7 @@ export function verifyAndStripGossipChecksum(bytes: Uint8Array): Result<Uint8Arr
  * Encodes the header that carries the gossip label (memberlist's cluster name) of at most 255 bytes. An empty label has no
  * header.
  */
-export function encodeGossipLabelHeader(label: Uint8Array): Uint8Array {
+export function encodeGossipClusterLabelHeader(label: Uint8Array): Uint8Array {
   if (label.length === 0) return label
   return Buffer.concat([Uint8Array.of(memberlistMessageType.label, label.length), label])
 }
@@ -105,7 +107,9 @@ export function encodeGossipLabelHeader(label: Uint8Array): Uint8Array {
  * Returns the length of the header that carries the gossip label (memberlist's cluster name). Returns 0 if there is no such
  * header, and undefined if more bytes are needed.
  */
-export function readGossipLabelHeaderLength(bytes: Uint8Array): Result<number | undefined, GossipEnvelopeDecodeError> {
+export function readGossipClusterLabelHeaderLength(
+  bytes: Uint8Array,
+): Result<number | undefined, GossipEnvelopeDecodeError> {
   if (bytes[0] !== memberlistMessageType.label) return ok(bytes.length === 0 ? undefined : 0)
   const length = bytes[1]
   if (length === 0) return err({ kind: "bad-label-header" })

@@ -13,7 +13,7 @@ import {
   type NdpDecodeError,
 } from "./solicitation.ts"
 
-export type NdpBindingDecodeError =
+export type NdpIpMacBindingDecodeError =
   | NdpDecodeError
   | TruncatedInputError
   | { readonly kind: "ether-type"; readonly actual: number }
@@ -24,7 +24,7 @@ export type NdpBindingDecodeError =
  * Decodes and validates a Neighbor Advertisement into target address and MAC (RFC 4861 §7.1.2). Without the Target
  * Link-Layer Address option, the frame's source is used. Never throws.
  */
-export function decodeNdpIpMacBinding(bytes: Uint8Array): Result<IpMacBinding, NdpBindingDecodeError> {
+export function decodeNdpIpMacBinding(bytes: Uint8Array): Result<IpMacBinding, NdpIpMacBindingDecodeError> {
   const frame = decodeEthernetFrame(bytes)
   if (!frame.ok) return frame
   const { etherType, source, payload: packet } = frame.value

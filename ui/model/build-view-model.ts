@@ -11,7 +11,7 @@ import { type ReportedServiceAnnouncers, readSpeakerReportedStatus } from "../..
 import { isBgpSessionEstablished, parseBgpSessionState } from "../../admin/status/session-states.ts"
 import type { ServiceKey } from "../../config/facts.ts"
 import { isObject, type JsonObject, asArray, getObjectAt, asString } from "../../kubernetes/client/json.ts"
-import { configurationCollections } from "../../kubernetes/client/facts/configuration.ts"
+import { getMetallbConfigApiCollections } from "../../kubernetes/client/facts/configuration.ts"
 import { parseSilentNodeReport } from "../../kubernetes/client/silent-node-reports.ts"
 import { omitUndefined } from "../../common/omit-undefined.ts"
 import type { Ip } from "../../protocols/ip.ts"
@@ -60,7 +60,7 @@ export function buildClusterViewModel(
   const configurationKinds = [
     "Node",
     "Namespace",
-    ...Object.values(configurationCollections(installNamespace)).map(({ kind }) => kind),
+    ...Object.values(getMetallbConfigApiCollections(installNamespace)).map(({ kind }) => kind),
   ]
   const configuration = configurationKinds.flatMap(listKind)
   const facts = buildClusterFacts(createKubernetesObjectMap(configuration, installNamespace), installNamespace)

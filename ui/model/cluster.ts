@@ -1,6 +1,6 @@
 import { findLoadBalancerClass } from "../../admin/manifests/load-balancer-class.ts"
 import { toKubernetesObjectKey, type KubernetesObjectMap } from "../../admin/manifests/objects.ts"
-import type { ClusterSelection } from "../../admin/connect/cluster.ts"
+import type { SelectedKubernetesCluster } from "../../admin/connect/cluster.ts"
 import { findDaemons, type DaemonDiscoveryResult } from "../../admin/connect/daemons.ts"
 import type { ApiServerClient } from "../../kubernetes/client/cluster.ts"
 import { type JsonObject, getObjectAt, asString } from "../../kubernetes/client/json.ts"
@@ -18,7 +18,7 @@ import {
 import { omitUndefined } from "../../common/omit-undefined.ts"
 
 export interface WatchClusterOptions {
-  readonly place: ClusterSelection
+  readonly place: SelectedKubernetesCluster
   readonly scope: ServiceFilterOptions
   /** Troupe's namespace. */
   readonly installNamespace: string

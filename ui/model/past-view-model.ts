@@ -1,10 +1,10 @@
-import type { HistoricalAnnouncementState } from "../../actors/history/historical-state.ts"
+import type { AnnouncementsAtPointInTime } from "../../actors/history/historical-state.ts"
 import { omitUndefined } from "../../common/omit-undefined.ts"
 import type { ClusterViewModel, ServiceViewModel } from "./view-model.ts"
 
 /** Builds the view model of an earlier time. It shows the current nodes and routers, which the history does not record. */
 export function buildHistoricalClusterViewModel(
-  { addresses, sessions }: HistoricalAnnouncementState,
+  { addresses, sessions }: AnnouncementsAtPointInTime,
   atMs: number,
   now: ClusterViewModel,
 ): ClusterViewModel {

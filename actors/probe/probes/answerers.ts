@@ -8,13 +8,13 @@ import { formatMac } from "../../../protocols/ethernet/mac.ts"
 import { getIpFamily, type Ip, parseIp } from "../../../protocols/ip.ts"
 import {
   toProbeFailure,
-  type ProbeNetworkInterface,
+  type DiagnosticProbeInterface,
   type DiagnosticProbeContext,
   sleepOnActorClock,
   toProbeFailureFromErrno,
   toProbeSuccess,
   roundMs,
-  combineProbeResults,
+  combineDiagnosticProbeResults,
 } from "../context.ts"
 import {
   type NeighborResolver,
@@ -22,7 +22,7 @@ import {
   findOwnAddressInSameSubnet,
   type SentNeighborRequest,
 } from "../resolver.ts"
-import { findLeaderAddress, selectProbeInterfaces } from "../segments.ts"
+import { findAnnouncingNodeIpOnLink, selectDiagnosticProbeInterfaces } from "../segments.ts"
 
 /** The wait for replies to a broadcast request. Linux delays a proxy ARP reply by up to 800 ms (`proxy_delay`). */
 const proxyDelayMs = 850
@@ -54,7 +54,7 @@ async function probeAll(
   const probes = addresses
     .flatMap((text) => parseIp(text) ?? [])
     .flatMap((address) =>
-      selectProbeInterfaces(address, context.links, leader).map(
+      selectDiagnosticProbeInterfaces(address, context.links, leader).map(
         async (link): Promise<ProbeResult<NeighborResolutionObservation[]>> => {
           const opened = openNeighborResolver(link, getIpFamily(address), context)
           if (!opened.ok) return toProbeFailureFromErrno(opened.error)
@@ -66,11 +66,11 @@ async function probeAll(
         },
       ),
     )
-  return combineProbeResults(probes)
+  return combineDiagnosticProbeResults(probes)
 }
 
 async function probeLink(
-  link: ProbeNetworkInterface,
+  link: DiagnosticProbeInterface,
   address: Ip,
   resolver: NeighborResolver,
   { subject: { leader }, environment }: DiagnosticProbeContext,
@@ -99,7 +99,7 @@ async function probeLink(
   // Retry without a sender IP address. This node's ordinary ARP requests all have one, so any reply belongs to this probe.
   const second = await request(address)
   if (second.replies.length > 0) return { ...common, byBroadcast: { requestsSent: 2, replies: second.replies } }
-  const nodeAddress = findLeaderAddress(link, getIpFamily(address), leader)
+  const nodeAddress = findAnnouncingNodeIpOnLink(link, getIpFamily(address), leader)
   const forNode = nodeAddress && (await request(nodeAddress))
   const mac = forNode?.replies[0]?.mac ?? (leader.macs.length === 1 ? leader.macs[0] : undefined)
   return omitUndefined({

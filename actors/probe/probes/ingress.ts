@@ -4,10 +4,10 @@ import { getIpFamily, type Ip, parseIp } from "../../../protocols/ip.ts"
 import { probePorts } from "../handshakes.ts"
 import {
   toProbeFailure,
-  type ProbeNetworkInterface,
+  type DiagnosticProbeInterface,
   type DiagnosticProbeContext,
   toProbeSuccess,
-  combineProbeResults,
+  combineDiagnosticProbeResults,
 } from "../context.ts"
 import { openNeighborResolver, findOwnAddressInSameSubnet } from "../resolver.ts"
 import { resolveNextHopMac, findNextHopToBgpPeer, selectSourceAddress } from "../router-path.ts"
@@ -17,7 +17,7 @@ const maxMacs = 8
 
 interface NextHop {
   readonly address: Ip
-  readonly link: ProbeNetworkInterface
+  readonly link: DiagnosticProbeInterface
   readonly mac: Uint8Array
 }
 
@@ -78,7 +78,7 @@ async function probeThrough(
     if (!("observation" in probed)) return probed
     return toProbeSuccess(probed.observation.map((attempt) => ({ ...attempt, mac: formatMac(mac) })))
   })
-  return combineProbeResults(probes)
+  return combineDiagnosticProbeResults(probes)
 }
 
 /**

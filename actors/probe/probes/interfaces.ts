@@ -1,6 +1,6 @@
 import type {
   ObservedInterface,
-  InterfacesObservation,
+  ObservedInterfacesAndNeighbors,
   ProbeResult,
   ObservedNeighborCacheEntry,
 } from "../../../diagnosis/observations.ts"
@@ -8,7 +8,7 @@ import { formatMac } from "../../../protocols/ethernet/mac.ts"
 import { omitUndefined } from "../../../common/omit-undefined.ts"
 import { parseIp } from "../../../protocols/ip.ts"
 import {
-  type ProbeNetworkInterface,
+  type DiagnosticProbeInterface,
   type DiagnosticProbeContext,
   toProbeFailureFromErrno,
   toProbeSuccess,
@@ -22,7 +22,11 @@ const maxAddresses = 32
 const maxNeighbors = 1_000
 
 /** Reads the settings and neighbor entries of the interfaces that may carry the Service's traffic. */
-export function probeInterfaces({ host, links, subject }: DiagnosticProbeContext): ProbeResult<InterfacesObservation> {
+export function probeInterfaces({
+  host,
+  links,
+  subject,
+}: DiagnosticProbeContext): ProbeResult<ObservedInterfacesAndNeighbors> {
   const own = new Set(subject.addresses)
   const ips = subject.addresses.flatMap((text) => parseIp(text) ?? [])
   const relevant = links.filter(
@@ -57,7 +61,7 @@ export function probeInterfaces({ host, links, subject }: DiagnosticProbeContext
 }
 
 const describeLink = (
-  { name, mac, loopback, up, canAnnounce, addresses }: ProbeNetworkInterface,
+  { name, mac, loopback, up, canAnnounce, addresses }: DiagnosticProbeInterface,
   own: ReadonlySet<string>,
 ) => ({
   name,

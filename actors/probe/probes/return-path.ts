@@ -3,19 +3,19 @@ import type {
   IngressInterface,
   ProbeResult,
   ReturnRouteForPrefix,
-  ReturnPathObservation,
+  ClientReturnPathObservation,
 } from "../../../diagnosis/observations.ts"
 import { omitUndefined } from "../../../common/omit-undefined.ts"
 import { parsePrefix } from "../../../protocols/prefix.ts"
 import {
   toProbeFailure,
-  type ProbeNetworkInterface,
+  type DiagnosticProbeInterface,
   type DiagnosticProbeContext,
   sleepOnActorClock,
   toProbeFailureFromErrno,
   toProbeSuccess,
 } from "../context.ts"
-import { aggregateReturnRoutes, pickAddressInPrefix } from "../sources.ts"
+import { removeRedundantReturnRoutes, pickAddressInPrefix } from "../sources.ts"
 
 const maxInterfaces = 8
 /** The maximum number of routes that are read. A node that imports routes by BGP may have 100,000. */
@@ -31,7 +31,7 @@ export async function probeReturnPath({
   host,
   links,
   subject,
-}: DiagnosticProbeContext): Promise<ProbeResult<ReturnPathObservation>> {
+}: DiagnosticProbeContext): Promise<ProbeResult<ClientReturnPathObservation>> {
   if (subject.addresses.every((address) => address.includes(":")))
     return toProbeFailure("not-applicable", "rp_filter applies only to IPv4, and the Service has no IPv4 address")
   const before = host.tcpCounters().get(dropCounter) ?? 0
@@ -63,7 +63,7 @@ export async function probeReturnPath({
 
 /** Returns true for a link that can announce by layer 2 or that carries a BGP session. */
 const isIngressLink = (
-  { canAnnounce, addresses }: ProbeNetworkInterface,
+  { canAnnounce, addresses }: DiagnosticProbeInterface,
   { sessions }: DiagnosticProbeContext["subject"],
 ): boolean =>
   canAnnounce || sessions.some(({ transport }) => addresses.some(({ address }) => address === transport.local?.address))
@@ -87,5 +87,5 @@ function listSourceRoutes(
     const returnInterface = route && names.get(route.interfaceIndex)
     return [omitUndefined({ prefix: prefix.text, accepted: accepted.value, returnInterface, gateway: route?.gateway })]
   })
-  return aggregateReturnRoutes(sources)
+  return removeRedundantReturnRoutes(sources)
 }

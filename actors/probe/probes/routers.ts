@@ -3,7 +3,12 @@ import { formatMac } from "../../../protocols/ethernet/mac.ts"
 import { getIpFamily, parseIp } from "../../../protocols/ip.ts"
 import type { BgpSessionReport } from "../../session/messages.ts"
 import { probePortsWithRetry } from "./ingress.ts"
-import { toProbeFailure, type DiagnosticProbeContext, toProbeSuccess, combineProbeResults } from "../context.ts"
+import {
+  toProbeFailure,
+  type DiagnosticProbeContext,
+  toProbeSuccess,
+  combineDiagnosticProbeResults,
+} from "../context.ts"
 import { resolveNextHopMac, findNextHopToBgpPeer, selectSourceAddress } from "../router-path.ts"
 
 const maxRouters = 16
@@ -14,7 +19,7 @@ export async function probePortsViaBgpPeers(
 ): Promise<ProbeResult<readonly RouterPortProbeResult[]>> {
   const sessions = context.subject.sessions.filter(({ state }) => state === "established")
   if (sessions.length === 0) return toProbeFailure("not-applicable", "this node has no established BGP session")
-  return combineProbeResults(sessions.slice(0, maxRouters).map((session) => probeRouter(context, session)))
+  return combineDiagnosticProbeResults(sessions.slice(0, maxRouters).map((session) => probeRouter(context, session)))
 }
 
 async function probeRouter(
@@ -38,5 +43,5 @@ async function probeRouter(
         probed.observation.map((attempt) => ({ ...attempt, peer: session.name, router, mac: formatMac(mac) })),
       )
     })
-  return combineProbeResults(running)
+  return combineDiagnosticProbeResults(running)
 }

@@ -9,16 +9,16 @@ import { omitUndefined } from "../../../common/omit-undefined.ts"
 import { getIpFamily } from "../../../protocols/ip.ts"
 import type { ActorEnvironment } from "../../../supervision/environment.ts"
 import type { BgpSessionReport } from "../../session/messages.ts"
-import { openHandshakeProber, type HandshakeProbeTarget } from "../handshakes.ts"
+import { openRawPortProber, type RawPortProbeTarget } from "../handshakes.ts"
 import {
   toProbeFailure,
-  type ProbeNetworkInterface,
+  type DiagnosticProbeInterface,
   type DiagnosticProbeContext,
   toProbeFailureFromErrno,
   toProbeSuccess,
 } from "../context.ts"
 import { resolveNextHopMac, findNextHopToBgpPeer, type NextHopToBgpPeer, selectSourceAddress } from "../router-path.ts"
-import { findAlternateBgpProbeAddresses, type SourceAndDestinationIps } from "../alternate-source.ts"
+import { findProbeIpsMatchingNoBgpNeighbor, type SourceAndDestinationIps } from "../alternate-source.ts"
 
 const maxSessions = 16
 /** A port on which routers do not listen. */
@@ -74,15 +74,17 @@ async function probePeer(
   const [unsigned, toClosedPort, fromOtherAddress] = await Promise.all([
     tryPort({ source, destination: peer }, port),
     tryPort({ source, destination: peer }, closedPort),
-    findAlternateBgpProbeAddresses(path.observation, { source, mac: mac.observation }, context).then(async (pair) => {
-      if (pair === undefined)
-        return toProbeFailure(
-          "not-applicable",
-          "the TCP handshake with the BGP peer cannot be tested from another source address, because this node has no usable one",
-        )
-      const result = await tryPort(pair, port)
-      return "observation" in result ? toProbeSuccess({ ...result.observation, from: pair.source }) : result
-    }),
+    findProbeIpsMatchingNoBgpNeighbor(path.observation, { source, mac: mac.observation }, context).then(
+      async (pair) => {
+        if (pair === undefined)
+          return toProbeFailure(
+            "not-applicable",
+            "the TCP handshake with the BGP peer cannot be tested from another source address, because this node has no usable one",
+          )
+        const result = await tryPort(pair, port)
+        return "observation" in result ? toProbeSuccess({ ...result.observation, from: pair.source }) : result
+      },
+    ),
   ])
   return {
     unsigned,
@@ -93,11 +95,11 @@ async function probePeer(
 }
 
 async function tryHandshake(
-  link: ProbeNetworkInterface,
-  target: HandshakeProbeTarget,
+  link: DiagnosticProbeInterface,
+  target: RawPortProbeTarget,
   environment: ActorEnvironment,
 ): Promise<ProbeResult<ConnectionProbeResult>> {
-  const handshakes = openHandshakeProber(link, getIpFamily(target.destination), environment)
+  const handshakes = openRawPortProber(link, getIpFamily(target.destination), environment)
   if (!handshakes.ok) return toProbeFailureFromErrno(handshakes.error)
   const { mac: _, outcome, ...rest } = await handshakes.value.probe(target)
   handshakes.value.close()

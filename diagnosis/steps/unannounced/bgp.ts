@@ -1,6 +1,6 @@
 import { type BgpAnnouncementReason, describeBgpAnnouncementReason } from "../../../decisions/announcement/bgp.ts"
 import type { ElectionExclusionReason } from "../../../decisions/announcement/candidates.ts"
-import type { AnnouncementVerdict } from "../../../decisions/announcement/service.ts"
+import type { ServiceAnnouncementVerdict } from "../../../decisions/announcement/service.ts"
 import type { FailureCauseExplanation, DiagnosisFinding } from "../../diagnosis.ts"
 import type { DiagnosisInput } from "../../input.ts"
 import { findResourceInWrongNamespace } from "../../misplaced.ts"
@@ -11,7 +11,7 @@ import { listBgpAnnouncementReasons } from "./reasons.ts"
 /** Explains why no node announces the Service by BGP. Returns undefined if the decisions give no reason. */
 export function explainNoBgpAnnouncement(
   input: DiagnosisInput,
-  verdicts: readonly AnnouncementVerdict[],
+  verdicts: readonly ServiceAnnouncementVerdict[],
 ): Omit<DiagnosisFinding, "effect"> | undefined {
   const { installNamespace, pool, announced } = input
   const reasons = verdicts.flatMap(listBgpAnnouncementReasons)

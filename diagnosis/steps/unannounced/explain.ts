@@ -1,5 +1,8 @@
 import { listServingEndpoints } from "../../../decisions/announcement/endpoints.ts"
-import { describeCommonAnnouncementReason, type AnnouncementVerdict } from "../../../decisions/announcement/service.ts"
+import {
+  describeCommonAnnouncementReason,
+  type ServiceAnnouncementVerdict,
+} from "../../../decisions/announcement/service.ts"
 import type { DiagnosisFinding } from "../../diagnosis.ts"
 import type { DiagnosisInput } from "../../input.ts"
 import { findResourceInWrongNamespace } from "../../misplaced.ts"
@@ -69,7 +72,10 @@ const explainInvalidConfiguration = ({
   fix: [{ text: "Show the errors", run: `troupe config check --troupe-namespace ${installNamespace}` }],
 })
 
-function explainForeignAddress(input: DiagnosisInput, stopped: AnnouncementVerdict): Omit<DiagnosisFinding, "effect"> {
+function explainForeignAddress(
+  input: DiagnosisInput,
+  stopped: ServiceAnnouncementVerdict,
+): Omit<DiagnosisFinding, "effect"> {
   if (input.configurationErrors.length > 0) return explainInvalidConfiguration(input)
   return {
     cause: "address-in-no-pool",

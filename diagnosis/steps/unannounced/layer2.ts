@@ -2,7 +2,7 @@ import {
   describeLayer2AnnouncementReason,
   type Layer2AnnouncementReason,
 } from "../../../decisions/announcement/layer2-reasons.ts"
-import type { AnnouncementVerdict } from "../../../decisions/announcement/service.ts"
+import type { ServiceAnnouncementVerdict } from "../../../decisions/announcement/service.ts"
 import type { DiagnosisFinding } from "../../diagnosis.ts"
 import type { DiagnosisInput } from "../../input.ts"
 import { formatList } from "../../text.ts"
@@ -28,7 +28,7 @@ export function explainMissingInterface(input: DiagnosisInput): Omit<DiagnosisFi
 /** Explains why no node announces the Service by layer 2. Returns undefined if the decisions give no reason. */
 export function explainNoLayer2Announcement(
   input: DiagnosisInput,
-  verdicts: readonly AnnouncementVerdict[],
+  verdicts: readonly ServiceAnnouncementVerdict[],
 ): Omit<DiagnosisFinding, "effect"> | undefined {
   const { installNamespace, pool } = input
   const reasons = verdicts.flatMap(listLayer2AnnouncementReasons)

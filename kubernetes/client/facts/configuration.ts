@@ -14,7 +14,7 @@ import type { ApiClientLogger } from "../log.ts"
 import { parseConfigurationResource } from "./resource.ts"
 
 /** Returns the API collections of MetalLB's configuration resources. The keys match the fields of `ConfigurationFacts`. */
-export const configurationCollections = (namespace: string) =>
+export const getMetallbConfigApiCollections = (namespace: string) =>
   ({
     pools: metallbCollection(namespace, "ipaddresspools", "IPAddressPool"),
     l2Advertisements: metallbCollection(namespace, "l2advertisements", "L2Advertisement"),
@@ -27,7 +27,7 @@ export const configurationCollections = (namespace: string) =>
     ApiResourceCollection<ConfigurationKind>
   >
 
-type Resources = ReturnType<typeof configurationCollections>
+type Resources = ReturnType<typeof getMetallbConfigApiCollections>
 /** An informer for each kind of configuration resource, such as IPAddressPool. */
 export type ConfigurationInformers = { readonly [K in keyof Resources]: Informer<ResourceFacts> }
 

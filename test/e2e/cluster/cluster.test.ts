@@ -8,7 +8,7 @@ import { UserError } from "../../../common/user-error.ts"
 import { didCommandSucceed } from "../../../dev-cluster/administrator.ts"
 import { type DevCluster, startDevCluster } from "../../../dev-cluster/cluster.ts"
 import dashboard from "../../../deploy/chart/files/dashboard.json" with { type: "json" }
-import { waitForResponsesFromAllNodes } from "../../../dev-cluster/demo.ts"
+import { waitForHttpResponseFromEveryNode } from "../../../dev-cluster/demo.ts"
 import { frrK8sBuild, frrSidecar, kubernetesBuild } from "../../support/prerequisites.ts"
 import { requires } from "../../support/requires.ts"
 import { assertExitCode, diagnoseHealthyServices } from "./diagnose.ts"
@@ -67,7 +67,7 @@ test("on a real cluster, the Pods of every node serve a Service over IPv4 and IP
   await cluster.apply([buildDemoDeployment(cluster.layout.nodes.length)])
   await applyLabConfiguration(cluster)
   web = await createDemoService(cluster, "web")
-  for (const ip of [web.ipv4, web.ipv6]) await waitForResponsesFromAllNodes(cluster, ip)
+  for (const ip of [web.ipv4, web.ipv6]) await waitForHttpResponseFromEveryNode(cluster, ip)
   log(`${web.ipv4} and ${web.ipv6} are answered`)
   t.pass()
 })
@@ -88,7 +88,7 @@ test("the router has a route to each node, and `troupe status` in a speaker's Po
   shop = await createDemoService(cluster, "shop", "routed")
   await actions.waitForBgpRoute(cluster, `${shop.ipv4}/32`, names)
   await actions.waitForBgpRoute(cluster, `${shop.ipv6}/128`, names)
-  for (const ip of [shop.ipv4, shop.ipv6]) await waitForResponsesFromAllNodes(cluster, ip)
+  for (const ip of [shop.ipv4, shop.ipv6]) await waitForHttpResponseFromEveryNode(cluster, ip)
   t.regex(await runTroupeCliInSpeakerPod(cluster, "status", "bgp"), /192\.0\.2\.1\b.*established/i)
 })
 

@@ -8,7 +8,7 @@ import { labInstallNamespace } from "../../../lab/objects.ts"
 import { pollUntil } from "../../../lab/wait.ts"
 import { didCommandSucceed } from "../../../dev-cluster/administrator.ts"
 import { type DevCluster, startDevCluster } from "../../../dev-cluster/cluster.ts"
-import { waitForResponsesFromAllNodes } from "../../../dev-cluster/demo.ts"
+import { waitForHttpResponseFromEveryNode } from "../../../dev-cluster/demo.ts"
 import { findMissingDevClusterRequirements } from "../../../dev-cluster/requirements.ts"
 import { startHttpPollingClient } from "../../../dev-cluster/polling-client.ts"
 import {
@@ -101,7 +101,7 @@ test("a release with MetalLB's names, labels, selectors and definitions is insta
   ])
   await applyLabConfiguration(cluster)
   web = await createDemoService(cluster, "web")
-  for (const ip of [web.ipv4, web.ipv6]) await waitForResponsesFromAllNodes(cluster, ip)
+  for (const ip of [web.ipv4, web.ipv6]) await waitForHttpResponseFromEveryNode(cluster, ip)
   objects = await objectsOfTheUser()
   t.regex(objects, /FRRConfiguration +own/)
 })
@@ -163,7 +163,7 @@ test("migrate check names what a customized MetalLB 0.13 would lose, and Helm ac
 
   await helm("rollback", "1")
   await waitForSpeakerRollout(cluster)
-  for (const ip of [web.ipv4, web.ipv6]) await waitForResponsesFromAllNodes(cluster, ip)
+  for (const ip of [web.ipv4, web.ipv6]) await waitForHttpResponseFromEveryNode(cluster, ip)
 })
 
 test("config check and plan find the installation, and report a file that names another namespace", async (t) => {
@@ -212,7 +212,7 @@ test("as a subchart: migrate check says to change the dependency, and nothing is
   const before = { web, objects }
   await helm("upgrade", parentChart("metallb", metallb), "--set", `metallb.x-image=${metallbImage}`, ...waiting)
   web = await createDemoService(cluster, "of-parent", "parent")
-  for (const ip of [web.ipv4, web.ipv6]) await waitForResponsesFromAllNodes(cluster, ip)
+  for (const ip of [web.ipv4, web.ipv6]) await waitForHttpResponseFromEveryNode(cluster, ip)
   objects = await objectsOfTheUser()
   const addresses = await addressesOfServices()
 
@@ -245,7 +245,7 @@ test("helm uninstall leaves definitions and objects; helm install takes them ove
   await helm("uninstall", "--wait")
   t.is(await objectsOfTheUser(), objects)
   await helm("install", chart, ...waiting)
-  for (const ip of [web.ipv4, web.ipv6]) await waitForResponsesFromAllNodes(cluster, ip)
+  for (const ip of [web.ipv4, web.ipv6]) await waitForHttpResponseFromEveryNode(cluster, ip)
   t.is(await objectsOfTheUser(), objects)
 })
 
@@ -261,7 +261,7 @@ async function expectWorkingService(t: ExecutionContext): Promise<void> {
   await pollUntil("the pool", 60_000, () => didCommandSucceed(inSystem("get", "ipaddresspool", "from-values")))
   const { ipv4 } = await createDemoService(cluster, "web")
   t.is(ipv4, "192.0.2.240")
-  await waitForResponsesFromAllNodes(cluster, ipv4)
+  await waitForHttpResponseFromEveryNode(cluster, ipv4)
 }
 
 test("helm install with addresses gives a working load balancer on a cluster without the CRDs", async (t) => {

@@ -1,7 +1,7 @@
 // Runs the speakers' probes on a layer 2 Service and a BGP Service, in a healthy lab and with one fault at a time.
 import fs from "node:fs"
-import type { ProbeObservationsByName, ProbeName } from "../../../diagnosis/observations.ts"
-import { requestServiceProbes } from "../../../admin/connect/debug-client.ts"
+import type { DiagnosticProbeObservationsByName, DiagnosticProbeName } from "../../../diagnosis/observations.ts"
+import { requestServiceDiagnosticProbes } from "../../../admin/connect/debug-client.ts"
 import * as actions from "../../../lab/actions.ts"
 import { type Lab, startLab } from "../../../lab/lab.ts"
 import { getLabDebugSocketPath } from "../../../admin/connect/local-labs.ts"
@@ -172,13 +172,13 @@ const neighborByIpv6 = `protocol bgp six {
 `
 
 /** Runs one probe on a node. Throws if it returns an error. */
-async function see<Name extends ProbeName>(
+async function see<Name extends DiagnosticProbeName>(
   lab: Lab,
   node: string,
   service: string,
   name: Name,
-): Promise<ProbeObservationsByName[Name]> {
-  const { answers } = await requestServiceProbes(getLabDebugSocketPath(lab.layout, node), service, [name])
+): Promise<DiagnosticProbeObservationsByName[Name]> {
+  const { answers } = await requestServiceDiagnosticProbes(getLabDebugSocketPath(lab.layout, node), service, [name])
   const result = answers[name]
   if (result !== undefined && "observation" in result) return result.observation
   throw new Error(`${node}, ${name}: ${JSON.stringify(result)}`)

@@ -1,4 +1,4 @@
-import type { ClusterView } from "../../../decisions/announcement/cluster-view.ts"
+import type { SpeakerClusterView } from "../../../decisions/announcement/cluster-view.ts"
 import type { EndpointFacts, NodeFacts, ServiceFacts } from "../../../config/facts.ts"
 import type { BGPAdvertisement, L2Advertisement, Pool, ConfigurationSnapshot } from "../../../config/snapshot.ts"
 import { type Ip, parseIp } from "../../../protocols/ip.ts"
@@ -86,7 +86,7 @@ export const snapshot = (...pools: readonly Pool[]): ConfigurationSnapshot => ({
   peers: [],
 })
 
-export const view = (over: Partial<ClusterView> = {}): ClusterView => ({
+export const view = (over: Partial<SpeakerClusterView> = {}): SpeakerClusterView => ({
   nodeName: "charlie",
   snapshot: snapshot(pool({ l2Advertisements: [l2()], bgpAdvertisements: [bgp()] })),
   nodes: new Map(everyNode.map((name) => [name, node(name)])),

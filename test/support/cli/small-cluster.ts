@@ -1,5 +1,5 @@
 import { createKubernetesObjectMap, type KubernetesObjectMap } from "../../../admin/manifests/objects.ts"
-import type { Manifest } from "../../../admin/manifests/parse.ts"
+import type { ManifestObjectInFile } from "../../../admin/manifests/parse.ts"
 import type { JsonObject } from "../../../kubernetes/client/json.ts"
 import { omitUndefined } from "../../../common/omit-undefined.ts"
 
@@ -8,7 +8,7 @@ import { omitUndefined } from "../../../common/omit-undefined.ts"
 export const installNamespace = "metallb-system"
 export const options = { installNamespace, loadBalancerClass: "" }
 
-export const manifest = (object: JsonObject): Manifest => ({ file: "test", object, findLine: () => 1 })
+export const manifest = (object: JsonObject): ManifestObjectInFile => ({ file: "test", object, findLine: () => 1 })
 export const set = (...objects: JsonObject[]): KubernetesObjectMap =>
   createKubernetesObjectMap(objects, installNamespace)
 

@@ -1,6 +1,6 @@
 import { deadNodeDetectorActor } from "../../../actors/dead-nodes/dead-nodes.ts"
 import type { Layer2Command, NodeHeartbeatReport } from "../../../actors/layer2/messages.ts"
-import { nodeWatchActor } from "../../../actors/node-watch/node-watch.ts"
+import { unreachableNodeReporterActor } from "../../../actors/node-watch/node-watch.ts"
 import type { GossipCommand } from "../../../cluster/messages.ts"
 import type { ClusterApi, SilentNodeReport } from "../../../config/cluster-api.ts"
 import type { Actor, Log } from "../../../supervision/actor.ts"
@@ -128,7 +128,7 @@ export async function fleet(
     const ports = { routine: 17_472, others: [7946, 10_250] }
     system.spawn({
       id: "watch",
-      actor: nodeWatchActor,
+      actor: unreachableNodeReporterActor,
       config: { nodeName: name, api: apiOf(name), gossip: ring, layer2: wire, ports },
     })
   }

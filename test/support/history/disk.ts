@@ -1,10 +1,10 @@
 import type { HistoryEntry } from "../../../actors/history/entry.ts"
-import type { RecordedDecisionInput } from "../../../actors/history/facts.ts"
+import type { DecisionInputHistoryRecord } from "../../../actors/history/facts.ts"
 import type { HistoryFiles } from "../../../actors/history/history.ts"
 
 export interface Disk {
   readonly files: HistoryFiles
-  readonly recorded: () => readonly (HistoryEntry | RecordedDecisionInput)[]
+  readonly recorded: () => readonly (HistoryEntry | DecisionInputHistoryRecord)[]
 }
 
 /** In-memory history files that keep every line across restarts. */
@@ -18,6 +18,6 @@ export function disk(): Disk {
       flush: async () => undefined,
       lost: 0,
     },
-    recorded: () => lines.map((line) => JSON.parse(line) as HistoryEntry | RecordedDecisionInput),
+    recorded: () => lines.map((line) => JSON.parse(line) as HistoryEntry | DecisionInputHistoryRecord),
   }
 }

@@ -11,7 +11,7 @@ import type { SpeakerMetrics, SpeakerStatus } from "../../../actors/announcer/me
 import { type SpeakerConfig, type SpeakerMessage, speakerActor } from "../../../actors/speaker.ts"
 import { gossipActor } from "../../../cluster/gossip.ts"
 import type { GossipCommand } from "../../../cluster/messages.ts"
-import { nodeMetaVersion } from "../../../cluster/node-meta.ts"
+import { gossipNodeMetaVersion } from "../../../cluster/node-meta.ts"
 import { buildArpRequestFrame, decodeArpIpMacBinding } from "../../../protocols/arp/claim.ts"
 import { buildGratuitousArpFrames } from "../../../protocols/arp/gratuitous.ts"
 import { formatMac } from "../../../protocols/ethernet/mac.ts"
@@ -126,7 +126,7 @@ export function cluster(seed: number, { hosts: size = 3, loss = 0, addresses = [
         profile: "lan",
         isSilentUntilPeers: true,
         secretKey: options.keyOf?.(host),
-        ...(liveness ? { nodeMeta: { version: nodeMetaVersion, macs: [] } } : {}),
+        ...(liveness ? { nodeMeta: { version: gossipNodeMetaVersion, macs: [] } } : {}),
       }),
     }
     const actor = layer2Actor as unknown as Actor<unknown, unknown, Layer2ActorMessage>

@@ -1,11 +1,11 @@
-// A fast, synchronous model of one segment. Each node runs the real `SegmentLivenessMonitor`. Gossip's verdicts and the election are inputs,
+// A fast, synchronous model of one segment. Each node runs the real `SegmentSpeakerLivenessMonitor`. Gossip's verdicts and the election are inputs,
 // and heartbeats are not encoded. `cluster.ts` runs whole speakers instead, at many times the cost.
-import { SegmentLivenessMonitor } from "../../../cluster/liveness/segment.ts"
+import { SegmentSpeakerLivenessMonitor } from "../../../cluster/liveness/segment.ts"
 import type {
-  ElectionOverrides,
-  LivenessEvent,
+  Layer2ElectionOverrides,
+  AddressOwnerOrConflictEvent,
   PeerSpeakerGossipInfo,
-  SegmentLivenessEnvironment,
+  SegmentSpeakerLivenessEnvironment,
   AddressElectionRank,
 } from "../../../cluster/liveness/state.ts"
 import type { Heartbeat } from "../../../protocols/heartbeat/message.ts"
@@ -51,7 +51,7 @@ export class Model {
   readonly switch: SimulatedSwitch
   /** The neighbor cache of a router. Its entries do not expire within a run. */
   readonly cache = new Map<string, string>()
-  readonly events: (LivenessEvent & { readonly at: string; readonly atMs: number })[] = []
+  readonly events: (AddressOwnerOrConflictEvent & { readonly at: string; readonly atMs: number })[] = []
   readonly byMac: ReadonlyMap<string, ModelNode>
   readonly members: readonly PeerSpeakerGossipInfo[]
   readonly random: () => number
@@ -121,7 +121,7 @@ export class Model {
   deliver(
     from: ModelNode,
     mac: string | undefined,
-    receive: (segment: SegmentLivenessMonitor, node: ModelNode) => void,
+    receive: (segment: SegmentSpeakerLivenessMonitor, node: ModelNode) => void,
   ): void {
     for (const to of mac === undefined ? this.nodes : [this.byMac.get(mac)])
       if (to !== undefined && to !== from && to.canReceive && to.side === from.side)
@@ -154,7 +154,7 @@ export class Model {
 }
 
 /** A machine with its speaker. The public flags are the faults that a test can inject. */
-export class ModelNode implements SegmentLivenessEnvironment {
+export class ModelNode implements SegmentSpeakerLivenessEnvironment {
   readonly index: number
   readonly name: string
   readonly mac: string
@@ -167,15 +167,15 @@ export class ModelNode implements SegmentLivenessEnvironment {
   blocksHeartbeats = false
   /** The part of a partitioned segment. The clients are on side 0. */
   side = 0
-  segment: SegmentLivenessMonitor | undefined
+  segment: SegmentSpeakerLivenessMonitor | undefined
   /** Indexes of the nodes that this node's gossip calls dead. Call `elect` after a change. */
   readonly dead = new Set<number>()
   readonly #model: Model
   #own = new Set<Ip>()
-  #answering: ElectionOverrides = { taken: new Set(), yielded: new Set() }
+  #answering: Layer2ElectionOverrides = { taken: new Set(), yielded: new Set() }
   /** The running burst of each announced address. */
   readonly #bursts = new Map<Ip, object>()
-  #backlog: ((segment: SegmentLivenessMonitor, node: ModelNode) => void)[] | undefined
+  #backlog: ((segment: SegmentSpeakerLivenessMonitor, node: ModelNode) => void)[] | undefined
   #hasChanged = false
   #timerMs = Infinity
   #receivedMs = -Infinity
@@ -207,7 +207,7 @@ export class ModelNode implements SegmentLivenessEnvironment {
   start(): void {
     this.stop()
     const { random } = this.#model
-    this.segment = new SegmentLivenessMonitor(this, {
+    this.segment = new SegmentSpeakerLivenessMonitor(this, {
       session: Math.floor(random() * 2 ** 32),
       clockOffsetMs: Math.floor(random() * 5),
     })
@@ -247,7 +247,7 @@ export class ModelNode implements SegmentLivenessEnvironment {
   }
 
   /** Runs `work` in the speaker, then applies its decisions as the interface actor does. */
-  run(work: (segment: SegmentLivenessMonitor, node: ModelNode) => void): void {
+  run(work: (segment: SegmentSpeakerLivenessMonitor, node: ModelNode) => void): void {
     const { segment } = this
     if (segment === undefined) return
     if (this.#backlog !== undefined) return void this.#backlog.push(work)
@@ -344,7 +344,7 @@ export class ModelNode implements SegmentLivenessEnvironment {
 
   countDrop(): void {}
 
-  report(event: LivenessEvent): void {
+  report(event: AddressOwnerOrConflictEvent): void {
     this.#model.events.push({ ...event, at: this.name, atMs: this.nowMs() })
   }
 }

@@ -1,7 +1,7 @@
 import type { GossipTcpMessage } from "../../../protocols/memberlist/message.ts"
 import {
   encodeAndCompressGossipTcpMessage,
-  encryptAndLabelGossipTcpMessage,
+  encryptAndFrameGossipTcpMessage,
   type GossipStreamEncodingOptions,
 } from "../../../protocols/memberlist/stream.ts"
 
@@ -10,4 +10,4 @@ export const encodeStream = (
   message: GossipTcpMessage,
   options: GossipStreamEncodingOptions & { readonly shouldCompress: boolean },
 ): Uint8Array =>
-  encryptAndLabelGossipTcpMessage(encodeAndCompressGossipTcpMessage(message, options.shouldCompress), options)
+  encryptAndFrameGossipTcpMessage(encodeAndCompressGossipTcpMessage(message, options.shouldCompress), options)

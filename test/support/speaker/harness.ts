@@ -1,8 +1,8 @@
-import type { Layer2Command, Layer2Report } from "../../../actors/layer2/messages.ts"
+import type { Layer2Command, Layer2StatusReport } from "../../../actors/layer2/messages.ts"
 import type { SpeakerMetrics, SpeakerStatus, SpeakerStatusQuery } from "../../../actors/announcer/messages.ts"
 import type { BfdCommand, BfdReport } from "../../../actors/bfd/messages.ts"
 import type { BgpCommand, BgpReport, BgpSessionReport } from "../../../actors/session/messages.ts"
-import type { ProbeThreadRequest } from "../../../actors/probe/messages.ts"
+import type { DiagnosticProbeThreadRequest } from "../../../actors/probe/messages.ts"
 import { type SpeakerConfig, speakerActor } from "../../../actors/speaker.ts"
 import type { GossipCommand, GossipMember, GossipMemberList } from "../../../cluster/messages.ts"
 import type { SpeakerPodFacts } from "../../../config/facts.ts"
@@ -40,11 +40,11 @@ export async function speaker(over: Partial<SpeakerConfig> & Harness = {}) {
   const time = virtualTime(over.seed)
   const lines: LogLine[] = []
   const system = startActorSystem({ name: "speaker", environment: time.environment, log: logTo(lines) })
-  const layer2 = recorder<Layer2Command, Layer2Report>()
+  const layer2 = recorder<Layer2Command, Layer2StatusReport>()
   const bgp = recorder<BgpCommand, BgpReport>()
   const gossip = recorder<GossipCommand, GossipMemberList>()
   const bfd = recorder<BfdCommand, BfdReport>()
-  const observer = recorder<ProbeThreadRequest, never>()
+  const observer = recorder<DiagnosticProbeThreadRequest, never>()
   const { gossip: withGossip, seed: _, before, ...config } = over
 
   for (const name of ["alpha", "bravo", "charlie"]) cluster.putNode(node(name))
@@ -117,7 +117,7 @@ export async function speaker(over: Partial<SpeakerConfig> & Harness = {}) {
         system.send(gossip.subscriber, { kind: "members", members: [...states, member("charlie")] })
       }
     },
-    layer2Report: (over: Partial<Layer2Report>) => report(layer2, { ...noReport, ...over }),
+    layer2Report: (over: Partial<Layer2StatusReport>) => report(layer2, { ...noReport, ...over }),
     bgpReport: (report_: BgpReport) => report(bgp, report_),
     bfdReport: (sessions: BfdReport["sessions"]) =>
       report(bfd, { kind: "bfd-report", sessions, dropped: { ttl: 4 }, refused: 0 }),
@@ -273,7 +273,7 @@ function lastOf<M extends { readonly kind: string }, K extends M["kind"]>(receiv
   return received.at(-1)?.findLast((message): message is Extract<M, { readonly kind: K }> => message.kind === kind)
 }
 
-const noReport: Layer2Report = {
+const noReport: Layer2StatusReport = {
   kind: "layer2-report",
   interfaces: ["eth0"],
   requestsReceived: {},

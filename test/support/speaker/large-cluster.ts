@@ -1,5 +1,5 @@
 import type { GossipMember } from "../../../cluster/messages.ts"
-import { nodeMetaVersion, type NodeMeta } from "../../../cluster/node-meta.ts"
+import { gossipNodeMetaVersion, type NodeMeta } from "../../../cluster/node-meta.ts"
 import type { EndpointFacts } from "../../../config/facts.ts"
 import { poolNamed } from "../configuration.ts"
 import { member, plain } from "./harness.ts"
@@ -15,7 +15,7 @@ export const troupeMember = (
   meta: Partial<NodeMeta> = {},
 ): GossipMember => ({
   ...member(name, state),
-  nodeMeta: { version: nodeMetaVersion, macs: ["02:00:00:00:00:01"], ...meta },
+  nodeMeta: { version: gossipNodeMetaVersion, macs: ["02:00:00:00:00:01"], ...meta },
 })
 
 export const fastFailover = { liveness: true, conflictPolicy: "defend" } as const

@@ -3,7 +3,7 @@ import type {
   Layer2Command,
   GlobalLayer2Settings,
   Layer2AddressTableUpdate,
-  Layer2LivenessConfig,
+  HeartbeatAndAddressConflictConfig,
 } from "../../../actors/layer2/messages.ts"
 import type { BgpCommand, DesiredBgpPeer } from "../../../actors/session/messages.ts"
 import { DesiredBgpPeerTable } from "../../../actors/session/peer-table.ts"
@@ -18,7 +18,10 @@ export type Layer2Entry = Omit<Layer2AddressRole, "role"> & {
 }
 
 /** Builds the command that replaces the whole table. */
-export const fullTable = (entries: readonly Layer2Entry[], wire?: Layer2LivenessConfig): Layer2AddressTableUpdate => ({
+export const fullTable = (
+  entries: readonly Layer2Entry[],
+  wire?: HeartbeatAndAddressConflictConfig,
+): Layer2AddressTableUpdate => ({
   kind: "table",
   update: {
     owner: createActorRef("/test"),

@@ -1,5 +1,5 @@
 import { omitUndefined } from "../../../common/omit-undefined.ts"
-import type { Actor, Context, Log, SupervisionPolicy } from "../../../supervision/actor.ts"
+import type { Actor, ActorContext, Log, SupervisionPolicy } from "../../../supervision/actor.ts"
 import type { ActorTreeNode } from "../../../supervision/introspection.ts"
 import { createRealActorEnvironment } from "../../../supervision/real-environment.ts"
 import { type NetworkSimulator, createSimulator } from "../../../supervision/simulator/environment.ts"
@@ -54,7 +54,7 @@ export async function settled(): Promise<void> {
 }
 
 /** A message that is a function, which the scripted actor runs with its context. */
-export type Inside = (context: Context<Inside>) => void | Promise<void>
+export type Inside = (context: ActorContext<Inside>) => void | Promise<void>
 export function scripted(options: {
   readonly supervision?: SupervisionPolicy
   readonly start?: Inside

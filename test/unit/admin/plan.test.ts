@@ -1,11 +1,11 @@
 import test from "ava"
 import fc from "fast-check"
 import { planManifestChanges } from "../../../admin/planning/plan.ts"
-import type { Manifest } from "../../../admin/manifests/parse.ts"
+import type { ManifestObjectInFile } from "../../../admin/manifests/parse.ts"
 import type { JsonObject } from "../../../kubernetes/client/json.ts"
 import { installNamespace, plannedCluster } from "../../support/cli/planned-cluster.ts"
 
-const manifest = (object: JsonObject): Manifest => ({ file: "test", object, findLine: () => 1 })
+const manifest = (object: JsonObject): ManifestObjectInFile => ({ file: "test", object, findLine: () => 1 })
 const options = { installNamespace, loadBalancerClass: "" }
 
 /** Few addresses, so that Services compete for them. */

@@ -10,11 +10,11 @@ import { encodeGossipUdpMessage, type GossipUdpMessage } from "../../../protocol
 import { decodeGossipPacket, encodeGossipPacket } from "../../../protocols/memberlist/packet.ts"
 import { GossipStreamDecoder } from "../../../protocols/memberlist/stream.ts"
 import { encodeStream } from "../../support/memberlist/stream.ts"
-import { encodeCompoundMessage, compressGossipMessage } from "../../../protocols/memberlist/wrapping.ts"
+import { encodeGossipCompoundMessage, compressGossipMessage } from "../../../protocols/memberlist/wrapping.ts"
 import { buildUnsolicitedAdvertisementFrame } from "../../../protocols/ndp/advertisement.ts"
 import { decodeNdpIpMacBinding, buildNeighborSolicitationFrame } from "../../../protocols/ndp/claim.ts"
 import { respondToNdp } from "../../../protocols/ndp/respond.ts"
-import { decodeNodeMeta, encodeNodeMeta } from "../../../cluster/node-meta.ts"
+import { decodeGossipNodeMeta, encodeGossipNodeMeta } from "../../../cluster/node-meta.ts"
 import { ip } from "../../support/announcer/facts.ts"
 import type { Mutator } from "./mutator.ts"
 
@@ -62,7 +62,7 @@ const alive: GossipUdpMessage = {
   node: "charlie",
   addr: Uint8Array.of(10, 0, 0, 3),
   port: 7946,
-  meta: encodeNodeMeta({ version: 2, macs: ["02:00:00:00:00:03"] }),
+  meta: encodeGossipNodeMeta({ version: 2, macs: ["02:00:00:00:00:03"] }),
   vsn: Uint8Array.of(1, 5, 2, 0, 0, 0),
 }
 const messages: readonly Uint8Array[] = [
@@ -70,7 +70,7 @@ const messages: readonly Uint8Array[] = [
   encodeGossipUdpMessage({ kind: "suspect", incarnation: 3, node: "charlie", from: "bravo" }),
   encodeGossipUdpMessage({ kind: "ack", seqNo: 9, payload: new Uint8Array() }),
 ]
-const compound = encodeCompoundMessage(messages)
+const compound = encodeGossipCompoundMessage(messages)
 const label = new Uint8Array()
 const plain = { label, shouldCompress: false, hasChecksum: true }
 const security = { keys: [], label, acceptsPlaintext: true }
@@ -154,9 +154,9 @@ export const targets: readonly Target[] = [
   {
     name: "node meta",
     good: [
-      encodeNodeMeta({ version: 1, macs: ["02:00:00:00:00:03"] }),
-      encodeNodeMeta({ version: 2, macs: ["02:00:00:00:00:03"], drained: true }),
-      encodeNodeMeta({
+      encodeGossipNodeMeta({ version: 1, macs: ["02:00:00:00:00:03"] }),
+      encodeGossipNodeMeta({ version: 2, macs: ["02:00:00:00:00:03"], drained: true }),
+      encodeGossipNodeMeta({
         version: 2,
         macs: [],
         downLinks: { interfaces: [7], subnets: [{ interface: 7, prefix: "192.0.2.0/24" }] },
@@ -164,7 +164,7 @@ export const targets: readonly Target[] = [
     ],
     maxBytes: 512,
     try(bytes) {
-      const nodeMeta = decodeNodeMeta(bytes)
+      const nodeMeta = decodeGossipNodeMeta(bytes)
       return nodeMeta !== undefined && nodeMeta.macs.length > 84 ? "more MACs than fit" : undefined
     },
   },

@@ -2,7 +2,7 @@ import test from "ava"
 import { formatDuration, parseDurationMs } from "../../../common/duration.ts"
 import { omitUndefined } from "../../../common/omit-undefined.ts"
 import type { LabelSelector } from "../../../config/facts.ts"
-import { quoteGoString } from "../../../config/go-text.ts"
+import { quoteStringLikeGo } from "../../../config/go-text.ts"
 import { formatCanonicalLabelSelector, matchesLabelSelector, validateLabelSelector } from "../../../config/selector.ts"
 
 const expression = (operator: string, values?: string[]): LabelSelector => ({
@@ -53,7 +53,7 @@ test("canonical text orders terms by key", (t) => {
 })
 
 test("strings are quoted as in Go", (t) => {
-  t.is(quoteGoString('a"b\\\n\u0000\u00e9\u200b'), '"a\\"b\\\\\\n\\x00\u00e9\\u200b"')
+  t.is(quoteStringLikeGo('a"b\\\n\u0000\u00e9\u200b'), '"a\\"b\\\\\\n\\x00\u00e9\\u200b"')
 })
 
 for (const [text, ms, back] of [

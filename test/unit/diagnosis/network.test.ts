@@ -1,18 +1,18 @@
 import test from "ava"
 import fc from "fast-check"
-import { combineDiagnosisAttempts } from "../../../diagnosis/attempts.ts"
+import { combineSuccessiveDiagnoses } from "../../../diagnosis/attempts.ts"
 import { planDiagnosisProbes } from "../../../diagnosis/plan.ts"
 import { buildServiceDiagnosisInputs } from "../../../admin/diagnose/diagnosis-index.ts"
 import type { DiagnosisCause } from "../../../diagnosis/diagnosis.ts"
 import { diagnose } from "../../../diagnosis/diagnose.ts"
 import type { DiagnosisInput, NetworkProbeResults } from "../../../diagnosis/input.ts"
 import type {
-  ProbeObservationsByName,
+  DiagnosticProbeObservationsByName,
   NeighborResolutionObservation,
   ConnectionProbeResult,
   EndpointConnectionResult,
   ObservedInterface,
-  NodeProbeResults,
+  NodeDiagnosticProbeResults,
   ObservedNeighborReply,
   BgpConnectionAttempts,
 } from "../../../diagnosis/observations.ts"
@@ -64,7 +64,7 @@ const accepted: ConnectionProbeResult = { outcome: "accepted", afterMs: 0.4 }
 const refused: ConnectionProbeResult = { outcome: "refused", afterMs: 0.4 }
 const silent: ConnectionProbeResult = { outcome: "silent", afterMs: 500 }
 
-const pods = (outcomes: readonly ConnectionProbeResult[]): ProbeObservationsByName["endpoints"] => ({
+const pods = (outcomes: readonly ConnectionProbeResult[]): DiagnosticProbeObservationsByName["endpoints"] => ({
   endpoints: nodes.map(
     (node, i): EndpointConnectionResult => ({
       address: `10.1.0.${i + 1}`,
@@ -91,12 +91,12 @@ const eth0 = (more: Partial<ObservedInterface> = {}): ObservedInterface => ({
   ...more,
 })
 
-const interfaces = (...seen: ObservedInterface[]): ProbeObservationsByName["interfaces"] => ({
+const interfaces = (...seen: ObservedInterface[]): DiagnosticProbeObservationsByName["interfaces"] => ({
   interfaces: seen.length === 0 ? [eth0()] : seen,
   neighbors: [],
 })
 
-const returnPath = (accepts: boolean, drops = 0): ProbeObservationsByName["returnPath"] => ({
+const returnPath = (accepts: boolean, drops = 0): DiagnosticProbeObservationsByName["returnPath"] => ({
   arriving: [
     {
       interface: "eth0",
@@ -117,8 +117,8 @@ const returnPath = (accepts: boolean, drops = 0): ProbeObservationsByName["retur
   reversePathDropsNow: drops,
 })
 
-type Seen = { readonly [Name in keyof ProbeObservationsByName]?: ProbeObservationsByName[Name] }
-const by = (node: string, seen: Seen): NodeProbeResults => ({
+type Seen = { readonly [Name in keyof DiagnosticProbeObservationsByName]?: DiagnosticProbeObservationsByName[Name] }
+const by = (node: string, seen: Seen): NodeDiagnosticProbeResults => ({
   service: "default/web",
   node,
   atMs: 0,
@@ -169,9 +169,9 @@ function segment(
     readonly pods?: readonly ConnectionProbeResult[]
     readonly localPods?: readonly ConnectionProbeResult[]
     readonly received?: { readonly requests: number; readonly replies: number }
-    readonly interfaces?: ProbeObservationsByName["interfaces"]
-    readonly own?: ProbeObservationsByName["interfaces"]
-    readonly returnPath?: ProbeObservationsByName["returnPath"]
+    readonly interfaces?: DiagnosticProbeObservationsByName["interfaces"]
+    readonly own?: DiagnosticProbeObservationsByName["interfaces"]
+    readonly returnPath?: DiagnosticProbeObservationsByName["returnPath"]
     readonly clients?: readonly string[]
   } = {},
 ): NetworkProbeResults {
@@ -565,7 +565,10 @@ test("a node that is cut off is not taken for a broken Pod network", (t) => {
 })
 
 test("a failure is cleared by a probe that passes, and not by silence", (t) => {
-  const again = combineDiagnosisAttempts(verdictOf(layer2, segment({ ingress: silent })), verdictOf(layer2, segment()))
+  const again = combineSuccessiveDiagnoses(
+    verdictOf(layer2, segment({ ingress: silent })),
+    verdictOf(layer2, segment()),
+  )
   t.like(again, {
     state: "works",
     warnings: [`an earlier run of the checks failed because TCP port 80 times out on ${leader}`],
@@ -579,7 +582,7 @@ test("a failure is cleared by a probe that passes, and not by silence", (t) => {
   )
   const quiet = verdictOf(udp, segment({ ingress: { ...silent, protocol: "UDP" } }))
   t.regex(quiet.line, /passed all checks that could be run: .* Cannot be tested from here: .*UDP port 80/)
-  t.is(combineDiagnosisAttempts(closed, quiet).cause, "udp-port-closed")
+  t.is(combineSuccessiveDiagnoses(closed, quiet).cause, "udp-port-closed")
 })
 
 /** Picks the healthy value in most cases, so that single faults are as common as combined ones. */

@@ -2,7 +2,11 @@ import assert from "node:assert/strict"
 import test from "ava"
 import fc from "fast-check"
 import { setOrDelete } from "../../../common/collections.ts"
-import { DesiredState, DesiredStateReplica, type DesiredStateUpdate } from "../../../supervision/desired-state.ts"
+import {
+  VersionedDesiredState,
+  DesiredStateReplica,
+  type DesiredStateUpdate,
+} from "../../../supervision/desired-state.ts"
 
 const small = fc.nat(4)
 const step = fc.record({
@@ -26,7 +30,7 @@ test("a replica holds only states that its owner had, and the newest after one v
   const property = fc.property(fc.array(step, { maxLength: 60, size: "max" }), (steps) => {
     let uid = 0
     const newOwner = () =>
-      new DesiredState<number, number, number>({ thread: "main", path: "/owner", uid: ++uid }, "topic")
+      new VersionedDesiredState<number, number, number>({ thread: "main", path: "/owner", uid: ++uid }, "topic")
     let [owner, replica, requests] = [newOwner(), new DesiredStateReplica<number, number, number>(), 0]
     /** The state that a recipient derives from the changed keys alone. */
     const derived = new Map<number, number>()

@@ -1,6 +1,6 @@
 import { spawnSync } from "node:child_process"
 import test from "ava"
-import type { Actor, ActorRequestFailure, Context, ActorExit, MailboxLimits } from "../../../supervision/actor.ts"
+import type { Actor, ActorRequestFailure, ActorContext, ActorExit, MailboxLimits } from "../../../supervision/actor.ts"
 import { createRealActorEnvironment } from "../../../supervision/real-environment.ts"
 import type { ActorRef } from "../../../supervision/reference.ts"
 import { createActorRef, startActorSystem } from "../../../supervision/system.ts"
@@ -13,7 +13,7 @@ const boom: Inside = () => {
 }
 
 /** An actor that records messages, and calls those that are functions. */
-type TestMessage = string | ((context: Context<TestMessage>) => void | Promise<void>)
+type TestMessage = string | ((context: ActorContext<TestMessage>) => void | Promise<void>)
 function listener(): { readonly received: string[]; readonly actor: Actor<undefined, undefined, TestMessage> } {
   const received: string[] = []
   const actor: Actor<undefined, undefined, TestMessage> = {
@@ -191,7 +191,7 @@ interface WatchFixture {
   readonly exits: ActorExit[]
   readonly watcher: ActorRef<Message>
 }
-type Message = ActorExit | ((context: Context<Message>) => void)
+type Message = ActorExit | ((context: ActorContext<Message>) => void)
 function startWatcher({ system }: ReturnType<typeof simulated>): WatchFixture {
   const exits: ActorExit[] = []
   const actor: Actor<undefined, undefined, Message> = {
@@ -249,7 +249,7 @@ test("a watch reports one exit, `gone` for a missing actor, and nothing after un
 })
 
 type Request = { readonly replyTo: ActorRef<string> }
-function answering(how: (request: Request, context: Context<Request>) => void | Promise<void>) {
+function answering(how: (request: Request, context: ActorContext<Request>) => void | Promise<void>) {
   const actor: Actor<undefined, undefined, Request> = {
     kind: "answerer",
     start: () => undefined,

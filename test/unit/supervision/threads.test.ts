@@ -1,5 +1,5 @@
 import test, { type ExecutionContext } from "ava"
-import type { Actor, Context, ActorExit } from "../../../supervision/actor.ts"
+import type { Actor, ActorContext, ActorExit } from "../../../supervision/actor.ts"
 import type { ActorRef } from "../../../supervision/reference.ts"
 import { createActorRef } from "../../../supervision/system.ts"
 import { linux } from "../../support/prerequisites.ts"
@@ -18,7 +18,7 @@ interface Seen {
 type ParentMessage =
   | { readonly started: ActorRef<WorkerMessage> }
   | { readonly exit: ActorExit }
-  | { readonly run: (context: Context<ParentMessage>) => void }
+  | { readonly run: (context: ActorContext<ParentMessage>) => void }
   | string
 
 interface Options {
@@ -32,7 +32,7 @@ interface Options {
 function withThread(
   t: ExecutionContext,
   options: Options = {},
-): Running & Seen & { run(what: (context: Context<ParentMessage>) => void): void } {
+): Running & Seen & { run(what: (context: ActorContext<ParentMessage>) => void): void } {
   const running = start()
   t.teardown(() => running.system.stop())
   const seen: Seen = { started: [], texts: [], exits: [] }

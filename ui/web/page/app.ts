@@ -5,7 +5,7 @@ import { ServiceDetailsPanel, useServiceExplanation } from "./details.ts"
 import { useLiveDashboardState } from "./follow.ts"
 import { RecentEvents } from "./events.ts"
 import { ClusterMapView } from "./map.ts"
-import { toDashboardHref, useDashboardLocation } from "./route.ts"
+import { toDashboardHref, useDashboardUrlLocation } from "./route.ts"
 import { ManifestPreviewView } from "./plan.ts"
 import { PoolsView } from "./pools.ts"
 import { ServicesView } from "./services.ts"
@@ -25,7 +25,7 @@ const views = [
 /** The root component: header, navigation, the selected view, and the details of a Service. */
 export function DashboardApp() {
   const { model, changes, lost, report } = useLiveDashboardState()
-  const place = useDashboardLocation()
+  const place = useDashboardUrlLocation()
   const { service } = place
   const view = views.find(({ id }) => id === place.view)?.id ?? "map"
   const serviceModel = model?.services.find(({ key }) => key === service)

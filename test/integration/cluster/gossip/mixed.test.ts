@@ -1,6 +1,6 @@
 import test, { type ExecutionContext } from "ava"
 import { createSocket } from "node:dgram"
-import { nodeMetaVersion } from "../../../../cluster/node-meta.ts"
+import { gossipNodeMetaVersion } from "../../../../cluster/node-meta.ts"
 import { deriveLegacyGossipKey, deriveMetallbGossipKeys } from "../../../../protocols/memberlist/encryption.ts"
 import { encodeGossipUdpMessage } from "../../../../protocols/memberlist/message.ts"
 import { hex } from "../../../support/memberlist/vectors.ts"
@@ -35,7 +35,7 @@ const secret = "MDEyMzQ1Njc4OWFiY2RlZg"
 const profile = { pushPullIntervalMs: 3000 }
 
 /** The node meta of Troupe's speakers. memberlist nodes forward it unchanged. */
-const nodeMeta = { version: nodeMetaVersion, macs: ["02:00:00:00:00:0a", "02:00:00:00:00:0b"] }
+const nodeMeta = { version: gossipNodeMetaVersion, macs: ["02:00:00:00:00:0a", "02:00:00:00:00:0b"] }
 
 let hosts = 1
 const nextAddress = () => `127.0.0.${++hosts}`

@@ -1,5 +1,8 @@
 import ava, { type ExecutionContext } from "ava"
-import { decodeAddressProbeRequest, encodeAddressProbeResult } from "../../../../config/address-probes.ts"
+import {
+  decodeAddressConflictProbeRequest,
+  encodeNodeAddressConflictProbeResult,
+} from "../../../../config/address-probes.ts"
 import type { Ip } from "../../../../protocols/ip.ts"
 import { startSimulatedController as start } from "../../../support/allocator/simulated.ts"
 import { node, peerNamed } from "../../../support/configuration.ts"
@@ -95,13 +98,14 @@ async function startProbing(t: ExecutionContext, hosts?: ReadonlySet<string>) {
   const probed = new Map<string, string>()
   api.putNode(nodeAt("n1", "10.0.0.100"))
   probeStore.watch((stored) => {
-    const request = decodeAddressProbeRequest(stored?.data ?? {})
+    const request = decodeAddressConflictProbeRequest(stored?.data ?? {})
     if (hosts === undefined || request === undefined || probed.has(request.id)) return
     probed.set(request.id, request.address)
     const kind = hosts.has(request.address) ? "conflict" : "free"
     environment.timers.after(
       700,
-      () => void probeStore.patch(encodeAddressProbeResult(request, "n1", { kind, mac: "02:00:00:00:00:01" })),
+      () =>
+        void probeStore.patch(encodeNodeAddressConflictProbeResult(request, "n1", { kind, mac: "02:00:00:00:00:01" })),
     )
   })
   await controller.annotatePools({ "troupe.dev/probe-before-assign": "true" })

@@ -2,7 +2,7 @@
 import test from "ava"
 import type { Layer2OwnershipEvent } from "../../../../actors/layer2/messages.ts"
 import type { GossipMember } from "../../../../cluster/messages.ts"
-import { nodeMetaVersion } from "../../../../cluster/node-meta.ts"
+import { gossipNodeMetaVersion } from "../../../../cluster/node-meta.ts"
 import { omitUndefined } from "../../../../common/omit-undefined.ts"
 import type { ActorRef } from "../../../../supervision/reference.ts"
 import { node } from "../../../support/announcer/facts.ts"
@@ -101,7 +101,7 @@ test("the node meta lists this node's MACs, also after a gossip restart", async 
   const nodeMetaMessages = () => it.gossip.at(-1)?.filter((message) => message.kind === "node-meta")
   const nodeMetaMessage = {
     kind: "node-meta",
-    nodeMeta: { version: nodeMetaVersion, macs: ["02:00:00:00:00:0c"], claims: [] },
+    nodeMeta: { version: gossipNodeMetaVersion, macs: ["02:00:00:00:00:0c"], claims: [] },
   } as const
   t.deepEqual(nodeMetaMessages(), [nodeMetaMessage])
   await it.layer2Report({ macs: ["02:00:00:00:00:0c"], requestsReceived: { "192.0.2.10": 1 } })
@@ -116,7 +116,10 @@ test("a node with a drain taint hands over once another speaker supports drains"
   await it.change((cluster) => cluster.putNode(node("charlie", { taints })))
   t.true(it.addresses()?.includes("192.0.2.10"), "the others would not announce in its place")
   const membersWithMeta = ["alpha", "bravo", "charlie"].map(
-    (name): GossipMember => ({ ...marked(name), nodeMeta: { version: nodeMetaVersion, macs: [macs[name] ?? ""] } }),
+    (name): GossipMember => ({
+      ...marked(name),
+      nodeMeta: { version: gossipNodeMetaVersion, macs: [macs[name] ?? ""] },
+    }),
   )
   await it.members(...membersWithMeta)
   t.deepEqual(it.addresses(), [])

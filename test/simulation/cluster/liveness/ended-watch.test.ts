@@ -1,6 +1,6 @@
 // A stopped watch leaves no state behind and ignores late callbacks.
 import test from "ava"
-import { gossipPortProbeTimeoutMs } from "../../../../actors/layer2/watch.ts"
+import { gossipPortConnectTimeoutMs } from "../../../../actors/layer2/watch.ts"
 import type { TcpHandlers, ActorEnvironment } from "../../../../supervision/environment.ts"
 import { cluster } from "../../../support/liveness/cluster.ts"
 
@@ -27,7 +27,7 @@ test("a connection that closes after the watch has ended does not restart it", a
         ...network,
         connectTcp(to, on) {
           // The other connections are those of the node watch.
-          if (to.timeoutMs !== gossipPortProbeTimeoutMs) return network.connectTcp(to, on)
+          if (to.timeoutMs !== gossipPortConnectTimeoutMs) return network.connectTcp(to, on)
           connections++
           if (held === undefined) return network.connectTcp(to, on)
           held.push(on)

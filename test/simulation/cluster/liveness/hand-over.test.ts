@@ -1,9 +1,9 @@
 // Make before break: the old leader answers until the new one has started.
 import test from "ava"
-import { SegmentLivenessMonitor } from "../../../../cluster/liveness/segment.ts"
+import { SegmentSpeakerLivenessMonitor } from "../../../../cluster/liveness/segment.ts"
 import type {
-  ElectionOverrides,
-  SegmentLivenessConfig,
+  Layer2ElectionOverrides,
+  SegmentSpeakerLivenessConfig,
   AddressElectionRank,
 } from "../../../../cluster/liveness/state.ts"
 import { RecordingHost } from "../../../support/liveness/recording-host.ts"
@@ -17,8 +17,8 @@ const standby: AddressElectionRank = { ip: vip, role: "standby", ahead: ["next"]
 
 function setUp(liveness = true) {
   const host = new RecordingHost()
-  const segment = new SegmentLivenessMonitor(host, { session: 1, clockOffsetMs: 0 })
-  const desired = (...addresses: readonly AddressElectionRank[]): SegmentLivenessConfig => ({
+  const segment = new SegmentSpeakerLivenessMonitor(host, { session: 1, clockOffsetMs: 0 })
+  const desired = (...addresses: readonly AddressElectionRank[]): SegmentSpeakerLivenessConfig => ({
     self: "us",
     mac: mac.us,
     members: [{ name: "next", address: ip("10.0.0.1"), port: 7946, macs: [mac.next], state: "alive" }],
@@ -28,7 +28,7 @@ function setUp(liveness = true) {
   })
   return {
     publish: (...addresses: readonly AddressElectionRank[]) => segment.update(desired(...addresses)),
-    adopt: (adopt: ElectionOverrides, ...addresses: readonly AddressElectionRank[]) =>
+    adopt: (adopt: Layer2ElectionOverrides, ...addresses: readonly AddressElectionRank[]) =>
       segment.update(desired(...addresses), undefined, adopt),
     claim: (by: string) => segment.onClaim({ ip: vip, mac: by, gratuitous: true }),
     pass: (ms: number) => host.run(segment, ms),

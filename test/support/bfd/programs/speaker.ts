@@ -4,7 +4,7 @@ import { createInterface } from "node:readline"
 import type { BfdCommand, BfdReport, DesiredBfdSession } from "../../../../actors/bfd/messages.ts"
 import type { BfdThreadConfig } from "../../../../daemon/threads/bfd.ts"
 import { createFileDescriptorTable } from "../../../../io/descriptors.ts"
-import type { Actor, Context, Log, ThreadEntryPoint } from "../../../../supervision/actor.ts"
+import type { Actor, ActorContext, Log, ThreadEntryPoint } from "../../../../supervision/actor.ts"
 import { createRealActorEnvironment } from "../../../../supervision/real-environment.ts"
 import type { ActorRef } from "../../../../supervision/reference.ts"
 import { createActorRef, startActorSystem } from "../../../../supervision/system.ts"
@@ -61,7 +61,7 @@ const speaker: Actor<ThreadEntryPoint<BfdCommand>, State, Message> = {
   },
 }
 
-function publishSessions({ bfd, sessions }: State, context: Context<Message>): void {
+function publishSessions({ bfd, sessions }: State, context: ActorContext<Message>): void {
   if (sessions !== undefined) context.send(bfd, { kind: "sessions", sessions })
 }
 

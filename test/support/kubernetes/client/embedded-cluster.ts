@@ -2,7 +2,7 @@ import type { ExecutionContext } from "ava"
 import { writeFileSync } from "node:fs"
 import path from "node:path"
 import type { ApiServerClient } from "../../../../kubernetes/client/cluster.ts"
-import { type KubernetesClusterApi, createClusterApi } from "../../../../kubernetes/client/cluster-api.ts"
+import { type KubernetesClusterApi, createKubernetesClusterApi } from "../../../../kubernetes/client/cluster-api.ts"
 import { loadApiServerClient } from "../../../../kubernetes/client/load.ts"
 import { type EmbeddedApiServer, type KubeObject, startEmbeddedApiServer } from "../../../../api-server/index.ts"
 import { convertersByCrdName } from "../../../../kubernetes/resources/convert.ts"
@@ -35,7 +35,7 @@ export async function embeddedCluster(t: ExecutionContext) {
   async function client(podName?: string): Promise<{ cluster: ApiServerClient; api: KubernetesClusterApi }> {
     const cluster = await loadApiServerClient({ kubeconfig: file, time })
     if (!cluster.ok) throw new Error(cluster.error)
-    const api = createClusterApi(cluster.value, omitUndefined({ namespace: ours, log, time, podName }))
+    const api = createKubernetesClusterApi(cluster.value, omitUndefined({ namespace: ours, log, time, podName }))
     closing.push(async () => {
       await api.stop()
       await cluster.value.close()

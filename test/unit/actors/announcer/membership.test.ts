@@ -4,7 +4,7 @@ import {
   type Layer2ElectionMembership,
   initialLayer2ElectionMembership,
   useGossipMembersForElections,
-  restartWaitForGossipMembers,
+  markGossipMemberListIncomplete,
 } from "../../../../actors/announcer/members.ts"
 import type { GossipMember } from "../../../../cluster/messages.ts"
 
@@ -53,7 +53,7 @@ test("after the start-up wait, every member list is accepted", (t) => {
 })
 
 test("restarted gossip must list all previous speakers, alive or dead", (t) => {
-  const before = restartWaitForGossipMembers(
+  const before = markGossipMemberListIncomplete(
     storeGossipMemberList(initialLayer2ElectionMembership, ring({ a: "alive", b: "alive" }), []),
   )
   const alone = storeGossipMemberList(before, ring({ a: "alive" }), [])

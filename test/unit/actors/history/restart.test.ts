@@ -4,7 +4,7 @@ import path from "node:path"
 import test, { type ExecutionContext } from "ava"
 import type { HistoryEntry } from "../../../../actors/history/entry.ts"
 import { historyActor, historyActorMailboxLimits, historyActorRef } from "../../../../actors/history/history.ts"
-import type { HistoryCommand, HistoryMetrics, HistoryPage } from "../../../../actors/history/messages.ts"
+import type { HistoryCommand, EventHistoryMetrics, HistoryPage } from "../../../../actors/history/messages.ts"
 import { HistoryFileWriter } from "../../../../daemon/history-files.ts"
 import { pollUntil } from "../../../../lab/wait.ts"
 import { createRealActorEnvironment } from "../../../../supervision/real-environment.ts"
@@ -54,7 +54,7 @@ function startProcess(t: ExecutionContext, file: string, maxEntries = 1000) {
     system,
     record: (entry: HistoryEntry) => system.send(historyActorRef, { kind: "entry", entry }),
     read,
-    counts: () => query<HistoryMetrics>((replyTo) => ({ kind: "metrics", replyTo })),
+    counts: () => query<EventHistoryMetrics>((replyTo) => ({ kind: "metrics", replyTo })),
     entries: async () => (await read()).lines.map((line) => JSON.parse(line) as HistoryEntry),
     /** Shuts down gracefully. */
     async end() {

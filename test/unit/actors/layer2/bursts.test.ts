@@ -8,11 +8,11 @@ import {
 } from "../../../../actors/layer2/bursts.ts"
 import {
   ArpNdpFrameCounter,
-  mergeLayer2Reports,
+  mergeLayer2StatusReports,
   emptyArpNdpFrameCounts,
   NodeWideArpNdpFrameCounter,
 } from "../../../../actors/layer2/counts.ts"
-import type { Layer2Report } from "../../../../actors/layer2/messages.ts"
+import type { Layer2StatusReport } from "../../../../actors/layer2/messages.ts"
 import type { Ip } from "../../../../protocols/ip.ts"
 import { ip } from "../../../support/arp/frames.ts"
 
@@ -108,7 +108,7 @@ test("counts are taken once, and the next count triggers the callback", (t) => {
 test("above the limit, removed addresses are evicted and announced ones are kept", (t) => {
   const all = new NodeWideArpNdpFrameCounter(new Map([[ip("10.0.0.0"), "all"]]))
   const totals = all.counts
-  let merged: Layer2Report | undefined
+  let merged: Layer2StatusReport | undefined
   let reported = 0
   for (let i = 0; i < 5000; i++) {
     const ledger = new ArpNdpFrameCounter(() => {})
@@ -116,7 +116,7 @@ test("above the limit, removed addresses are evicted and announced ones are kept
     all.add(ledger.take() ?? emptyArpNdpFrameCounts)
     const changes = all.report("changes")
     reported += Object.keys(changes.gratuitousSent).length
-    merged = mergeLayer2Reports(merged, { kind: "layer2-report", interfaces: [], ...changes })
+    merged = mergeLayer2StatusReports(merged, { kind: "layer2-report", interfaces: [], ...changes })
   }
   t.true(reported < 10_000, "reports list only the changed totals")
   t.deepEqual(merged?.gratuitousSent, all.report("all").gratuitousSent)

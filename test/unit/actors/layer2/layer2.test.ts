@@ -2,7 +2,7 @@
 import test from "ava"
 import type { PacketSocket, PacketSocketApi } from "../../../../common/host-network.ts"
 import { layer2Actor } from "../../../../actors/layer2/layer2.ts"
-import type { Layer2Command, Layer2Report, Layer2AddressTableUpdate } from "../../../../actors/layer2/messages.ts"
+import type { Layer2Command, Layer2StatusReport, Layer2AddressTableUpdate } from "../../../../actors/layer2/messages.ts"
 import { buildArpFrame, decodeArp, arpOperations } from "../../../../protocols/arp/packet.ts"
 import { broadcastMac, formatMac } from "../../../../protocols/ethernet/mac.ts"
 import type { Actor } from "../../../../supervision/actor.ts"
@@ -30,7 +30,7 @@ interface Fixture {
   readonly log: ReturnType<typeof recordingLog>
   /** The ARP packets that `b` received. */
   readonly seen: Seen[]
-  readonly reports: { readonly atMs: number; readonly report: Layer2Report }[]
+  readonly reports: { readonly atMs: number; readonly report: Layer2StatusReport }[]
   table(entries: readonly Layer2Entry[]): void
   /** Sends a request from `b`, and returns true if a reply arrives within a second. */
   answered(address?: string): Promise<boolean>
@@ -45,7 +45,7 @@ function setUp(change: (packets: PacketSocketApi) => Partial<PacketSocketApi> = 
   const environment: ActorEnvironment = { ...plain, packets: { ...plain.packets, ...change(plain.packets) } }
   const log = recordingLog()
   const reports: Fixture["reports"] = []
-  const parent: Actor<undefined, undefined, Layer2Report | Layer2AddressTableUpdate> = {
+  const parent: Actor<undefined, undefined, Layer2StatusReport | Layer2AddressTableUpdate> = {
     kind: "speaker",
     start(_, context) {
       const child = context.spawn<object, unknown, never>({

@@ -1,10 +1,10 @@
 import test from "ava"
-import type { RunProbesReply } from "../../../../actors/probe/messages.ts"
+import type { RunDiagnosticProbesReply } from "../../../../actors/probe/messages.ts"
 import { DiagnosticProbeHandler } from "../../../../daemon/probe.ts"
 
 const observations = { service: "default/web", node: "node-1", atMs: 0, durationMs: 1, answers: {} }
 
-function setUp(answer: RunProbesReply | undefined = { kind: "observed", observations }) {
+function setUp(answer: RunDiagnosticProbesReply | undefined = { kind: "observed", observations }) {
   const calls: unknown[] = []
   let nowMs = 0
   const probe = (...args: unknown[]) => {

@@ -1,6 +1,6 @@
 import test from "ava"
 import fc from "fast-check"
-import { aggregateReturnRoutes, pickAddressInPrefix } from "../../../../actors/probe/sources.ts"
+import { removeRedundantReturnRoutes, pickAddressInPrefix } from "../../../../actors/probe/sources.ts"
 import { type Prefix, parsePrefix, prefixContains } from "../../../../protocols/prefix.ts"
 
 const prefix = (text: string): Prefix => {
@@ -41,14 +41,14 @@ test("condensing the sources keeps the result for every client", (t) => {
       returnInterface: i % 2 === 0 ? "eth0" : "eth1",
     })),
   )
-  const resultOf = (list: ReturnType<typeof aggregateReturnRoutes>, client: Prefix) => {
+  const resultOf = (list: ReturnType<typeof removeRedundantReturnRoutes>, client: Prefix) => {
     const found = list.filter((source) => prefixContains(prefix(source.prefix), client.address))
     const [longestMatch] = found.toSorted((a, b) => prefix(b.prefix).length - prefix(a.prefix).length)
     return longestMatch && `${longestMatch.accepted} ${longestMatch.returnInterface}`
   }
   fc.assert(
     fc.property(sources, few, (list, clients) =>
-      clients.every((client) => resultOf(list, client) === resultOf(aggregateReturnRoutes(list), client)),
+      clients.every((client) => resultOf(list, client) === resultOf(removeRedundantReturnRoutes(list), client)),
     ),
   )
   t.pass()

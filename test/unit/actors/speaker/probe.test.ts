@@ -1,11 +1,11 @@
 import test from "ava"
-import type { RunProbesReply, RunProbesCommand } from "../../../../actors/probe/messages.ts"
+import type { RunDiagnosticProbesReply, RunDiagnosticProbesCommand } from "../../../../actors/probe/messages.ts"
 import { endpoints, service } from "../../../support/announcer/facts.ts"
 import { type Speaker, speaker } from "../../../support/speaker/harness.ts"
 
 /** The harness's observer replies at once, with no observations. */
 const requestProbe = ({ system, root }: Speaker, key: string): Promise<unknown> =>
-  system.ask<RunProbesCommand, RunProbesReply>(
+  system.ask<RunDiagnosticProbesCommand, RunDiagnosticProbesReply>(
     root,
     (replyTo) => ({ kind: "run-probes", service: key, probeNames: ["ingress"], replyTo }),
     10_000,

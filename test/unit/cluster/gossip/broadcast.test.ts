@@ -1,7 +1,7 @@
 import test from "ava"
 import { type GossipBroadcast, takeGossipBroadcastBatch } from "../../../../cluster/swim/broadcasts.ts"
 import { encodeGossipUdpMessage } from "../../../../protocols/memberlist/message.ts"
-import { memberlistLimits } from "../../../../protocols/memberlist/numbers.ts"
+import { memberlistMessageLimits } from "../../../../protocols/memberlist/numbers.ts"
 import { decodeGossipPacket, encodeGossipPacket } from "../../../../protocols/memberlist/packet.ts"
 import { addrOf, aliveAt, at, Harness, tableEntry } from "./harness.ts"
 
@@ -275,7 +275,7 @@ test("a name that is too long for a node is dropped, even if it fits a packet", 
       shouldCompress: true,
       hasChecksum: false,
     })
-    t.true(packet.length < memberlistLimits.packetBytes)
+    t.true(packet.length < memberlistMessageLimits.packetBytes)
     const decoded = decodeGossipPacket(packet, { label: new Uint8Array(), keys: [] })
     if (!decoded.ok) return t.fail(decoded.error.kind)
     harness.put({ kind: "packet", messages: decoded.value.messages, from: peer("c") })

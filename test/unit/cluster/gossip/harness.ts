@@ -1,18 +1,18 @@
 import { parseIp } from "../../../../protocols/ip.ts"
 import type {
   GossipUdpMessage,
-  PushPullMemberEntry,
+  GossipPushPullMemberEntry,
   GossipTcpMessage,
 } from "../../../../protocols/memberlist/message.ts"
-import { memberlistVersionBytes } from "../../../../protocols/memberlist/numbers.ts"
+import { memberlistProtocolVersionBytes } from "../../../../protocols/memberlist/numbers.ts"
 import { decodeGossipPacket } from "../../../../protocols/memberlist/packet.ts"
-import { swimProfiles, type SwimSettings } from "../../../../cluster/swim/settings.ts"
+import { gossipSettingsByProfile, type GossipProtocolSettings } from "../../../../cluster/swim/settings.ts"
 import {
-  type SwimEffect,
-  type SwimEvent,
-  initialSwimState,
-  type SwimNode,
-  type SwimState,
+  type GossipProtocolEffect,
+  type GossipProtocolEvent,
+  createGossipProtocolState,
+  type GossipMemberRecord,
+  type GossipProtocolState,
 } from "../../../../cluster/swim/state.ts"
 import { step } from "../../../../cluster/swim/step.ts"
 import { fixedRandom } from "../../../support/gossip/random.ts"
@@ -22,19 +22,19 @@ if (!loopback) throw new Error("an address")
 
 /** Drives one state machine step by step, and records its effects. */
 export class Harness {
-  state: SwimState
+  state: GossipProtocolState
   nowMs = 0
-  effects: readonly SwimEffect[] = []
+  effects: readonly GossipProtocolEffect[] = []
   readonly #random = fixedRandom(42)
 
-  constructor(settings: Partial<SwimSettings> = {}, overheadBytes = 0) {
+  constructor(settings: Partial<GossipProtocolSettings> = {}, overheadBytes = 0) {
     const advertise = { address: loopback as NonNullable<typeof loopback>, port: 7946 }
-    const config = { name: "self", advertise, settings: { ...swimProfiles.lan, ...settings }, overheadBytes }
-    this.state = initialSwimState(config)
+    const config = { name: "self", advertise, settings: { ...gossipSettingsByProfile.lan, ...settings }, overheadBytes }
+    this.state = createGossipProtocolState(config)
     this.put({ kind: "start" })
   }
 
-  put(event: SwimEvent): this {
+  put(event: GossipProtocolEvent): this {
     ;[this.state, this.effects] = step(this.state, event, this.nowMs, this.#random)
     return this
   }
@@ -60,19 +60,19 @@ export class Harness {
     this.state = { ...this.state, queue: [] }
     return this
   }
-  change(name: string, changes: Partial<SwimNode>): this {
+  change(name: string, changes: Partial<GossipMemberRecord>): this {
     const node = this.node(name)
     this.state = { ...this.state, nodes: new Map([...this.state.nodes, [name, { ...node, ...changes }]]) }
     return this
   }
 
-  node(name: string): SwimNode {
+  node(name: string): GossipMemberRecord {
     const node = this.state.nodes.get(name)
     if (!node) throw new Error(`no node ${name}`)
     return node
   }
-  of<K extends SwimEffect["kind"]>(kind: K): Extract<SwimEffect, { kind: K }>[] {
-    return this.effects.filter((effect): effect is Extract<SwimEffect, { kind: K }> => effect.kind === kind)
+  of<K extends GossipProtocolEffect["kind"]>(kind: K): Extract<GossipProtocolEffect, { kind: K }>[] {
+    return this.effects.filter((effect): effect is Extract<GossipProtocolEffect, { kind: K }> => effect.kind === kind)
   }
   /** Returns the sent messages, unwrapped, with their recipients. */
   sent(): { to: string; messages: readonly GossipUdpMessage[] }[] {
@@ -103,10 +103,18 @@ export function aliveAt(node: string, incarnation: number): GossipUdpMessage {
     addr: addrOf(node),
     port: 7946,
     meta: undefined,
-    vsn: memberlistVersionBytes,
+    vsn: memberlistProtocolVersionBytes,
   }
 }
 
-export function tableEntry(name: string, state = 0, incarnation = 1): PushPullMemberEntry {
-  return { name, addr: addrOf(name), port: 7946, meta: undefined, incarnation, state, vsn: memberlistVersionBytes }
+export function tableEntry(name: string, state = 0, incarnation = 1): GossipPushPullMemberEntry {
+  return {
+    name,
+    addr: addrOf(name),
+    port: 7946,
+    meta: undefined,
+    incarnation,
+    state,
+    vsn: memberlistProtocolVersionBytes,
+  }
 }

@@ -2,24 +2,24 @@ import test from "ava"
 import {
   decodeGossipUdpMessage,
   type GossipUdpMessage,
-  type PushPullMemberEntry,
+  type GossipPushPullMemberEntry,
 } from "../../../../protocols/memberlist/message.ts"
-import { memberlistVersionBytes } from "../../../../protocols/memberlist/numbers.ts"
+import { memberlistProtocolVersionBytes } from "../../../../protocols/memberlist/numbers.ts"
 import { parseIp } from "../../../../protocols/ip.ts"
 import {
-  countNeededSuspicionConfirmations,
-  computePushPullDelayMs,
-  computeRemainingSuspicionMs,
+  countNeededMemberFailureConfirmations,
+  computeGossipPushPullIntervalMs,
+  computeGossipSuspicionTimeLeftMs,
   computeGossipRetransmitLimit,
-  computeSuspicionTimeoutRange,
+  computeGossipSuspicionTimeoutRange,
 } from "../../../../cluster/swim/formulas.ts"
-import { swimProfiles } from "../../../../cluster/swim/settings.ts"
+import { gossipSettingsByProfile } from "../../../../cluster/swim/settings.ts"
 import {
-  type SwimEffect,
-  type SwimEvent,
-  initialSwimState,
-  type SwimNode,
-  type SwimState,
+  type GossipProtocolEffect,
+  type GossipProtocolEvent,
+  createGossipProtocolState,
+  type GossipMemberRecord,
+  type GossipProtocolState,
 } from "../../../../cluster/swim/state.ts"
 import { step } from "../../../../cluster/swim/step.ts"
 import { body, bytes, type Entry, hex, message, type Transition, vectors } from "../../../support/memberlist/vectors.ts"
@@ -30,16 +30,16 @@ const { formulas } = vectors.golden
 
 test("the suspicion timeout matches memberlist", (t) => {
   for (const { profile, n, minMs, maxMs } of formulas.suspicionTimeout) {
-    const settings = swimProfiles[profile.toLowerCase() as keyof typeof swimProfiles]
-    t.deepEqual(computeSuspicionTimeoutRange(settings, n), { minMs, maxMs }, `${profile}, ${n} nodes`)
+    const settings = gossipSettingsByProfile[profile.toLowerCase() as keyof typeof gossipSettingsByProfile]
+    t.deepEqual(computeGossipSuspicionTimeoutRange(settings, n), { minMs, maxMs }, `${profile}, ${n} nodes`)
   }
   for (const { confirmations, k, minMs, maxMs, elapsedMs, remainingMs } of formulas.remainingSuspicion)
-    t.is(computeRemainingSuspicionMs(confirmations, k, { minMs, maxMs }, elapsedMs), remainingMs)
+    t.is(computeGossipSuspicionTimeLeftMs(confirmations, k, { minMs, maxMs }, elapsedMs), remainingMs)
 })
 
 test("the number of confirmations matches memberlist, and is zero with up to three nodes", (t) => {
   t.deepEqual(
-    [1, 2, 3, 4, 5, 100].map((nodes) => countNeededSuspicionConfirmations(swimProfiles.lan, nodes)),
+    [1, 2, 3, 4, 5, 100].map((nodes) => countNeededMemberFailureConfirmations(gossipSettingsByProfile.lan, nodes)),
     [0, 0, 0, 2, 2, 2],
   )
 })
@@ -54,22 +54,27 @@ test("the retransmit limit and the push/pull scale match memberlist", (t) => {
   for (const { mult, n, limit } of formulas.retransmitLimit)
     t.is(computeGossipRetransmitLimit(mult, n), limit, `${mult}, ${n}`)
   for (const { intervalMs, n, scaledMs } of formulas.pushPullScale)
-    t.is(computePushPullDelayMs(intervalMs, n), scaledMs, `${n}`)
+    t.is(computeGossipPushPullIntervalMs(intervalMs, n), scaledMs, `${n}`)
 })
 
 const SELF = "self"
 const loopback = parseIp("127.0.0.1")
 if (!loopback) throw new Error("an address")
-const vsn = memberlistVersionBytes
+const vsn = memberlistProtocolVersionBytes
 
-function startState(port = 7946): SwimState {
+function startState(port = 7946): GossipProtocolState {
   const advertise = { address: loopback as NonNullable<typeof loopback>, port }
-  const fresh = initialSwimState({ name: SELF, advertise, settings: swimProfiles.lan, overheadBytes: 0 })
+  const fresh = createGossipProtocolState({
+    name: SELF,
+    advertise,
+    settings: gossipSettingsByProfile.lan,
+    overheadBytes: 0,
+  })
   return step(fresh, { kind: "start" }, 0, fixedRandom(1))[0]
 }
 
 const from = { address: "127.0.0.9", port: 7946 }
-const packet = (incoming: GossipUdpMessage): SwimEvent => ({ kind: "packet", messages: [incoming], from })
+const packet = (incoming: GossipUdpMessage): GossipProtocolEvent => ({ kind: "packet", messages: [incoming], from })
 const aliveMessage = (node: string, incarnation: number, addr = bytes("7f000078")): GossipUdpMessage => ({
   kind: "alive",
   node,
@@ -79,18 +84,18 @@ const aliveMessage = (node: string, incarnation: number, addr = bytes("7f000078"
   meta: undefined,
   vsn,
 })
-const receive = (state: SwimState, incoming: GossipUdpMessage, nowMs = 0) =>
+const receive = (state: GossipProtocolState, incoming: GossipUdpMessage, nowMs = 0) =>
   step(state, packet(incoming), nowMs, fixedRandom(7))
 
 /** Builds a ring of self, p, q, r, s, and x in its recorded state. */
-function ringFor({ id, before, message: incoming }: Transition): SwimState {
+function ringFor({ id, before, message: incoming }: Transition): GossipProtocolState {
   const others = id.includes("ring-of-3") ? ["p"] : ["p", "q", "r", "s"]
   const aboutSelf = id.startsWith("self")
   let state = startState(aboutSelf ? ((incoming["Port"] as number | undefined) ?? before?.port) : 7946)
   for (const name of others) [state] = receive(state, aliveMessage(name, 1))
   if (aboutSelf && before) {
-    const self: SwimNode = {
-      ...(state.nodes.get(SELF) as SwimNode),
+    const self: GossipMemberRecord = {
+      ...(state.nodes.get(SELF) as GossipMemberRecord),
       addr: bytes(before.addr),
       port: before.port,
       incarnation: 5,
@@ -108,7 +113,7 @@ function ringFor({ id, before, message: incoming }: Transition): SwimState {
   return { ...state, queue: [] }
 }
 
-function entry(state: SwimState, name: string): Entry | null {
+function entry(state: GossipProtocolState, name: string): Entry | null {
   const node = state.nodes.get(name)
   if (!node) return null
   const { addr, port, meta, incarnation } = node
@@ -123,9 +128,9 @@ function entry(state: SwimState, name: string): Entry | null {
   }
 }
 
-const memberEvents = (effects: readonly SwimEffect[]): string[] =>
+const memberEvents = (effects: readonly GossipProtocolEffect[]): string[] =>
   effects.flatMap((effect) => (effect.kind === "member-event" ? [`${effect.event}:${effect.node.name}`] : []))
-const queued = (state: SwimState): GossipUdpMessage[] =>
+const queued = (state: GossipProtocolState): GossipUdpMessage[] =>
   [...state.queue]
     .sort((a, b) => a.order - b.order)
     .flatMap((broadcast) => {
@@ -136,7 +141,7 @@ const queued = (state: SwimState): GossipUdpMessage[] =>
 /** memberlist accepts these two or crashes on them. Troupe drops them, so that it never forwards them. */
 const refusedByUs = ["vsn/unknown/alive-no-vsn", "vsn/unknown/alive-3-byte-vsn"]
 
-let sequence: SwimState | undefined
+let sequence: GossipProtocolState | undefined
 const names = new Map<string, number>()
 for (const transition of vectors.stateMachine.transitions) {
   const { id, before, after, message: incoming, broadcasts, events, healthScoreAfter, confirmationsAfter } = transition
@@ -144,14 +149,14 @@ for (const transition of vectors.stateMachine.transitions) {
   names.set(id, times)
   // Each row of a sequence continues from the previous one, so they run in order while the tests are declared.
   const start = id.includes("/sequence/") ? (sequence ??= ringFor(transition)) : ringFor(transition)
-  const event: SwimEvent = incoming.pushPullEntry
+  const event: GossipProtocolEvent = incoming.pushPullEntry
     ? {
         kind: "request",
         exchange: "in/1",
         message: {
           kind: "push-pull",
           join: false,
-          nodes: [body(incoming.pushPullEntry) as unknown as PushPullMemberEntry],
+          nodes: [body(incoming.pushPullEntry) as unknown as GossipPushPullMemberEntry],
           userState: new Uint8Array(),
         },
       }
@@ -182,8 +187,8 @@ for (const { id, ok, remote } of vectors.stateMachine.protocolCheck) {
   test(`versions of a push/pull: ${id}`, (t) => {
     let state = startState()
     for (const name of ["p", "q"]) [state] = receive(state, aliveMessage(name, 1))
-    const unknownNode = { ...(body(remote) as unknown as PushPullMemberEntry), addr: bytes("7f000001") }
-    const table: SwimEvent = {
+    const unknownNode = { ...(body(remote) as unknown as GossipPushPullMemberEntry), addr: bytes("7f000001") }
+    const table: GossipProtocolEvent = {
       kind: "request",
       exchange: "in/1",
       message: { kind: "push-pull", join: true, nodes: [unknownNode], userState: new Uint8Array() },

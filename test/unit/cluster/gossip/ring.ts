@@ -1,14 +1,14 @@
 import { parseIp } from "../../../../protocols/ip.ts"
 import { decodeGossipPacket, encodeGossipPacket } from "../../../../protocols/memberlist/packet.ts"
-import { swimProfiles, type SwimSettings } from "../../../../cluster/swim/settings.ts"
+import { gossipSettingsByProfile, type GossipProtocolSettings } from "../../../../cluster/swim/settings.ts"
 import {
-  type SwimEffect,
+  type GossipProtocolEffect,
   type GossipEndpoint,
-  type SwimEvent,
-  initialSwimState,
+  type GossipProtocolEvent,
+  createGossipProtocolState,
   listGossipMembers,
   type RandomSource,
-  type SwimState,
+  type GossipProtocolState,
 } from "../../../../cluster/swim/state.ts"
 import { step } from "../../../../cluster/swim/step.ts"
 import type { GossipMember } from "../../../../cluster/messages.ts"
@@ -17,7 +17,7 @@ import { fixedRandom } from "../../../support/gossip/random.ts"
 interface Station {
   readonly name: string
   readonly endpoint: GossipEndpoint
-  state: SwimState
+  state: GossipProtocolState
   up: boolean
   /** Incremented on each restart. Events for an earlier generation are dropped. */
   generation: number
@@ -43,12 +43,12 @@ export class Ring {
   datagrams = 0
   readonly stations = new Map<string, Station>()
   readonly #random: RandomSource
-  readonly #settings: SwimSettings
+  readonly #settings: GossipProtocolSettings
   #agenda: Due[] = []
   #order = 0
   #exchanges = 0
 
-  constructor(seed: number, settings: SwimSettings = swimProfiles.lan) {
+  constructor(seed: number, settings: GossipProtocolSettings = gossipSettingsByProfile.lan) {
     this.#random = fixedRandom(seed)
     this.#settings = settings
   }
@@ -58,7 +58,7 @@ export class Ring {
     const address = parseIp(`10.0.${host >> 8}.${host & 255}`)
     if (!address) throw new Error(`no such host: ${host}`)
     const endpoint = { address, port: 7946 }
-    const state = initialSwimState({ name, advertise: endpoint, settings: this.#settings, overheadBytes: 29 })
+    const state = createGossipProtocolState({ name, advertise: endpoint, settings: this.#settings, overheadBytes: 29 })
     const before = this.stations.get(name)
     const generation = (before?.generation ?? 0) + 1
     const station = { name, endpoint, state, up: true, generation, timers: new Map(), events: before?.events ?? [] }
@@ -115,13 +115,13 @@ export class Ring {
     return true
   }
 
-  #feed(station: Station, event: SwimEvent): void {
+  #feed(station: Station, event: GossipProtocolEvent): void {
     const [state, effects] = step(station.state, event, this.nowMs, this.#random)
     station.state = state
     for (const effect of effects) this.#perform(station, effect)
   }
 
-  #perform(station: Station, effect: SwimEffect): void {
+  #perform(station: Station, effect: GossipProtocolEffect): void {
     switch (effect.kind) {
       case "set-timer": {
         const { timer, afterMs } = effect
@@ -155,7 +155,7 @@ export class Ring {
     }
   }
 
-  #send(station: Station, effect: Extract<SwimEffect, { kind: "send" }>): void {
+  #send(station: Station, effect: Extract<GossipProtocolEffect, { kind: "send" }>): void {
     this.datagrams++
     const to = this.#stationAt(effect.to)
     if (!to || this.#chance() < this.loss || this.deaf(station.name, to.name) || this.parted(station.name, to.name))
@@ -172,7 +172,7 @@ export class Ring {
     })
   }
 
-  #open(client: Station, { exchange, to, message, timeoutMs }: Extract<SwimEffect, { kind: "open" }>): void {
+  #open(client: Station, { exchange, to, message, timeoutMs }: Extract<GossipProtocolEffect, { kind: "open" }>): void {
     const fail = (afterMs: number, reason: string) =>
       void this.#at(afterMs, client, () => this.#feed(client, { kind: "no-reply", exchange, reason }))
     const server = this.#stationAt(to)

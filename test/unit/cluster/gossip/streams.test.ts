@@ -2,7 +2,7 @@ import test from "ava"
 import { randomBytes } from "node:crypto"
 import { inboundGossipStreamLimits } from "../../../../cluster/stream-eviction.ts"
 import { KnownGossipMemberAddresses } from "../../../../cluster/known-ring.ts"
-import type { SwimState } from "../../../../cluster/swim/state.ts"
+import type { GossipProtocolState } from "../../../../cluster/swim/state.ts"
 import { GossipPeerEncryptionKeys } from "../../../../cluster/peer-keys.ts"
 import { GossipStreams } from "../../../../cluster/streams.ts"
 import type { GossipTcpMessage } from "../../../../protocols/memberlist/message.ts"
@@ -61,7 +61,7 @@ function server({ nodes, encrypted }: { nodes: number; encrypted: boolean }) {
   return { streams, requests, faults: errors, connect }
 }
 /** Builds a state that expects `count` members, one of them at a known address. */
-function machineWith(count: number): SwimState {
+function machineWith(count: number): GossipProtocolState {
   const others = Array.from({ length: count - 1 }, (_, i) => ({ address: `10.9.${i >> 8}.${i & 255}`, port: 7946 }))
   return new Harness().put({ kind: "peers", peers: [{ address: member, port: 7946 }, ...others] }).state
 }

@@ -1,7 +1,10 @@
 // Tests whole speakers with a witness. In a layer 2 partition both sides announce and the split brain is detected. Nothing
 // else depends on the witness.
 import test from "ava"
-import { selectSplitBrainWithdrawals, type SplitBrainAction } from "../../../../actors/announcer/yield-to-witness.ts"
+import {
+  selectSplitBrainWithdrawals,
+  type ReactionToSplitBrain,
+} from "../../../../actors/announcer/yield-to-witness.ts"
 import type { SplitBrainWitnessConflict } from "../../../../cluster/witness/messages.ts"
 import { omitUndefined } from "../../../../common/omit-undefined.ts"
 import { type Cluster, cluster, web } from "../../../support/liveness/cluster.ts"
@@ -11,7 +14,7 @@ import { MemoryWitness } from "../../../support/witness/memory-store.ts"
 const seeds = [1, 2, 3]
 
 async function bySeed(
-  onSplit: SplitBrainAction,
+  onSplit: ReactionToSplitBrain,
   body: (it: Cluster, memory: MemoryWitness, seed: number) => Promise<void>,
 ) {
   for (const seed of seeds) {
@@ -188,7 +191,13 @@ const conflict = (over: Partial<SplitBrainWitnessConflict> = {}): SplitBrainWitn
   ownEpoch: 1,
   ...over,
 })
-const rows: readonly (readonly [string, SplitBrainWitnessConflict, SplitBrainAction, number | undefined, boolean])[] = [
+const rows: readonly (readonly [
+  string,
+  SplitBrainWitnessConflict,
+  ReactionToSplitBrain,
+  number | undefined,
+  boolean,
+])[] = [
   ["report: never", conflict(), "report", 99_000, false],
   ["settle: the newer one has been reached by gossip all the while", conflict(), "settle", 20_000, true],
   ["settle: gossip might only not know yet", conflict(), "settle", 19_999, false],

@@ -2,11 +2,11 @@
 import test from "ava"
 import { findConflictingAddressClaim } from "../../../../cluster/witness/claims.ts"
 import type {
-  SplitBrainWitnessClaim,
+  SplitBrainWitnessAddressClaim,
   SplitBrainWitnessCommand,
-  SplitBrainWitnessReport,
+  SplitBrainWitnessStatusReport,
 } from "../../../../cluster/witness/messages.ts"
-import { type SplitBrainWitnessMessage, splitBrainWitnessActor } from "../../../../cluster/witness/witness.ts"
+import { type SplitBrainWitnessActorMessage, splitBrainWitnessActor } from "../../../../cluster/witness/witness.ts"
 import type { Actor, Log } from "../../../../supervision/actor.ts"
 import { createSimulator } from "../../../../supervision/simulator/environment.ts"
 import { createActorRef, startActorSystem } from "../../../../supervision/system.ts"
@@ -23,8 +23,8 @@ async function witnesses(...names: readonly string[]) {
       const record = (message: string) => void lines.push(`${name}: ${message}`)
       const log: Log = { debug() {}, info: record, warn: record, error: record }
       const system = startActorSystem({ name, environment: sim.environment(name), log })
-      const reports: SplitBrainWitnessReport[] = []
-      const owner: Actor<null, null, SplitBrainWitnessReport | { readonly kind: "started" }> = {
+      const reports: SplitBrainWitnessStatusReport[] = []
+      const owner: Actor<null, null, SplitBrainWitnessStatusReport | { readonly kind: "started" }> = {
         kind: "owner",
         start(_, context) {
           context.spawn({
@@ -46,8 +46,8 @@ async function witnesses(...names: readonly string[]) {
         },
       }
       system.spawn({ id: "owner", actor: owner, config: null })
-      const send = (message: SplitBrainWitnessMessage) =>
-        system.send(createActorRef<SplitBrainWitnessMessage>("/owner/witness"), message)
+      const send = (message: SplitBrainWitnessActorMessage) =>
+        system.send(createActorRef<SplitBrainWitnessActorMessage>("/owner/witness"), message)
       return [
         name,
         {
@@ -196,7 +196,7 @@ test("addresses beyond the claim limit are not claimed", async (t) => {
   t.like(node("alpha").last(), { up: true, claims: 4096, unclaimed: 904 })
 })
 
-const claim = (over: Partial<SplitBrainWitnessClaim>): SplitBrainWitnessClaim => ({
+const claim = (over: Partial<SplitBrainWitnessAddressClaim>): SplitBrainWitnessAddressClaim => ({
   node: "alpha",
   macs: [],
   epoch: 1,
@@ -206,7 +206,7 @@ const claim = (over: Partial<SplitBrainWitnessClaim>): SplitBrainWitnessClaim =>
 })
 test("a conflict needs both claims renewed for three seconds of overlap, and names the highest epoch", (t) => {
   const own = claim({})
-  const rows: readonly (readonly [Partial<SplitBrainWitnessClaim>, boolean])[] = [
+  const rows: readonly (readonly [Partial<SplitBrainWitnessAddressClaim>, boolean])[] = [
     [{ sinceMs: 7000 }, true],
     [{ sinceMs: 7001 }, false],
     [{ sinceMs: -90_000, renewedMs: 2999 }, false],

@@ -3,7 +3,7 @@ import fc from "fast-check"
 import { AllocationTable } from "../../../../decisions/allocation/allocation-table.ts"
 import {
   addressAssignedConditionType,
-  needsAddressConditionUpdate,
+  needsAddressAssignedConditionUpdate,
   findPoolSelectionReason,
 } from "../../../../decisions/allocation/condition.ts"
 import { decideAllocation } from "../../../../decisions/allocation/decide.ts"
@@ -171,12 +171,12 @@ test("the condition names the rule that chose the pool", (t) => {
 test("a missing condition causes a write only if the Service lacks an address", (t) => {
   const condition = { status: "True", reason: "AutomaticPool", message: "m" } as const
   const bare = service("ns/web")
-  t.false(needsAddressConditionUpdate(bare, condition, false))
-  t.true(needsAddressConditionUpdate(bare, condition, true))
-  t.true(needsAddressConditionUpdate(bare, { ...condition, status: "False" }, false))
-  t.false(needsAddressConditionUpdate(bare, undefined, false))
+  t.false(needsAddressAssignedConditionUpdate(bare, condition, false))
+  t.true(needsAddressAssignedConditionUpdate(bare, condition, true))
+  t.true(needsAddressAssignedConditionUpdate(bare, { ...condition, status: "False" }, false))
+  t.false(needsAddressAssignedConditionUpdate(bare, undefined, false))
   const reported = service("ns/web", { conditions: { [addressAssignedConditionType]: condition } })
-  t.false(needsAddressConditionUpdate(reported, condition, true))
-  t.true(needsAddressConditionUpdate(reported, undefined, false))
-  t.true(needsAddressConditionUpdate(reported, { ...condition, message: "other" }, false))
+  t.false(needsAddressAssignedConditionUpdate(reported, condition, true))
+  t.true(needsAddressAssignedConditionUpdate(reported, undefined, false))
+  t.true(needsAddressAssignedConditionUpdate(reported, { ...condition, message: "other" }, false))
 })

@@ -4,7 +4,7 @@ import {
   decideBgpAnnouncement,
   describeBgpAnnouncementReason,
 } from "../../../../decisions/announcement/bgp.ts"
-import type { ClusterView } from "../../../../decisions/announcement/cluster-view.ts"
+import type { SpeakerClusterView } from "../../../../decisions/announcement/cluster-view.ts"
 import { groupRoutesForPeer } from "../../../../actors/session/route-groups.ts"
 import type { EndpointFacts, ServiceFacts } from "../../../../config/facts.ts"
 import type { BGPAdvertisement } from "../../../../config/snapshot.ts"
@@ -16,7 +16,7 @@ interface Case {
   readonly advertisements?: readonly BGPAdvertisement[]
   readonly blocks?: readonly string[]
   readonly endpoints?: EndpointFacts
-  readonly around?: Partial<ClusterView>
+  readonly around?: Partial<SpeakerClusterView>
 }
 
 function decide(input: Case) {

@@ -1,9 +1,9 @@
 // Tests a node's claims under the policy `sticky` over time.
 import test from "ava"
 import {
-  type StickyAddressClaims,
+  type OwnStickyElectionClaims,
   type StickyElectionAddress,
-  claimAnnouncedStickyAddresses,
+  claimAnnouncedIpsUnderStickyPolicy,
 } from "../../../../actors/announcer/sticky-claims.ts"
 import { hashIpAddress } from "../../../../cluster/node-meta.ts"
 import type { Ip } from "../../../../protocols/ip.ts"
@@ -11,7 +11,7 @@ import { ip } from "../../../support/announcer/facts.ts"
 
 const web = ip("192.0.2.10")
 const db = ip("192.0.2.11")
-const nothing: StickyAddressClaims = { claims: [], sinceMs: new Map(), dueMs: Number.POSITIVE_INFINITY }
+const nothing: OwnStickyElectionClaims = { claims: [], sinceMs: new Map(), dueMs: Number.POSITIVE_INFINITY }
 const held = (
   ...of: readonly (readonly [Ip, Partial<StickyElectionAddress>])[]
 ): ReadonlyMap<Ip, StickyElectionAddress> =>
@@ -20,19 +20,19 @@ const none = () => undefined
 const claim = (address: Ip, epoch: number) => ({ address: hashIpAddress(address), epoch })
 
 test("an address is claimed after two seconds of answering", (t) => {
-  let now = claimAnnouncedStickyAddresses(nothing, held([web, {}]), none, 1000)
+  let now = claimAnnouncedIpsUnderStickyPolicy(nothing, held([web, {}]), none, 1000)
   t.deepEqual([now.claims, now.dueMs], [[], 3000])
-  now = claimAnnouncedStickyAddresses(now, held([web, {}]), none, 2999)
+  now = claimAnnouncedIpsUnderStickyPolicy(now, held([web, {}]), none, 2999)
   t.deepEqual([now.claims, now.dueMs], [[], 3000])
-  t.deepEqual(claimAnnouncedStickyAddresses(now, held([web, {}]), none, 3000).claims, [claim(web, 1)])
-  const broken = claimAnnouncedStickyAddresses(now, held(), none, 2999)
+  t.deepEqual(claimAnnouncedIpsUnderStickyPolicy(now, held([web, {}]), none, 3000).claims, [claim(web, 1)])
+  const broken = claimAnnouncedIpsUnderStickyPolicy(now, held(), none, 2999)
   t.deepEqual([broken.claims, broken.dueMs], [[], Number.POSITIVE_INFINITY])
-  t.is(claimAnnouncedStickyAddresses(broken, held([web, {}]), none, 3000).dueMs, 5000)
+  t.is(claimAnnouncedIpsUnderStickyPolicy(broken, held([web, {}]), none, 3000).dueMs, 5000)
 })
 
 test("an address that was taken over is claimed at once, with a higher epoch", (t) => {
   const epochs = new Map([[hashIpAddress(web), 7]])
-  const now = claimAnnouncedStickyAddresses(
+  const now = claimAnnouncedIpsUnderStickyPolicy(
     nothing,
     held([web, { isTakenOver: true }], [db, {}]),
     (address) => epochs.get(address),
@@ -43,13 +43,13 @@ test("an address that was taken over is claimed at once, with a higher epoch", (
 
 test("a claim keeps its epoch, and ends when the address is not answered for", (t) => {
   const before = { ...nothing, claims: [claim(web, 3), claim(db, 1)] }
-  const now = claimAnnouncedStickyAddresses(before, held([web, {}]), () => 9, 0)
+  const now = claimAnnouncedIpsUnderStickyPolicy(before, held([web, {}]), () => 9, 0)
   t.deepEqual(now.claims, [claim(web, 3)])
 })
 
 test("claims that differ from the hash order come first", (t) => {
   const addresses = Array.from({ length: 20 }, (_, i) => ip(`192.0.2.${i}`))
-  const now = claimAnnouncedStickyAddresses(
+  const now = claimAnnouncedIpsUnderStickyPolicy(
     nothing,
     held(...addresses.map((address, i) => [address, { isDefaultLeader: i % 2 === 0, isTakenOver: true }] as const)),
     none,
@@ -64,13 +64,13 @@ test("later claims do not displace an existing one", (t) => {
   const addresses = Array.from({ length: 20 }, (_, i) => ip(`192.0.2.${i}`))
   const taken = (from: readonly Ip[]) =>
     held(...from.map((address) => [address, { isDefaultLeader: false, isTakenOver: true }] as const))
-  const first = claimAnnouncedStickyAddresses(nothing, taken(addresses.slice(10)), none, 0)
-  const then = claimAnnouncedStickyAddresses(first, taken(addresses), none, 0)
+  const first = claimAnnouncedIpsUnderStickyPolicy(nothing, taken(addresses.slice(10)), none, 0)
+  const then = claimAnnouncedIpsUnderStickyPolicy(first, taken(addresses), none, 0)
   t.deepEqual(then.claims.slice(0, 10), first.claims)
 })
 
 test("the epoch is capped at 16 bits", (t) => {
-  t.deepEqual(claimAnnouncedStickyAddresses(nothing, held([web, { isTakenOver: true }]), () => 65_535, 0).claims, [
+  t.deepEqual(claimAnnouncedIpsUnderStickyPolicy(nothing, held([web, { isTakenOver: true }]), () => 65_535, 0).claims, [
     claim(web, 65_535),
   ])
 })

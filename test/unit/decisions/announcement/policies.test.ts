@@ -7,11 +7,17 @@ import {
   type Layer2AnnouncementReason,
 } from "../../../../decisions/announcement/layer2-reasons.ts"
 import { decideServiceAnnouncement } from "../../../../decisions/announcement/service.ts"
-import { type ElectionPolicyInputs, buildElectionPolicyInputs } from "../../../../decisions/announcement/policies.ts"
-import { emptySpreadPolicyAssignment, type SpreadPolicyAssignment } from "../../../../decisions/announcement/spread.ts"
-import type { ClusterView } from "../../../../decisions/announcement/cluster-view.ts"
+import {
+  type Layer2ElectionPolicyInputs,
+  buildElectionPolicyInputs,
+} from "../../../../decisions/announcement/policies.ts"
+import {
+  emptyAddressSpreadPolicyAssignment,
+  type AddressSpreadPolicyAssignment,
+} from "../../../../decisions/announcement/spread.ts"
+import type { SpeakerClusterView } from "../../../../decisions/announcement/cluster-view.ts"
 import { hashIpAddress, hashInterfaceName, type NodeMeta } from "../../../../cluster/node-meta.ts"
-import type { ElectionPolicy } from "../../../../config/election-policy.ts"
+import type { Layer2ElectionPolicy } from "../../../../config/election-policy.ts"
 import type { L2Advertisement } from "../../../../config/snapshot.ts"
 import { omitUndefined } from "../../../../common/omit-undefined.ts"
 import type { Ip } from "../../../../protocols/ip.ts"
@@ -24,8 +30,8 @@ const web6 = ip("2001:db8::5")
 type AdvertisedMeta = Partial<Pick<NodeMeta, "subnets" | "claims">>
 const on = (
   metas: Readonly<Record<string, AdvertisedMeta>>,
-  spread: SpreadPolicyAssignment = emptySpreadPolicyAssignment,
-): ElectionPolicyInputs =>
+  spread: AddressSpreadPolicyAssignment = emptyAddressSpreadPolicyAssignment,
+): Layer2ElectionPolicyInputs =>
   buildElectionPolicyInputs(
     new Map(
       ["alpha", "bravo", "charlie"].map(
@@ -40,16 +46,16 @@ const subnets = (...of: readonly (readonly [string, string])[]): AdvertisedMeta 
 const claims = (epoch: number, address = web): AdvertisedMeta => ({
   claims: [{ address: hashIpAddress(address), epoch }],
 })
-const spread = (...order: readonly string[]): SpreadPolicyAssignment => ({
+const spread = (...order: readonly string[]): AddressSpreadPolicyAssignment => ({
   orders: new Map([[web, order]]),
   shares: new Map([[order[0] ?? "", 3]]),
 })
-const withPolicies = (...election: readonly ElectionPolicy[]) => l2({ election })
+const withPolicies = (...election: readonly Layer2ElectionPolicy[]) => l2({ election })
 
 interface Case {
   readonly advertisements?: readonly L2Advertisement[]
-  readonly facts?: ElectionPolicyInputs
-  readonly around?: Partial<ClusterView>
+  readonly facts?: Layer2ElectionPolicyInputs
+  readonly around?: Partial<SpeakerClusterView>
   readonly ips?: readonly [Ip, ...Ip[]]
 }
 
@@ -234,11 +240,11 @@ test("the reasons of a decision record the effect of each policy", (t) => {
 })
 
 function standing(
-  election: ElectionPolicyInputs,
+  election: Layer2ElectionPolicyInputs,
   speakers: readonly string[],
   nodeName: string,
-  around: Partial<ClusterView> = {},
-  policy: ElectionPolicy = "sticky",
+  around: Partial<SpeakerClusterView> = {},
+  policy: Layer2ElectionPolicy = "sticky",
 ) {
   const facts = service()
   const advertisements = [withPolicies(policy)]

@@ -4,7 +4,7 @@ import type { Pool, ConfigurationSnapshot } from "../../../../config/snapshot.ts
 import { decideServiceAnnouncement } from "../../../../decisions/announcement/service.ts"
 import { bgp, endpoints, ip, l2, node, pool, service, snapshot, view } from "../../../support/announcer/facts.ts"
 import { l2Named, nothing, poolNamed } from "../../../support/configuration.ts"
-import { findServicePool } from "../../../../decisions/announcement/service-pool.ts"
+import { findEffectiveServiceAddressPool } from "../../../../decisions/announcement/service-pool.ts"
 import { doesAddressUseProtocol } from "../../../../diagnosis/text.ts"
 
 const names = ["alpha", "bravo", "charlie"]
@@ -49,7 +49,7 @@ test("a node's address is announced by that node only", (t) => {
 })
 
 test("diagnose checks each address from two pools with the protocol of its pool", (t) => {
-  const combined = findServicePool(
+  const combined = findEffectiveServiceAddressPool(
     pair.map(ip),
     twoPools({ l2Advertisements: [l2()] }, { bgpAdvertisements: [bgp()] }),
     {},

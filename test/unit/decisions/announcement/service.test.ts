@@ -1,5 +1,5 @@
 import test from "ava"
-import type { ClusterView } from "../../../../decisions/announcement/cluster-view.ts"
+import type { SpeakerClusterView } from "../../../../decisions/announcement/cluster-view.ts"
 import {
   decideServiceAnnouncement,
   describeCommonAnnouncementReason,
@@ -18,7 +18,7 @@ const spread = {
 const table: readonly (readonly [
   string,
   Partial<ServiceFacts> | undefined,
-  Partial<ClusterView>,
+  Partial<SpeakerClusterView>,
   object,
   CommonAnnouncementReason["rule"],
 ])[] = [

@@ -1,7 +1,7 @@
 import test, { type ExecutionContext } from "ava"
 import type { KubernetesResourcesToWatch } from "../../../../config/cluster-api.ts"
 import type { ConfigurationFacts } from "../../../../config/facts.ts"
-import { createClusterApi } from "../../../../kubernetes/client/cluster-api.ts"
+import { createKubernetesClusterApi } from "../../../../kubernetes/client/cluster-api.ts"
 import {
   connectTo,
   type FakeApi,
@@ -38,7 +38,7 @@ async function start(t: ExecutionContext, prepare: (api: FakeApi) => void = () =
   const time = accelerated(20)
   const cluster = await connectTo(fake, { time })
   const log = memoryLog()
-  const api = createClusterApi(cluster, { namespace: "metallb-system", log, time })
+  const api = createKubernetesClusterApi(cluster, { namespace: "metallb-system", log, time })
   t.teardown(async () => {
     await api.stop()
     await until(() => fake.watches() === 0, "no watch open after stop")

@@ -1,7 +1,7 @@
 import test, { type ExecutionContext } from "ava"
 import type { ServiceStatusUpdateRequest } from "../../../../config/cluster-api.ts"
 import type { ServiceFacts } from "../../../../config/facts.ts"
-import { createClusterApi } from "../../../../kubernetes/client/cluster-api.ts"
+import { createKubernetesClusterApi } from "../../../../kubernetes/client/cluster-api.ts"
 import { getObjectAt } from "../../../../kubernetes/client/json.ts"
 import { withServiceStatus } from "../../../../kubernetes/client/status-write.ts"
 import { omitUndefined } from "../../../../common/omit-undefined.ts"
@@ -29,7 +29,7 @@ async function start(t: ExecutionContext, { watching = true } = {}) {
   fake.put(services, web)
   const time = accelerated(20)
   const cluster = await connectTo(fake, { time })
-  const api = createClusterApi(cluster, { namespace: "metallb-system", log: memoryLog(), time })
+  const api = createKubernetesClusterApi(cluster, { namespace: "metallb-system", log: memoryLog(), time })
   t.teardown(async () => {
     await api.stop()
     await cluster.close()

@@ -14,13 +14,13 @@ import { memberlistMessageType } from "../../../../protocols/memberlist/numbers.
 import { decodeGossipPacket, encodeGossipPacket } from "../../../../protocols/memberlist/packet.ts"
 import {
   verifyAndStripGossipChecksum,
-  decodeCompoundMessage,
+  decodeGossipCompoundMessage,
   decompressGossipMessage,
   prependGossipChecksum,
-  encodeCompoundMessage,
+  encodeGossipCompoundMessage,
   compressGossipMessage,
-  encodeGossipLabelHeader,
-  readGossipLabelHeaderLength,
+  encodeGossipClusterLabelHeader,
+  readGossipClusterLabelHeaderLength,
 } from "../../../../protocols/memberlist/wrapping.ts"
 import { body, bytes, hex, message, vectors } from "../../../support/memberlist/vectors.ts"
 
@@ -69,7 +69,7 @@ test("both forms of a count above 127 are read", (t) => {
 
 for (const { id, hex: wire, fields } of golden.compound) {
   test(`compound ${id}`, (t) => {
-    const decoded = decodeCompoundMessage(bytes(wire))
+    const decoded = decodeGossipCompoundMessage(bytes(wire))
     t.true(decoded.ok)
     if (!decoded.ok) return
     t.is(decoded.value.truncated, fields.truncated)
@@ -79,13 +79,13 @@ for (const { id, hex: wire, fields } of golden.compound) {
     )
     for (const part of fields.parts)
       t.deepEqual(decodeGossipUdpMessage(bytes(part.hex)), { ok: true, value: message(part.decoded) })
-    if (fields.truncated === 0) t.is(hex(encodeCompoundMessage(decoded.value.parts)), wire)
+    if (fields.truncated === 0) t.is(hex(encodeGossipCompoundMessage(decoded.value.parts)), wire)
   })
 }
 
 test("a compound without its count or lengths is rejected", (t) => {
   for (const wire of ["07", "0702", "07020001", "0702000100"])
-    t.deepEqual(decodeCompoundMessage(bytes(wire)), {
+    t.deepEqual(decodeGossipCompoundMessage(bytes(wire)), {
       ok: false,
       error: { kind: "compound-truncated", actual: wire.length / 2 },
     })
@@ -197,12 +197,12 @@ for (const { id, hex: wire, inner, crc32 } of golden.crc) {
 
 for (const { id, hex: wire, inner, label, error } of golden.label) {
   test(`label ${id}`, (t) => {
-    const header = readGossipLabelHeaderLength(bytes(wire))
+    const header = readGossipClusterLabelHeaderLength(bytes(wire))
     if (error) return void t.deepEqual(header, { ok: false, error: { kind: "bad-label-header" } })
     const text = Buffer.from(label ?? "")
     t.deepEqual(header, { ok: true, value: 2 + text.length })
-    t.is(hex(encodeGossipLabelHeader(text)), wire.slice(0, 2 * (2 + text.length)))
-    if (inner !== undefined) t.is(wire, hex(encodeGossipLabelHeader(text)) + inner)
+    t.is(hex(encodeGossipClusterLabelHeader(text)), wire.slice(0, 2 * (2 + text.length)))
+    if (inner !== undefined) t.is(wire, hex(encodeGossipClusterLabelHeader(text)) + inner)
     const rejected = decodeGossipPacket(bytes(wire), plainSecurity)
     t.deepEqual(rejected, { ok: false, error: { kind: "wrong-label" } })
   })
@@ -269,7 +269,7 @@ test("arbitrary bytes give a packet or an error", (t) => {
       for (const input of [
         wire,
         compressGossipMessage(wire),
-        prependGossipChecksum(encodeCompoundMessage([wire, wire])),
+        prependGossipChecksum(encodeGossipCompoundMessage([wire, wire])),
       ]) {
         for (const security of [plainSecurity, { label: new Uint8Array(), keys: [key], acceptsPlaintext: true }]) {
           const result = decodeGossipPacket(input, security)
@@ -288,14 +288,14 @@ test("the parts of a packet share one decompression limit", (t) => {
   const bomb = compressGossipMessage(
     Buffer.concat([Uint8Array.of(memberlistMessageType.user), new Uint8Array(700_000)]),
   )
-  const result = decodeGossipPacket(encodeCompoundMessage([bomb, bomb]), plainSecurity)
+  const result = decodeGossipPacket(encodeGossipCompoundMessage([bomb, bomb]), plainSecurity)
   t.is(result.ok ? result.value.messages.length : 0, 1)
   t.deepEqual(result.ok ? result.value.errors : [], [{ kind: "inflates-too-far", limit: (1 << 20) - 700_001 }])
 })
 
 test("the nesting depth is limited", (t) => {
   let wire = bytes(golden.messages[0]?.hex ?? "")
-  for (let i = 0; i < 20; i++) wire = encodeCompoundMessage([wire, wire].slice(i % 2))
+  for (let i = 0; i < 20; i++) wire = encodeGossipCompoundMessage([wire, wire].slice(i % 2))
   const result = decodeGossipPacket(wire, plainSecurity)
   t.deepEqual(result, { ok: false, error: { kind: "nested-too-deep" } })
 })
@@ -347,7 +347,7 @@ test("every message round-trips with arbitrary field values", (t) => {
           hasChecksum,
           encryption: { key, nonce: new Uint8Array(12) },
         }
-        const wire = encodeGossipPacket(encodeCompoundMessage(messages.map(encodeGossipUdpMessage)), wrapping)
+        const wire = encodeGossipPacket(encodeGossipCompoundMessage(messages.map(encodeGossipUdpMessage)), wrapping)
         const back = decodeGossipPacket(wire, { label: wrapping.label, keys: [key] })
         t.deepEqual(back, { ok: true, value: { messages, errors: [] } })
       },

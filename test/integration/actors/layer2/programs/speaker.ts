@@ -2,9 +2,9 @@
 // and replies are JSON lines.
 import { readdirSync } from "node:fs"
 import { createInterface } from "node:readline"
-import type { Layer2Command, Layer2Report } from "../../../../../actors/layer2/messages.ts"
+import type { Layer2Command, Layer2StatusReport } from "../../../../../actors/layer2/messages.ts"
 import { createFileDescriptorTable } from "../../../../../io/descriptors.ts"
-import type { Actor, Context, ThreadEntryPoint } from "../../../../../supervision/actor.ts"
+import type { Actor, ActorContext, ThreadEntryPoint } from "../../../../../supervision/actor.ts"
 import { createRealActorEnvironment } from "../../../../../supervision/real-environment.ts"
 import type { ActorRef } from "../../../../../supervision/reference.ts"
 import { createActorRef, startActorSystem } from "../../../../../supervision/system.ts"
@@ -22,14 +22,14 @@ export type SpeakerCommand =
 type SpeakerMessage =
   | { readonly kind: "table"; readonly entries: readonly Layer2Entry[] }
   | { readonly kind: "up" }
-  | Layer2Report
+  | Layer2StatusReport
 
 interface SpeakerState {
   readonly layer2: ActorRef<Layer2Command>
   readonly entries: readonly Layer2Entry[] | undefined
 }
 
-function publishTable({ layer2, entries }: SpeakerState, context: Context<SpeakerMessage>): void {
+function publishTable({ layer2, entries }: SpeakerState, context: ActorContext<SpeakerMessage>): void {
   if (entries !== undefined) context.send(layer2, fullTable(entries))
 }
 
