@@ -122,7 +122,7 @@ interface SpeakerState {
   readonly api: ActorRef<never> | undefined
   /** The last accepted configuration, for a restarted announcer. */
   readonly lastValid: ConfigurationSnapshot | undefined
-  /** A copy of this node's layer 2 role (elected or standby) for each address. A restarted announcer actor is sent this copy. */
+  /** A copy of this node's layer 2 role, such as standby, for each address. A restarted announcer actor is sent this copy. */
   readonly lastTable: DesiredStateReplica<GlobalLayer2Settings, Ip, Layer2AddressRole>
   /** A copy of the desired BGP peers and routes. The `peers` actor gets it back after a restart. */
   readonly lastPeers: DesiredStateReplica<DesiredPeersWithoutRoutes, string, AdvertisedRoutesForPrefix>

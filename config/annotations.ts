@@ -17,7 +17,7 @@ export const troupeAnnotationsByKind: { readonly [Kind in ConfigurationKind]?: R
   },
   BGPPeer: {
     [`${apiGroup}/ttl-security-hops`]: "maximum number of hops to the peer (TTL security, RFC 5082)",
-    [`${apiGroup}/passive`]: "if true, the speaker waits for the BGP peer to connect",
+    [`${apiGroup}/passive`]: "if true, the speaker does not connect to the BGP peer, but waits for it to connect",
     [`${apiGroup}/listen-port`]: "local TCP port on which the speaker accepts the BGP peer",
     [`${apiGroup}/tcp-ao-secret`]: "name of the Secret that holds the TCP-AO key (RFC 5925)",
     [`${apiGroup}/tcp-ao-key-id`]: "TCP-AO KeyID for sent and received segments",

@@ -115,7 +115,7 @@ export class HistoryFileWriter implements HistoryFiles {
   /** Logs a failure to read or write the history file. Of several failures in a row, only the first is logged. */
   #logFailure(op: "read" | "write", thrown: unknown): void {
     if (!this.#isFailing)
-      this.#log.warn(`cannot ${op} the event history file, so entries are kept only in memory`, {
+      this.#log.warn(`cannot ${op} the event history file, but new entries are still kept in memory`, {
         file: this.#file,
         error: describeSystemError(thrown),
       })

@@ -30,7 +30,7 @@ export interface LabOptions {
  */
 export async function runLabCommand(options: LabOptions): Promise<number> {
   if (!isLabName(options.name))
-    throw new UserError(`Invalid --name "${options.name}". Use lowercase letters, digits and dashes.`)
+    throw new UserError(`--name "${options.name}" is invalid. Use lowercase letters, digits and dashes.`)
   if (!(options.nodes >= 1 && options.nodes <= 9)) throw new UserError("--nodes must be a number from 1 to 9.")
   if (options.script !== undefined && options.script !== "demo") {
     throw new UserError(`Unknown script "${options.script}". Available: demo.`)

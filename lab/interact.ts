@@ -68,7 +68,7 @@ async function printChanges(lab: Lab, stopped: AbortSignal): Promise<void> {
 }
 
 const keyHelp = [
-  "k r  Kill the speaker that announces Service web (k). Restart speakers (r).",
+  "k r  Kill the speaker that announces Service web (k). Restart killed ones (r).",
   "a    Crash a random actor. Its supervisor restarts it.",
   "s d  Add a Service. Delete the last added Service.",
 ]

@@ -127,7 +127,7 @@ export function computeStickyPolicyAddressClaims(
   return claimAnnouncedIpsUnderStickyPolicy({ claims, sinceMs }, held, (address) => epochs.get(address), nowMs)
 }
 
-/** Returns the addresses that this node holds under the election policy `sticky`. After a restart, they come from gossip. */
+/** Returns this node's address claims under the election policy `sticky`. After a restart, they come from gossip. */
 const getOwnClaims = (
   claiming: OwnStickyElectionClaims | undefined,
   nodeName: string,

@@ -45,7 +45,7 @@ export class ArpNdpFrameCounter {
 
   /**
    * `onFirstCount` is called when the first ARP or NDP frame is counted after the counters were collected with `take`.
-   * `isUrgent` is true if the frame is a probe from `troupe diagnose`, which waits for the count.
+   * It is also called, with `isUrgent` set, for the first probe from `troupe diagnose`, which waits for the count.
    */
   constructor(onFirstCount: (isUrgent: boolean) => void) {
     this.#onFirstCount = onFirstCount
@@ -107,7 +107,7 @@ const counters: readonly ArpNdpCounterName[] = ["requestsReceived", "responsesSe
 export class NodeWideArpNdpFrameCounter {
   readonly #counts = { ...createCounts(), requesters: new Map<Ip, readonly ArpNdpRequester[]>() }
   readonly #changed = new Set<Ip>()
-  /** The addresses that this node no longer announces, but whose ARP and NDP counters are still kept, oldest first. */
+  /** The addresses that have left this node's address table, but whose ARP and NDP counters are still kept, oldest first. */
   readonly #departed = new Set<Ip>()
   readonly #table: ReadonlyMap<Ip, unknown>
 

@@ -11,7 +11,10 @@ import type { Result } from "../../common/result.ts"
 export const kernelRouteProtocolId = 179
 /** The priority of Troupe's policy routing rules: after those of most CNIs, before the main table (32766). */
 const routingRulePriority = 17_900
-/** The priority of the policy routing rules that try the main table, ignoring its default route, before the imported routes. */
+/**
+ * The priority of the policy routing rules that try the main table, ignoring its default route, before the imported routes.
+ * These rules apply only to packets from the configured `sources` prefixes.
+ */
 const mainFirstPriority = 17_899
 const mainTable = 254
 /** The metric with which routes imported from BGP peers are installed in the kernel. */

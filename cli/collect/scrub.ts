@@ -2,7 +2,7 @@
 const minLength = 6
 const maxLength = 8 * 1024
 const lineOfKey = 24
-/** Limits on the length and number of suspected secrets to redact. Any user can add such strings through an annotation. */
+/** Stricter search limits for suspected secrets, because any user can add such strings through an annotation. */
 const maxUncertainLength = 512
 const maxPerPrefix = 16
 

@@ -9,7 +9,10 @@ export const maxHeartbeatFramesPerBurst = 12
 export const minHeartbeatAckTimeoutMs = 15
 /** The minimum number of unanswered pings before a peer is declared down because of a timeout. */
 export const minMissedPingsForFailure = 6
-/** The extra wait before a silent peer is declared down, so that a speaker that pauses for up to 300 ms causes no failover. */
+/**
+ * The extra wait before a silent peer is declared down, so that a speaker that pauses for up to 300 ms causes no failover. The
+ * wait is skipped if a TCP probe shows that the speaker has crashed or that its node is unreachable.
+ */
 export const speakerStallFailoverGraceMs = 310
 /** The extra wait before an unresponsive node is declared down if no heartbeat from it has ever arrived on this segment. */
 export const peerDiscoveryGraceMs = 600

@@ -26,7 +26,7 @@ export interface NodeLivenessProbeRound {
   readonly inMs: number
 }
 
-/** The result of one round of TCP probes that check whether other nodes are alive: which nodes answered, and the timing. */
+/** The result of one round of probes that check whether other nodes are alive: which nodes answered, and the timing. */
 export interface NodeLivenessProbeRoundResult {
   readonly probeRound: NodeLivenessProbeRound
   readonly answered: ReadonlySet<string>

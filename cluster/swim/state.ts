@@ -63,7 +63,7 @@ interface PendingSwimProbe {
   readonly hasTcpAck: boolean
 }
 
-/** A gossip ping that this node sends on behalf of another member, which got no direct reply from the target. */
+/** A gossip ping that this node sends on behalf of another member (an indirect ping). */
 export interface RelayedGossipPing {
   readonly requester: GossipEndpoint
   readonly requesterSeqNo: number

@@ -5,7 +5,7 @@ const rangeField = (minimum: number, maximum: number, description: string) =>
 
 /** The schema of a BFDProfile's `spec`. */
 export const bfdProfileSchema = objectSchema("Timers and options of the BFD sessions that use this profile.", {
-  detectMultiplier: rangeField(2, 255, "Number of missed packets after which BFD declares the session down."),
+  detectMultiplier: rangeField(2, 255, "Missed packets after which BFD declares the session down (RFC 5880 §6.8.4)."),
   echoInterval: rangeField(10, 60_000, "Minimum interval between received BFD echo packets, in milliseconds."),
   echoMode: booleanSchema("If true, the BFD echo function is enabled (RFC 5880 §6.4)."),
   minimumTtl: rangeField(1, 254, "Minimum TTL of incoming BFD packets. It applies only to multihop sessions."),

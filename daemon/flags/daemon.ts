@@ -240,7 +240,7 @@ export const speakerFlags = defineFlags([
   {
     name: "frrk8s-namespace",
     env: "FRRK8S_NAMESPACE",
-    help: "Namespace in which frr-k8s reads FRRConfigurations. If empty, the speaker's namespace is used. Unless METALLB_BGP_TYPE is frr-k8s, the speaker deletes this node's FRRConfiguration from that namespace.",
+    help: "Namespace in which frr-k8s reads FRRConfigurations. If empty, the speaker's namespace is used. If it is set and METALLB_BGP_TYPE is not frr-k8s, the speaker deletes this node's FRRConfiguration there.",
   },
   {
     name: "frrk8s-secret-passthrough",

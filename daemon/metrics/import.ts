@@ -42,7 +42,7 @@ export function exportBgpRouteImportMetrics(
   )
   exporter.counter(
     "troupe_bgp_connections_refused_total",
-    "Incoming BGP connections that were refused because their source is not a configured peer",
+    "Incoming BGP connections that were refused, for example because their source is not a configured peer",
     labels,
     toListenerSamples(({ refused }) => refused),
   )

@@ -16,7 +16,7 @@ export type Layer2ElectionPolicyInputs =
       readonly claims: ReadonlyMap<number, ReadonlyMap<string, number>>
       readonly spread: AddressSpreadPolicyAssignment
     }
-  /** Nodes are ranked as in MetalLB, because a speaker does not support election policies or fast fail-over is disabled. */
+  /** Election policies are ignored, because a speaker does not support them or fast fail-over is off. */
   | { readonly kind: "off"; readonly reason: string }
 
 /** The subnets that a speaker publishes by gossip. `interface` is the `hashInterfaceName` of the interface's name. */

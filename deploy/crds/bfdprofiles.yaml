@@ -52,7 +52,7 @@ spec:
                   format: int32
                   minimum: 2
                   maximum: 255
-                  description: Number of missed packets after which BFD declares the session down.
+                  description: Missed packets after which BFD declares the session down (RFC 5880 §6.8.4).
                 echoInterval:
                   type: integer
                   format: int32

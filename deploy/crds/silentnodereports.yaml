@@ -51,7 +51,7 @@ spec:
                 renewTime:
                   type: string
                   format: date-time
-                  description: When the speaker last wrote this SilentNodeReport. It does so every second while any node is unresponsive.
+                  description: When the speaker last wrote this SilentNodeReport. It renews the report while any node is unresponsive.
                 silent:
                   type: array
                   maxItems: 32
@@ -68,7 +68,7 @@ spec:
                       forMilliseconds:
                         type: integer
                         minimum: 0
-                        description: Milliseconds since the node last answered the speaker's probes.
+                        description: Milliseconds since the first probe that the node did not answer.
                 answered:
                   type: array
                   maxItems: 32

@@ -124,7 +124,7 @@ function checkPort(input: DiagnosisInput, path: Path, { protocol, port }: Servic
   const reportUntestable = (reason: string) =>
     buildUntestableFromClusterResult(subject, `${name} (${reason})`, `${name} cannot be probed because ${reason}`)
   const sent = all.filter(({ source }) => source !== undefined)
-  if (sent.length === 0) return reportUntestable("the nodes that send test packets have no source IP address")
+  if (sent.length === 0) return reportUntestable("the probing nodes have no address of this IP family on the segment")
   const allowed = sent.filter(({ source = "", outcome }) => outcome === "accepted" || isAllowed(input, source))
   if (allowed.length === 0) return reportUntestable("loadBalancerSourceRanges excludes the nodes")
   const probes = allowed.filter(({ outcome }) => path.kind !== "router" || outcome !== "looped-back")

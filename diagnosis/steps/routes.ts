@@ -73,7 +73,7 @@ export function checkRoutesOnRouters(
       ({ unreachable }) => unreachable !== undefined && !filtered.includes(unreachable.reason),
     )
     if (rejected !== undefined) return buildFailedCheck({ address }, explainMissingRoute(rejected))
-    // Silence does not prove that the route is missing. `checkServicePortsReachable` reports unanswered probes.
+    // Silence does not prove that the route is missing. `checkServicePortsReachable` reports unanswered TCP probes.
     return buildUntestableFromClusterResult(
       { address },
       `the route on ${peer}`,

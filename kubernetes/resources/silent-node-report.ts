@@ -9,7 +9,7 @@ const silent = objectSchema(
     node: stringSchema("Name of the unresponsive node."),
     forMilliseconds: integerSchema({
       minimum: 0,
-      description: "Milliseconds since the node last answered the speaker's probes.",
+      description: "Milliseconds since the first probe that the node did not answer.",
     }),
   },
   ["node", "forMilliseconds"],
@@ -23,7 +23,7 @@ export const silentNodeReportSpecSchema = objectSchema(
     renewTime: stringSchema({
       format: "date-time",
       description:
-        "When the speaker last wrote this SilentNodeReport. It does so every second while any node is unresponsive.",
+        "When the speaker last wrote this SilentNodeReport. It renews the report while any node is unresponsive.",
     }),
     silent: arraySchema(silent, {
       maxItems: maxUnresponsiveNodesPerReport,

@@ -7,7 +7,6 @@ import { bfdPorts } from "./iana.ts"
  * the neighbor's MAC, so the neighbor forwards it back (RFC 5881 §4). The kernel would deliver such a packet locally, so this
  * module builds the raw frame. The payload is a magic number, the discriminator and a sequence number.
  */
-
 export interface BfdEchoAddresses {
   /** The 6-byte MAC address of this node. */
   readonly ownMac: Uint8Array

@@ -389,7 +389,8 @@ const wasEverEstablished = ({ wasEstablished, state }: BgpSession): boolean => w
 
 /**
  * Returns true if a NOTIFICATION must be sent as a Hard Reset, which makes the peer remove our routes despite graceful restart
- * (RFC 8538 §3, §4). This applies to every Cease except Other Configuration Change.
+ * (RFC 8538 §3, §4). If graceful restart was negotiated for NOTIFICATIONs, this applies to every Cease except Other
+ * Configuration Change.
  */
 const needsHardReset = ({ negotiated }: BgpSession, { code, subcode }: BgpNotification): boolean =>
   negotiated?.gracefulRestart?.notifications === true &&

@@ -39,12 +39,12 @@ test("the witness is off by default, is set by flag or environment, and is not n
 })
 
 for (const [args, message] of [
-  [["--witness=http://:hunter2@h"], /^witness must be redis:\/\/HOST/],
+  [["--witness=http://:hunter2@h"], /^--witness must be redis:\/\/HOST/],
   [
     ["--witness=redis://h", "--witness-split=maybe"],
     /^--witness-split must be one of report, settle, fence, got "maybe"$/,
   ],
-  [["--witness=redis://h", "--witness-prefix=a b"], /^witness-prefix must be/],
+  [["--witness=redis://h", "--witness-prefix=a b"], /^--witness-prefix must be/],
 ] as const) {
   test(`invalid flags get a one-line error: ${args.join(" ")}`, async (t) => {
     const error = await t.throwsAsync(opened(args), { instanceOf: UserError })
