@@ -55,7 +55,9 @@ export async function importIpsAsRetainedForServices(
   for (let attempt = 1; ; attempt++) {
     const { records, stored } = await readRecords(store)
     if (stored?.data["retention"] === "0s")
-      throw new UserError("No addresses were imported because the controller runs with --address-retention=0.")
+      throw new UserError(
+        "Cannot import addresses: importing needs address retention, which the controller's --address-retention=0 turns off.",
+      )
     for (const [key, { addresses }] of records)
       if (!assigned.has(key) && addresses.some((ip) => claimed.has(ip))) records.delete(key)
     for (const [key, { addresses }] of accepted) records.set(key, { addresses, releasedAtMs: nowMs })

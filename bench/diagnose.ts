@@ -25,7 +25,7 @@ async function fill(lab: Lab): Promise<void> {
     ])
   for (const object of buildPoolWithL2Advertisement("many", [range])) await lab.kube.apply(object)
   for (let i = 0; i < values.services; i++) await lab.kube.apply(buildLabServiceManifest(`many-${i}`))
-  await pollUntil("an address for every Service", 120_000, async () => {
+  await pollUntil("waiting for an address for every Service", 120_000, async () => {
     const services = await lab.kube.list("/api/v1/namespaces/default/services")
     return services.filter((one) => getServiceIps(one).length > 0).length === values.services
   })

@@ -58,7 +58,7 @@ async function waitForSteadyState(
   leader: string | undefined,
   liveness: boolean,
 ): Promise<void> {
-  await pollUntil("calm", 60_000, async () => {
+  await pollUntil("waiting for calm", 60_000, async () => {
     if (leader !== undefined && prober.now() !== leader) return undefined
     for (const { name } of lab.layout.nodes) {
       const status = await debugStatus(lab, name)
@@ -74,7 +74,7 @@ async function waitForSteadyState(
 /** The leader when all nodes are healthy. */
 async function leaderOf(lab: Lab, prober: Prober, liveness: boolean): Promise<string> {
   await waitForSteadyState(lab, prober, undefined, liveness)
-  return pollUntil("an answer", 30_000, async () => prober.now())
+  return pollUntil("waiting for an answer", 30_000, async () => prober.now())
 }
 
 async function measure(lab: Lab, prober: Prober, fault: Fault, runs: number, liveness: boolean): Promise<number[]> {

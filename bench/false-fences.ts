@@ -130,7 +130,7 @@ async function loseNode(cluster: DevCluster, fencedPods: () => number): Promise<
   await setTimeout(reconnectedMs)
   await cluster.powerOff("node-1")
   const isSeen = async () => fencedPods() > 0 && (await listDeadNodeEvents(cluster)).size > 0
-  await pollUntil("a fenced Pod and an Event for a node without power", 40_000, isSeen)
+  await pollUntil("waiting for a fenced Pod and an Event for a node without power", 40_000, isSeen)
   console.log("node-1 lost its power, and was fenced")
 }
 

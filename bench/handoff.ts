@@ -114,14 +114,14 @@ try {
   const prober = probe(lab, ip)
   const ready = async () => {
     // A speaker starts slowly on a busy machine.
-    await pollUntil("gossip to converge", 120_000, async () => {
+    await pollUntil("waiting for gossip to converge", 120_000, async () => {
       for (const name of all) {
         const status = await debugStatus(lab, name)
         if (status?.speakers !== all.length || status.liveness !== "on") return undefined
       }
       return true
     })
-    await pollUntil(`${leader} to answer`, 60_000, async () => (prober.now() === leader ? true : undefined))
+    await pollUntil(`waiting for ${leader} to answer`, 60_000, async () => (prober.now() === leader ? true : undefined))
     if (lab.hasRouter) await waitForBgpRoute(lab, `${routed}/32`, all, 60_000)
   }
   const perSecond = values.rate

@@ -128,7 +128,7 @@ async function controllerUnderAttack(lab: Lab): Promise<void> {
   const healthy = () => answers(() => net.connect({ host: "127.0.0.1", port: health }), "/healthz")
   const reviewed = () =>
     answers(() => tls.connect({ host: "127.0.0.1", port: webhook, rejectUnauthorized: false }), "/")
-  await pollUntil("the controller's ports", 60_000, async () => (await healthy()) && (await reviewed()))
+  await pollUntil("waiting for the controller's ports", 60_000, async () => (await healthy()) && (await reviewed()))
   for (const attack of onController) {
     if (!attacks.includes(attack)) continue
     const port = attack === "idle" ? health : webhook

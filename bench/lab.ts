@@ -30,17 +30,17 @@ try {
     const applied = await runProgram("kubectl", ["--kubeconfig", getKubeconfigPath(lab.layout), "apply", "-f", file])
     if (applied.code !== 0) throw new Error(applied.error)
     const appliedMs = performance.now() - began
-    const ip = await pollUntil("an address", 20_000, () => readServiceAddress(lab, object.metadata.name), 2)
+    const ip = await pollUntil("waiting for an address", 20_000, () => readServiceAddress(lab, object.metadata.name), 2)
     const addressMs = performance.now() - began
     await pollUntil(
-      "an answer",
+      "waiting for an answer",
       20_000,
       async () => ((await curlFromLabClient(lab.layout, ip, 0.3)).ok ? true : undefined),
       2,
     )
     if (i > 0) rows.push({ apply: appliedMs, address: addressMs, curl: performance.now() - began })
     await lab.kube.remove(object)
-    await pollUntil("the end of the Service", 20_000, async () =>
+    await pollUntil("waiting for the end of the Service", 20_000, async () =>
       (await readServiceAddress(lab, object.metadata.name)) === undefined ? true : undefined,
     )
   }

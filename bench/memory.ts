@@ -64,7 +64,7 @@ async function addManyServices(cluster: DevCluster, count: number): Promise<void
   await cluster.apply(buildPoolWithL2Advertisement("many", ["198.18.0.0/16"]))
   const more = Array.from({ length: count }, (_, i) => buildLabServiceManifest(`more-${i}`, "many"))
   for (let i = 0; i < more.length; i += 100) await cluster.apply(more.slice(i, i + 100))
-  await pollUntil("addresses for all", 300_000, async () => {
+  await pollUntil("waiting for addresses for all", 300_000, async () => {
     const { items } = JSON.parse(await cluster.kubectl(["get", "services", "--output=json"])) as {
       items: LabKubernetesObject[]
     }

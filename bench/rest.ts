@@ -21,11 +21,11 @@ const pool = buildPoolWithL2Advertisement("rest", ["198.51.100.0/24"])
 async function fill(lab: Lab, liveness: boolean): Promise<void> {
   for (const object of pool) await lab.kube.apply(object)
   for (let i = 0; i < values.services; i++) await lab.kube.apply(buildLabServiceManifest(`rest-${i}`))
-  await pollUntil("an address for every Service", 60_000, async () => {
+  await pollUntil("waiting for an address for every Service", 60_000, async () => {
     const services = await lab.kube.list("/api/v1/namespaces/default/services")
     return services.filter((one) => getServiceIps(one).length > 0).length === values.services ? true : undefined
   })
-  await pollUntil("speakers that know each other", 60_000, async () => {
+  await pollUntil("waiting for speakers that know each other", 60_000, async () => {
     for (const { name } of lab.layout.nodes) {
       const status = await debugStatus(lab, name)
       if (status?.speakers !== lab.layout.nodes.length) return undefined

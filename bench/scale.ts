@@ -180,7 +180,11 @@ async function start(cluster: BenchCluster): Promise<void> {
       await each(daemons, async (daemon) => {
         await (role === "speaker"
           ? daemon.announced()
-          : pollUntil("the first lists", 120_000, async () => daemon.cpuMs() > 0 && daemon.apiBytes() > 100_000))
+          : pollUntil(
+              "waiting for the first lists",
+              120_000,
+              async () => daemon.cpuMs() > 0 && daemon.apiBytes() > 100_000,
+            ))
         for (let bytes = 0; daemon.apiBytes() > bytes + 20_000; await daemon.idle()) bytes = daemon.apiBytes()
         record(
           `start among 5,000 ClusterIP Services and 1,000 Nodes: ${role}, MB from the API`,

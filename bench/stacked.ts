@@ -24,7 +24,12 @@ const results = new Results()
 /** Picks a node, and gives it this role and no other. */
 async function prepare(cluster: DevCluster, role: string) {
   const { layout } = cluster
-  const leaders = await pollUntil("the leaders", 60_000, () => findLeaders(cluster).catch(() => undefined), 1_000)
+  const leaders = await pollUntil(
+    "waiting for the leaders",
+    60_000,
+    () => findLeaders(cluster).catch(() => undefined),
+    1_000,
+  )
   const fits = (leader: keyof typeof leaders, { name }: LabHost) => (leaders[leader] === name) === (role === leader)
   const candidates = layout.nodes.filter((node) => fits("controller", node))
   const victim = candidates.find((node) => fits("manager", node)) ?? candidates[0]
@@ -44,7 +49,7 @@ async function measure(cluster: DevCluster, role: string, ipByNode: ReadonlyMap<
   let actualRoles: string[] = []
   async function choose() {
     await pollUntil(
-      `${victim.name} to announce ${ip}`,
+      `waiting for ${victim.name} to announce ${ip}`,
       60_000,
       async () => (await waitForArpReply(cluster, ip)) === victim.name,
       500,
@@ -72,7 +77,7 @@ async function printFirstUpdate(node: LabHost, countBefore: string, lost: Promis
   const lostMs = await lost
   // Scrapes cost CPU time, so none runs while the speakers detect the failure.
   await setTimeout(1_000)
-  await pollUntil("a watch event", 60_000, async () => (await countUpdates(node)) !== countBefore, 250)
+  await pollUntil("waiting for a watch event", 60_000, async () => (await countUpdates(node)) !== countBefore, 250)
   console.log(`  ${Date.now() - lostMs} ms: the speaker of ${node.name} has received a watch event`)
 }
 

@@ -43,7 +43,7 @@ async function measure(cluster: DevCluster, ip: string, after: number, seconds: 
   const client = startHttpPollingClient(cluster.layout.client.namespace, ip)
   try {
     const answers = () => client.results.filter(({ answer }) => answer === node)
-    await pollUntil(`answers of ${node}`, 30_000, async () => answers().length > 5)
+    await pollUntil(`waiting for answers of ${node}`, 30_000, async () => answers().length > 5)
     const fromMs = performance.now()
     await standStill(cluster, node, seconds)
     await setTimeout(healedMs)

@@ -18,7 +18,7 @@ export const troupeAnnotationsByKind: { readonly [Kind in ConfigurationKind]?: R
   BGPPeer: {
     [`${apiGroup}/ttl-security-hops`]: "maximum number of hops to the peer (TTL security, RFC 5082)",
     [`${apiGroup}/passive`]: "if true, the speaker does not connect to the BGP peer, but waits for it to connect",
-    [`${apiGroup}/listen-port`]: "local TCP port on which the speaker accepts the BGP peer",
+    [`${apiGroup}/listen-port`]: "TCP port on which the speaker listens for the BGP peer",
     [`${apiGroup}/tcp-ao-secret`]: "name of the Secret that holds the TCP-AO key (RFC 5925)",
     [`${apiGroup}/tcp-ao-key-id`]: "TCP-AO KeyID for sent and received segments",
     [`${apiGroup}/tcp-ao-receive-key-id`]: "TCP-AO KeyID for received segments, if it differs from tcp-ao-key-id",
@@ -26,8 +26,8 @@ export const troupeAnnotationsByKind: { readonly [Kind in ConfigurationKind]?: R
     [`${apiGroup}/import-prefixes`]: "prefixes to import from the peer into a kernel routing table",
     [`${apiGroup}/import-maximum`]: "maximum number of imported routes",
     [`${apiGroup}/import-maximum-action`]: "what to do if the peer sends too many routes (warn or shutdown)",
-    [`${apiGroup}/import-table`]: "kernel routing table for imported routes",
-    [`${apiGroup}/import-sources`]: "packets from these prefixes also use the imported routes",
+    [`${apiGroup}/import-table`]: "ID of the kernel routing table for the routes imported from the BGP peer",
+    [`${apiGroup}/import-sources`]: "additional source prefixes whose packets use the routes imported from the peer",
   },
 }
 

@@ -181,8 +181,9 @@ function readSources(text: string | undefined, addError: ValidationErrorCallback
   return parts.flatMap((part) => {
     const prefix = parsePrefix(part)
     if (prefix?.text === part) return [part]
-    const problem = prefix === undefined ? "is not a prefix" : `has host bits set; use ${prefix.text}`
-    addError(field, `invalid ${apiGroup}/import-sources: "${part}" ${problem}`)
+    const problem =
+      prefix === undefined ? `"${part}" is not a prefix` : `"${part}" has host bits set; use ${prefix.text}`
+    addError(field, `invalid ${apiGroup}/import-sources: ${problem}`)
     return []
   })
 }

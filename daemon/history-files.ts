@@ -103,7 +103,7 @@ export class HistoryFileWriter implements HistoryFiles {
         // The first write starts with a newline, because the previous process may have been killed in the middle of a line.
         await fs.appendFile(this.#file, this.#hasWritten ? text : `\n${text}`, { mode: 0o600 })
         this.#hasWritten = true
-        if (this.#isFailing) this.#log.info("writing the event history file works again", { file: this.#file })
+        if (this.#isFailing) this.#log.info("the event history file can be written again", { file: this.#file })
         this.#isFailing = false
       } catch (thrown) {
         for (const { count } of batch) this.lost += count

@@ -78,7 +78,7 @@ export function createControllerLeadership(
           "Run one replica, or grant get, create and update on leases of coordination.k8s.io in this namespace",
         { op: "leaderElection", reason: access.reason },
       )
-      becomeLeader(on, "this controller is active without leader election", {})
+      becomeLeader(on, "this controller is active, although it does not hold the leader election Lease", {})
       if (!(await waitForLeaseAccess(cluster, namespace, stopping.signal, log))) return
       log.info("access to the Lease was granted; starting leader election", { op: "leaderElection", identity })
       isStandalone = false

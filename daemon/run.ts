@@ -59,7 +59,8 @@ export async function runDaemonUntilStopped(options: DaemonRunOptions): Promise<
   try {
     openPorts(options)
     const shutdown = await Promise.race([context.shutdownRequested, waitForFailure(system)])
-    if (shutdown.hasFailed) log.error("the root supervisor failed", { op: "shutdown", error: shutdown.reason })
+    if (shutdown.hasFailed)
+      log.error("the daemon is exiting because its root actor failed", { op: "shutdown", error: shutdown.reason })
     log.info("starting shutdown", { op: "shutdown", reason: shutdown.reason })
     context.setHealthHandlers([createHealthHandler(() => "the daemon is shutting down")])
     if (!shutdown.hasFailed) await options.beforeStop()

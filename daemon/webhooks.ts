@@ -61,9 +61,9 @@ export function startWebhooks(
   const { flags, namespace, log } = context
   if (mode === "disabled") {
     log.info(
-      "webhooks are disabled. The API server checks each object only against its schema and CEL rules. Other " +
-        "configuration errors are accepted, and then reported in this log and in ConfigurationState. " +
-        "BGPPeers cannot be read or written as v1beta1",
+      "webhooks are disabled. The API server checks each object only against its schema and CEL rules. " +
+        "Other configuration errors do not block a write, and are reported in this log and in ConfigurationState. " +
+        "Without the conversion webhook, BGPPeers cannot be read or written as metallb.io/v1beta1",
       { op: "startup" },
     )
     return undefined

@@ -113,9 +113,9 @@ export function describeDeadNodeReason(reason: DeadNodeReason): string {
     case "silent":
       return `the node has not answered the speakers on ${reason.to.join(", ")} for ${(reason.forMs / 1000).toFixed(1)} s`
     case "answers":
-      return `the speaker on ${reason.to} can reach the node`
+      return `the node still answers reachability probes from the speaker on ${reason.to}`
     case "answers-controller":
-      return "the node responds to the controller's own reachability check"
+      return "the controller can reach the node"
     case "probe-pending":
       return "the controller is still checking whether the node responds"
     case "no-reports":
@@ -123,7 +123,7 @@ export function describeDeadNodeReason(reason: DeadNodeReason): string {
     case "single-report":
       return "only one speaker reports the node as unresponsive, and two are required"
     case "reported-late":
-      return `the speakers on ${reason.by.join(", ")} reported the node as unresponsive, but their reports arrived late and may be outdated`
+      return `two speakers must report the node as unresponsive, and the reports from ${reason.by.join(", ")} do not count because they arrived late`
     case "too-short":
       return `a node counts as dead only after it has been unresponsive for ${reason.afterMs / 1000} s (--dead-node-after)`
     case "others-silent":

@@ -27,7 +27,7 @@ export const splitBrainCondition: ServiceConditionDefinition = {
   resolved: {
     status: "False",
     reason: "Healed",
-    message: "this Service's addresses are no longer announced by more than one node",
+    message: "the speakers no longer report a split brain for this Service's addresses",
   },
 }
 

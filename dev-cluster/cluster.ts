@@ -70,7 +70,7 @@ export async function startDevCluster(options: DevClusterOptions = {}): Promise<
   try {
     removeNodeCgroups(layout)
     await buildClusterNetwork(layout)
-    onProgress("created the switch, the client and the router")
+    onProgress("created the virtual network with a switch, a client and a router")
 
     const processes = createProcessSupervisor(layout.directory, {
       exited: (name, exitStatus) => onProgress(`${name} exited (${exitStatus}) and is being restarted`),
@@ -84,14 +84,19 @@ export async function startDevCluster(options: DevClusterOptions = {}): Promise<
 
     const images = `${layout.directory}/images`
     await awaitUnlessStopped(writeImageArchives(images, { hasFrr: options.frr === true }))
-    onProgress("built the Troupe and pause images")
+    onProgress("built the images for Troupe and for the pause container")
     const boot = (host: DevClusterNode) => processes.start(prepareDevClusterNodeProgram(layout, host, programs, images))
     layout.nodes.forEach(boot)
 
     const kubeconfig = getKubeconfigPath(layout)
     const admin = createClusterAdminClient(kubeconfig)
     await awaitUnlessStopped(
-      pollUntil("the API server", 120_000, () => didCommandSucceed(admin.kubectl(["get", "--raw=/readyz"])), 500),
+      pollUntil(
+        "waiting for the API server",
+        120_000,
+        () => didCommandSucceed(admin.kubectl(["get", "--raw=/readyz"])),
+        500,
+      ),
     )
     onProgress("the API server answers")
     controlPlane.startControllers()
@@ -100,7 +105,7 @@ export async function startDevCluster(options: DevClusterOptions = {}): Promise<
 
     const waitForNodeReady = (host: string): Promise<unknown> =>
       pollUntil(
-        `${host} to be Ready`,
+        `waiting for ${host} to be Ready`,
         180_000,
         () => didCommandSucceed(admin.kubectl(["wait", "--for=condition=Ready", `node/${host}`, "--timeout=5s"])),
         500,
@@ -141,7 +146,7 @@ export async function startDevCluster(options: DevClusterOptions = {}): Promise<
         hosts.forEach(boot)
         // Wait for a renewed Lease, because a powered-off node stays Ready for 40 s. Ignore errors while etcd has no quorum.
         const hasRenewed = async () => Date.parse(await readLeaseRenewTime(host).catch(() => "")) > bootedMs
-        await pollUntil(`${host} to renew its Lease`, 120_000, hasRenewed, 1_000)
+        await pollUntil(`waiting for ${host} to renew its Lease`, 120_000, hasRenewed, 1_000)
         await waitForNodeReady(host)
       },
       stop,

@@ -80,7 +80,7 @@ async function provision(cluster: DevCluster, report: (line: string) => void): P
   await cluster.apply([buildDemoDeployment(cluster.layout.nodes.length)])
   await applyLabConfiguration(cluster)
   await cluster.kubectl(["rollout", "status", "deployment/hello", "--timeout=60s"], { timeoutMs: 60_000 })
-  report("created the pools, the BGP peer, and a web server on each node")
+  report("created the lab's address pools and BGP peer, and a web server on each node")
 }
 
 /** Keeps the development cluster running and handles key presses until the user quits. */

@@ -17,7 +17,7 @@ export async function runClusterDemo(cluster: DevCluster, report: (line: string)
   const nodes = cluster.layout.nodes.map(({ name }) => name)
   const web = await runDemoStepThatCreatesService(step, cluster, createDemoService, "web")
   for (const ip of [web.ipv4, web.ipv6]) {
-    await step(`Pods on these nodes answer the client at ${ip}`, () => waitForHttpResponseFromEveryNode(cluster, ip))
+    await step(`requests to ${ip} reach Pods on every node`, () => waitForHttpResponseFromEveryNode(cluster, ip))
   }
   const shop = await runDemoStepThatCreatesService(step, cluster, createDemoService, "shop", "routed")
   for (const ip of [shop.ipv4, shop.ipv6]) {
@@ -36,7 +36,7 @@ export async function runClusterDemo(cluster: DevCluster, report: (line: string)
 export function waitForHttpResponseFromEveryNode(cluster: DevCluster, ip: string): Promise<string> {
   const nodes = cluster.layout.nodes.map(({ name }) => name)
   const responders = new Set<string>()
-  return pollUntil(`answers from ${nodes.join(", ")} by ${ip}`, 60_000, async () => {
+  return pollUntil(`waiting for answers from ${nodes.join(", ")} by ${ip}`, 60_000, async () => {
     const { ok, text } = await curlFromLabClient(cluster.layout, ip, 1)
     if (ok) responders.add(text)
     return nodes.every((name) => responders.has(name)) && nodes.join(", ")
@@ -46,7 +46,7 @@ export function waitForHttpResponseFromEveryNode(cluster: DevCluster, ip: string
 async function runRollingRestart(cluster: DevCluster, step: DemoStepRunner, ips: readonly string[]): Promise<void> {
   const clients = ips.map((ip) => startHttpPollingClient(cluster.layout.client.namespace, ip))
   try {
-    await step("no request fails during a rolling restart of the speakers", async () => {
+    await step("check that no HTTP request fails while the speakers restart", async () => {
       await restartSpeakers(cluster)
       return clients.map(assertNoFailures).join(", ")
     })
@@ -58,7 +58,7 @@ async function runRollingRestart(cluster: DevCluster, step: DemoStepRunner, ips:
 function assertNoFailures(client: HttpPollingClient): string {
   const [first] = client.failed()
   if (first !== undefined) throw new UserError(`${client.summary()}: ${first.error}`)
-  if (client.results.length === 0) throw new UserError("the client sent no requests")
+  if (client.results.length === 0) throw new UserError("the demo's HTTP client completed no requests to the Service")
   return client.summary()
 }
 

@@ -90,7 +90,7 @@ export function buildDemoDeployment(replicas: number): LabKubernetesObject {
 /** Creates a dual-stack LoadBalancer Service for the demo web servers, and waits until it has both addresses. */
 export async function createDemoService(cluster: DevCluster, name: string, pool?: string): Promise<DualStackAddresses> {
   await cluster.apply([buildLabServiceManifest(name, pool, true)])
-  return pollUntil(`two addresses for Service ${name}`, 30_000, async () => {
+  return pollUntil(`waiting for two addresses for Service ${name}`, 30_000, async () => {
     const found = JSON.parse(await cluster.kubectl(["get", "service", name, "--output=json"])) as LabKubernetesObject
     const [ipv4, ipv6] = getServiceIps(found)
     return ipv4 !== undefined && ipv6 !== undefined && { ipv4, ipv6 }

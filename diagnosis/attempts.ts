@@ -26,5 +26,8 @@ export function combineSuccessiveDiagnoses(earlier: Diagnosis, later: Diagnosis)
     repeated.some(({ result }) => result === "unknown") && !repeated.some(({ result }) => result === "failed")
   if (isUnconfirmed || later.skippedReason !== undefined) return earlier
   if (later.state === "broken") return later
-  return { ...later, warnings: [...later.warnings, `an earlier run of the checks failed because ${earlier.reason}`] }
+  return {
+    ...later,
+    warnings: [...later.warnings, `an earlier attempt of this diagnosis found a failure: ${earlier.reason}`],
+  }
 }

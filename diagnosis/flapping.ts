@@ -44,7 +44,7 @@ function describe({ kind, by, reason, count, agoMs }: Series): string {
   const description = {
     overwritten: `${describeFieldManager(by)} overwrote the address`,
     withdrawn: `${by} stopped announcing the address`,
-    moved: `the address moved away from ${by}`,
+    moved: `the address moved from ${by} to another node`,
     "session-lost": `${by} lost a BGP session`,
   }[kind]
   return `${description} ${when}${reason === "" ? "" : ` (${reason})`}`

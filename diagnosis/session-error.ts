@@ -3,7 +3,7 @@ import type { DiagnosisCause } from "./diagnosis.ts"
 import type { ServiceFailureSummary } from "./summary-line.ts"
 import { describeUnreachableAddresses } from "./text.ts"
 
-/** The cause of a failed BGP session. `reason` is a clause such as "because the hold timer expired", or empty if unknown. */
+/** The cause of a failed BGP session. `reason` is a statement such as "the hold timer expired", or empty if unknown. */
 export interface BgpSessionDownCause<Known extends DiagnosisCause = DiagnosisCause> {
   readonly cause: Known
   readonly certainty?: "probable"
@@ -42,9 +42,12 @@ export const summarizeBgpSessionDown = (
 /** Formats the clause "the BGP session to PEER is down", followed by the cause if it is known. */
 export const describeBgpSessionDown = (
   { peer, address }: Pick<FailedSession, "peer" | "address">,
-  { reason }: BgpSessionDownCause,
-): string =>
-  `the BGP session to ${address === "" || address === peer ? peer : `${peer} (${address})`} is down${reason === "" ? "" : `, ${reason}`}`
+  { reason, certainty }: BgpSessionDownCause,
+): string => {
+  const down = `the BGP session to ${address === "" || address === peer ? peer : `${peer} (${address})`} is down`
+  if (reason === "") return down
+  return certainty === "probable" ? `${down}, probably because ${reason}` : `${down}, because ${reason}`
+}
 
 const getSubcodeName = (code: number, subcode: number): string =>
   bgpNotificationCodeNames[code]?.subcodes[subcode] ?? ""
@@ -57,11 +60,11 @@ export function classifyBgpNotification({
     subcodes.some((subcode) => lastError.includes(getSubcodeName(code, subcode)))
   const { open, cease, holdTimer } = bgpErrorCode
   if (hasSubcode(open, openErrorSubcode.badPeerAs))
-    return { cause: "bgp-wrong-as", reason: "because the AS numbers do not match" }
+    return { cause: "bgp-wrong-as", reason: "the AS numbers of the BGPPeer and the router do not match" }
   if (hasSubcode(cease, ceaseSubcode.administrativeShutdown, ceaseSubcode.administrativeReset))
-    return { cause: "bgp-shut-down-by-router", reason: "because the router has shut down the session" }
+    return { cause: "bgp-shut-down-by-router", reason: "the router has shut down the session" }
   if (hasSubcode(cease, ceaseSubcode.peerDeconfigured, ceaseSubcode.connectionRejected))
-    return { cause: "bgp-refused-by-router", reason: "because the router rejects the node as a neighbor" }
+    return { cause: "bgp-refused-by-router", reason: "the router rejects the node as a neighbor" }
   if (
     hasSubcode(
       open,
@@ -71,9 +74,9 @@ export function classifyBgpNotification({
     ) ||
     hasSubcode(open, openErrorSubcode.unsupportedVersion, openErrorSubcode.unsupportedParameter)
   )
-    return { cause: "bgp-not-agreed", reason: "because an OPEN message was rejected" }
+    return { cause: "bgp-not-agreed", reason: "the router or the speaker rejected the other's OPEN message" }
   if (lastError.includes(bgpNotificationCodeNames[holdTimer]?.name ?? "-"))
-    return { cause: "bgp-hold-timer", reason: "because the hold timer expired" }
+    return { cause: "bgp-hold-timer", reason: "the hold timer expired" }
   return undefined
 }
 
@@ -82,13 +85,12 @@ export function classifyBgpConnectionError({
   port = 179,
   lastError = "",
 }: Pick<FailedSession, "port" | "lastError">): BgpSessionDownCause<BgpSessionErrorCause> {
-  if (/refused/i.test(lastError))
-    return { cause: "bgp-port-closed", reason: `because connections to port ${port} are refused` }
+  if (/refused/i.test(lastError)) return { cause: "bgp-port-closed", reason: `connections to port ${port} are refused` }
   if (/closed the connection|reset/i.test(lastError))
     return {
       cause: "bgp-refused-by-router",
       certainty: "probable",
-      reason: "because the router closes the connection",
+      reason: "the router closes the connection",
     }
   return { cause: "bgp-session-down", certainty: "probable", reason: "" }
 }

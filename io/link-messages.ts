@@ -63,7 +63,10 @@ export function withIcmpv6Socket(
         const at = encodeScopedAddress(address, index)
         const result = at === undefined ? errno.invalid : bind(fd, at, at.length)
         return result < 0
-          ? toSyscallFailureWithoutErrnoName(`sending from ${address} on interface "${device}"`, result)
+          ? toSyscallFailureWithoutErrnoName(
+              `cannot bind an ICMPv6 socket to ${address} on interface "${device}"`,
+              result,
+            )
           : syscallSuccess
       },
       send(bytes, to) {

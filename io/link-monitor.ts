@@ -43,7 +43,7 @@ export function watchInterfaceChanges(loop: PollLoop, handlers: LinkEventHandler
   const bound = bindNetlink(fd, groups)
   if (bound < 0) {
     loop.descriptors.close(fd)
-    return toSyscallFailure("subscribing to network interface changes", bound)
+    return toSyscallFailure("cannot subscribe to network interface changes", bound)
   }
   const buffer = new Uint8Array(bufferLength)
   const unwatch = loop.add(fd, () => {

@@ -133,12 +133,12 @@ export function openPacketSocket(
 }
 
 function attachFilter(fd: number, program: Buffer | undefined): SyscallFailure | undefined {
-  if (program === undefined) return toSyscallFailure("attaching the BPF filter to a packet socket", errno.invalid)
+  if (program === undefined) return toSyscallFailure("cannot attach the BPF filter to a packet socket", errno.invalid)
   const descriptor = Buffer.alloc(16)
   descriptor.writeUInt16LE(program.length / 8, 0)
   descriptor.writeBigUInt64LE(getBufferMemoryAddress(program), 8)
   const result = setsockopt(fd, socketLevel.socket, socketOption.attachFilter, descriptor, descriptor.length)
-  return result < 0 ? toSyscallFailure("attaching the BPF filter to a packet socket", result) : undefined
+  return result < 0 ? toSyscallFailure("cannot attach the BPF filter to a packet socket", result) : undefined
 }
 
 /** Enables promiscuous or all-multicast mode on the interface. The kernel withdraws the request when the socket is closed. */

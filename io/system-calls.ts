@@ -95,7 +95,7 @@ export function getEventLoopFileDescriptor(): number {
   const loop: unknown[] = [null]
   const environment = (koffi as unknown as { node: { env: unknown } }).node.env
   const find = self.func("int napi_get_uv_event_loop(void *env, _Out_ void **loop)") as Call<[unknown, unknown[]]>
-  if (find(environment, loop) !== 0) throw new Error("this thread has no event loop")
+  if (find(environment, loop) !== 0) throw new Error("cannot get the libuv event loop: napi_get_uv_event_loop failed")
   const backend = self.func("int uv_backend_fd(void *loop)") as Call<[unknown]>
   return backend(loop[0])
 }

@@ -32,14 +32,17 @@ const meanings = {
     ["TCPMD5Failure", "The MD5 signature was wrong, so the passwords differ"],
     [
       "TCPMD5NotFound",
-      "The MD5 signature was missing, so the peer has no password for this node or refuses connections",
+      "The MD5 signature was missing, so either the peer has no password for this node or it refused the connection",
     ],
     ["TCPMD5Unexpected", "An MD5 signature arrived on a connection that has no password"],
   ],
   ao: [
     ["TCPAOBad", "The TCP-AO signature was wrong, so the keys differ"],
     ["TCPAOKeyNotFound", "The TCP-AO KeyID was unknown"],
-    ["TCPAORequired", "The TCP-AO signature was missing, so the peer has no key for this node or refuses connections"],
+    [
+      "TCPAORequired",
+      "The TCP-AO signature was missing, so either the peer has no key for this node or it refused the connection",
+    ],
   ],
   ttl: [["TCPMinTTLDrop", "The TTL was too low, so the peer is too many hops away or does not send with TTL 255"]],
 } as const
@@ -68,5 +71,5 @@ export function explainTcpConnectTimeout(
   ]
   if (hints.length === 0) return undefined
   const names = relevant.map(([name]) => name).join(", ")
-  return `the cause may be ${hints.join(", or ")}. This host rejected no TCP segments, so check the peer's counters ${names}`
+  return `the cause may be ${hints.join(", or ")}. This host dropped no TCP segments for such a reason. On the peer, check the kernel counters ${names}`
 }

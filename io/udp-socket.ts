@@ -152,7 +152,7 @@ function setOptions(fd: number, version: Version, ttl: number): SyscallFailure |
   for (const [level, option, value] of [...own, ...common]) {
     const bytes = new Uint8Array(Int32Array.of(value).buffer)
     const result = setsockopt(fd, level, option, bytes, bytes.length)
-    if (result < 0) return toSyscallFailure("setting the options of a UDP socket", result)
+    if (result < 0) return toSyscallFailure("cannot set the options of a UDP socket", result)
   }
   return undefined
 }

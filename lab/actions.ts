@@ -27,7 +27,7 @@ export async function applyLabMetalLbResources(lab: Lab): Promise<void> {
  */
 export function waitForGossipConvergence(lab: Lab): Promise<string> {
   const names = lab.layout.nodes.map(({ name }) => name).filter((name) => lab.processes.isRunning(name))
-  return pollUntil("gossip to converge", 30_000, async () => {
+  return pollUntil("waiting for gossip to converge", 30_000, async () => {
     for (const name of names) {
       const status = await fetchSpeakerStatus(getLabDebugSocketPath(lab.layout, name)).catch(() => undefined)
       if (!status || typeof status.gossip === "string" || !status.gossip.settled) return undefined
@@ -43,13 +43,13 @@ const hasMember = ({ gossip }: SpeakerStatus, name: string): boolean =>
 /** Creates a Service and waits for its address. */
 export async function createLabService(lab: Lab, name: string, pool?: string): Promise<string> {
   await lab.kube.apply(buildLabServiceManifest(name, pool))
-  return pollUntil(`an address for Service ${name}`, 30_000, () => readServiceAddress(lab, name))
+  return pollUntil(`waiting for an address for Service ${name}`, 30_000, () => readServiceAddress(lab, name))
 }
 
 /** Creates a dual-stack Service and waits for both addresses. */
 export async function createDualStackLabService(lab: Lab, name: string, pool?: string): Promise<DualStackAddresses> {
   await lab.kube.apply(buildLabServiceManifest(name, pool, true))
-  return pollUntil(`two addresses for Service ${name}`, 30_000, async () => {
+  return pollUntil(`waiting for two addresses for Service ${name}`, 30_000, async () => {
     const [ipv4, ipv6] = await readServiceAddresses(lab, name)
     return ipv4 !== undefined && ipv6 !== undefined && { ipv4, ipv6 }
   })
@@ -73,7 +73,7 @@ async function readServiceAddresses(lab: Lab, name: string): Promise<readonly st
 
 /** Waits until an HTTP request from the lab's client to `ip` succeeds, and returns the response body. */
 export function waitForHttpResponse(lab: LabOrDevCluster, ip: string, limitMs = 30_000): Promise<string> {
-  return pollUntil(`an answer from ${ip}`, limitMs, async () => {
+  return pollUntil(`waiting for an answer from ${ip}`, limitMs, async () => {
     const fetched = await getClient(lab).request(ip, 0.5)
     return fetched.ok ? fetched.text : undefined
   })
@@ -87,7 +87,7 @@ export function waitForArpReply(
 ): Promise<string> {
   const expected = options.not === undefined ? "a node" : `a node other than ${options.not}`
   return pollUntil(
-    `${expected} to answer ${ip.includes(":") ? "NDP" : "ARP"} for ${ip}`,
+    `waiting for ${expected} to answer ${ip.includes(":") ? "NDP" : "ARP"} for ${ip}`,
     options.limitMs ?? 30_000,
     async () => {
       await getClient(lab).forgetMac(ip)
@@ -102,7 +102,7 @@ export function waitForArpReply(
 
 /** Waits until `node` answers the ARP or NDP requests for `ip`. */
 export function waitForArpReplyFromNode(lab: LabOrDevCluster, ip: string, node: string): Promise<string> {
-  return pollUntil(`${node} to answer for ${ip}`, 15_000, async () =>
+  return pollUntil(`waiting for ${node} to answer for ${ip}`, 15_000, async () =>
     (await waitForArpReply(lab, ip, { limitMs: 10_000 })) === node ? node : undefined,
   )
 }
@@ -115,17 +115,21 @@ export function waitForBgpRoute(
   limitMs = 30_000,
 ): Promise<string> {
   const wanted = formatNextHops(lab, prefix, nodes)
-  return pollUntil(`the router to learn a route to ${prefix} via ${nodes.join(", ")}`, limitMs, async () => {
-    const route = (await readLabRouterBgpRoutes(lab.layout)).find((candidate) => candidate.prefix === prefix)
-    return route?.nextHops.join(" ") === wanted ? nodes.join(", ") : undefined
-  })
+  return pollUntil(
+    `waiting for the router to learn a route to ${prefix} via ${nodes.join(", ")}`,
+    limitMs,
+    async () => {
+      const route = (await readLabRouterBgpRoutes(lab.layout)).find((candidate) => candidate.prefix === prefix)
+      return route?.nextHops.join(" ") === wanted ? nodes.join(", ") : undefined
+    },
+  )
 }
 
 /** Waits until the router's kernel has an ECMP route over exactly these nodes. */
 export function waitForEcmpRoute(lab: LabOrDevCluster, prefix: string, nodes: readonly string[]): Promise<string> {
   const wanted = formatNextHops(lab, prefix, nodes)
   return pollUntil(
-    `the router's kernel to have an ECMP route to ${prefix} via ${nodes.join(", ")}`,
+    `waiting for the router's kernel to have an ECMP route to ${prefix} via ${nodes.join(", ")}`,
     30_000,
     async () => ((await readKernelNextHops(lab.layout, prefix)).join(" ") === wanted ? nodes.join(", ") : undefined),
   )

@@ -109,7 +109,7 @@ async function runBgpSteps(lab: Lab, step: DemoStepRunner, victim: string) {
 
   const readEvents = watchRouterLog(lab.layout, prefixes)
   const waitForGracefulRestarts = (restarts: number): Promise<string> =>
-    pollUntil("the router to see the session restart gracefully", 30_000, async () => {
+    pollUntil("waiting for the router to see the session restart gracefully", 30_000, async () => {
       const observed = readEvents()
       if (observed.changes.length > 0)
         throw new UserError(`the router logged unexpected route changes: ${observed.changes.join("; ")}`)
@@ -138,12 +138,12 @@ async function runBgpSteps(lab: Lab, step: DemoStepRunner, victim: string) {
      * control, to prove that BIRD's log does show route changes.
      */
     async end(): Promise<void> {
-      await step("the router kept its routes through all crashes", () => waitForGracefulRestarts(3 * restartsPerCrash))
+      await step("actor and speaker crashes changed no BGP route", () => waitForGracefulRestarts(3 * restartsPerCrash))
       for (const prefix of prefixes)
         await step(`the router still has next hops for ${prefix}`, () => actions.waitForBgpRoute(lab, prefix, names))
-      await step("deleting Service shop withdraws its routes", async () => {
+      await step("routes are withdrawn when Service shop is deleted", async () => {
         await lab.kube.remove(buildLabServiceManifest("shop"))
-        return pollUntil("the router to drop the routes", 30_000, async () => {
+        return pollUntil("waiting for the router to drop the routes", 30_000, async () => {
           const removed = readEvents().changes.filter((change) => change.includes("> removed "))
           return removed.length === names.length * prefixes.length && `${removed.length} routes removed`
         })

@@ -58,7 +58,7 @@ export function createFaultInjector(lab: Lab): FaultInjector {
       await change(wanted)
       const done = descriptions[target](node, isBroken)
       if (!isBroken) return done
-      if (target === "gossip") return `${done}. The node should keep announcing its addresses.`
+      if (target === "gossip") return `${done}. No fail-over of the node's addresses is expected.`
       if (ip === undefined) return `${done}. The node had no layer 2 address to fail over.`
       const to = await waitForArpReply(lab, ip, { not: node, limitMs: failoverTimeoutMs })
       return `${done}. Fail-over of ${ip} to ${to} took ${Math.round(performance.now() - startMs)} ms.`

@@ -68,7 +68,7 @@ async function printChanges(lab: Lab, stopped: AbortSignal): Promise<void> {
 }
 
 const keyHelp = [
-  "k r  Kill the speaker that announces Service web (k). Restart killed ones (r).",
+  "k r  Kill the speaker that announces Service web. Restart killed speakers.",
   "a    Crash a random actor. Its supervisor restarts it.",
   "s d  Add a Service. Delete the last added Service.",
 ]
@@ -84,7 +84,7 @@ function defineKeys(lab: Lab, added: string[]): Readonly<Record<string, Keyboard
         const killedMs = performance.now()
         await lab.processes.kill(leader)
         if (!lab.layout.nodes.some(({ name }) => lab.processes.isRunning(name)))
-          return `Killed the last speaker, on ${leader}. Press r to restart the speakers.`
+          return `Killed the speaker on ${leader}. None is left. Press r to restart them all.`
         const successor = await actions.waitForArpReply(lab, ip, { not: leader })
         const durationMs = Math.round(performance.now() - killedMs)
         return `Killed the speaker on ${leader}. Fail-over to ${successor} took ${durationMs} ms.`

@@ -42,7 +42,9 @@ export async function detectNetworkNamespaceAccess(): Promise<NetworkNamespaceAc
   if (listMissingCapabilities().length === 0 && (await succeeds(["--mount"]))) return { kind: "direct" }
   if (await succeeds(userNamespaceFlags)) return { kind: "user-namespace" }
   const advice =
-    process.getuid?.() === 0 ? "run on the host or in a privileged container" : "use sudo or allow user namespaces"
+    process.getuid?.() === 0
+      ? "run this command on the host or in a privileged container"
+      : "use sudo or allow user namespaces"
   return { kind: "unavailable", advice }
 }
 

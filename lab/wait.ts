@@ -2,7 +2,7 @@ import { UserError } from "../common/user-error.ts"
 import { setTimeout } from "node:timers/promises"
 
 /**
- * Polls until the result is neither undefined nor false.
+ * Polls until the result is neither undefined nor false. `description` starts with "waiting for" and ends the timeout message.
  * @throws {UserError} after `limitMs`.
  */
 export async function pollUntil<T>(
@@ -15,8 +15,7 @@ export async function pollUntil<T>(
   for (;;) {
     const result = await poll()
     if (result !== undefined && result !== false) return result
-    if (performance.now() > end)
-      throw new UserError(`timed out after ${(limitMs / 1000).toFixed(0)} s waiting for ${description}`)
+    if (performance.now() > end) throw new UserError(`timed out after ${(limitMs / 1000).toFixed(0)} s ${description}`)
     await setTimeout(everyMs)
   }
 }

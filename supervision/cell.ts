@@ -320,7 +320,7 @@ export class ActorInstance extends NactActor implements RunnableTask {
       const done: unknown = actor.stop(this.#state, this.context)
       if (!isPromise(done)) return this.#finishExit()
       this.#cancelTimeout = this.kernel.environment.timers.after(this.getStopTimeoutMs(), () => {
-        this.kernel.log.warn("actor did not stop in time", { actor: this.location })
+        this.kernel.log.warn("an actor exceeded its stop timeout and is treated as stopped", { actor: this.location })
         this.#finishExit()
       })
       done.then(

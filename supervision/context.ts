@@ -63,7 +63,8 @@ export class ActorContextImplementation implements ActorContext<unknown> {
   stop(child?: ActorRef<never>): void {
     if (child === undefined) return this.#cell.requestStop()
     const prefix = `${this.#cell.location}/`
-    if (!child.path.startsWith(prefix)) throw new Error(`${child.path} is not a child of ${this.#cell.location}`)
+    if (!child.path.startsWith(prefix))
+      throw new Error(`actor ${this.#cell.location} cannot stop ${child.path}, which is not its child`)
     this.#cell.family?.remove(child.path.slice(prefix.length), child.uid)
   }
 

@@ -65,7 +65,7 @@ export class ChildSupervisor {
   add(spec: ChildActorSpecWithDefaults): ActorInstance {
     const { location, kernel } = this.#owner
     const path = `${location}/${spec.id}`
-    if (spec.id === "") throw new Error(`cannot start a child actor of ${location} with an empty ID`)
+    if (spec.id === "") throw new Error(`actor ${location} cannot start a child with an empty ID`)
     if (this.#onStopped !== undefined || this.#owner.phase === "dead")
       throw new Error(`actor ${path} cannot start because its parent is stopping`)
     if (this.#children.has(spec.id) || kernel.isTaken(path)) throw new Error(`actor ${path} already exists`)

@@ -89,7 +89,9 @@ export class ActorRuntime {
     startNact({ name })
     const tree = findNact(name)
     if (tree === undefined)
-      throw new Error(`the nact library cannot find the actor system ${name} that it just started`)
+      throw new Error(
+        `internal error: the actor library nact cannot find the actor system ${name} that it just started`,
+      )
     this.tree = tree
     this.nact = new NactLibraryAdapter(this)
     const guardian: ChildActorSpecWithDefaults = {
@@ -202,7 +204,7 @@ export class ActorRuntime {
           path: to.path,
           uid: to.uid,
           reason: "gone",
-          error: "the actor that sent the request stopped before the reply arrived",
+          error: "the request was abandoned because the requesting actor stopped before the reply arrived",
         })
       this.#asks.set(uid, (reply) => settle(ok(reply as R)))
       pending.add(abandon)

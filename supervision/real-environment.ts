@@ -58,12 +58,13 @@ function createSecureRandom(): RandomNumberSource {
   }
 }
 
-const createUnsupportedError = (description: string) =>
-  err({ code: "ENOSYS", message: `this thread does not support ${description}` })
-const unavailable = createUnsupportedError("packet sockets")
+const createUnsupportedError = (message: string) => err({ code: "ENOSYS", message })
+const unavailable = createUnsupportedError("this actor's environment provides no packet sockets")
 const noPackets: PacketSocketApi = {
   interfaces: () => unavailable,
   watchInterfaces: () => unavailable,
   open: () => unavailable,
 }
-const noDatagrams: DatagramSocketApi = { open: () => createUnsupportedError("datagram sockets") }
+const noDatagrams: DatagramSocketApi = {
+  open: () => createUnsupportedError("this actor's environment provides no datagram sockets"),
+}

@@ -138,7 +138,7 @@ class ThreadHost {
       : this.#thread.config
     const hung = hungWorkers.get(url)
     if (hung !== undefined && hung.size >= maxHungWorkers) {
-      this.#kernel.log.error("too many hung workers; the worker thread restarts when one of them exits", {
+      this.#kernel.log.error("too many hung worker threads; no replacement starts until one of them exits", {
         thread: id,
         hung: hung.size,
       })
@@ -161,7 +161,8 @@ class ThreadHost {
       kernel: this.#kernel,
       post: (batch) => worker.postMessage(batch, []),
       control: (message) => this.#onControl(message),
-      snapshot: () => Promise.reject(new Error("a worker thread cannot request a snapshot of its parent thread")),
+      snapshot: () =>
+        Promise.reject(new Error("a worker thread cannot request a snapshot of the actors in its parent thread")),
     })
     this.link = link
     this.#kernel.threads.set(cell.location, link)
@@ -176,12 +177,12 @@ class ThreadHost {
     worker.on("error", (error) => {
       this.#reason ??= formatThrownError(error)
     })
-    worker.on("exit", (code) => this.#finish(`thread exited with code ${code}`))
+    worker.on("exit", (code) => this.#finish(`the worker thread exited with code ${code}`))
     this.#ping()
     const failed = await new Promise<ActorExit | undefined>((resolve) => {
       this.#resolveStart = resolve
     })
-    if (failed !== undefined) throw new Error(failed.error ?? "the worker thread exited during startup")
+    if (failed !== undefined) throw new Error(failed.error ?? `the worker thread "${id}" exited during startup`)
   }
 
   async #awaitUnlessCancelled(config: PromiseLike<unknown>): Promise<unknown> {

@@ -116,7 +116,11 @@ export class RetainedAddressPersister {
     const result = await this.#store.read()
     const nowMs = this.#context.environment.clock.wallMs()
     if (result.ok) this.#merge(result.value, nowMs)
-    else this.#fail("cannot read the retained addresses, so allocation continues without them", result.error)
+    else
+      this.#fail(
+        "cannot read which addresses are retained for their former Services, so allocation continues without these records",
+        result.error,
+      )
     this.#table.prune(nowMs)
     this.isLoaded ||= result.ok || this.#failures >= maxInitialReads
   }
@@ -134,7 +138,7 @@ export class RetainedAddressPersister {
     if (!isIntact && this.#table.retentionMs > 0 && (stored !== undefined || this.#isExpected)) {
       this.errors++
       const problem = stored === undefined ? "missing" : "damaged"
-      const message = `rebuilding the ${problem} ConfigMap of retained addresses from the known assignments`
+      const message = `the ConfigMap of retained addresses is ${problem} and will be rebuilt from the known assignments`
       this.#context.log.warn(message, { ...fields, invalidLines: invalidLines.length })
     }
     this.#stored = stored
@@ -155,7 +159,11 @@ export class RetainedAddressPersister {
       const result = await this.#store.apply(data, this.#stored?.resourceVersion)
       this.#isStale = !result.ok && result.error === "conflict"
       if (this.#isStale) return
-      if (!result.ok) return this.#fail("cannot save retained addresses, so a restart may lose them", result.error)
+      if (!result.ok)
+        return this.#fail(
+          "cannot save which addresses are retained for which Services, so a controller restart may lose these records",
+          result.error,
+        )
       this.#stored = { data, resourceVersion: result.value }
       this.#isExpected = true
     }

@@ -139,13 +139,16 @@ function logElection(
 ): void {
   if (now === undefined || (before?.kind === now.kind && (now.kind === "on" || isDeepStrictEqual(before, now)))) return
   if (now.kind === "on")
-    return log.info("announcing nodes are now chosen by the election policies set on L2Advertisements", {
+    return log.info("layer 2 election policies are on, so the L2Advertisements' policies choose the announcing nodes", {
       event: "electionPolicies",
     })
-  log.warn("layer 2 election policies are off, so announcing nodes are chosen by hash, as in MetalLB", {
-    event: "electionPolicies",
-    reason: now.reason,
-  })
+  log.warn(
+    "the election-policy annotations of L2Advertisements are ignored, so announcing nodes are chosen by hash, as in MetalLB",
+    {
+      event: "electionPolicies",
+      reason: now.reason,
+    },
+  )
 }
 
 /** Queues all Services to re-evaluate whether this node announces them. */

@@ -160,7 +160,7 @@ function listPortWarnings(
     .filter(([port, master]) => names.includes(port) && !names.includes(master))
     .map(
       ([port, master]) =>
-        `${port} on node "${view.nodeName}" is a port of ${master} and does not answer ARP or NDP. Name ${master} in the L2Advertisement.`,
+        `Interface ${port} on node "${view.nodeName}" does not answer ARP or NDP because it has the master interface ${master}. Add ${master} to the L2Advertisement's interfaces.`,
     )
 }
 

@@ -11,10 +11,10 @@ export function logAddressOwnerOrConflictEvent(
     case "taken-over": {
       const { ip, from, cause, reasons } = event
       const fields = { event: "takeOver", ip, from, cause, reasons, ...logFields }
-      return log.warn("taking over a Service address from a failed node", fields)
+      return log.warn("this node is taking over a Service address from a failed node", fields)
     }
     case "yielded":
-      return log.info("giving up an address to a node that ranks higher in the election", {
+      return log.info("this node gives up a Service address to a node that ranks higher in the layer 2 election", {
         event: "yield",
         ip: event.ip,
         to: event.to,
@@ -23,7 +23,7 @@ export function logAddressOwnerOrConflictEvent(
       })
     case "contested": {
       const { ip, by, mac, defended } = event
-      return log.warn("another speaker announces an address of this node", {
+      return log.warn("another speaker announces a Service address that this node owns", {
         event: "contest",
         ip,
         by,
@@ -56,11 +56,14 @@ export function logAddressOwnerOrConflictEvent(
       const { ip, to, mac, afterMs } = event
       const fields = { event: "handOver", ip, to, mac, afterMs: Math.round(afterMs), ...logFields }
       if (mac === undefined)
-        return log.warn("the address hand-over timed out because no other node announced the address", fields)
+        return log.warn(
+          "the address hand-over timed out before this node saw another node announce the address",
+          fields,
+        )
       return log.info("another node has taken over an address from this node", fields)
     }
     case "paused":
-      return log.debug("restarting the heartbeat timeouts because the layer 2 thread was paused", {
+      return log.debug("the layer 2 thread stalled, so the heartbeat timeouts for other speakers restart", {
         lateMs: event.lateMs,
         ...logFields,
       })

@@ -28,7 +28,7 @@ export function reportServiceProblemsIfDue(
   const findings = allProblems.slice(0, maxServiceProblemsPerReport)
   const omittedCount = allProblems.length - findings.length
   if (omittedCount > 0 && lastReport.omittedCount === 0)
-    log.warn("this node's ServiceReport is full, so it omits some Service problems", {
+    log.warn("this node has detected more Service problems than its ServiceReport object can list", {
       event: "serviceReport",
       reported: findings.length,
       omittedCount,

@@ -24,7 +24,7 @@ export const describeSplitBrainSeenByGossip = (
   self: string,
   { ip, node, mac, interface: name, ownMac }: ObservedClaim,
 ): string =>
-  `split brain: node "${node}" announces ${ip} on ${name} with MAC ${mac}, although node "${self}" (${ownMac}) considers it dead`
+  `split brain: node "${node}" announces ${ip} on ${name} with MAC ${mac}, although gossip on node "${self}" (${ownMac}) considers "${node}" dead`
 
 /** Builds the Event and condition message for a split brain that the witness (an external store) detected. */
 export const describeSplitBrainSeenByWitness = (
@@ -33,5 +33,5 @@ export const describeSplitBrainSeenByWitness = (
   { ip, node, macs, epoch, ownEpoch }: SplitBrainWitnessConflict,
 ): string => {
   const [own, other] = [`node "${self}" (${ownMacs.join(", ")})`, `node "${node}" (${macs.join(", ")})`]
-  return `split brain: the witness reports that ${own} and ${other} both announce ${ip} (claim numbers ${ownEpoch} and ${epoch}; the higher one is newer)`
+  return `split brain: the witness reports that ${own} and ${other} both announce ${ip}, with claim numbers ${ownEpoch} and ${epoch}. The node with the higher number claimed the address later`
 }

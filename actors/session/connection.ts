@@ -92,7 +92,7 @@ export function adoptInboundBgpConnection(
   return { connection, opened: connection.buildOpenedEvent() ?? { kind: "tcp-closed", error: noLocalAddressError } }
 }
 
-const noLocalAddressError = "the connection has no local address"
+const noLocalAddressError = "the TCP connection to the peer has no local address"
 
 function createConnection(
   environment: ActorEnvironment,

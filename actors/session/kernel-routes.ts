@@ -222,7 +222,8 @@ function recordError(state: KernelRoutesState, error: string, log: KernelContext
   state.error = error
   const { imports = [], announced = [] } = state.desired ?? {}
   if (imports.length + announced.length === 0) return
-  if (state.reported?.error !== error) log.error("failed to install imported routes", { op: "import", error })
+  if (state.reported?.error !== error)
+    log.error("failed to install imported routes from BGP peers in the kernel", { op: "import", error })
 }
 
 function report(state: KernelRoutesState, context: KernelContext): void {

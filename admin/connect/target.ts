@@ -35,7 +35,7 @@ export function parseResourceArgument(
 ): CliResourceArgument {
   const [first, second] = words
   if (first === undefined) return {}
-  if (words.length > 2) throw new UsageError(`Expected one name, but got "${words.join(" ")}".`)
+  if (words.length > 2) throw new UsageError(`Expected one resource name, but got "${words.join(" ")}".`)
   const [prefix = "", ...rest] = second === undefined ? first.split("/") : [first, second]
   const type = parseResourceType(prefix)
   if (type === undefined && second === undefined) return { name: first }

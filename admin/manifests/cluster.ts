@@ -82,7 +82,7 @@ export async function listClusterObjects(
   const errors = (forbidden.length > 0 ? forbidden : failed.slice(0, 1)).map(
     ({ resource, failure }) => `cannot list ${resource}: ${failure}`,
   )
-  if (forbidden.length > 0) errors.push("`troupe get services` needs fewer RBAC permissions.")
+  if (forbidden.length > 0) errors.push("`troupe get services` needs fewer RBAC permissions than this command.")
   if (errors.length > 0) throw new UserError(errors.join("\n"))
   const objects = needed.flatMap((found) => ("objects" in found ? found.objects : []))
   const listErrors = new Map<string, string>()
@@ -120,7 +120,7 @@ export async function listApiCollection(
     next = asString(getObjectAt(answer.value, "metadata")["continue"]) || undefined
     if (next === undefined) return { objects }
   }
-  return { resource, failure: `the list exceeds the limit of ${maxPages * pageSize} objects` }
+  return { resource, failure: `the API server has more objects of this kind than the limit of ${maxPages * pageSize}` }
 }
 
 /**

@@ -150,7 +150,7 @@ function explainOne(
       ...(active.omitted === undefined || options.live !== undefined
         ? []
         : [
-            `the speakers keep their last valid configuration, but this explanation is based on the current configuration without the invalid ${active.omitted.join(", ")}`,
+            `the speakers keep their last valid configuration and may behave differently. This output uses the current configuration without the invalid ${active.omitted.join(", ")}`,
           ]),
       ...(facts.speakers === "off" ? ["no speaker Pod was found, so every node is assumed to run one"] : []),
     ],

@@ -132,7 +132,7 @@ export function planManifestChanges(
     unchanged: changes.length - moving.length,
     notes: [
       ...(initialErrors.length > 0
-        ? ["address assignments cannot be predicted because the cluster's IPAddressPools are invalid"]
+        ? ["the plan cannot predict address assignments because the cluster's current IPAddressPools are invalid"]
         : []),
       ...(before.errors.length > 0
         ? ["the current configuration is invalid, so the current announcements are unknown"]
@@ -189,7 +189,7 @@ function applyAll(
     steps.push({ key, object: next })
     if (!isCertain && getObjectAt(next, "spec")["ipFamilyPolicy"] === "PreferDualStack")
       notes.push(
-        `${formatKubernetesObjectId(id)} prefers dual-stack, but the plan assumes a single-stack cluster because it found no second IP family`,
+        `${formatKubernetesObjectId(id)} prefers dual-stack, but the cluster is assumed to be single-stack because no Service has a cluster IP of a second IP family`,
       )
   }
   const isConfiguration = (object: JsonObject) =>
@@ -312,7 +312,7 @@ const withDue = (change: PlannedServiceChange, due: ReadonlySet<ServiceKey>): Pl
   due.has(change.service)
     ? {
         ...change,
-        notes: [...change.notes, "the controller will update this Service even if you apply nothing"],
+        notes: [...change.notes, "the controller will update this Service even without these manifests"],
       }
     : change
 

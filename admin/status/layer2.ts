@@ -64,7 +64,7 @@ export function describeSpeakerStatus(status: SpeakerStatus): string {
   const { node, synced, connection, configuration, gossip, counts, sessions, liveness, policies, witness } = status
   const configured = configuration.loaded
     ? configuration.stale
-      ? "invalid (the last valid one stays active)"
+      ? "invalid, so the last valid configuration stays active"
       : "valid"
     : "not loaded yet"
   const up = sessions.filter(({ state }) => state === "established").length
@@ -88,7 +88,7 @@ export function describeSpeakerStatus(status: SpeakerStatus): string {
 
 function describeHeartbeats(interfaces: Readonly<Record<string, HeartbeatStatus>>): string[][] {
   const rows = Object.entries(interfaces).map(([name, { responsive, unresponsive }]) => {
-    if (responsive.length === 0) return ["heartbeats", `no speaker answers on ${name}, so failover relies on gossip`]
+    if (responsive.length === 0) return ["heartbeats", `${name}: no speaker answers, so failover relies on gossip`]
     const missing = unresponsive.length === 0 ? "" : `; no answer from ${unresponsive.join(", ")}`
     return ["heartbeats", `${name}: monitors ${responsive.join(", ")}${missing}`]
   })
@@ -97,7 +97,7 @@ function describeHeartbeats(interfaces: Readonly<Record<string, HeartbeatStatus>
 
 function describePolicies({ state, reason, claims }: Layer2ElectionPoliciesStatus): string {
   if (state === "off") return `policies are off: ${reason}`
-  return `election policies are on; this node has ${claims} sticky addresses`
+  return `policies are on; the sticky policy keeps ${claims} addresses here`
 }
 
 function describeWitness({ displayUrl, up, claims, conflicts, yielded }: SplitBrainWitnessStatus): string {

@@ -59,7 +59,7 @@ export async function lose(
     const loss = await choose()
     const { node, loses } = loss
     const isAnswered = async () => pods.isReady(node) && clients.every(({ results }) => results.length > 10)
-    await pollUntil("the first answers", 20_000, isAnswered)
+    await pollUntil("waiting for the first answers", 20_000, isAnswered)
     const lostMs = await loseExclusively(cluster, node, () => {
       loss.onLoss?.()
       return loses === "power" ? cluster.powerOff(node) : setLink(cluster, node, "down")
@@ -128,7 +128,7 @@ async function proxiesFollow(cluster: DevCluster): Promise<void> {
   await cluster.kubectl(["expose", "deployment", "hello", "--name=new", "--port=80"])
   const ip = await cluster.kubectl(["get", "service", "new", "--output=jsonpath={.spec.clusterIP}"])
   for (const { name } of cluster.layout.nodes)
-    await pollUntil(`kube-proxy of ${name} to follow the API server`, 120_000, async () => {
+    await pollUntil(`waiting for kube-proxy of ${name} to follow the API server`, 120_000, async () => {
       const { code } = await cluster.inNode(name, "curl", ["--silent", "--max-time", "1", `http://${ip}/`])
       return code === 0
     })

@@ -55,7 +55,7 @@ export async function moveManagerAway(cluster: DevCluster, from: readonly LabHos
   for (const { name } of managers) await cluster.processes.kill(name)
   await cluster.kubectl(["delete", ...managerLease])
   await pollUntil(
-    "a new leader",
+    "waiting for a new leader",
     60_000,
     async () => !["", ...names].includes(await holderOf(cluster, managerLease)),
     1_000,

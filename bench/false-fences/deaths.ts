@@ -10,7 +10,7 @@ interface NodeEvent {
 
 /** Returns one message for each Event that declares a node dead. */
 export async function listDeadNodeEvents(cluster: DevCluster): Promise<ReadonlyMap<string, string>> {
-  const found = await pollUntil("the Events of the nodes", 60_000, () =>
+  const found = await pollUntil("waiting for the Events of the nodes", 60_000, () =>
     cluster.kubectl(["get", "events", "--field-selector=reason=NodeDead", "--output=json"]).catch(() => undefined),
   )
   const { items } = JSON.parse(found) as { items: readonly NodeEvent[] }

@@ -42,8 +42,17 @@ export const disturbances = {
     if (pid === undefined) throw new Error("the API server does not run")
     const before = processes.restarts("kube-apiserver")
     process.kill(pid, signal)
-    await pollUntil("another API server", startMs, async () => processes.restarts("kube-apiserver") > before)
-    await pollUntil("the API server", startMs, () => didCommandSucceed(cluster.kubectl(["get", "--raw=/readyz"])), 500)
+    await pollUntil(
+      "waiting for another API server",
+      startMs,
+      async () => processes.restarts("kube-apiserver") > before,
+    )
+    await pollUntil(
+      "waiting for the API server",
+      startMs,
+      () => didCommandSucceed(cluster.kubectl(["get", "--raw=/readyz"])),
+      500,
+    )
     return `API server restarted by ${signal}`
   },
   async speakers(cluster) {
@@ -74,7 +83,7 @@ export async function waitForRecovery(cluster: DevCluster): Promise<void> {
   const isReady = async () =>
     (await didCommandSucceed(cluster.kubectl(["wait", "nodes", "--all", "--for=condition=Ready"]))) &&
     (await readyControllers(cluster).catch(() => [])).length === controllerReplicas
-  await pollUntil("all controllers and nodes to be ready", startMs, isReady, 2_000)
+  await pollUntil("waiting for all controllers and nodes to be ready", startMs, isReady, 2_000)
 }
 
 /** Stops all processes of a node. Its network namespace keeps responding, like the kernel of a real node. */

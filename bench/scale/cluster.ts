@@ -46,7 +46,7 @@ export async function startBenchCluster() {
       if (!answer.ok) problem = answer.error.message
       return answer.ok || problem.includes("already exists")
     }
-    await pollUntil(details.path, 60_000, attempt, 500).catch(() =>
+    await pollUntil(`waiting for ${details.path}`, 60_000, attempt, 500).catch(() =>
       Promise.reject(new Error(`${details.path}: ${problem}`)),
     )
   }

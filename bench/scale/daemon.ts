@@ -122,13 +122,13 @@ export async function startDaemon(cluster: BenchCluster, program: Program, node:
     resetPeak: () => fs.writeFileSync(proc("clear_refs"), "5"),
     announced: (count = 1) =>
       pollUntil(
-        `an announcement of ${program.name}`,
+        `waiting for an announcement of ${program.name}`,
         300_000,
         async () => proc("") !== "" && seen.announcements >= count,
       ),
     /** Resolves when the daemon has used less than 1.5 % of a core for two seconds. */
     idle: () =>
-      pollUntil(`${program.name} to be idle`, 300_000, async () => {
+      pollUntil(`waiting for ${program.name} to be idle`, 300_000, async () => {
         const before = cpuMs()
         await setTimeout(2000)
         return cpuMs() - before < 30

@@ -58,7 +58,7 @@ async function addStatusPages(
     const answer =
       page > maxStatusPages ? undefined : await transport.get(`/debug/status?continue=${encodeURIComponent(next)}`)
     if (answer === undefined || "failure" in answer || answer.status !== 200)
-      return [`${name}: the status in the archive is incomplete, and omits the Services starting at ${next}`]
+      return [`${name}: the archive lacks the status of Service ${next} and of all Services that follow it`]
     files[`status-${page}.json`] = body = answer.body
   }
 }
@@ -90,7 +90,7 @@ export async function collectDaemonDebugFiles({
   }
   return {
     files: {},
-    failures: failures.length > 0 ? failures : [`${name}: there is no way to connect to this daemon`],
+    failures: failures.length > 0 ? failures : [`${name}: no debug socket or port is known for this daemon`],
   }
 }
 

@@ -141,7 +141,9 @@ async function collectAll(
     errors.push(`${name} was omitted because the archive has reached --max-size`)
   const { skipped } = context.scrubber
   if (skipped > 0)
-    errors.push(`the archive may contain copies of ${skipped} possible secrets that exceeded the search limits`)
+    errors.push(
+      `${skipped} suspected secrets may remain in the archive because they were too long or too numerous to redact`,
+    )
   if (errors.length > 0) await archive.addLast("errors.txt", context.scrubber.clean(`${errors.join("\n")}\n`))
 }
 

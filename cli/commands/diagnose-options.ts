@@ -12,10 +12,13 @@ export function addDiagnoseCommand(program: TroupeCommand, exit: (code: number) 
   addServiceFilterOptions(addClusterAndNamespaceOptions(program.command("diagnose [service...]")))
     .description("Test Services, and show the cause and fix of each failure")
     .addOption(createLoadBalancerClassOption())
-    .option("--from <ip>", "Check the return path to this client (default: the last client seen by ARP)")
+    .option(
+      "--from <ip>",
+      "Check the nodes' route back to this client (default: the last client to send an ARP request)",
+    )
     .option("--no-probe", "Check only the cluster's state, and send no test packets")
-    .option("--wait", "Repeat until every check passes")
-    .option("--timeout <duration>", "Stop after this time (default: none, but --wait stops repeating after 5m)")
+    .option("--wait", "Repeat the checks until all pass")
+    .option("--timeout <duration>", "Time limit for all checks. If unset, --wait retries for up to 5m.")
     .option("--verbose", "Also show the checks that passed (same as -o wide)")
     .addOption(createOutputOption())
     .notes(`${serviceArgumentHelpText}

@@ -3,7 +3,8 @@ import { apiGroup } from "../../common/api-group.ts"
 import type { TroupeCommand } from "../command.ts"
 import { addNoOpNamespaceFlags, addDaemonSelectionOptions, createOutputOption } from "../connect-options.ts"
 
-const codes = "Exit code: 0 done, or started without --wait; 2 timed out; 1 refused, or the speaker did not respond."
+const codes =
+  "Exit code: 0 the change took effect or, without --wait, has started; 2 --wait timed out; 1 the change was refused, or the speaker did not respond."
 
 /** Returns the node that the arguments name. A single argument is a name, even if it is the word `node`. */
 const parseNodeName = (words: readonly string[]): string | undefined =>

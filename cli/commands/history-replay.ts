@@ -37,7 +37,7 @@ export async function runHistoryReplayCommand(files: readonly string[], options:
   else {
     if (differences.length > 0) print(formatTable(differences.flatMap(formatDifference)))
     print(`${same} of ${same + differences.length} decisions were reproduced`)
-    if (unknown > 0) print(`${unknown} allocation or announcement decisions lack the inputs for a replay`)
+    if (unknown > 0) print(`${unknown} decisions cannot be replayed because the history lacks their inputs`)
   }
   for (const error of silent) printError(`troupe: ${error}`)
   if (differences.length > 0) return exitCode.failed
@@ -61,7 +61,7 @@ function replayRecording({ name, entries }: HistoryRecording): RecordedDecisions
     // Replaying failed, so the history file was either written by an incompatible Troupe version or edited.
     const { version } = entries.findLast((entry) => entry.type === "started") ?? { version: "unknown" }
     throw new UserError(
-      `Cannot replay the history of ${name}, written by Troupe version ${version}: ${describeSystemError(thrown)}`,
+      `Cannot replay the decisions that Troupe version ${version} recorded in the history of ${name}: ${describeSystemError(thrown)}`,
     )
   }
 }
@@ -76,5 +76,5 @@ function describeNow(now: DecisionChangedOnReplay["now"]): string {
   if ("type" in now) return describeHistoryEntry(now)
   if (now.kind === "release") return "releases the Service's addresses before assigning new ones"
   const description = now.kind === "assign" ? now.addresses.join(", ") : now.families.join(" and ")
-  return `requests ${description} from pool ${now.pool}, unlike the recorded decision`
+  return `the controller would request ${description} from pool ${now.pool} instead`
 }

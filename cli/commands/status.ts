@@ -81,7 +81,7 @@ async function readClusterReport(options: StatusCommandOptions): Promise<Report>
     if (!(thrown instanceof UserError)) throw thrown
     // The cluster's objects cannot be read, but the speakers may still be reachable. Check only the speakers.
     const report = await readSpeakerReport(options)
-    const message = `the Services, the controller and the configuration (${thrown.message})`
+    const message = `the state of the Services, the controller and the configuration is unknown: ${thrown.message}`
     return { ...report, checks: [...report.checks, { result: "unknown", message }] }
   }
 }

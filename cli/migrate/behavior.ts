@@ -36,7 +36,7 @@ export function* checkMigrationBehaviorChanges(input: MigrationBehaviorChangeChe
     yield createMigrationFinding(
       "unknown",
       `MetalLB ${installed.version}`,
-      "This check covers behavior changes only for MetalLB 0.13 to 0.16.",
+      "Troupe can list behavior changes only for a migration from MetalLB 0.13 to 0.16.",
     )
   const wasLabelIgnored = isInstallationOlderThan(installed, "0.14.0") || ignoresExcludeLabel(speaker.before)
   const settingsAfter = speaker.after ?? speaker.before
@@ -146,21 +146,21 @@ function listBehaviorChanges(
       impact: "different",
       kind: "IPAddressPool",
       names: selectNames(pools, ({ spec }) => Object.keys(spec.serviceAllocation ?? {}).join() === "priority"),
-      text: "A serviceAllocation without selectors matches every Service. MetalLB changed this in 0.15.",
+      text: "Since MetalLB 0.15, a pool whose serviceAllocation has only a priority matches every Service.",
     },
     {
       isApplicable: pools.length > 1,
       impact: "different",
       kind: "IPAddressPool",
       names: selectNames(pools, ({ spec }) => spec.serviceAllocation !== undefined && spec.autoAssign !== false),
-      text: "Troupe retains a released address for the Service that had it. If this pool has only retained addresses left, a new Service gets one from the next pool (docs/backup.md).",
+      text: "Troupe retains a released address in case its Service needs it again. If all unused addresses of this pool are retained, a new Service gets a free address from another eligible pool (docs/backup.md).",
     },
     {
       isApplicable: !wasFrr && bgpAdvertisements.some(({ spec }) => !spec.localPref),
       impact: "different",
       kind: "BGPPeer",
       names: selectNames(peers, ({ spec }) => spec.myASN === spec.peerASN),
-      text: "Routes without localPref get LOCAL_PREF 100 instead of 0, as in FRR mode. The router prefers upgraded nodes during the rollout.",
+      text: "If localPref is not set, Troupe sends LOCAL_PREF 100 instead of 0, as MetalLB's FRR mode does. During the rollout, iBGP peers therefore prefer the nodes that already run Troupe.",
     },
     {
       isApplicable: wasFrr && usesBuiltInBgp && !isInstallationOlderThan(installed, "0.14.9"),

@@ -114,7 +114,7 @@ function* checkInstallation(
     yield createMigrationFinding(
       "unknown",
       "value speaker.frr.enabled",
-      "Helm does not record whether your parent chart enables FRR. If the chart does, the speakers keep the FRR sidecar.",
+      "MetalLB is a subchart, so Helm does not record whether your chart sets this value. If your chart enables FRR, the speakers keep the FRR sidecar.",
     )
   yield* checkBgpBackend(installed, kept)
 }
@@ -128,7 +128,11 @@ function* checkBgpBackend({ bgp }: MetallbOrTroupeInstallation, kept: KeptFrr | 
       "FRR stays in the speaker Pods. Each BGP session restarts once.",
     )
   else if (bgp === "native")
-    yield createMigrationFinding("same", "BGP backend", "BGP stays built into the speaker. Each session restarts once.")
+    yield createMigrationFinding(
+      "same",
+      "BGP backend",
+      "The speakers still use built-in BGP. Each session restarts once.",
+    )
   else
     yield createMigrationFinding(
       "different",
@@ -263,6 +267,6 @@ function describeNextStep(
   if (by === "chart" || typeof by === "object")
     return `Make your deployment tool use ${chart} instead of MetalLB's chart.\nKeep the release name. For a subchart, use the alias metallb.`
   return by === "operator"
-    ? "Set the controller and speaker images in the operator (docs/from-metallb.md)."
+    ? "Make MetalLB's operator use Troupe's image. See docs/from-metallb.md."
     : `kubectl apply -f troupe-${version}.yaml`
 }

@@ -38,8 +38,8 @@ export function convertLegacyConfigMap(text: string, isDataOnly: boolean): Resul
     const resources = convertLegacyConfigToResources(section, installNamespace, names)
     const unknown = section.listUnreadKeys()
     if (resources.length === 0) {
-      const instead = unknown.length === 0 ? "" : ` (unknown keys: ${unknown.join(", ")})`
-      return err(`the configuration has no peers and no address-pools${instead}`)
+      const unknownKeys = unknown.length === 0 ? "" : ` (unknown keys: ${unknown.join(", ")})`
+      return err(`the MetalLB configuration has no peers and no address-pools${unknownKeys}`)
     }
     const objects = createKubernetesObjectMap(resources, installNamespace)
     // Reject duplicate names, because `kubectl apply` would keep only the last.
@@ -77,7 +77,7 @@ function findConfig(text: string): { readonly config: string; readonly namespace
   const [only] = found
   if (only === undefined) throw new LegacyConfigConversionError("bad ConfigMap: no data")
   if (found.length > 1)
-    throw new LegacyConfigConversionError(`${found.length} ConfigMaps have the key config. Pass only one of them.`)
+    throw new LegacyConfigConversionError(`${found.length} ConfigMaps have a data.config field. Pass only one of them.`)
   return only
 }
 

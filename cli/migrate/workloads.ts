@@ -111,7 +111,7 @@ export function* checkDaemonSettingChanges(
         `${change} Copy the current setting into Troupe's manifests before you apply them.`,
       )
     else if (!isFlag)
-      yield createMigrationFinding("first", subject, `${change} Set the variable again after the upgrade.`)
+      yield createMigrationFinding("first", subject, `${change} Set this environment variable again after the upgrade.`)
     else {
       const key = getHelmValueKeysByFlag(component)[setting]
       const option =
@@ -199,6 +199,6 @@ export function* checkResourceLimits(
     yield createMigrationFinding(
       "unknown",
       `${component} CPU limit`,
-      `The limit of ${asString(cpu)} may be too low on a slow node. CPU throttling delays startup and failover.`,
+      `A CPU limit of ${asString(cpu)} may be too low on a slow node. CPU throttling delays startup and failover.`,
     )
 }

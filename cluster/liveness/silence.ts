@@ -43,7 +43,7 @@ export function diagnosePeerFailureCause(evidence: MissedHeartbeatEvidence): Nod
 const causes: Readonly<Record<NodeFailureCause, string>> = {
   "process-dead": "its speaker has died",
   "node-gone": "the node that announced the address is unreachable",
-  "heartbeat-timeout": "its speaker has stopped answering heartbeats on this segment",
+  "heartbeat-timeout": "the previous node's speaker has stopped answering heartbeats on this layer 2 segment",
   "not-on-segment": "no heartbeat from its speaker has arrived on this segment",
   released: "its speaker no longer answers ARP or NDP for the address",
 }

@@ -3,7 +3,7 @@ import { integerSchema, arraySchema, objectSchema, stringSchema } from "./schema
 
 /** The schema of an L2Advertisement's `spec`. */
 export const l2AdvertisementSchema = objectSchema(
-  "The pools to announce by ARP and NDP, with the nodes and interfaces.",
+  "Selects the pools to announce by ARP and NDP, and the nodes and interfaces that announce them.",
   {
     interfaces: arraySchema(
       stringSchema(),

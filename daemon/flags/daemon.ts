@@ -91,7 +91,7 @@ export const controllerFlags = defineFlags([
   {
     name: "address-retention",
     default: "7d",
-    help: "How long a released address is kept for a Service of the same namespace and name. With 0, the lowest free address is always assigned, as in MetalLB.",
+    help: "How long a released address is kept for a Service of the same namespace and name. With 0, no address is kept, and a Service gets the lowest free address, as in MetalLB.",
   },
   {
     name: "dead-node-endpoints",
@@ -220,7 +220,7 @@ export const speakerFlags = defineFlags([
   {
     name: "witness-split",
     default: "settle",
-    help: "Action when --witness shows that two nodes announce one address. `report` only reports it. With `fence`, the node that claimed the address first stops announcing it. `settle` does the same, but only after the two nodes have been connected by gossip for 20 s.",
+    help: "What to do when the --witness server shows a split brain, in which two nodes announce the same address. With `report`, both nodes report it and keep announcing. With `fence`, the node that claimed the address first stops announcing it. With `settle`, that node stops only after the two nodes have been connected by gossip for 20 s.",
   },
   {
     name: "capture",
@@ -245,6 +245,6 @@ export const speakerFlags = defineFlags([
   {
     name: "frrk8s-secret-passthrough",
     default: false,
-    help: "Give frr-k8s references to the BGP password Secrets, which it reads in its own namespace. Otherwise the speaker writes the passwords into the FRRConfiguration.",
+    help: "Pass BGP password Secrets to frr-k8s by reference, without reading them. The Secrets must be in the namespace of frr-k8s.",
   },
 ])

@@ -189,7 +189,7 @@ function checkHead(
 ): HttpHandlerResponse | undefined {
   const early = rules?.refuse?.(head)
   if (early !== undefined || !hasBody(request)) return early
-  if (rules === undefined) return textResponse("this port does not accept request bodies", 413)
+  if (rules === undefined) return textResponse("this HTTP server does not accept requests with a body", 413)
   const length = request.headers["content-length"]
   if (length === undefined) return textResponse("the Content-Length header is missing", 411)
   return Number(length) > rules.limitBytes ? textResponse("the body is too large", 413) : undefined

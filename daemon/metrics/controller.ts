@@ -90,13 +90,13 @@ export function exportAllocatorMetrics(
   )
   exporter.counter(
     "troupe_address_retention_evictions_total",
-    "Released addresses whose retention ended early because the list of retained addresses was full",
+    "Released addresses that are no longer retained for their previous Service because the list of retained addresses was full",
     [],
     toUnlabeledMetricSample(retention.evictions),
   )
   exporter.counter(
     "troupe_address_retention_errors_total",
-    "Times that the stored list of retained addresses was missing or damaged, or could not be read or written",
+    "Times that the ConfigMap that retains released addresses for their Services was missing, damaged, unreadable or unwritable",
     [],
     toUnlabeledMetricSample(retention.errors),
   )

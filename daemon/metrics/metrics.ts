@@ -67,13 +67,13 @@ export function exportCommonDaemonMetrics(
   exporter.gauge("troupe_actors", "Running actors in all threads of this process", [], toUnlabeledMetricSample(actors))
   exporter.counter(
     "troupe_messages_total",
-    "Internal messages that the daemon's actors have handled",
+    "Number of internal messages handled by the actors of this process",
     [],
     toUnlabeledMetricSample(messages),
   )
   exporter.counter(
     "troupe_actor_restarts_total",
-    "Actors that were restarted after a crash",
+    "How often one of the daemon's actors was restarted after a crash",
     [],
     toUnlabeledMetricSample(restarts),
   )

@@ -15,7 +15,7 @@ export function exportSpeakerMetrics(exporter: MetricsExporter, metrics: Speaker
   const { node, announced, layer2, sessions } = metrics
   exporter.gauge(
     "metallb_speaker_announced",
-    "Services being announced from this node. This is desired state only",
+    "Services that this node intends to announce. This desired state does not prove that they are reachable",
     ["service", "protocol", "node", "ip"],
     announced.map(({ service, protocol, ip }) => [[service, protocol, node, ip], 1]),
   )
@@ -45,7 +45,7 @@ export function exportSpeakerMetrics(exporter: MetricsExporter, metrics: Speaker
   )
   exporter.gauge(
     "troupe_draining",
-    "1 while this node is being drained of its Service addresses, by cause",
+    "1 while this node is being drained for the given cause, otherwise 0",
     ["cause"],
     drainCauses.map((cause) => [[cause], Number(metrics.ineligibleReason === cause)]),
   )
@@ -88,7 +88,7 @@ export function listSpeakerWorkQueueMetrics({ deciding, configuring }: SpeakerMe
 function exportPolicyMetrics(exporter: MetricsExporter, { state, claims }: Layer2ElectionPoliciesStatus): void {
   exporter.gauge(
     "troupe_layer2_election_policies",
-    "1 while layer 2 election policies choose the announcing nodes, 0 while MetalLB's default election does",
+    "1 if layer 2 election policies, such as sticky, are in effect. 0 if MetalLB's default election is used",
     [],
     toUnlabeledMetricSample(state === "on"),
   )
@@ -107,7 +107,7 @@ function exportLivenessMetrics(
 ): void {
   exporter.counter(
     "troupe_layer2_takeovers_total",
-    "Addresses taken over from a failed node before gossip detected the failure, by reason",
+    "Service addresses that this node took over from a failed node without waiting for gossip, by cause of the failure",
     ["reason"],
     toLabeledMetricSamples(counts.takeovers),
   )
@@ -130,12 +130,12 @@ function exportLivenessMetrics(
     [
       "troupe_layer2_split_brains_total",
       counts.splits,
-      "Times that a speaker that gossip had declared dead was seen announcing an address",
+      "Times that another speaker announced an address although gossip had declared that speaker dead",
     ],
     [
       "troupe_layer2_pauses_total",
       counts.pauses,
-      "Times that the layer 2 thread stalled, so that the heartbeat timeouts for other speakers were restarted",
+      "Times that the layer 2 thread stalled. After a stall, it restarts the heartbeat timeouts of suspected speakers",
     ],
     ["troupe_layer2_probes_sent_total", counts.probesSent, "Heartbeat pings sent to other speakers"],
     [

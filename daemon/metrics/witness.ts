@@ -16,7 +16,7 @@ export function exportSplitBrainWitnessMetrics(
   exportGauge("claims", "Addresses that this node has recorded as its own in the split-brain witness (Redis)", claims)
   exportGauge(
     "unclaimed",
-    "Addresses that this node does not record in the split-brain witness (Redis) because they exceed the limit per node",
+    "Addresses that this node announces but does not record in the split-brain witness (Redis) because it has reached the per-node address limit",
     unclaimed,
   )
   exportGauge(

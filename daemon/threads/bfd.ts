@@ -8,5 +8,5 @@ export type BfdThreadConfig = PacketSocketThreadConfig & RealTimeThreadConfig
 
 runActorInPacketSocketThread(bfdActor, (loop, config) => ({
   datagrams: createDatagramSocketApi(loop),
-  realTime: createRealTimePriorityToggle(config, loop),
+  realTime: createRealTimePriorityToggle("BFD", config, loop),
 }))

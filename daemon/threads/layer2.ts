@@ -5,4 +5,6 @@ import { type PacketSocketThreadConfig, runActorInPacketSocketThread } from "./p
 /** The start-up settings of the ARP and NDP thread. */
 export type Layer2ThreadConfig = Layer2Config & PacketSocketThreadConfig & RealTimeThreadConfig
 
-runActorInPacketSocketThread(layer2Actor, (loop, config) => ({ realTime: createRealTimePriorityToggle(config, loop) }))
+runActorInPacketSocketThread(layer2Actor, (loop, config) => ({
+  realTime: createRealTimePriorityToggle("layer 2", config, loop),
+}))

@@ -17,15 +17,16 @@ export const readRealTimePriorityLossCount = (counter: SharedArrayBuffer): numbe
 
 /** Returns a function that turns real-time scheduling of this thread on or off. It has no effect without CAP_SYS_NICE. */
 export function createRealTimePriorityToggle(
+  threadName: string,
   config: RealTimeThreadConfig,
   { timers }: PollLoop,
 ): (isEnabled: boolean) => void {
   const log = createThreadLogger(config)
   const priority = new RealTimePriorityController(timers, ({ isRealTime, share }) => {
     const fields = { op: "realTimePriority", usedPercent: Math.round(share * 100) }
-    if (isRealTime) return log.info("this thread has real-time priority again", fields)
+    if (isRealTime) return log.info(`the ${threadName} thread has real-time priority again`, fields)
     if (config.stepDowns !== undefined) Atomics.add(new Int32Array(config.stepDowns), 0, 1)
-    log.warn("this thread temporarily lost its real-time priority because it used too much CPU", fields)
+    log.warn(`the ${threadName} thread temporarily lost its real-time priority because it used too much CPU`, fields)
   })
   return (isEnabled) => void (isEnabled ? priority.preferThisThread() : priority.rest())
 }

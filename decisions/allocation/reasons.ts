@@ -113,7 +113,7 @@ export const assignmentMethodDescriptions: Readonly<Record<AddressAssignmentMeth
   "requested-pool": "the Service requests this pool",
   pinned: "the pool's serviceAllocation selects this Service",
   automatic: "assigned automatically",
-  "added-family": "the Service prefers dual-stack and had only one IP family",
+  "added-family": "a second IP family is added because the Service prefers dual-stack",
 }
 
 /** The spelling of each family in messages, as in MetalLB. */
@@ -125,7 +125,7 @@ export function describeAddressAllocationError(refusal: AddressAllocationError):
     case "not-in-a-pool":
       return `${quoteStringListLikeGo(refusal.addresses)} is not allowed in config`
     case "pool-incompatible":
-      return `pool ${refusal.pool} not compatible for ip assignment: it is for ${describeAdmitted(refusal)}`
+      return `pool ${refusal.pool} not compatible for ip assignment: the pool is restricted to ${describeAdmitted(refusal)}`
     case "sharing-conflict":
       if (refusal.cause === "pods")
         return `${quoteStringLikeGo(refusal.service)} can't share the address of ${refusal.others.join(",")}: the sharing keys are equal, but both need the same externalTrafficPolicy and, if it is Local, the same selector`
@@ -134,7 +134,7 @@ export function describeAddressAllocationError(refusal: AddressAllocationError):
       return `port ${refusal.port} is already in use on ${quoteStringLikeGo(refusal.address)}`
     case "pool-exhausted":
       if (refusal.fallback !== undefined)
-        return `the remaining addresses of pool ${refusal.pool} are retained for other Services or in use elsewhere`
+        return `the unassigned addresses of pool ${refusal.pool} are reserved for their previous Services or already in use on the network`
       return describeExhausted(refusal.pool, refusal.wanted, refusal.free)
     case "address-excluded":
       return `${refusal.address} is excluded by the annotation ${apiGroup}/exclude of pool ${refusal.pool}`
@@ -225,11 +225,11 @@ export function describeAllocationReason(reason: AllocationReason): string {
     case "address-in-use":
       return `${reason.address} is also ${reason.use}`
     case "retention-overridden":
-      return `${reason.address} was retained for ${reason.service}, but is reassigned because no other address is free`
+      return `${reason.address} was reserved for its previous Service ${reason.service}, but is reassigned because no other address is free`
     case "not-probed":
       return reason.cause === "timed-out"
         ? `${reason.address} was assigned without a conflict probe because no speaker returned a result in time`
-        : `${reason.address} would first be probed by ARP or NDP, and skipped if another host uses it`
+        : `before assigning ${reason.address}, the controller would request an ARP or NDP probe to check that no other host uses it`
     case "family-not-added":
       return `cannot assign additional IP in PreferDualStack: ${describeAddressAllocationError(reason.refusal)}`
     case "not-assigned":
@@ -242,7 +242,7 @@ export function describeAllocationReason(reason: AllocationReason): string {
 function describeRestoreFailure(cause: string | AddressAllocationError): string {
   if (typeof cause === "string") return `it is ${cause}`
   return cause.kind === "sharing-conflict"
-    ? `the address is assigned to ${cause.others.join(", ")}`
+    ? `the address is already in use by Service ${cause.others.join(", ")}`
     : describeAddressAllocationError(cause)
 }
 

@@ -213,7 +213,7 @@ export function describeBgpAnnouncementReason(reason: BgpAnnouncementReason): st
       return `advertisements '${a.advertisement}' and '${b.advertisement}' have conflicting ${reason.attribute} (${a.value} vs ${b.value})`
     }
     case "node-ineligible":
-      return `this node may not announce: ${describeNodeIneligibleReason(reason.reason)}`
+      return `this node is not eligible: ${describeNodeIneligibleReason(reason.reason)}`
     case "no-local-endpoints":
       return "externalTrafficPolicy is Local and this node has no ready endpoint"
     case "only-terminating-endpoints":

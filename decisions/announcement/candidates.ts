@@ -212,7 +212,7 @@ export function describeElectionExclusion(reason: ElectionExclusionReason): stri
     case "link-down":
       return "the node's link to the network of the Service's address is down"
     case "drain-unsupported":
-      return "the node's speaker does not support drains, so it still expects the drained node to announce"
+      return "the node's speaker does not support drains, so it still elects another node that is drained"
     case "network-unavailable":
     case "exclude-label":
     case "out-of-service":

@@ -42,7 +42,7 @@ export function describeLayer2AnnouncementReason(reason: Layer2AnnouncementReaso
     case "candidate-excluded":
       return `${reason.node} is not a candidate: ${describeElectionExclusion(reason.reason)}`
     case "drain-waits":
-      return `${reason.node} is drained but still announces, because the other speakers (${reason.for.join(", ")}) do not support drains`
+      return `${reason.node} is drained but keeps announcing the address, because the speakers that could take over (${reason.for.join(", ")}) do not support draining`
     case "no-candidates":
       return "no node is a candidate"
     case "shared-address":
@@ -65,7 +65,8 @@ export function describeLayer2AnnouncementReason(reason: Layer2AnnouncementReaso
 }
 
 function describeRanked({ node, unserved, terminating, claim, place, score, digest }: RankedElectionCandidate): string {
-  const missing = unserved === undefined ? "" : `the node has no endpoint for ${unserved} of the address's Services, `
+  const missing =
+    unserved === undefined ? "" : `the node has no endpoint for ${unserved} of the Services that use the address, `
   const ending = terminating === undefined ? "" : "only terminating endpoints, "
   const claimed = claim === undefined ? "" : `claim ${claim}, `
   const placed = place === undefined ? "" : `place ${place + 1}, `

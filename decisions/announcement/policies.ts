@@ -164,19 +164,19 @@ export function describeElectionPolicyReason(reason: ElectionPolicyReason): stri
     case "policies-off":
       return `election policy ${reason.policies.join(", ")} is off: ${reason.reason}`
     case "policies-unknown":
-      return `election policy ${reason.policies.join(", ")} is not taken into account, because it depends on state that only the speakers have. Run \`troupe status layer2\` to see the elected node`
+      return `this result ignores election policy ${reason.policies.join(", ")}, which depends on gossip data that only the speakers have. Run \`troupe status layer2\` to see the elected node`
     case "policy-not-shared":
       return `election policy ${reason.policy} is ignored, because L2Advertisement ${reason.advertisements.join(", ")} also selects the Service and does not set this policy`
     case "kept":
-      return `${reason.node} has claimed ${reason.ip} under the election policy sticky (claim number ${reason.epoch})`
+      return `${reason.node} keeps ${reason.ip} under the election policy sticky (claim number ${reason.epoch})`
     case "spread":
-      return `${reason.node} is assigned ${reason.has} of ${reason.of} addresses by the election policy spread`
+      return `${reason.node} is assigned ${reason.has} of ${reason.of} addresses by the "spread" election policy`
   }
 }
 
 /** Describes why the election policy `subnet-aware` excludes a node. The text does not name the node. */
 export function describeSubnetMismatch(mismatch: SubnetMismatch): string {
-  if (mismatch.kind === "subnets-unknown") return "its speaker has not published its subnets yet"
+  if (mismatch.kind === "subnets-unknown") return "the node's speaker has not published the node's subnets yet"
   const { ip, interfaces } = mismatch
   const subject = interfaces === "all" ? "no interface" : `none of the interfaces ${interfaces.join(", ")}`
   return `${subject} has an address in the subnet of ${ip}`

@@ -46,7 +46,7 @@ spec:
               type: object
             spec:
               type: object
-              description: The pools to announce by ARP and NDP, with the nodes and interfaces.
+              description: Selects the pools to announce by ARP and NDP, and the nodes and interfaces that announce them.
               properties:
                 interfaces:
                   type: array

@@ -55,7 +55,7 @@ spec:
                 silent:
                   type: array
                   maxItems: 32
-                  description: The nodes that do not answer the speaker's probes. Empty if all nodes answer.
+                  description: The nodes that do not answer the speaker's reachability probes. Empty if all nodes answer.
                   items:
                     type: object
                     required:
@@ -72,7 +72,7 @@ spec:
                 answered:
                   type: array
                   maxItems: 32
-                  description: The nodes that still answer the speaker's probes.
+                  description: The nodes that still answer the speaker's reachability probes.
                   items:
                     type: string
       served: true

@@ -52,7 +52,8 @@ export const grafanaDashboardRows: readonly GrafanaDashboardRow[] = [
       },
       {
         title: "Services waiting for an address",
-        description: "No Service should be waiting for an address. `troupe diagnose` shows why a Service is pending.",
+        description:
+          "LoadBalancer Services that have no address yet. The normal value is 0. `troupe diagnose` shows why a Service is pending.",
         shows: "now",
         queries: defineQuery('sum by () (troupe_services{state="waiting"})', "waiting"),
         isClusterWide: true,
@@ -62,7 +63,7 @@ export const grafanaDashboardRows: readonly GrafanaDashboardRow[] = [
       {
         title: "Addresses that no node announces",
         description:
-          "Clients cannot reach these addresses. Healthy: 0. `troupe explain service NAMESPACE/NAME` shows the reason.",
+          "Clients cannot reach these addresses. The value should be 0. `troupe explain service NAMESPACE/NAME` shows the reason.",
         shows: "now",
         queries: defineQuery(
           "count by () (troupe_assigned_address unless on (ip) metallb_speaker_announced) or 0 * count by () (troupe_services)",
@@ -134,7 +135,7 @@ export const grafanaDashboardRows: readonly GrafanaDashboardRow[] = [
       },
       {
         title: "Address conflicts and split brains",
-        description: "Healthy: 0. The Events addressConflict and splitBrain name the hosts.",
+        description: "The value should be 0. The Events addressConflict and splitBrain name the hosts.",
         shows: "graph",
         queries: [
           { expr: "sum by () (increase(troupe_layer2_conflicts_total[5m]))", legend: "claims by foreign hosts" },
@@ -153,7 +154,8 @@ export const grafanaDashboardRows: readonly GrafanaDashboardRow[] = [
       },
       {
         title: "ARP and NDP requests, top 10 addresses",
-        description: "ARP and NDP requests per address. Includes one reachability check per second for each node.",
+        description:
+          "ARP and NDP requests received per address. Includes the requests that speakers send to check each other's reachability, one per second for each announcing node.",
         shows: "graph",
         queries: defineQuery("topk(10, sum by (ip) (rate(metallb_layer2_requests_received[5m])))", "{{ip}}"),
         unit: "reqps",
@@ -174,7 +176,7 @@ export const grafanaDashboardRows: readonly GrafanaDashboardRow[] = [
       {
         title: "Prefixes not sent to a router",
         description:
-          "Healthy: 0. `troupe status bgp PEER --routes` names each prefix that was not sent, with the reason.",
+          "The value should be 0. `troupe status bgp PEER --routes` names each prefix that was not sent, with the reason.",
         shows: "graph",
         queries: defineQuery(
           "sum by (instance, peer) (metallb_bgp_pending_prefixes_total - metallb_bgp_announced_prefixes_total)",
@@ -183,7 +185,8 @@ export const grafanaDashboardRows: readonly GrafanaDashboardRow[] = [
       },
       {
         title: "UPDATE messages sent",
-        description: "A high rate without changes by users means that a Service or its endpoints are flapping.",
+        description:
+          "If the BGP UPDATE rate is high while users change nothing, a Service or its endpoints are flapping.",
         shows: "graph",
         queries: defineQuery("rate(metallb_bgp_updates_total[5m])", "{{instance}} → {{peer}}"),
         unit: "mps",
@@ -235,7 +238,7 @@ export const grafanaDashboardRows: readonly GrafanaDashboardRow[] = [
       },
       {
         title: "Which controller assigns addresses",
-        description: "The leading controller has the value 1. There should be exactly one leader.",
+        description: "The graph shows 1 for the controller that is the leader. There should be exactly one leader.",
         shows: "graph",
         queries: defineQuery("troupe_leader", "{{instance}}"),
       },
@@ -277,7 +280,7 @@ export const grafanaDashboardRows: readonly GrafanaDashboardRow[] = [
       },
       {
         title: "Actor restarts, per hour",
-        description: "Actors that crashed and were restarted. Healthy: 0. The log of the Pod has the error.",
+        description: "Actors that crashed and were restarted. The value should be 0. The log of the Pod has the error.",
         shows: "graph",
         queries: defineQuery("increase(troupe_actor_restarts_total[1h])", "{{instance}}"),
       },

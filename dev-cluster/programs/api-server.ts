@@ -38,7 +38,7 @@ export async function findApiServerBinaries(): Promise<ApiServerBinaries | strin
     const [etcd = "", server = ""] = ["etcd", "kube-apiserver"].map((name) => path.join(assets, name))
     return existsSync(etcd) && existsSync(server)
       ? { etcd, kubeApiServer: async () => server }
-      : `needs etcd and kube-apiserver in KUBEBUILDER_ASSETS (${assets})`
+      : `the KUBEBUILDER_ASSETS directory ${assets} must contain etcd and kube-apiserver`
   }
   if (!(await isProgramInstalled("etcd"))) return "needs etcd (Debian: etcd-server), or KUBEBUILDER_ASSETS"
   const reason = findMissingGoBuildPrerequisite()
@@ -217,12 +217,16 @@ const hasExited = (child: ChildProcess): boolean =>
 async function waitUntilReady(child: ChildProcess, directory: string, kubeconfig: string): Promise<boolean> {
   const certificate = path.join(directory, authority)
   const isWritten = () => existsSync(certificate) && readFileSync(certificate, "utf8").includes("END CERTIFICATE")
-  await pollUntil("the API server's certificate", startWithinMs, async () => hasExited(child) || isWritten())
+  await pollUntil(
+    "waiting for the API server's certificate",
+    startWithinMs,
+    async () => hasExited(child) || isWritten(),
+  )
   if (hasExited(child)) return false
   const cluster = await loadApiServerClient({ kubeconfig })
   if (!cluster.ok) throw new Error(cluster.error)
   try {
-    await pollUntil("the API server to be ready", startWithinMs, async () => {
+    await pollUntil("waiting for the API server to be ready", startWithinMs, async () => {
       const response = await cluster.value.open({ verb: "get", path: "/readyz", resource: "readyz" })
       if (response.ok) response.value.destroy()
       return hasExited(child) || response.ok

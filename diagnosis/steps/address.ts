@@ -73,7 +73,7 @@ function explainUnwrittenStatus(
   { installNamespace, controller }: DiagnosisInput,
   wanted: readonly string[],
 ): DiagnosisFinding {
-  const measured = `the Service could use ${formatList(wanted)}, but has no address in its status`
+  const measured = `the controller is expected to assign ${formatList(wanted)}, but the Service's status has no address`
   if (controller === "does-not-run")
     return {
       cause: "controller-does-not-run",

@@ -47,7 +47,7 @@ function explainOtherHost(input: DiagnosisInput, address: string, mac: string): 
         : [`In the nodes' neighbor tables, ${mac} also has the address ${formatList(addresses)}.`],
     candidates: [
       { text: "Another host uses the address, either statically or from a DHCP range that overlaps the pool" },
-      { text: "The answering host is a router with proxy ARP, or another load balancer" },
+      { text: "A router with proxy ARP or another load balancer answers for the address" },
     ],
     fix: [{ text: "Remove the address from the other host or from the pool" }],
     commands: [{ text: "Look up the MAC address on the switch to find the port of the other host" }],

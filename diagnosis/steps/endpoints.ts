@@ -91,8 +91,8 @@ function explainEndpointFailure(
       ...common,
       cause: "endpoint-node-unreachable",
       certainty: "probable",
-      reason: `${from} can reach neither the endpoints nor the speaker on ${formatList(lost)}`,
-      evidence: ["Kubernetes still lists these endpoints as ready."],
+      reason: `${from} can reach neither the Service's endpoints nor the speaker on ${formatList(lost)}`,
+      evidence: ["Kubernetes still lists the unreachable endpoints as ready."],
       candidates: [nodeDown, { text: "A firewall blocks all traffic between the nodes" }],
     }
   const acceptsLocally = ({ node = "", address }: EndpointConnectionResult) =>

@@ -124,19 +124,24 @@ function checkPort(input: DiagnosisInput, path: Path, { protocol, port }: Servic
   const reportUntestable = (reason: string) =>
     buildUntestableFromClusterResult(subject, `${name} (${reason})`, `${name} cannot be probed because ${reason}`)
   const sent = all.filter(({ source }) => source !== undefined)
-  if (sent.length === 0) return reportUntestable("the probing nodes have no address of this IP family on the segment")
+  if (sent.length === 0)
+    return reportUntestable("the nodes that send the probes have no usable source address of the required IP family")
   const allowed = sent.filter(({ source = "", outcome }) => outcome === "accepted" || isAllowed(input, source))
   if (allowed.length === 0) return reportUntestable("loadBalancerSourceRanges excludes the nodes")
   const probes = allowed.filter(({ outcome }) => path.kind !== "router" || outcome !== "looped-back")
   const bad = probes.find(({ outcome }) => outcome !== "accepted" && (protocol === "TCP" || outcome !== "silent"))
   if (bad !== undefined) return buildFailedCheck(subject, explainPortFailure(input, path, bad))
   if (protocol === "UDP")
-    return buildUntestableFromClusterResult(subject, name, `${name} returned no ICMP error, so it is open or filtered`)
+    return buildUntestableFromClusterResult(
+      subject,
+      name,
+      `${name} returned no ICMP error, so the port is open or filtered`,
+    )
   if (probes.length > 0) return buildPassedCheck(subject, `${name} accepts connections ${place}`)
   return buildUntestableFromClusterResult(
     subject,
     `connections ${place}`,
-    `the router ${path.name} sent every test packet back to the node that it came from, and a node cannot test itself`,
+    `the test is inconclusive because the router ${path.name} forwarded every test packet back to the sending node`,
   )
 }
 
@@ -170,7 +175,7 @@ function explainPortFailure(input: DiagnosisInput, path: Path, probe: Probe): Di
   const specific = path.kind === "layer2" ? findSegmentProblem(input, path, probe) : undefined
   if (specific !== undefined) return { ...common, ...specific }
   const node = path.subject.node ?? "the nodes"
-  const firewall = { text: `A firewall on ${node} blocks the port`, run: "nft list ruleset; iptables-save -c" }
+  const firewall = { text: `A firewall on ${node} blocks ${name}`, run: "nft list ruleset; iptables-save -c" }
   const proxy = {
     text: `kube-proxy or its replacement has no rule for the address on ${node}`,
     run: `(nft list ruleset; iptables-save; ipvsadm -Ln) | grep -F ${address}`,
@@ -195,7 +200,7 @@ function explainPortFailure(input: DiagnosisInput, path: Path, probe: Probe): Di
       candidates: [
         { text: `${path.name} has no route to the nodes, or prefers another route. Check its routing table` },
         {
-          text: `A firewall on ${path.name} blocks the test packets. Clients may be unaffected, because only the test packets enter and leave the router on the same interface`,
+          text: `A firewall on ${path.name} blocks the test packets. Unlike client traffic, they enter and leave the router on the same interface, so clients may be unaffected`,
         },
         firewall,
       ],

@@ -70,7 +70,7 @@ function checkLayer2(
           )
         : buildUntestableFromClusterResult(
             subject,
-            `${protocol} replies from the only node on a network segment`,
+            `whether a node that is alone on its segment answers ${protocol} requests`,
             `${protocol} cannot be tested because no other node is on the segment of ${node}`,
           )
     return [check, ...subnetChecks]
@@ -144,7 +144,7 @@ function checkBgpOnly(input: DiagnosisInput, resolution: NeighborResolutionAttem
       { address },
       {
         cause: "bgp-pool-in-node-subnet",
-        effect: `does not answer clients in ${subnet} at ${address}`,
+        effect: `does not answer requests to ${address} from clients in ${subnet}`,
         reason: `pool ${pool} is inside the nodes' subnet but is announced by BGP only`,
         measured: `no host answers ${protocol} for ${address}`,
         evidence: [`Clients in ${subnet} resolve the address by ${protocol} and do not use the router.`],

@@ -95,7 +95,7 @@ function checkClient(
     return buildUntestableFromClusterResult(
       { node },
       "the route back to the client on nodes whose routing table is too large",
-      `${node} has too many routes to check`,
+      `the routing table of ${node} is too large to check the route back to the client`,
     )
   const routes = links.flatMap((link) => {
     const route = findRoute(link, address)
@@ -145,10 +145,10 @@ function checkRoutedClients(
     return [
       buildInconclusiveCheck(
         { node },
-        `${finding.reason} from ${route.prefix}. To test a specific client, pass its address with --from`,
+        `the reverse path filter on interface ${link.interface} of ${node} drops client traffic from ${route.prefix}. To test a specific client, pass its address with --from`,
       ),
     ]
-  const effect = `probably does not answer some clients at ${formatList(listServiceAddresses(input))}`
+  const effect = `probably does not answer requests to ${formatList(listServiceAddresses(input))} from some clients`
   return [buildFailedCheck({ node }, { ...finding, effect, certainty: "probable" })]
 }
 
@@ -170,7 +170,7 @@ function explainReversePathFilter(
         run: `ip route replace ${prefix} via ROUTER dev ${name}`,
       },
       {
-        text: `Or let the nodes learn the clients' prefix by BGP: set the annotation ${apiGroup}/import-prefixes on the BGPPeer`,
+        text: `Or import the route to the client network by BGP: set the annotation ${apiGroup}/import-prefixes on the BGPPeer`,
       },
       { text: "Or allow asymmetric routes", run: `sysctl -w ${formatSysctlName(name, "rp_filter")}=2` },
     ],

@@ -77,7 +77,7 @@ export function checkRoutesOnRouters(
     return buildUntestableFromClusterResult(
       { address },
       `the route on ${peer}`,
-      `no test packet confirmed that ${peer} has a route to ${address}`,
+      `probing from the nodes could not confirm that router ${peer} has a route to ${address}`,
     )
   })
   return [...missing, ...checks]

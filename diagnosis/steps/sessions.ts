@@ -76,7 +76,11 @@ function describePasswordChange(
 }
 
 const buildAdvice = (run: string): Record<BgpSessionErrorCause, Pick<SessionFinding, "candidates" | "fix">> => ({
-  "bgp-wrong-as": { fix: [{ text: "Set myASN to the router's remote AS, and peerASN to its local AS", run }] },
+  "bgp-wrong-as": {
+    fix: [
+      { text: "Set myASN to the AS number that the router expects, and peerASN to the router's own AS number", run },
+    ],
+  },
   "bgp-shut-down-by-router": { fix: [{ text: "Enable the node's BGP neighbor entry on the router" }] },
   "bgp-refused-by-router": {
     candidates: [
@@ -138,7 +142,7 @@ function explainAttempts(session: NodeBgpSession, edit: string): SessionFinding 
   if (plain === "no-route")
     return {
       cause: "bgp-no-route-to-router",
-      reason: `because ${node} has no route to the router${vrf === undefined ? "" : ` in VRF ${vrf}`}`,
+      reason: `${node} has no route to the router${vrf === undefined ? "" : ` in VRF ${vrf}`}`,
       fix: [
         { text: "Correct peerAddress or vrf in the BGPPeer, or add a route to the router on the nodes", run: edit },
       ],
@@ -147,10 +151,10 @@ function explainAttempts(session: NodeBgpSession, edit: string): SessionFinding 
   if (icmp !== undefined) {
     const evidence = `${icmp.by} replies with an ICMP error (${icmp.reason}).`
     return icmp.reason === icmpErrorTexts.prohibited || icmp.reason === icmpErrorTexts.portClosed
-      ? buildProbableFinding("bgp-filtered", `probably because a firewall blocks TCP port ${port}`, evidence, firewall)
+      ? buildProbableFinding("bgp-filtered", `a firewall blocks TCP port ${port}`, evidence, firewall)
       : buildProbableFinding(
           "bgp-no-route-to-router",
-          "probably because a gateway has no route to the router",
+          "a gateway on the path has no route to the BGP peer",
           evidence,
           wrongAddress,
         )
@@ -160,7 +164,7 @@ function explainAttempts(session: NodeBgpSession, edit: string): SessionFinding 
   if (plain === "accepted" && hasPassword)
     return buildProbableFinding(
       "bgp-password-unexpected",
-      "probably because the router expects no password",
+      "the router expects no password",
       `${address} accepts connections from ${node} without TCP MD5 or TCP-AO.`,
       password,
     )
@@ -173,35 +177,17 @@ function explainAttempts(session: NodeBgpSession, edit: string): SessionFinding 
     const filters = plain === "silent" ? [firewall, password] : []
     return buildProbableFinding(
       "bgp-router-silent",
-      "probably because the router is unreachable",
+      "the router is unreachable",
       `${address} answered none of the probes.`,
       down,
       wrongAddress,
       ...filters,
     )
   }
-  const evidence = `${address} is reachable, but does not answer ${node} on port ${port}.`
+  const evidence = `The router ${address} is reachable, but does not answer connection attempts from ${node} to port ${port}.`
   if (hasPassword && other !== "silent")
-    return buildProbableFinding(
-      "bgp-wrong-password",
-      "probably because of a wrong password",
-      evidence,
-      password,
-      firewall,
-    )
+    return buildProbableFinding("bgp-wrong-password", "the BGP password is wrong", evidence, password, firewall)
   if (other === "accepted")
-    return buildProbableFinding(
-      "bgp-password-missing",
-      "probably because the router expects a password",
-      evidence,
-      password,
-      firewall,
-    )
-  return buildProbableFinding(
-    "bgp-filtered",
-    `probably because a firewall blocks TCP port ${port}`,
-    evidence,
-    firewall,
-    password,
-  )
+    return buildProbableFinding("bgp-password-missing", "the router expects a password", evidence, password, firewall)
+  return buildProbableFinding("bgp-filtered", `a firewall blocks TCP port ${port}`, evidence, firewall, password)
 }

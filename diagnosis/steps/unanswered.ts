@@ -61,16 +61,16 @@ export function explainUnansweredArpNdpRequests(
       measured,
       candidates: [
         {
-          text: `A cable or switch port is down, or the VLAN is missing on a trunk. If so, a packet capture on ${leader} shows no frames from the segment`,
+          text: `A cable or switch port is down, or the VLAN is missing on a trunk. If so, a packet capture on ${leader} shows no frames from other hosts on its layer 2 segment`,
         },
         {
-          text: `A switch or firewall filters ${protocol}. If so, a packet capture on ${leader} shows other traffic from the segment`,
+          text: `A switch or firewall drops only ${protocol} packets. If so, a packet capture on ${leader} shows other traffic from hosts on its layer 2 segment`,
         },
       ],
       fix: [],
       commands: [{ text: `On ${leader}`, run: `tcpdump -eni ${attempts[0]?.interface ?? "any"}` }],
     }
-  const evidence = [`${leader} answers ${protocol} requests for its own node IP address, so the link to it works.`]
+  const evidence = [`${leader} answers ${protocol} requests for its node IP address, so the link to ${leader} works.`]
   if (counts === undefined) return { ...describeLosses(input, leader, address).NoReply, measured, evidence }
   return {
     ...describeLosses(input, leader, address)[
@@ -93,7 +93,7 @@ function explainWrongSegment(
   if (attached.length > 0 && names !== "all" && !attached.some((name) => names.includes(name)))
     return {
       cause: "interface-in-other-subnet",
-      reason: `${leader} announces on ${formatList(names)}, but is attached to the address's subnet by ${formatList(attached)}`,
+      reason: `${leader} announces the address on ${formatList(names)}, but reaches its subnet through ${formatList(attached)}`,
       fix: [{ text: `Add ${formatList(attached)} to spec.interfaces`, run }],
     }
   if (attached.length > 0 || !attempts.some(({ isInSubnet }) => isInSubnet)) return undefined

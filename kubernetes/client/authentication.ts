@@ -8,12 +8,13 @@ export function describeAuthenticationFailure(config: KubeConfig, thrown: unknow
   const error: Partial<NodeJS.ErrnoException> = thrown instanceof Error ? thrown : {}
   const { code = "", message = "unknown error", path } = error
   if (typeof command === "string") {
-    const plugin = `the credential plugin "${command}" of user "${user?.name}"`
-    if (code === "ENOENT") return `${plugin} is not installed`
-    if (code === "EACCES") return `${plugin} is not executable`
+    const plugin = `"${command}" of user "${user?.name}"`
+    if (code === "ENOENT") return `the credential plugin ${plugin} is not installed`
+    if (code === "EACCES") return `the credential plugin ${plugin} is not executable`
     // The parser's message is left out, because it would quote the plugin's output, including the token.
-    if (thrown instanceof SyntaxError || thrown instanceof TypeError) return `${plugin} printed no ExecCredential`
-    return `${plugin} failed: ${getFirstLine(message) || "no error output"}`
+    if (thrown instanceof SyntaxError || thrown instanceof TypeError)
+      return `the credential plugin ${plugin} printed no ExecCredential`
+    return `the credential plugin ${plugin} failed: ${getFirstLine(message) || "no error output"}`
   }
   if (path !== undefined) return `${path} is referenced in the kubeconfig but cannot be read (${code})`
   if (/HTTP protocol is not allowed/.test(message))

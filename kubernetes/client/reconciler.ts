@@ -210,7 +210,7 @@ export function startReconciler({ description, workers, reconcile, log, time }: 
   function logRecovery(key: string): void {
     if (!failing.delete(key) || failing.size > 0) return
     reasons.clear()
-    log.info(`writing the ${description} succeeded again`)
+    log.info(`recovered from the failure to write the ${description}`)
   }
 
   function forget(): void {

@@ -180,9 +180,12 @@ export function createAnnouncementStatusWriter(
       if (asString(getObjectAt(object, "metadata")["deletionTimestamp"]) !== "") return undefined
       const found = parseAnnouncementStatusObject(kind, object)
       if (found === undefined)
-        log.error(`${names.kind} ${getObjectName(object)} is ignored because a required label is missing`, {
-          labels: Object.values(announcementStatusLabelKeys),
-        })
+        log.error(
+          `${names.kind} ${getObjectName(object)} is ignored because it lacks a label that identifies its node or Service`,
+          {
+            labels: Object.values(announcementStatusLabelKeys),
+          },
+        )
       return found
     })
     started.listen({ changed: onCacheChange, listed: enqueueAll })

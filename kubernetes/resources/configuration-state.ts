@@ -3,7 +3,7 @@ import type { CrdDescription } from "./kind.ts"
 
 /** The schema of a `metav1.Condition`. */
 const condition = objectSchema(
-  "Whether one part of the controller or speaker accepted the configuration.",
+  "The result of one configuration check in the controller or speaker.",
   {
     lastTransitionTime: stringSchema({
       format: "date-time",
@@ -34,7 +34,8 @@ const condition = objectSchema(
 
 const status = objectSchema("Whether the controller or speaker accepted the configuration.", {
   conditions: arraySchema(condition, {
-    description: "One condition for each part of the controller or speaker that validates the configuration.",
+    description:
+      "The result of each validation of the configuration, such as poolReconcilerValid or configReconcilerValid.",
     "x-kubernetes-list-map-keys": ["type"],
     "x-kubernetes-list-type": "map",
   }),

@@ -20,7 +20,8 @@ const finding = objectSchema(
     }),
     nodes: integerSchema({
       minimum: 1,
-      description: "Number of nodes that must report this reason before it appears in a Service condition. Default 1.",
+      description:
+        "Number of nodes that must report a problem with the same reason before it appears in the Service's conditions. Defaults to 1.",
     }),
   },
   ["namespace", "name", "uid", "reason", "message"],

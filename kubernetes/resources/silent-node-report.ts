@@ -27,11 +27,11 @@ export const silentNodeReportSpecSchema = objectSchema(
     }),
     silent: arraySchema(silent, {
       maxItems: maxUnresponsiveNodesPerReport,
-      description: "The nodes that do not answer the speaker's probes. Empty if all nodes answer.",
+      description: "The nodes that do not answer the speaker's reachability probes. Empty if all nodes answer.",
     }),
     answered: arraySchema(stringSchema(), {
       maxItems: maxUnresponsiveNodesPerReport,
-      description: "The nodes that still answer the speaker's probes.",
+      description: "The nodes that still answer the speaker's reachability probes.",
     }),
   },
   ["node", "renewTime", "silent", "answered"],

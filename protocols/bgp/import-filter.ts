@@ -23,7 +23,9 @@ export function parsePrefixFilter(text: string): Result<PrefixFilter, string> {
   if (suffix === "+") return ok({ within, from: within.length, to: bits })
   const [from, to] = [Number(low), Number(high)]
   if (from < within.length || to < from || to > bits) {
-    return err(`"${text}" must have prefix lengths between ${within.length} and ${bits}, with the smaller one first`)
+    return err(
+      `"${text}" has an invalid prefix length range: {min,max} must satisfy ${within.length} <= min <= max <= ${bits}`,
+    )
   }
   return ok({ within, from, to })
 }

@@ -183,13 +183,11 @@ const rejectUnexpected = (session: BgpSession, event: BgpFsmEvent, random: numbe
     random,
   )
 
-/** Handles a hold timer expiry during the OPEN exchange (RFC 4271 §6.5). `missing` says which message did not arrive. */
+/** Handles a hold timer expiry during the OPEN exchange (RFC 4271 §6.5). `reason` says which message did not arrive. */
 const onOpenTimeout =
-  (missing: string): Cell<"hold-timer"> =>
-  (session, _event, random) => {
-    const reason = `${missing} (TTL security may be enabled on only one side)`
-    return notifyAndClose(session, createNotification(bgpErrorCode.holdTimer, 0), reason, random)
-  }
+  (reason: string): Cell<"hold-timer"> =>
+  (session, _event, random) =>
+    notifyAndClose(session, createNotification(bgpErrorCode.holdTimer, 0), reason, random)
 
 const connected = {
   start: ignore,
@@ -256,7 +254,9 @@ const table: Table = {
   },
   "open-sent": {
     ...connected,
-    "hold-timer": onOpenTimeout("peer accepted the connection but sent no OPEN"),
+    "hold-timer": onOpenTimeout(
+      "peer accepted the connection but sent no OPEN; TTL security may be enabled on only one side",
+    ),
     "keepalive-timer": ignore,
     "stable-timer": ignore,
     // OpenSent returns to Active, unlike the later states (RFC 4271 §8.2.2, event 18).
@@ -281,7 +281,7 @@ const table: Table = {
   },
   "open-confirm": {
     ...connected,
-    "hold-timer": onOpenTimeout("peer sent an OPEN but no KEEPALIVE"),
+    "hold-timer": onOpenTimeout("peer sent an OPEN but no KEEPALIVE; TTL security may be enabled on only one side"),
     "keepalive-timer": onKeepaliveTimer,
     "stable-timer": ignore,
     open: rejectUnexpected,

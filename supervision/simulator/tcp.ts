@@ -39,7 +39,7 @@ export class SimulatedTcp {
       if (source === undefined) {
         side.close({
           code: "EADDRNOTAVAIL",
-          message: `${host.name} has no source address for connecting to ${to.address}`,
+          message: `simulated host ${host.name} cannot connect to ${to.address} because it has no usable source address`,
         })
         return side
       }

@@ -38,7 +38,11 @@ export async function measureOutageMs(
   const awaitReplies = async (count: number) => {
     const sinceMs = Date.now()
     for (const { ip, repliesMs } of pings)
-      await pollUntil(`replies from ${ip}`, 30_000, async () => repliesMs.filter((ms) => ms > sinceMs).length >= count)
+      await pollUntil(
+        `waiting for replies from ${ip}`,
+        30_000,
+        async () => repliesMs.filter((ms) => ms > sinceMs).length >= count,
+      )
   }
   try {
     await awaitReplies(1)

@@ -29,7 +29,9 @@ test.serial("a VLAN without node addresses raises no alarm, until the announcing
   await lab.kube.apply(pool("vlan", "203.0.113.200/32"))
   await lab.kube.apply(layer2("vlan", { interfaces: ["eth0.100"], nodeSelectors }))
   const address = await createLabService(lab, "vlan", "vlan")
-  await pollUntil("an answer", 30_000, async () => (await servingNodes(layout, [address])).includes("node-1"))
+  await pollUntil("waiting for an answer", 30_000, async () =>
+    (await servingNodes(layout, [address])).includes("node-1"),
+  )
   const healthy = await diagnose("vlan")
   t.is(healthy?.state, "works", healthy?.line)
 
@@ -60,7 +62,7 @@ test.serial(
       peer("red", { peerASN: labRouterAsn, peerAddress: "10.200.0.1", vrf: "red", password })
     const untilNextHops = (count: number) =>
       pollUntil(
-        `${count} next hops`,
+        `waiting for ${count} next hops`,
         60_000,
         async () => (await shell(router, "ip route show 198.51.100.1")).split("via").length === count + 1,
         500,

@@ -50,7 +50,7 @@ async function addService(name: string, pool: readonly string[], device: string)
     await lab.kube.apply(object.kind === "L2Advertisement" ? { ...object, spec } : object)
   const { ipv4, ipv6 } = await createDualStackLabService(lab, name, name)
   await sleep(announcementsMs)
-  const leader = await pollUntil(`an answer from ${ipv4}`, 30_000, async () =>
+  const leader = await pollUntil(`waiting for an answer from ${ipv4}`, 30_000, async () =>
     (await servingNodes(layout, [ipv4])).find((node) => node !== "none"),
   )
   return { ips: [ipv4, ipv6], leader: getLabNode(layout, leader) }
@@ -59,7 +59,7 @@ async function addService(name: string, pool: readonly string[], device: string)
 /** Waits until the client's cache points to the leader, without flushing it. */
 function awaitLeader({ ips, leader }: Service, timeoutMs: number): Promise<boolean> {
   const isServed = async () => (await servingNodes(layout, ips)).every((node) => node === leader.name)
-  return pollUntil(`${leader.name} to serve ${ips.join(" and ")}`, timeoutMs, isServed, 500)
+  return pollUntil(`waiting for ${leader.name} to serve ${ips.join(" and ")}`, timeoutMs, isServed, 500)
 }
 
 async function awaitSteadyState(service: Service): Promise<void> {

@@ -50,7 +50,7 @@ async function probeAll(
   const { addresses, leader } = context.subject
   // The announcing node must not probe its own address. It would treat any reply as an address conflict (RFC 5227 §2.4).
   if (leader?.isThisNode === true)
-    return toProbeFailure("not-known", "this node announces the address, so it cannot probe it")
+    return toProbeFailure("not-known", "this node cannot probe an address that it announces itself")
   const probes = addresses
     .flatMap((text) => parseIp(text) ?? [])
     .flatMap((address) =>

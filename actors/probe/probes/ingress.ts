@@ -57,7 +57,7 @@ export async function probePortsViaBgpNextHop(
   if (path === undefined)
     return toProbeFailure(
       "not-applicable",
-      "the announcing node is not directly reachable on the interfaces of this node's BGP sessions",
+      "the announcing node is not in the subnet of any interface that this node uses for BGP",
     )
   const mac = await resolveNextHopMac(path, context)
   if (!("observation" in mac)) return mac

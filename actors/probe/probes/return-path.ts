@@ -55,7 +55,7 @@ export async function probeReturnPath({
     })
   }
   if (arriving.length === 0)
-    return toProbeFailure("not-applicable", "no interface that receives client traffic has an IPv4 address")
+    return toProbeFailure("not-applicable", "the node's layer 2 and BGP interfaces have no IPv4 address")
   await sleepOnActorClock(environment, watchedMs)
   const reversePathDrops = host.tcpCounters().get(dropCounter) ?? 0
   return toProbeSuccess({ arriving, reversePathDrops, reversePathDropsNow: reversePathDrops - before })

@@ -79,7 +79,7 @@ async function probePeer(
         if (pair === undefined)
           return toProbeFailure(
             "not-applicable",
-            "the TCP handshake with the BGP peer cannot be tested from another source address, because this node has no usable one",
+            "cannot test whether the BGP peer accepts TCP connections from other addresses, because this node has no second usable source address",
           )
         const result = await tryPort(pair, port)
         return "observation" in result ? toProbeSuccess({ ...result.observation, from: pair.source }) : result

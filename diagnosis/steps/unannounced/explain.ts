@@ -66,7 +66,7 @@ const explainInvalidConfiguration = ({
   installNamespace,
 }: DiagnosisInput): Omit<DiagnosisFinding, "effect"> => ({
   cause: "configuration-not-in-force",
-  reason: "the configuration is invalid, and the last valid one does not announce the address",
+  reason: "the configuration is invalid, and the last valid configuration does not advertise the address",
   measured: "the speakers still use the last valid configuration",
   evidence: configurationErrors.slice(0, 5),
   fix: [{ text: "Show the errors", run: `troupe config check --troupe-namespace ${installNamespace}` }],

@@ -53,7 +53,7 @@ export function explainNoLayer2Announcement(
   if (lacking !== undefined)
     return {
       cause: "no-local-endpoint",
-      reason: `${lacking.leader} announces the shared address but has no endpoint of this Service`,
+      reason: `this Service has no endpoint on ${lacking.leader}, which announces the address for all Services that share it`,
       measured: describeLayer2AnnouncementReason(lacking),
       fix: [
         {

@@ -105,14 +105,14 @@ function describeCause(
     case "node-network-unavailable":
       return {
         reason: `${formatList(nodes)} ${selectSingularOrPlural(nodes, "has", "have")} the condition NetworkUnavailable`,
-        fix: [{ text: "Check the CNI, which sets this condition", run: `kubectl describe node ${node}` }],
+        fix: [{ text: "Check the CNI, which sets NetworkUnavailable", run: `kubectl describe node ${node}` }],
       }
     case "node-out-of-service":
       return {
         reason: `${formatList(nodes)} ${selectSingularOrPlural(nodes, "has", "have")} the taint out-of-service`,
         fix: [
           {
-            text: "Remove the taint when the node is back",
+            text: "Remove the out-of-service taint when the node has recovered",
             run: `kubectl taint node ${node} node.kubernetes.io/out-of-service-`,
           },
         ],

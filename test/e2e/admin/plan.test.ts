@@ -75,7 +75,7 @@ test("real speakers and a real router behave as explain and plan predict", async
 
     for (const object of changed) await lab.kube.apply(object)
     const next = forWeb?.addresses.after[0] ?? ""
-    await pollUntil("the planned address", 30_000, async () =>
+    await pollUntil("waiting for the planned address", 30_000, async () =>
       (await actions.readServiceAddress(lab, "web")) === next ? next : undefined,
     )
     await actions.waitForHttpResponse(lab, next)

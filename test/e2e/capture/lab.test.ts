@@ -29,9 +29,13 @@ live("capture records an ARP request and reply on the announcing node, and BGP m
     const file = `${lab.layout.directory}/${name}.pcapng`
     const running = troupe(["capture", name, "--lab", lab.layout.name, "-w", file])
     // Gossip is continuous, so packets soon follow the file header.
-    await pollUntil("the capture to start", 60_000, async () => fs.existsSync(file) && fs.statSync(file).size > 28)
+    await pollUntil(
+      "waiting for the capture to start",
+      60_000,
+      async () => fs.existsSync(file) && fs.statSync(file).size > 28,
+    )
     await act()
-    await pollUntil(`what concerns ${name}`, 30_000, async () => isThere(file))
+    await pollUntil(`waiting for what concerns ${name}`, 30_000, async () => isThere(file))
     running.child.kill("SIGINT")
     const { code, out } = await running.ended
     t.is(code, 0, out)

@@ -48,7 +48,8 @@ function test(name: string, minutes: number, body: (t: ExecutionContext) => Prom
 async function underLoad(ips: readonly string[], work: () => Promise<unknown>): Promise<readonly HttpPollingClient[]> {
   const clients = ips.map((ip) => startHttpPollingClient(cluster.layout.client.namespace, ip))
   try {
-    for (const { results } of clients) await pollUntil("the first answer", 10_000, async () => results.length > 0)
+    for (const { results } of clients)
+      await pollUntil("waiting for the first answer", 10_000, async () => results.length > 0)
     await work()
     return clients
   } finally {
@@ -152,13 +153,15 @@ test("open connections survive a crash of the announcing speaker", 2, async (t) 
   const namespace = cluster.layout.nodes.find(({ name }) => name === leader)?.namespace ?? ""
   const findSpeaker = async () =>
     /pid=(\d+)/.exec((await inNamespace(namespace, "ss", "-Hltnp", "sport = :7946")).out)?.[1]
-  const pid = await pollUntil("the speaker's gossip port", 10_000, findSpeaker)
+  const pid = await pollUntil("waiting for the speaker's gossip port", 10_000, findSpeaker)
   const client = [process.execPath, "-e", openConnections, web.ipv4, pid]
   const { out, error } = await inNamespace(cluster.layout.client.namespace, ...client)
   t.is(out.trim(), "12", error)
-  await pollUntil("a new speaker", 60_000, async () => ((await findSpeaker()) ?? pid) !== pid)
+  await pollUntil("waiting for a new speaker", 60_000, async () => ((await findSpeaker()) ?? pid) !== pid)
   await actions.waitForArpReplyFromNode(cluster, web.ipv4, leader)
-  await pollUntil("a healthy cluster", 60_000, () => didCommandSucceed(runTroupeCliInSpeakerPod(cluster, "status")))
+  await pollUntil("waiting for a healthy cluster", 60_000, () =>
+    didCommandSucceed(runTroupeCliInSpeakerPod(cluster, "status")),
+  )
 })
 
 test("replacing all speakers loses no request", 4, async (t) => {
@@ -179,7 +182,7 @@ async function switchBackendAndBack(t: ExecutionContext, ...values: readonly [st
     t.log(`${value}: ${client?.summary()}`)
     t.deepEqual(client?.failed(), [])
     // FRR reports its routes to frr-k8s every 30 seconds.
-    await pollUntil("a session with all its routes", 60_000, () =>
+    await pollUntil("waiting for a session with all its routes", 60_000, () =>
       didCommandSucceed(runTroupeCliInSpeakerPod(cluster, "status", "bgp")),
     )
   }
@@ -194,7 +197,11 @@ test("switching BGP to frr-k8s and back loses no request", 6, async (t) => {
   const namespace = `frrk8s.namespace=${frrK8sNamespace}`
   await switchBackendAndBack(t, `frrk8s.external=true,${namespace}`, "frrk8s.external=false")
   const configurations = ["get", "frrconfigurations", "--all-namespaces", "--output=name"]
-  await pollUntil("frr-k8s to forget the router", 30_000, async () => (await cluster.kubectl(configurations)) === "")
+  await pollUntil(
+    "waiting for frr-k8s to forget the router",
+    30_000,
+    async () => (await cluster.kubectl(configurations)) === "",
+  )
   t.pass()
   await cluster.kubectl(["--namespace", frrK8sNamespace, "delete", "daemonset", "--all"])
 })
@@ -245,7 +252,7 @@ test("metrics require authorization by the API server, and Prometheus evaluates 
     silent.filter((expr) => !mayBeSilent.test(expr)),
     [],
   )
-  const rules = await pollUntil("all rules to be evaluated", 20_000, async () => {
+  const rules = await pollUntil("waiting for all rules to be evaluated", 20_000, async () => {
     const all = await prometheus.rules()
     return all.length > 0 && all.every(({ health }) => health !== "unknown") && all
   })

@@ -68,10 +68,11 @@ async function objectsOfTheUser(): Promise<string> {
 async function nothingIsLost(t: ExecutionContext, work: () => Promise<unknown>): Promise<void> {
   const clients = [web.ipv4, web.ipv6].map((ip) => startHttpPollingClient(cluster.layout.client.namespace, ip))
   try {
-    for (const { results } of clients) await pollUntil("the first answer", 10_000, async () => results.length > 0)
+    for (const { results } of clients)
+      await pollUntil("waiting for the first answer", 10_000, async () => results.length > 0)
     await work()
     const until50more = clients.map(({ results }) => results.length + 50)
-    await pollUntil("fifty requests more", 20_000, async () =>
+    await pollUntil("waiting for fifty requests more", 20_000, async () =>
       clients.every(({ results }, i) => results.length >= (until50more[i] ?? 0)),
     )
   } finally {
@@ -258,7 +259,9 @@ async function removeReleaseAndCrds(): Promise<void> {
 }
 
 async function expectWorkingService(t: ExecutionContext): Promise<void> {
-  await pollUntil("the pool", 60_000, () => didCommandSucceed(inSystem("get", "ipaddresspool", "from-values")))
+  await pollUntil("waiting for the pool", 60_000, () =>
+    didCommandSucceed(inSystem("get", "ipaddresspool", "from-values")),
+  )
   const { ipv4 } = await createDemoService(cluster, "web")
   t.is(ipv4, "192.0.2.240")
   await waitForHttpResponseFromEveryNode(cluster, ipv4)
@@ -273,7 +276,7 @@ test("helm install with addresses gives a working load balancer on a cluster wit
 test("upgrade and rollback change the resources of the values, and leave a user's own", async (t) => {
   const expectNames = (names: string) =>
     pollUntil(
-      `the resources ${names}`,
+      `waiting for the resources ${names}`,
       60_000,
       async () =>
         (await inSystem(
@@ -301,7 +304,7 @@ test("upgrade and rollback change the resources of the values, and leave a user'
     bgpAdvertisements: [{ name: "all" }],
   })
   await expectNames("from-values mine old tor fast")
-  await pollUntil("the Event", 10_000, async () =>
+  await pollUntil("waiting for the Event", 10_000, async () =>
     (await inSystem("events", "--for=secret/metallb-resources")).includes("mine already exists"),
   )
   await upgrade({ ipAddressPools: [{ name: "renamed", spec }] })

@@ -76,7 +76,7 @@ export async function startPrometheus(cluster: DevCluster, token: string): Promi
       await cluster.processes.kill("prometheus")
     },
   }
-  await pollUntil("Prometheus to have read all Pods twice", 60_000, async () => {
+  await pollUntil("waiting for Prometheus to have read all Pods twice", 60_000, async () => {
     const query = "count_over_time(up[1m]) >= 2 and on (instance) up == 1"
     return (await prometheus.series(query).catch(() => 0)) === addresses.length
   })

@@ -41,7 +41,7 @@ async function withoutReplies(lab: Lab): Promise<() => Promise<string>> {
   const drops = `arp operation reply arp saddr ip ${address} drop`
   await rule(lab.layout.switch, "bridge", "forward", drops, "unheard").inject()
   return () =>
-    pollUntil("the speakers to have noticed", 60_000, async () => {
+    pollUntil("waiting for the speakers to have noticed", 60_000, async () => {
       const services = await lab.kube.list("/api/v1/namespaces/default/services")
       const service = services.find(({ metadata }) => metadata.name === "unheard")
       const all = asArray(getObjectAt(service, "status")["conditions"]).filter(isObject)
@@ -60,7 +60,7 @@ async function sideBySide(t: ExecutionContext, lab: Lab): Promise<void> {
   let found: readonly Diagnosis[] = []
   const causes = () =>
     Object.keys(broken).map((name) => `${name}: ${found.find(({ service }) => service === `default/${name}`)?.cause}`)
-  await pollUntil("every fault to be named", 20_000, async () => {
+  await pollUntil("waiting for every fault to be named", 20_000, async () => {
     found = await diagnoseLab(lab)
     return causes().join() === expected.join()
   }).catch(() => undefined)
@@ -98,14 +98,18 @@ async function oneByOne(
       return found?.cause === cause && line.test(found.line.replace(`default/${service} `, ""))
     }
     await inject()
-    await pollUntil(fault, 15_000, isNamed).catch(() => wrong.push(`${fault}: ${found?.cause}, ${found?.line}`))
+    await pollUntil(`waiting for ${fault}`, 15_000, isNamed).catch(() =>
+      wrong.push(`${fault}: ${found?.cause}, ${found?.line}`),
+    )
     await repair?.()
     const isQuiet = async () => {
       found = (await diagnoseLab(lab, service, from))[0]
       return found?.state === "works"
     }
     if (repair !== undefined)
-      await pollUntil(fault, 20_000, isQuiet).catch(() => wrong.push(`after ${fault}: ${found?.cause}, ${found?.line}`))
+      await pollUntil(`waiting for ${fault}`, 20_000, isQuiet).catch(() =>
+        wrong.push(`after ${fault}: ${found?.cause}, ${found?.line}`),
+      )
     t.log(`${fault}: ${Math.round(performance.now() - began)} ms`, ...wrong.slice(known))
   }
   t.deepEqual(wrong, [])

@@ -87,14 +87,16 @@ async function isQuiet(
 ): Promise<void> {
   let found: readonly Diagnosis[] = []
   const alarms = () => found.flatMap(({ state, line }) => (state === "works" ? [] : line))
-  await pollUntil("no alarm", 20_000, async () => {
+  await pollUntil("waiting for no alarm", 20_000, async () => {
     found = await diagnoseLab(lab)
     return found.length === services && alarms().length === 0
   }).catch(() => undefined)
   t.deepEqual(alarms(), [])
   t.is(found.length, services)
   // Services that were created a moment ago may need a second attempt.
-  const others = found.flatMap((one) => one.warnings).filter((text) => !text.startsWith("an earlier run of the checks"))
+  const others = found
+    .flatMap((one) => one.warnings)
+    .filter((text) => !text.startsWith("an earlier attempt of this diagnosis"))
   t.deepEqual([...new Set(others)], warnings)
 }
 

@@ -215,7 +215,7 @@ ip route replace ${lab.layout.subnets.wan.cidr} via 10.99.0.2 dev back; echo 1 >
     "a wrong AS number": {
       service: "shop",
       cause: "bgp-wrong-as",
-      line: /^does not answer at [\d.]+: the BGP session to router \([\d.]+\) is down, because the AS numbers do not match$/,
+      line: /^does not answer at [\d.]+: the BGP session to router \([\d.]+\) is down, because the AS numbers of the BGPPeer and the router do not match$/,
       inject: peer({ peerASN: 64999 }),
       repair: async () => {
         await peer({ peerASN: labRouterAsn })()
@@ -235,7 +235,7 @@ ip route replace ${lab.layout.subnets.wan.cidr} via 10.99.0.2 dev back; echo 1 >
     "another password than the router's": {
       service: "shop",
       cause: "bgp-wrong-password",
-      line: /^does not answer at [\d.]+: the BGP session to router \([\d.]+\) is down, probably because of a wrong password$/,
+      line: /^does not answer at [\d.]+: the BGP session to router \([\d.]+\) is down, probably because the BGP password is wrong$/,
       inject: async () => {
         await reconfigured((text) => text.replaceAll("  passive on;", '  passive on;\n  password "theirs";'))
         await peer({ password: "ours" })()

@@ -47,14 +47,14 @@ test("each reported fault gets the right verdict in the first run", async (t) =>
 
   for (let round = 0; round < 3; round++) {
     await overwriteStatus(lab, "contested")
-    await pollUntil("the controller to restore the address", 20_000, async () =>
+    await pollUntil("waiting for the controller to restore the address", 20_000, async () =>
       (await lab.kube.list("/api/v1/namespaces/default/services")).some((one) => getServiceIps(one).includes(last)),
     )
   }
   const [contested] = await diagnoseLab(lab, "contested")
   t.regex(contested?.line ?? "", /another program \("k3s"\) also writes status\.loadBalancer/)
-  for (const text of [/field manager "k3s"/, /is a port of br1 .* Name br1/])
-    await pollUntil(`an Event with ${text}`, 20_000, async () =>
+  for (const text of [/field manager "k3s"/, /has the master interface br1\. Add br1/])
+    await pollUntil(`waiting for an Event with ${text}`, 20_000, async () =>
       (await lab.kube.list("/api/v1/namespaces/default/events")).some(
         ({ type, message }) => type === "Warning" && text.test(String(message)),
       ),

@@ -22,12 +22,16 @@ live("the history records the node and time of three fail-overs, and survives ki
   const client = probe(lab, ip)
   t.teardown(() => client.stop())
   await waitForSteadyState(lab)
-  const leader = await pollUntil("an answer", 30_000, async () => client.now())
+  const leader = await pollUntil("waiting for an answer", 30_000, async () => client.now())
   for (let i = 0; i < 3; i++) {
     await lab.processes.kill(leader)
-    await pollUntil("another node to answer", 30_000, async () => (client.now() === leader ? undefined : true))
+    await pollUntil("waiting for another node to answer", 30_000, async () =>
+      client.now() === leader ? undefined : true,
+    )
     lab.startSpeaker(leader)
-    await pollUntil("the leader to answer again", 60_000, async () => (client.now() === leader ? true : undefined))
+    await pollUntil("waiting for the leader to answer again", 60_000, async () =>
+      client.now() === leader ? true : undefined,
+    )
     await waitForSteadyState(lab)
   }
   agrees(t, client, ip, await history(lab, ip))
@@ -42,7 +46,7 @@ live("the history records the node and time of three fail-overs, and survives ki
 })
 
 async function waitForSteadyState(lab: Lab): Promise<void> {
-  await pollUntil("all speakers to join the ring", 60_000, async () => {
+  await pollUntil("waiting for all speakers to join the ring", 60_000, async () => {
     for (const { name } of lab.layout.nodes) {
       const status = await debugStatus(lab, name)
       if (status?.liveness !== "on" || status.speakers !== lab.layout.nodes.length) return undefined

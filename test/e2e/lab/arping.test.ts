@@ -24,7 +24,7 @@ test("arping gets exactly one MAC for each address; after kill -9 of the leader'
     const victim = [...leaders.values()][0] ?? ""
     await lab.processes.kill(victim)
     for (const [ip, leader] of leaders) {
-      const answers = await pollUntil(`one answer for ${ip}`, 30_000, async () => {
+      const answers = await pollUntil(`waiting for one answer for ${ip}`, 30_000, async () => {
         const got = await arping(lab, ip, 3)
         return got.length === 3 ? got : undefined
       })

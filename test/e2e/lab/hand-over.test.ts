@@ -30,12 +30,12 @@ test("no new request is lost under load when the leader is drained and its succe
     // The client's kernel is forced to resolve the address continuously. On a busy machine, a late response is not a failure.
     const requests = load(lab, ip, { perSecond: 100, timeoutMs: 10_000, forgetEveryMs: 50 })
     const waitForResponseFrom = (node: string) =>
-      pollUntil(`a response from ${node}`, 30_000, async () => requests.isServedBy(node))
+      pollUntil(`waiting for a response from ${node}`, 30_000, async () => requests.isServedBy(node))
     await waitForResponseFrom(leader)
     await setTimeout(500)
 
     await requestDrain(getLabDebugSocketPath(lab.layout, leader), "drain", false)
-    const drained = await pollUntil("the drain", 20_000, async () => {
+    const drained = await pollUntil("waiting for the drain", 20_000, async () => {
       const status = await statusOf(leader)
       return status.done ? status : undefined
     })

@@ -49,7 +49,7 @@ test(`after a take-over, the address is answered only on the interfaces of its a
     const settled = (when: string, isDue: (leaders: string) => boolean) => {
       let seen = ""
       let times = 0
-      return pollUntil(`the right answers ${when}`, 60_000, async () => {
+      return pollUntil(`waiting for the right answers ${when}`, 60_000, async () => {
         const answers = await Promise.all(ips.map((ip) => answersFor(lab, ip, macs)))
         const leaders = answers.map(leaderBy)
         const now = leaders.join()
@@ -62,7 +62,7 @@ test(`after a take-over, the address is answered only on the interfaces of its a
       })
     }
 
-    await pollUntil("all speakers to be in one ring", 60_000, async () => {
+    await pollUntil("waiting for all speakers to be in one ring", 60_000, async () => {
       const rings = await Promise.all(ours.map(({ name }) => ringOf(lab, name)))
       return rings.every((ring) => ring.length === lab.layout.nodes.length)
     })
@@ -74,7 +74,7 @@ test(`after a take-over, the address is answered only on the interfaces of its a
       const pid = lab.processes.pid(name)
       const restarts = lab.processes.restarts(name)
       if (pid !== undefined) process.kill(pid, "SIGTERM")
-      await pollUntil(`${name} to start again`, 30_000, async () => lab.processes.restarts(name) > restarts)
+      await pollUntil(`waiting for ${name} to start again`, 30_000, async () => lab.processes.restarts(name) > restarts)
       await settled(`after ${name} has restarted`, asBefore)
     }
     for (const host of lab.layout.nodes) {

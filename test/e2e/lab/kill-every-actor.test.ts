@@ -29,7 +29,7 @@ test("killing any actor or thread leaves every address where it was and traffic 
     for (const process of ["controller", leader, other]) {
       for (const path of await paths(lab, process)) {
         // An actor that stopped with its parent restarts soon. The test fails if one does not.
-        await pollUntil(`${path} of ${process} to be there`, 15_000, () => kill(lab, process, path))
+        await pollUntil(`waiting for ${path} of ${process} to be there`, 15_000, () => kill(lab, process, path))
         killed++
         const what = `after ${path} of ${process} was killed`
         t.is(await actions.readServiceAddress(lab, "web"), web, what)

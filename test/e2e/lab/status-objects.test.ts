@@ -18,19 +18,31 @@ test("status objects match the network, also after the leader is killed", async 
     const names = lab.layout.nodes.map(({ name }) => name)
     const leader = await actions.waitForArpReply(lab, web)
     await actions.waitForBgpRoute(lab, `${shop}/32`, names)
-    await pollUntil("the leader in the API", 30_000, async () => (await layer2(lab)) === `web@${leader}`)
-    await pollUntil("its Pod as the owner", 30_000, async () => (await owners(lab)) === `Pod speaker-${leader}`)
+    await pollUntil("waiting for the leader in the API", 30_000, async () => (await layer2(lab)) === `web@${leader}`)
+    await pollUntil(
+      "waiting for its Pod as the owner",
+      30_000,
+      async () => (await owners(lab)) === `Pod speaker-${leader}`,
+    )
     const routers = names.map((name) => `shop@${name} router`).join()
-    await pollUntil("the peers of all nodes in the API", 30_000, async () => (await bgp(lab)) === routers)
+    await pollUntil("waiting for the peers of all nodes in the API", 30_000, async () => (await bgp(lab)) === routers)
 
     await lab.processes.kill(leader)
     const next = await actions.waitForArpReply(lab, web, { not: leader })
-    await pollUntil("the next leader in the API, alone", 30_000, async () => (await layer2(lab)) === `web@${next}`)
+    await pollUntil(
+      "waiting for the next leader in the API, alone",
+      30_000,
+      async () => (await layer2(lab)) === `web@${next}`,
+    )
     // Each node writes its own BGP status, and the killed node's status is deleted only with its Pod.
-    await pollUntil("the peers of all nodes still", 30_000, async () => (await bgp(lab)) === routers)
+    await pollUntil("waiting for the peers of all nodes still", 30_000, async () => (await bgp(lab)) === routers)
     lab.startSpeaker(leader)
     t.is(await actions.waitForArpReplyFromNode(lab, web, leader), leader)
-    await pollUntil("the old leader in the API again", 30_000, async () => (await layer2(lab)) === `web@${leader}`)
+    await pollUntil(
+      "waiting for the old leader in the API again",
+      30_000,
+      async () => (await layer2(lab)) === `web@${leader}`,
+    )
   } finally {
     await lab.stop()
   }

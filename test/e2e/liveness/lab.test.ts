@@ -21,7 +21,7 @@ let prober: Prober
 let leader: string
 
 async function waitForSteadyState(): Promise<void> {
-  await pollUntil("all speakers to join the ring", 60_000, async () => {
+  await pollUntil("waiting for all speakers to join the ring", 60_000, async () => {
     for (const { name } of lab.layout.nodes) {
       const status = await debugStatus(lab, name)
       if (status?.liveness !== "on" || status.speakers !== lab.layout.nodes.length) return undefined
@@ -37,7 +37,7 @@ async function ensureLab(): Promise<void> {
   await applyLabMetalLbResources(lab)
   prober = probe(lab, await createLabService(lab, "web"))
   await waitForSteadyState()
-  leader = await pollUntil("an answer", 30_000, async () => prober.now())
+  leader = await pollUntil("waiting for an answer", 30_000, async () => prober.now())
 }
 
 test.after.always(async () => {
@@ -93,7 +93,9 @@ live("after kill -9, a link failure or SIGSTOP, the standby answers before gossi
   process.kill(pid, "SIGCONT")
   t.true(stopped.tookMs > 400 && stopped.tookMs < beforeGossipMs, `${stopped.tookMs}`)
   t.deepEqual(stopped.causes, ["heartbeat-timeout"])
-  await pollUntil("the leader to answer again", 10_000, async () => (prober.now() === leader ? true : undefined))
+  await pollUntil("waiting for the leader to answer again", 10_000, async () =>
+    prober.now() === leader ? true : undefined,
+  )
   t.log(`kill ${killed.tookMs.toFixed()} ms, link ${down.tookMs.toFixed()} ms, SIGSTOP ${stopped.tookMs.toFixed()} ms`)
 })
 
@@ -116,7 +118,7 @@ live(
       }[]
       return all.find(({ reason }) => reason === "splitBrain")
     }
-    const event = await pollUntil("the split to be reported", minutes, events)
+    const event = await pollUntil("waiting for the split to be reported", minutes, events)
     const macOf = (node: string) => [...lab.macs].find(([, name]) => name === node)?.[0] ?? "?"
     t.true(event.message?.includes(`"${leader}"`), event.message)
     t.true(event.message?.includes(macOf(leader)), event.message)

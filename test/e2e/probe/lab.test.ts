@@ -145,7 +145,7 @@ test("each probe gives the right result in a healthy cluster and with a fault", 
     fs.writeFileSync(configuration, `${closed}${neighborByIpv6}`)
     await runProgram("birdc", ["-s", `${lab.layout.directory}/bird.ctl`, "configure"])
     const session = await pollUntil(
-      "the session to be lost",
+      "waiting for the session to be lost",
       20_000,
       async () => {
         const [one] = (await see(lab, requester, "default/shop", "sessions")).sessions

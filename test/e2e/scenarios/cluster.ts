@@ -156,7 +156,7 @@ export class ScenarioCluster {
   ): Promise<ServiceView> {
     let last: ServiceView | undefined
     try {
-      return await pollUntil(`${name} ${what}`, timeoutMs, async () => {
+      return await pollUntil(`waiting for ${name} ${what}`, timeoutMs, async () => {
         last = await this.see(name, namespace)
         return holds(last) ? last : undefined
       })
@@ -178,7 +178,9 @@ export class ScenarioCluster {
 
   /** Waits for an Event, because Events are sent after the change that they describe. */
   readonly event = (name: string, text: string, namespace = apps): Promise<true> =>
-    pollUntil(`the Event ${text}`, timeoutMs, async () => (await this.events(name, namespace)).includes(text))
+    pollUntil(`waiting for the Event ${text}`, timeoutMs, async () =>
+      (await this.events(name, namespace)).includes(text),
+    )
 
   /** Runs the `troupe` command. */
   readonly troupe = (...args: readonly string[]): Promise<ProgramRunResult> =>

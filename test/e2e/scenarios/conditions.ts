@@ -38,7 +38,7 @@ export const conditionScenarios: readonly Scenario[] = [
         }
       }
       await pollUntil(
-        "the controller's condition",
+        "waiting for the controller's condition",
         timeoutMs,
         async () => (await now()).of(assigned)?.["status"] === "False",
       )

@@ -50,7 +50,7 @@ export class Daemons {
   }
 
   readonly ready = (daemon: Daemon, how: "ok" | "standby" = "ok"): Promise<true> =>
-    pollUntil(`a daemon to be ${how}`, timeoutMs, async () => {
+    pollUntil(`waiting for a daemon to be ${how}`, timeoutMs, async () => {
       if (daemon.child.exitCode !== null) throw new Error(`it ended: ${JSON.stringify(daemon.lines().slice(-5))}`)
       return (await daemon.debugGet("/readyz")) === `${how}\n`
     })

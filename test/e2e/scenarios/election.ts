@@ -16,7 +16,7 @@ export const electionScenarios: readonly Scenario[] = [
         /^troupe_leader (\d)$/m.exec((await cluster.daemons.controller.debugGet("/metrics")) ?? "")?.[1]
       const names = Array.from({ length: 12 }, (_, i) => `s${i}`)
       await apply(pool("p", ["192.0.2.0/26"]), ...names.map((name) => service(name)))
-      await pollUntil("an address for every Service", timeoutMs, async () =>
+      await pollUntil("waiting for an address for every Service", timeoutMs, async () =>
         [...(await seeAll()).values()].every(({ addresses }) => addresses.length === 1),
       )
       const before = await seeAll()
@@ -35,7 +35,7 @@ export const electionScenarios: readonly Scenario[] = [
       t.log(`an address ${Math.round(performance.now() - killedMs)} ms after the kill, with a lease of 3 s`)
       t.regex(await holder(), /^standby_/)
       t.not(await holder(), first)
-      await pollUntil("the metric", timeoutMs, async () => (await leads()) === "1")
+      await pollUntil("waiting for the metric", timeoutMs, async () => (await leads()) === "1")
       const after = new Map(await seeAll())
       after.delete("late")
       t.deepEqual(after, new Map(before))

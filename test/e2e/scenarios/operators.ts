@@ -76,7 +76,7 @@ export const operatorScenarios: readonly Scenario[] = [
       const start = () => cluster.daemons.start("controller", ...flags, "--deployment=controller")
       const first = await start()
       await cluster.daemons.ready(first)
-      const state = await pollUntil("the ConfigurationState", timeoutMs, async () => {
+      const state = await pollUntil("waiting for the ConfigurationState", timeoutMs, async () => {
         const now = await custom("configurationstates", "controller")
         return getObjectAt(now, "status")["result"] === "Valid" ? now : undefined
       })
@@ -124,15 +124,15 @@ export const operatorScenarios: readonly Scenario[] = [
     name: "an edited or deleted ConfigurationState is restored",
     async run(t, { custom, ok }) {
       const uid = async () => getObjectAt(await custom("configurationstates", "controller"), "metadata")["uid"]
-      const before = await pollUntil("the ConfigurationState", timeoutMs, uid)
+      const before = await pollUntil("waiting for the ConfigurationState", timeoutMs, uid)
       const label = "metallb.io/component-type"
       await ok(["label", "configurationstate", "controller", "-n", installNamespace, `${label}-`])
-      await pollUntil("the label", timeoutMs, async () => {
+      await pollUntil("waiting for the label", timeoutMs, async () => {
         const { labels } = getObjectAt(await custom("configurationstates", "controller"), "metadata")
         return getObjectAt(labels)[label] === "controller"
       })
       await ok(["delete", "configurationstate", "controller", "-n", installNamespace])
-      const again = await pollUntil("a new one", timeoutMs, async () => {
+      const again = await pollUntil("waiting for a new one", timeoutMs, async () => {
         const state = await custom("configurationstates", "controller")
         return getObjectAt(state, "status")["result"] === "Valid" && getObjectAt(state, "metadata")["uid"]
       })
@@ -149,7 +149,7 @@ export const operatorScenarios: readonly Scenario[] = [
       const daemon = await cluster.daemons.start("controller", "--webhook-mode=disabled", `--port=${metricsPort}`)
       await cluster.daemons.ready(daemon)
       // The controller does not wait for the certificate of this port.
-      await pollUntil("the metrics port", timeoutMs, () => metrics(undefined).catch(() => undefined))
+      await pollUntil("waiting for the metrics port", timeoutMs, () => metrics(undefined).catch(() => undefined))
       t.is((await metrics(undefined)).status, 401)
       t.is((await metrics("nonsense")).status, 401)
       t.is((await metrics(await tokenOf("speaker"))).status, 403)
@@ -187,7 +187,7 @@ export const operatorScenarios: readonly Scenario[] = [
       const daemon = await cluster.daemons.start("controller", "--webhook-mode=disabled")
       await cluster.daemons.ready(daemon)
       await gets("web", ["192.0.2.0"])
-      await pollUntil("the status of the pool", timeoutMs, async () => {
+      await pollUntil("waiting for the status of the pool", timeoutMs, async () => {
         return getObjectAt(await custom("ipaddresspools", "p"), "status")["assignedIPv4"] === 1
       })
       const alone = `access to the Lease ${installNamespace}/troupe-controller is forbidden`

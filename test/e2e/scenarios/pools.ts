@@ -9,7 +9,7 @@ const manual = { autoAssign: false }
 
 /** Waits until `kubectl get configurationstate` shows this result for the controller. */
 const configuration = ({ custom }: ScenarioCluster, result: "Valid" | "Invalid") =>
-  pollUntil(`the configuration to be ${result}`, timeoutMs, async () => {
+  pollUntil(`waiting for the configuration to be ${result}`, timeoutMs, async () => {
     const status = getObjectAt(await custom("configurationstates", "controller"), "status")
     return status["result"] === result ? status : undefined
   })
@@ -18,7 +18,7 @@ const stale = async ({ daemons }: ScenarioCluster): Promise<string | undefined> 
   /^metallb_k8s_client_config_stale_bool (\d)$/m.exec((await daemons.controller.debugGet("/metrics")) ?? "")?.[1]
 
 const counters = ({ custom }: ScenarioCluster, name: string, assigned: number) =>
-  pollUntil(`the status of pool ${name}`, timeoutMs, async () => {
+  pollUntil(`waiting for the status of pool ${name}`, timeoutMs, async () => {
     const status = getObjectAt(await custom("ipaddresspools", name), "status")
     return status["assignedIPv4"] === assigned ? status["availableIPv4"] : undefined
   })
@@ -196,7 +196,9 @@ export const poolScenarios: readonly Scenario[] = [
       await gets("b", ["192.0.2.1"])
       const others = async () =>
         (await Promise.all([see("a"), see("a0-newcomer")])).flatMap(({ addresses }) => addresses)
-      await pollUntil("the free address to be given", timeoutMs, async () => (await others()).includes("192.0.2.2"))
+      await pollUntil("waiting for the free address to be given", timeoutMs, async () =>
+        (await others()).includes("192.0.2.2"),
+      )
       t.deepEqual(await others(), ["192.0.2.2"])
     },
   },

@@ -166,7 +166,7 @@ export const resourceScenarios: readonly Scenario[] = [
     async run(t, { apply, gets, custom, ok }) {
       await apply(pool("large", ["192.0.2.0/28", "2001:db8::/64"]), service("web", dualStack("RequireDualStack")))
       await gets("web", ["192.0.2.0", "2001:db8::"])
-      const status = await pollUntil("the counters", timeoutMs, async () => {
+      const status = await pollUntil("waiting for the counters", timeoutMs, async () => {
         const now = getObjectAt(await custom("ipaddresspools", "large"), "status")
         return now["assignedIPv4"] === 1 ? now : undefined
       })

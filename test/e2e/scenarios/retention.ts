@@ -25,7 +25,7 @@ async function enableRetention({ daemons }: ScenarioCluster) {
 
 /** Waits until `count` Services have addresses, and returns the addresses by name. */
 const assignments = ({ seeAll }: ScenarioCluster, count: number) =>
-  pollUntil(`${count} Services with an address`, timeoutMs, async () => {
+  pollUntil(`waiting for ${count} Services with an address`, timeoutMs, async () => {
     const assigned = [...(await seeAll())].filter(([, { addresses }]) => addresses.length > 0)
     return (
       assigned.length === count && Object.fromEntries(assigned.map(([name, { addresses }]) => [name, addresses.join()]))

@@ -111,7 +111,7 @@ export const speakerScenarios: readonly Scenario[] = [
       const [address = ""] = addresses
       const answered = async () =>
         (await wire.clientTries("arping", "-c", "1", "-w", "1", "-I", "eth0", address)).includes(Wire.hostMac)
-      await pollUntil("an ARP answer", timeoutMs, answered)
+      await pollUntil("waiting for an ARP answer", timeoutMs, answered)
       await event("web", `Normal nodeAssigned: announcing from node "${nodeName}" with protocol "layer2"`)
       const statuses = async () =>
         asArray(
@@ -120,7 +120,7 @@ export const speakerScenarios: readonly Scenario[] = [
           status: getObjectAt(one, "status"),
           owners: asArray(getObjectAt(one, "metadata")["ownerReferences"]).map((owner) => getObjectAt(owner)["name"]),
         }))
-      const [reported] = await pollUntil("a ServiceL2Status", timeoutMs, async () => {
+      const [reported] = await pollUntil("waiting for a ServiceL2Status", timeoutMs, async () => {
         const now = await statuses()
         return now.some(({ status }) => status["node"] !== undefined) && now
       })
@@ -135,7 +135,7 @@ export const speakerScenarios: readonly Scenario[] = [
       const peer = { myASN: 64_500, peerASN: 64_501, peerAddress: "192.0.2.1" }
       await apply(bgpPeer("locked", { ...peer, passwordSecret: { name: "key" } }))
       const result = (wanted: string) =>
-        pollUntil(`the speaker's configuration to be ${wanted}`, timeoutMs, async () => {
+        pollUntil(`waiting for the speaker's configuration to be ${wanted}`, timeoutMs, async () => {
           const status = getObjectAt(await custom("configurationstates", `speaker-${nodeName}`), "status")
           return status["result"] === wanted && status
         })
@@ -155,7 +155,7 @@ export const speakerScenarios: readonly Scenario[] = [
       t.true(await answered())
 
       await ok(["delete", "service", "web", "-n", apps])
-      await pollUntil("no ServiceL2Status", timeoutMs, async () => (await statuses()).length === 0)
+      await pollUntil("waiting for no ServiceL2Status", timeoutMs, async () => (await statuses()).length === 0)
       t.false(await answered())
       t.deepEqual(cluster.daemons.forbidden(), [])
       await ok(["delete", "secret", "key", "-n", installNamespace])
@@ -179,7 +179,7 @@ export const speakerScenarios: readonly Scenario[] = [
       await apply(service("early", { metallbAnnotations: { loadBalancerIPs: "192.0.2.103" } }))
       await start("speaker-1")
       await gets("early", ["192.0.2.103"])
-      await pollUntil("the speaker's first result", timeoutMs, async () => {
+      await pollUntil("waiting for the speaker's first result", timeoutMs, async () => {
         return (
           "result-0" in
           getObjectAt(
@@ -215,7 +215,7 @@ export const speakerScenarios: readonly Scenario[] = [
         (await wire.clientTries("arping", "-c", "1", "-w", "1", "-I", "eth0", "192.0.2.110")).includes(Wire.hostMac)
       t.false(await isAnswered())
       await apply(layer2Advertisement("l2", { ipAddressPools: ["four", "six"] }))
-      await pollUntil("an ARP reply", timeoutMs, isAnswered)
+      await pollUntil("waiting for an ARP reply", timeoutMs, isAnswered)
     },
   },
   {
@@ -246,28 +246,32 @@ export const speakerScenarios: readonly Scenario[] = [
         if (lists.some((list) => list.length === 0)) return undefined
         return [...new Set(lists.flat().map(ownersOf))].join()
       }
-      await pollUntil("the status objects of speaker-1", timeoutMs, async () => (await owners()) === "speaker-1")
+      await pollUntil(
+        "waiting for the status objects of speaker-1",
+        timeoutMs,
+        async () => (await owners()) === "speaker-1",
+      )
 
       // Remove the owner reference.
       const [status] = await objectsOf(cluster, "metallb.io/v1beta1/servicel2statuses")
       const name = asString(getObjectAt(status, "metadata")["name"])
       const patch = JSON.stringify({ metadata: { ownerReferences: null } })
       await ok(["patch", "servicel2status", name, "-n", installNamespace, "--type=merge", "-p", patch])
-      await pollUntil("the owner", timeoutMs, async () => (await owners()) === "speaker-1")
+      await pollUntil("waiting for the owner", timeoutMs, async () => (await owners()) === "speaker-1")
 
       const header = `Authorization: Bearer ${await cluster.tokenOf("speaker")}`
       const url = `https://127.0.0.1:${metricsPort}/metrics`
       const curl = ["curl", "--silent", "--insecure", "--write-out", "%{http_code}", "--output", "/dev/null"]
       const expected = cluster.server.users ? "403" : "200"
-      await pollUntil("an answer about metrics", timeoutMs, async () => {
+      await pollUntil("waiting for an answer about metrics", timeoutMs, async () => {
         return (await wire.onHost(...curl, "--header", header, url).catch(() => undefined)) === expected
       })
 
       // The same Event a second time raises the count of the first.
       await ok(["delete", "l2advertisement", "all", "-n", installNamespace])
-      await pollUntil("no ServiceL2Status", timeoutMs, async () => (await owners()) === undefined)
+      await pollUntil("waiting for no ServiceL2Status", timeoutMs, async () => (await owners()) === undefined)
       await apply(layer2Advertisement("all"))
-      await pollUntil("an Event that counts two", timeoutMs, async () => {
+      await pollUntil("waiting for an Event that counts two", timeoutMs, async () => {
         const events = asArray((await read(`/api/v1/namespaces/${apps}/events`))?.["items"]).map((one) =>
           getObjectAt(one),
         )
@@ -276,11 +280,15 @@ export const speakerScenarios: readonly Scenario[] = [
 
       await cluster.daemons.end(first, "SIGKILL")
       const second = await start("speaker-2", ...ring)
-      await pollUntil("all objects to be speaker-2's", timeoutMs, async () => (await owners()) === "speaker-2")
+      await pollUntil(
+        "waiting for all objects to be speaker-2's",
+        timeoutMs,
+        async () => (await owners()) === "speaker-2",
+      )
 
       await ok(["delete", "bgppeer", "router", "-n", installNamespace])
       await pollUntil(
-        "no BGPSessionState",
+        "waiting for no BGPSessionState",
         timeoutMs,
         async () => (await objectsOf(cluster, sessionStates)).length === 0,
       )
@@ -299,7 +307,7 @@ export const speakerScenarios: readonly Scenario[] = [
       const isAnswered = async (address: string) =>
         (await wire.clientTries("arping", "-c", "1", "-w", "1", "-I", "eth0", address)).includes(Wire.hostMac)
       const answersOnly = (address: string, other: string) =>
-        pollUntil(`ARP replies for ${address} and none for ${other}`, timeoutMs, async () => {
+        pollUntil(`waiting for ARP replies for ${address} and none for ${other}`, timeoutMs, async () => {
           return (await isAnswered(address)) && !(await isAnswered(other))
         })
       // The controller remembers the addresses that answered its probes in an earlier scenario, so this one uses others.
@@ -319,7 +327,7 @@ export const speakerScenarios: readonly Scenario[] = [
       // The controller must know that the first address is in use again, and that the second is free.
       await apply(service("later"), endpoints("later"))
       await gets("later", [second])
-      await pollUntil("an ARP reply", timeoutMs, () => isAnswered(second))
+      await pollUntil("waiting for an ARP reply", timeoutMs, () => isAnswered(second))
       t.deepEqual((await cluster.see("old")).addresses, [first])
       // A starting API server forbids everything until it has loaded the roles, so these logs would fail the check of the rights.
       await cluster.daemons.end(speaker)

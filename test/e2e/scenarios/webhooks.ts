@@ -37,7 +37,7 @@ async function startWebhooks(
   const daemon = await cluster.daemons.start("controller", "--webhook-port=0")
   cluster.daemons.adopt(daemon)
   await cluster.daemons.ready(daemon)
-  const port = await pollUntil("the webhook port", timeoutMs, async () => {
+  const port = await pollUntil("waiting for the webhook port", timeoutMs, async () => {
     const line = daemon.lines().find(({ msg }) => msg === "webhooks enabled")
     return typeof line?.["port"] === "number" ? line["port"] : undefined
   })
@@ -49,9 +49,9 @@ async function startWebhooks(
     const conversion = getObjectAt(await read(definition), "spec", "conversion", "webhook", "clientConfig")
     return [...webhooks, conversion].every((config) => caOf(config) !== "")
   }
-  await pollUntil("the CA in every webhook", timeoutMs, trusted)
+  await pollUntil("waiting for the CA in every webhook", timeoutMs, trusted)
   // The API server picks up the webhook configuration asynchronously, and admits everything until then.
-  await pollUntil("the API server to call the webhook", timeoutMs, async () => {
+  await pollUntil("waiting for the API server to call the webhook", timeoutMs, async () => {
     const { code } = await cluster.kubectl("apply --dry-run=server -f -", JSON.stringify(pool("probe", [])))
     return code !== 0
   })
@@ -147,12 +147,12 @@ export const webhookScenarios: readonly Scenario[] = [
             .map((webhook) => asString(getObjectAt(webhook, "clientConfig")["caBundle"]))
         const before = await bundles()
         await ok(["delete", "secret", "metallb-webhook-cert", "-n", installNamespace])
-        await pollUntil("a new CA", timeoutMs, async () =>
+        await pollUntil("waiting for a new CA", timeoutMs, async () =>
           (await bundles()).every((ca) => ca !== "" && !before.includes(ca)),
         )
         const trusted = async () =>
           (await cluster.kubectl("apply -f -", JSON.stringify(pool("p", ["192.0.2.0/24"])))).code === 0
-        await pollUntil("the API server to trust it", timeoutMs, trusted)
+        await pollUntil("waiting for the API server to trust it", timeoutMs, trusted)
         t.regex(await refused(pool("q", ["192.0.2.0/25"])), /overlaps with already defined CIDR/)
         await apply(pool("q", ["198.51.100.0/24"]))
       } finally {

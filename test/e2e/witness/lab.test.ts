@@ -60,12 +60,12 @@ live("in a partition both nodes announce and Events name them, and one is left a
     )
   const claiming = async () => (await witnesses()).filter(({ claims = 0 }) => claims > 0).map(({ name }) => name)
   const settled = () =>
-    pollUntil("one node alone to claim the address", minute, async () => {
+    pollUntil("waiting for one node alone to claim the address", minute, async () => {
       const all = await witnesses()
       const [leader, ...others] = all.filter(({ claims = 0 }) => claims > 0)
       return others.length === 0 && all.every(({ conflicts }) => conflicts?.length === 0) ? leader?.name : undefined
     })
-  await pollUntil("all to be members", minute, async () => {
+  await pollUntil("waiting for all to be members", minute, async () => {
     const all = await witnesses()
     const joined = all.every(({ alive }) => typeof alive === "object" && alive.speakers.length === nodes.length)
     return joined ? true : undefined
@@ -79,12 +79,12 @@ live("in a partition both nodes announce and Events name them, and one is left a
     "link set other up",
     `link set ${leader} master other`,
   ])
-  const both = await pollUntil("two nodes to claim the address", minute, async () => {
+  const both = await pollUntil("waiting for two nodes to claim the address", minute, async () => {
     const now = await claiming()
     return now.length === 2 ? now : undefined
   })
   const macOf = (node: string) => [...it.macs].find(([, name]) => name === node)?.[0] ?? "?"
-  const events = await pollUntil("an Event from both", minute, async () => {
+  const events = await pollUntil("waiting for an Event from both", minute, async () => {
     const all = (await it.kube.list("/api/v1/events")) as unknown as { reason?: string; message?: string }[]
     const found = all.filter(
       ({ reason, message }) => reason === "splitBrain" && message?.includes("the witness reports"),
@@ -110,7 +110,7 @@ live("in a partition both nodes announce and Events name them, and one is left a
 
   // The speakers keep working without the witness.
   await redis.kill()
-  await pollUntil("all to miss it", minute, async () =>
+  await pollUntil("waiting for all to miss it", minute, async () =>
     (await witnesses()).every(({ up }) => up === false) ? true : undefined,
   )
   t.is((await statusOf(it, after))?.services[0]?.layer2.announced, true)

@@ -62,7 +62,7 @@ test.serial("curl and openssl verify a webhook-only controller with the CA in th
     "--tls-curve-preferences=29",
   )
   const port = await pollUntil(
-    "the webhook port",
+    "waiting for the webhook port",
     45_000,
     async () =>
       /"port":(\d+)/.exec(
@@ -74,7 +74,7 @@ test.serial("curl and openssl verify a webhook-only controller with the CA in th
   )
   const state = () => api.objects.get("metallb.io/v1beta1", "ConfigurationState", "controller", namespace)
   await pollUntil(
-    "its ConfigurationState",
+    "waiting for its ConfigurationState",
     30_000,
     async () => getObjectAt(state(), "status")["result"] === "Unknown" || undefined,
   )
@@ -158,19 +158,23 @@ test.serial("without rotation the files are served once they exist, and a busy p
     `--webhook-port=${port}`,
     `--debug-socket=${socket}`,
   )
-  await pollUntil("the missing files to be named", 30_000, async () =>
+  await pollUntil("waiting for the missing files to be named", 30_000, async () =>
     daemon.log().includes("The HTTPS port stays closed until the certificate files are valid") ? true : undefined,
   )
   const ready = () => run("curl", ["-sS", "--unix-socket", socket, "http://localhost/readyz"]).catch(() => undefined)
-  await pollUntil("readiness all the same", 30_000, async () => ((await ready())?.stdout === "ok\n" ? true : undefined))
+  await pollUntil("waiting for readiness all the same", 30_000, async () =>
+    (await ready())?.stdout === "ok\n" ? true : undefined,
+  )
   fs.mkdirSync(certificates)
   const files = ["-keyout", path.join(certificates, "tls.key"), "-out", path.join(certificates, "tls.crt")]
   await run("openssl", [..."req -x509 -newkey rsa:2048 -nodes -subj /CN=x -days 2".split(" "), ...files])
-  await pollUntil("the port in use to be named", 30_000, async () =>
+  await pollUntil("waiting for the port in use to be named", 30_000, async () =>
     daemon.log().includes(`cannot listen on 0.0.0.0:${port}: the address is in use`) ? true : undefined,
   )
   await new Promise((resolve) => blocker.close(resolve))
-  await pollUntil("the port", 30_000, async () => (daemon.log().includes("webhooks enabled") ? true : undefined))
+  await pollUntil("waiting for the port", 30_000, async () =>
+    daemon.log().includes("webhooks enabled") ? true : undefined,
+  )
   t.is(api.objects.get("v1", "Secret", "metallb-webhook-cert", namespace), undefined, "no Secret was made")
   daemon.child.kill("SIGTERM")
   t.is(await daemon.ended, 0)

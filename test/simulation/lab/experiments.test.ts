@@ -25,7 +25,7 @@ test("links and gossip can be cut on the simulated network", async (t) => {
   await actions.waitForArpReplyFromNode(lab, ip, leader.name)
 
   await lab.network.cutGossip(leader, true)
-  await pollUntil("gossip to suspect the leader", 30_000, async () => {
+  await pollUntil("waiting for gossip to suspect the leader", 30_000, async () => {
     const gossip = (await fetchSpeakerStatus(getLabDebugSocketPath(lab.layout, successor)))?.gossip
     return (
       typeof gossip === "object" && gossip.members.some(({ name, state }) => name === leader.name && state !== "alive")

@@ -47,8 +47,9 @@ test("every pool is listed with its result", (t) => {
     full: "no available IPs in pool full",
     good: "would assign 10.5.0.0 (assigned automatically)",
     later: "skipped: pool good comes first",
-    elsewhere: "pool elsewhere not compatible for ip assignment: it is for Services in namespace other",
-    labelled: "pool labelled not compatible for ip assignment: it is for Services with the labels tier=db",
+    elsewhere: "pool elsewhere not compatible for ip assignment: the pool is restricted to Services in namespace other",
+    labelled:
+      "pool labelled not compatible for ip assignment: the pool is restricted to Services with the labels tier=db",
     manual: "pool manual has autoAssign false",
   })
 })

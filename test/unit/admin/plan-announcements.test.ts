@@ -171,7 +171,7 @@ test("assumptions are listed as notes", (t) => {
     "no speaker Pod was found, so every node is assumed to run one",
   ])
   t.deepEqual(change([node("n1"), speaker("n1"), wide, service("late")], peer("p")).services[0]?.notes, [
-    "the controller will update this Service even if you apply nothing",
+    "the controller will update this Service even without these manifests",
   ])
 })
 

@@ -316,7 +316,10 @@ test("the ConfigMap is found among other documents, and in a List", (t) => {
   t.is(convertLegacyConfigMap(others + config, false).ok, true)
   t.is(convertLegacyConfigMap(`${config}\n---\n`, false).ok, true)
   t.is(convertLegacyConfigMap(JSON.stringify({ kind: "List", items: [parse(config)] }), false).ok, true)
-  t.regex(errorOf(`${config}\n---\n${config}`, false), /^2 ConfigMaps have the key config\. Pass only one of them\.$/)
+  t.regex(
+    errorOf(`${config}\n---\n${config}`, false),
+    /^2 ConfigMaps have a data\.config field\. Pass only one of them\.$/,
+  )
 })
 
 test("misspelled keys are reported, and an empty configuration is an error", (t) => {
@@ -327,6 +330,6 @@ test("misspelled keys are reported, and an empty configuration is an error", (t)
   t.deepEqual(result.ok && result.value.unknown, ["peer", "address-pools[0].adresses"])
   t.is(
     errorOf("address-pool: [{name: a}]"),
-    "the configuration has no peers and no address-pools (unknown keys: address-pool)",
+    "the MetalLB configuration has no peers and no address-pools (unknown keys: address-pool)",
   )
 })

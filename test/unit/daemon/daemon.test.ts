@@ -168,7 +168,7 @@ requires(linux).serial("a speaker that returns to native BGP deletes its FRRConf
     api.objects.put({ apiVersion, kind, metadata: { name, namespace }, spec: {} })
   daemon("speaker", ...quiet, "--node-name=a", `--frrk8s-namespace=${namespace}`, `--kubeconfig=${kubeconfig(api.url)}`)
   const names = () => api.objects.list(apiVersion, kind, namespace).map(({ metadata }) => metadata.name)
-  await pollUntil("the object of this node to go", 60_000, async () => !names().includes("metallb-a"))
+  await pollUntil("waiting for the object of this node to go", 60_000, async () => !names().includes("metallb-a"))
   t.deepEqual(names(), ["metallb-b", "mine"])
 })
 
@@ -194,7 +194,7 @@ test.serial("the daemon waits for an API server that is down at start, and SIGTE
     `--kubeconfig=${kubeconfig(placeholder.url)}`,
     `--debug-socket=${socket}`,
   )
-  await pollUntil("the controller to log that the API server is unreachable", 60_000, async () =>
+  await pollUntil("waiting for the controller to log that the API server is unreachable", 60_000, async () =>
     controller.lines().some((line) => JSON.stringify(line).includes("connection refused")) ? true : undefined,
   )
   const disabled = controller.lines().find(({ msg }) => String(msg).startsWith("webhooks are disabled"))
@@ -215,11 +215,11 @@ test.serial("the daemon waits for an API server that is down at start, and SIGTE
     metadata: { name: "p", namespace: objects.labInstallNamespace },
     spec: { addresses: ["192.0.2.0/30"] },
   })
-  await pollUntil("readiness", 45_000, async () =>
+  await pollUntil("waiting for readiness", 45_000, async () =>
     (await get({ socketPath: socket }, "/readyz")).status === 200 ? true : undefined,
   )
   await cluster.apply(objects.buildLabServiceManifest("web"))
-  await pollUntil("an address", 10_000, async () => {
+  await pollUntil("waiting for an address", 10_000, async () => {
     const { body } = await get({ socketPath: socket }, "/metrics")
     return body.includes('metallb_allocator_addresses_in_use_total{pool="p"} 1') ? true : undefined
   })
@@ -250,7 +250,7 @@ test.serial("with --exit-with-stdin it ends when standard input does", async (t)
     `--kubeconfig=${kubeconfig("http://127.0.0.1:65123")}`,
     "--exit-with-stdin",
   )
-  await pollUntil("the first line", 60_000, async () => (controller.lines().length > 1 ? true : undefined))
+  await pollUntil("waiting for the first line", 60_000, async () => (controller.lines().length > 1 ? true : undefined))
   controller.child.stdin.end()
   t.is((await controller.ended).code, 0)
 })
@@ -276,7 +276,9 @@ test.serial("a port that cannot be opened is logged, counted and retried, and bl
     `--metrics-cert-dir=${certificates}`,
   )
   const debugGet = (at: string) => get({ socketPath: socket }, at).catch(() => undefined)
-  await pollUntil("readiness", 45_000, async () => ((await debugGet("/readyz"))?.status === 200 ? true : undefined))
+  await pollUntil("waiting for readiness", 45_000, async () =>
+    (await debugGet("/readyz"))?.status === 200 ? true : undefined,
+  )
   const messages = controller.lines().map(({ msg }) => msg)
   t.true(
     messages.includes(`cannot open the health port: cannot listen on 0.0.0.0:${port}: the address is in use; retrying`),
@@ -298,7 +300,7 @@ test.serial("a port that cannot be opened is logged, counted and retried, and bl
     ],
   )
   blocker.close()
-  await pollUntil("the health port", 60_000, async () =>
+  await pollUntil("waiting for the health port", 60_000, async () =>
     (await open()).some(([, name, value]) => name === "health" && value === "1") ? true : undefined,
   )
   t.like(await get({ host: "127.0.0.1", port }, "/readyz"), { status: 200 })
@@ -332,7 +334,7 @@ requires(linux).serial("the health port answers during a slow start", async (t) 
   const args = ["--namespace=metallb-system", "--port=0", `--health-probe-port=${port}`, `--kubeconfig=${file}`]
   const speaker = daemon("speaker", "--node-name=a", ...args)
   const at = { host: "127.0.0.1", port }
-  await pollUntil("the health port", 60_000, async () => get(at, "/healthz").catch(() => undefined))
+  await pollUntil("waiting for the health port", 60_000, async () => get(at, "/healthz").catch(() => undefined))
   t.deepEqual(await get(at, "/readyz"), { status: 503, body: "not ready: the daemon is starting\n" })
   fs.writeFileSync(go, "")
   t.is((await speaker.ended).code, 1)

@@ -571,7 +571,7 @@ test("a failure is cleared by a probe that passes, and not by silence", (t) => {
   )
   t.like(again, {
     state: "works",
-    warnings: [`an earlier run of the checks failed because TCP port 80 times out on ${leader}`],
+    warnings: [`an earlier attempt of this diagnosis found a failure: TCP port 80 times out on ${leader}`],
   })
   const udp = [...layer2, service("web", { ip: address, spec: { ports: [{ protocol: "UDP", port: 80 }] } })]
   const closed = verdictOf(

@@ -302,7 +302,7 @@ const failures: Readonly<Record<string, readonly [DiagnosisCause, readonly JsonO
   "a wrong AS number": [
     "bgp-wrong-as",
     down("unexpected peer ASN 64513, want 64999; sent NOTIFICATION OPEN Message Error/Bad Peer AS"),
-    "does not answer at 192.0.2.200: the BGP session to tor (192.0.2.1) is down, because the AS numbers do not match",
+    "does not answer at 192.0.2.200: the BGP session to tor (192.0.2.1) is down, because the AS numbers of the BGPPeer and the router do not match",
   ],
   "a session that the router has shut down": [
     "bgp-shut-down-by-router",
@@ -312,7 +312,7 @@ const failures: Readonly<Record<string, readonly [DiagnosisCause, readonly JsonO
   "a router that does not know the nodes": [
     "bgp-refused-by-router",
     down("peer closed the connection"),
-    "does not answer at 192.0.2.200: the BGP session to tor (192.0.2.1) is down, because the router closes the connection",
+    "does not answer at 192.0.2.200: the BGP session to tor (192.0.2.1) is down, probably because the router closes the connection",
   ],
   "a router that refuses the port": [
     "bgp-port-closed",

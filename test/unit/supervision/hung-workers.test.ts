@@ -28,7 +28,7 @@ test("workers that hang while loading do not pile up, and the thread restarts wh
     receive: (state) => state,
   }
   system.spawn({ id: "parent", actor: parent, config: undefined })
-  const isWaiting = () => log.lines.some((line) => line.includes("hung workers"))
+  const isWaiting = () => log.lines.some((line) => line.includes("hung worker threads"))
   await until(() => workers() >= (isWaiting() ? 2 : 3), "the restarts to pause")
   t.is(workers(), 2)
   Atomics.store(config, 1, 1)

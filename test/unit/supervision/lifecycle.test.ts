@@ -191,7 +191,7 @@ test("a throw, a rejection and a late handler failure during a stop are containe
   t.is(system.counters().actors, 0)
   t.is(stops, 1)
   t.is(log.lines.filter(({ message }) => message === "stop failed").length, 2)
-  t.is(log.lines.filter(({ message }) => message === "actor did not stop in time").length, 1)
+  t.is(log.lines.filter(({ message }) => message.includes("exceeded its stop timeout")).length, 1)
 })
 
 test("a stop waits for the handler in flight, but not longer than shutdownMs", async (t) => {

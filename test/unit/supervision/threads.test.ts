@@ -104,7 +104,7 @@ test.serial("messages, asks and the tree cross into a thread and back", async (t
 
 for (const [kind, error] of [
   ["throw", "worker failed"],
-  ["exit", "thread exited with code 7"],
+  ["exit", "the worker thread exited with code 7"],
   ["late-throw", "TypeError: thrown later"],
   ["late-reject", "rejected later"],
 ] as const) {

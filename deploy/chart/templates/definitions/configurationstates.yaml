@@ -50,7 +50,7 @@ spec:
               properties:
                 conditions:
                   type: array
-                  description: One condition for each part of the controller or speaker that validates the configuration.
+                  description: The result of each validation of the configuration, such as poolReconcilerValid or configReconcilerValid.
                   x-kubernetes-list-map-keys:
                     - type
                   x-kubernetes-list-type: map
@@ -62,7 +62,7 @@ spec:
                       - reason
                       - status
                       - type
-                    description: Whether one part of the controller or speaker accepted the configuration.
+                    description: The result of one configuration check in the controller or speaker.
                     properties:
                       lastTransitionTime:
                         type: string

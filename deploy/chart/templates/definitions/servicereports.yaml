@@ -94,7 +94,7 @@ spec:
                       nodes:
                         type: integer
                         minimum: 1
-                        description: Number of nodes that must report this reason before it appears in a Service condition. Default 1.
+                        description: Number of nodes that must report a problem with the same reason before it appears in the Service's conditions. Defaults to 1.
       served: true
       storage: true
       subresources:

@@ -83,13 +83,13 @@ for (const [title, extra, settings, hint] of [
   })
 
 for (const [title, extra, settings, hint] of [
-  ["only the speaker has", "", { ttlSecurityHops: 1 }, /sent no OPEN \(TTL security may be enabled on only one side/],
+  ["only the speaker has", "", { ttlSecurityHops: 1 }, /sent no OPEN; TTL security may be enabled on only one side/],
   // BIRD enforces the TTL only after accepting the connection, so the first segment may still arrive.
   [
     "only BIRD has",
     "ttl security on;",
     {},
-    /no KEEPALIVE \(TTL security may be enabled on only one side|peer sent NOTIFICATION Hold Timer Expired/,
+    /no KEEPALIVE; TTL security may be enabled on only one side|peer sent NOTIFICATION Hold Timer Expired/,
   ],
 ] as const)
   test(`TTL security that ${title}: the session fails and reports the probable cause`, async (t) => {

@@ -125,7 +125,7 @@ test("in a gossip partition on an intact segment, one node answers, and both nod
     t.is(event?.type, "Warning")
     t.regex(
       event?.message ?? "",
-      /"charlie" announces 192\.0\.2\.10.*02:.* although node "bravo" \(02:[0-9a-f:]+\) considers it dead/,
+      /"charlie" announces 192\.0\.2\.10.*02:.* although gossip on node "bravo" \(02:[0-9a-f:]+\) considers "charlie" dead/,
     )
     t.true(it.logged("splitBrain").length > 0)
 

@@ -62,7 +62,7 @@ for (const [what, awayMs] of [
       for (const host of ["alpha", "bravo", "charlie"]) {
         t.true(
           (await reasons(speaker, host)).includes(
-            `bravo has claimed ${web} under the election policy sticky (claim number 2)`,
+            `bravo keeps ${web} under the election policy sticky (claim number 2)`,
           ),
           `seed ${seed}: ${host}`,
         )
@@ -104,7 +104,7 @@ test("sticky: a gossip partition moves nothing and leaves no claim behind", asyn
     await stays(speaker, "charlie", 3000)
     t.true(
       (await reasons(speaker, "alpha")).includes(
-        `charlie has claimed ${web} under the election policy sticky (claim number 1)`,
+        `charlie keeps ${web} under the election policy sticky (claim number 1)`,
       ),
     )
   })
@@ -125,7 +125,7 @@ test("sticky: both sides of a full partition answer, and one keeps the address a
     for (const host of speaker.hosts) {
       t.true(
         (await reasons(speaker, host)).includes(
-          `charlie has claimed ${web} under the election policy sticky (claim number 1)`,
+          `charlie keeps ${web} under the election policy sticky (claim number 1)`,
         ),
         `seed ${seed}`,
       )
@@ -144,7 +144,7 @@ test("sticky: after a simultaneous restart of all speakers, all follow the hash"
     await speaker.answeredBy("charlie", 20_000)
     await speaker.sim.runFor(claimedMs)
     await stays(speaker, "charlie", 5000)
-    t.true((await reasons(speaker, "alpha")).some((reason) => reason.startsWith("charlie has claimed")))
+    t.true((await reasons(speaker, "alpha")).some((reason) => reason.startsWith("charlie keeps")))
   })
 })
 
@@ -179,9 +179,7 @@ test("sticky: a node that was drained does not get its address back", async (t) 
     await speaker.answeredBy("charlie", 1000)
     await speaker.sim.runFor(1000)
     const taken = speaker.logged("serviceAnnounced").findLast(({ host }) => host === "charlie")
-    t.deepEqual(taken?.fields["reasons"], [
-      `charlie has claimed ${web} under the election policy sticky (claim number 2)`,
-    ])
+    t.deepEqual(taken?.fields["reasons"], [`charlie keeps ${web} under the election policy sticky (claim number 2)`])
   })
 })
 
@@ -211,7 +209,7 @@ test("policies are off while the ring has a foreign speaker, and on again withou
       ["charlie", true],
     ].sort(([a]) => (a === speaker.logged("electionPolicies").at(-2)?.host ? -1 : 1)),
   )
-  t.true((await reasons(speaker, "bravo")).some((reason) => reason.startsWith("charlie has claimed")))
+  t.true((await reasons(speaker, "bravo")).some((reason) => reason.startsWith("charlie keeps")))
   t.deepEqual((await speaker.status("charlie"))?.policies, { state: "on", claims: 1 })
 })
 
@@ -242,7 +240,7 @@ test("spread: addresses are balanced, and a node that leaves and returns moves o
     t.deepEqual(await answeredBy(speaker), before, `seed ${seed}`)
     t.true(
       (await reasons(speaker, "alpha")).some((reason) =>
-        /^(alpha|bravo|charlie) is assigned 4 of 12 addresses by the election policy spread/.test(reason),
+        /^(alpha|bravo|charlie) is assigned 4 of 12 addresses by the "spread" election policy/.test(reason),
       ),
     )
   })

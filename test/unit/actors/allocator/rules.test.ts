@@ -334,7 +334,7 @@ for (const [what, facts, want] of [
   [
     "one of a pool for others",
     newIPs("10.0.3.1"),
-    "pool others not compatible for ip assignment: it is for Services in namespace other",
+    "pool others not compatible for ip assignment: the pool is restricted to Services in namespace other",
   ],
   ["one of a pool with autoAssign false: that is no matter", newIPs("10.0.4.1"), "10.0.4.1"],
 ] as const satisfies readonly (readonly [string, Partial<ServiceFacts>, string])[])

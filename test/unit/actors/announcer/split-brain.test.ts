@@ -15,7 +15,7 @@ test("Event and condition name both nodes, both MACs and the address", (t) => {
       interface: "eth0",
       ownMac: macA,
     }),
-    `split brain: node "bravo" announces 192.0.2.10 on eth0 with MAC ${macB}, although node "alpha" (${macA}) considers it dead`,
+    `split brain: node "bravo" announces 192.0.2.10 on eth0 with MAC ${macB}, although gossip on node "alpha" (${macA}) considers "bravo" dead`,
   )
   t.is(
     describeSplitBrainSeenByWitness("alpha", [macA], {
@@ -25,6 +25,6 @@ test("Event and condition name both nodes, both MACs and the address", (t) => {
       epoch: 2,
       ownEpoch: 1,
     }),
-    `split brain: the witness reports that node "alpha" (${macA}) and node "bravo" (${macB}) both announce 192.0.2.10 (claim numbers 1 and 2; the higher one is newer)`,
+    `split brain: the witness reports that node "alpha" (${macA}) and node "bravo" (${macB}) both announce 192.0.2.10, with claim numbers 1 and 2. The node with the higher number claimed the address later`,
   )
 })

@@ -69,7 +69,7 @@ test("`troupe history replay` shows differing decisions with their reasons", asy
   const other = await run(file)
   t.is(other.code, 2, other.out)
   t.regex(other.out, new RegExp(`${host} +then  advertises 192\\.0\\.2\\.`))
-  t.regex(other.out, / now +changes nothing: this node may not announce: it has the label node\.kubernetes\.io/)
+  t.regex(other.out, / now +changes nothing: this node is not eligible: it has the label node\.kubernetes\.io/)
 
   t.deepEqual(await run("package.json"), {
     code: 1,

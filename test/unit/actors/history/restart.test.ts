@@ -164,7 +164,7 @@ test("the history works in memory if its directory is not writable", async (t) =
   await only.end().catch(() => undefined)
   const other = startProcess(t, "/proc/no-such-place/speaker.jsonl")
   other.record(assigned)
-  await pollUntil("the loss to be counted", answerWithinMs, async () =>
+  await pollUntil("waiting for the loss to be counted", answerWithinMs, async () =>
     (await other.counts()).lost === 1 ? true : undefined,
   )
   t.is((await other.entries()).length, 1)
@@ -189,7 +189,7 @@ test("the history recovers from its file after repeated crashes", async (t) => {
   for (let i = 0; i < 3; i++) {
     await one.entries()
     t.true(await one.system.kill("/history/entries"))
-    await pollUntil("it to be back", answerWithinMs, async () => {
+    await pollUntil("waiting for it to be back", answerWithinMs, async () => {
       const [history] = (await one.system.snapshot()).children
       return history?.children[0]?.status === "running" ? true : undefined
     })

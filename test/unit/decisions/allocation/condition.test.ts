@@ -93,7 +93,8 @@ const cases: Readonly<Record<string, Case>> = {
   "the requested pool is restricted to other Services": {
     pools: { p: { addresses: ["10.0.0.0/30"], serviceAllocation: { namespaces: ["x"] } } },
     facts: requests("address-pool", "p"),
-    reported: "False PoolIncompatible: pool p not compatible for ip assignment: it is for Services in namespace x",
+    reported:
+      "False PoolIncompatible: pool p not compatible for ip assignment: the pool is restricted to Services in namespace x",
   },
   "the requested address is in no pool": {
     facts: requests("loadBalancerIPs", "192.0.2.1"),

@@ -315,7 +315,7 @@ const cases: Readonly<Record<string, Case>> = {
     ingress: ["10.0.1.0"],
     annotations: from("q"),
     events: [
-      moved("pool p not compatible for ip assignment: it is for Services in namespace other"),
+      moved("pool p not compatible for ip assignment: the pool is restricted to Services in namespace other"),
       'IPAllocated: Assigned IP ["10.0.1.0"]',
     ],
   },
@@ -363,7 +363,7 @@ test("the reasons name every pool that was considered", (t) => {
   decideAllocation(service("ns/first"), table)
   t.deepEqual(decideAllocation(service("ns/web"), table).reasons.map(describeAllocationReason), [
     "pool manual has autoAssign false",
-    "pool others not compatible for ip assignment: it is for Services in namespace x",
+    "pool others not compatible for ip assignment: the pool is restricted to Services in namespace x",
     "no available IPs in pool full",
     "no available IPs",
   ])

@@ -83,7 +83,7 @@ const table: readonly (readonly [string, Case, readonly string[], string | undef
     "sticky: the node with a claim leads",
     { advertisements: [withPolicies("sticky")], facts: on({ alpha: claims(1) }) },
     ["alpha", "charlie", "bravo"],
-    "alpha has claimed 192.0.2.10 under the election policy sticky (claim number 1)",
+    "alpha keeps 192.0.2.10 under the election policy sticky (claim number 1)",
   ],
   [
     "sticky: no node has a claim",
@@ -95,13 +95,13 @@ const table: readonly (readonly [string, Case, readonly string[], string | undef
     "sticky: of two claims the newer",
     { advertisements: [withPolicies("sticky")], facts: on({ alpha: claims(2), bravo: claims(3) }) },
     ["bravo", "alpha", "charlie"],
-    "bravo has claimed 192.0.2.10 under the election policy sticky (claim number 3)",
+    "bravo keeps 192.0.2.10 under the election policy sticky (claim number 3)",
   ],
   [
     "sticky: of two of the same epoch the first by the hash",
     { advertisements: [withPolicies("sticky")], facts: on({ alpha: claims(2), bravo: claims(2) }) },
     ["bravo", "alpha", "charlie"],
-    "bravo has claimed 192.0.2.10 under the election policy sticky (claim number 2)",
+    "bravo keeps 192.0.2.10 under the election policy sticky (claim number 2)",
   ],
   [
     "sticky goes before a preference",
@@ -110,7 +110,7 @@ const table: readonly (readonly [string, Case, readonly string[], string | undef
       facts: on({ alpha: claims(1) }),
     },
     ["alpha", "bravo", "charlie"],
-    "alpha has claimed 192.0.2.10 under the election policy sticky (claim number 1)",
+    "alpha keeps 192.0.2.10 under the election policy sticky (claim number 1)",
   ],
   [
     "sticky: the claim of a node that is not a candidate",
@@ -126,13 +126,13 @@ const table: readonly (readonly [string, Case, readonly string[], string | undef
     "spread: its place",
     { advertisements: [withPolicies("spread")], facts: on({ alpha: claims(1) }, spread("bravo", "alpha")) },
     ["bravo", "alpha", "charlie"],
-    "bravo is assigned 3 of 1 addresses by the election policy spread",
+    'bravo is assigned 3 of 1 addresses by the "spread" election policy',
   ],
   [
     "both: a claim goes before the place",
     { advertisements: [withPolicies("spread", "sticky")], facts: on({ charlie: claims(1) }, spread("bravo", "alpha")) },
     ["charlie", "bravo", "alpha"],
-    "charlie has claimed 192.0.2.10 under the election policy sticky (claim number 1)",
+    "charlie keeps 192.0.2.10 under the election policy sticky (claim number 1)",
   ],
   [
     "subnet-aware: a node in the subnet leads",
@@ -153,7 +153,7 @@ const table: readonly (readonly [string, Case, readonly string[], string | undef
     "subnet-aware: a node that has not advertised its subnets yet",
     { advertisements: [withPolicies("subnet-aware")], facts: on({ alpha: lan, bravo: lan }) },
     ["bravo", "alpha"],
-    "charlie is not a candidate: its speaker has not published its subnets yet",
+    "charlie is not a candidate: the node's speaker has not published the node's subnets yet",
   ],
   [
     "subnet-aware: a node with more subnets than its node meta holds is never excluded",
@@ -205,7 +205,7 @@ const table: readonly (readonly [string, Case, readonly string[], string | undef
       facts: on({ alpha: claims(1) }),
     },
     ["alpha", "charlie", "bravo"],
-    "alpha has claimed 192.0.2.10 under the election policy sticky (claim number 1)",
+    "alpha keeps 192.0.2.10 under the election policy sticky (claim number 1)",
   ],
   [
     "off: a foreign speaker",
@@ -217,7 +217,7 @@ const table: readonly (readonly [string, Case, readonly string[], string | undef
     "off where nothing is known of the others",
     { advertisements: [withPolicies("sticky")] },
     ["charlie", "bravo", "alpha"],
-    "election policy sticky is not taken into account, because it depends on state that only the speakers have. Run `troupe status layer2` to see the elected node",
+    "this result ignores election policy sticky, which depends on gossip data that only the speakers have. Run `troupe status layer2` to see the elected node",
   ],
 ]
 for (const [name, input, order, text] of table) {

@@ -94,7 +94,7 @@ test("conflicts, rejections and broken connections are retried; only rejections 
   t.is(api.writeCounts().ipaddresspools.retries, 3)
   t.true(log.lines.some((line) => line.includes("ipaddresspools/status is forbidden")))
   t.false(log.lines.some((line) => line.includes("has been modified")))
-  t.true(log.lines.some((line) => line.includes("writing the IPAddressPool statuses succeeded again")))
+  t.true(log.lines.some((line) => line.includes("recovered from the failure to write the IPAddressPool statuses")))
 })
 
 test("a deleted pool is skipped, a recreated or edited one is written again, and the latest counters win", async (t) => {

@@ -67,7 +67,7 @@ test("failures back off despite new events, and permanent ones for up to five mi
   t.deepEqual(log.lines, [
     'warn failed to write the things, will retry {"key":"a","reason":"no"}',
     'warn failed to write the things, will retry {"key":"a","reason":"never"}',
-    "info writing the things succeeded again {}",
+    "info recovered from the failure to write the things {}",
   ])
   await queue.stop()
 })

@@ -63,9 +63,18 @@ for (const [text, error] of [
   ["10.0.0.0", '"10.0.0.0" is not a prefix'],
   ["10.0.0.0/33", '"10.0.0.0/33" is not a prefix'],
   ["10.0.0.1/8", '"10.0.0.1/8" has host bits set; use 10.0.0.0/8'],
-  ["10.0.0.0/8{4,24}", '"10.0.0.0/8{4,24}" must have prefix lengths between 8 and 32, with the smaller one first'],
-  ["10.0.0.0/8{24,16}", '"10.0.0.0/8{24,16}" must have prefix lengths between 8 and 32, with the smaller one first'],
-  ["10.0.0.0/8{16,33}", '"10.0.0.0/8{16,33}" must have prefix lengths between 8 and 32, with the smaller one first'],
+  [
+    "10.0.0.0/8{4,24}",
+    '"10.0.0.0/8{4,24}" has an invalid prefix length range: {min,max} must satisfy 8 <= min <= max <= 32',
+  ],
+  [
+    "10.0.0.0/8{24,16}",
+    '"10.0.0.0/8{24,16}" has an invalid prefix length range: {min,max} must satisfy 8 <= min <= max <= 32',
+  ],
+  [
+    "10.0.0.0/8{16,33}",
+    '"10.0.0.0/8{16,33}" has an invalid prefix length range: {min,max} must satisfy 8 <= min <= max <= 32',
+  ],
   ["10.0.0.0/8 le 24", '"10.0.0.0/8 le 24" is not a prefix'],
 ] as const)
   test(`an invalid filter is rejected: ${text}`, (t) => {

@@ -124,7 +124,7 @@ const cells: readonly [state: BgpFsmState, event: BgpFsmEvent, next: BgpFsmState
       "close",
       "cancel-timers",
       "retry in 0",
-      "idle: peer accepted the connection but sent no OPEN (TTL security may be enabled on only one side); sent NOTIFICATION Hold Timer Expired",
+      "idle: peer accepted the connection but sent no OPEN; TTL security may be enabled on only one side; sent NOTIFICATION Hold Timer Expired",
     ],
   ],
   [
@@ -214,7 +214,7 @@ const cells: readonly [state: BgpFsmState, event: BgpFsmEvent, next: BgpFsmState
       "close",
       "cancel-timers",
       "retry in 0",
-      "idle: peer sent an OPEN but no KEEPALIVE (TTL security may be enabled on only one side); sent NOTIFICATION Hold Timer Expired",
+      "idle: peer sent an OPEN but no KEEPALIVE; TTL security may be enabled on only one side; sent NOTIFICATION Hold Timer Expired",
     ],
   ],
   [
