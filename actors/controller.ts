@@ -15,7 +15,7 @@ export interface ControllerConfig extends Pick<AllocatorConfig, "history" | "ret
   readonly loadBalancerClass?: string
   /** The namespace of the custom resources. It is used only in error messages. */
   readonly namespace?: string
-  /** Returns true if this controller is the leader. Called at each start. Absent without leader election. */
+  /** Returns true if this controller is the leader. Called when the controller actor starts. Absent without leader election. */
   readonly isLeader?: () => boolean
 }
 

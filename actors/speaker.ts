@@ -71,7 +71,7 @@ export interface SpeakerConfig
   readonly witness?: { readonly store: SplitBrainWitnessStore; readonly onSplit: ReactionToSplitBrain }
   /** The TCP ports on which this speaker checks that other nodes are alive. Requires gossip. Absent if nodes are not checked. */
   readonly nodeWatch?: NodeLivenessProbeTcpPorts
-  /** Label selector of the speaker Pods, whose addresses gossip joins. */
+  /** The label selector of the speaker Pods. This speaker contacts those Pods to join the gossip cluster. */
   readonly memberlistLabels?: string
 }
 
@@ -122,13 +122,13 @@ interface SpeakerState {
   readonly api: ActorRef<never> | undefined
   /** The last accepted configuration, for a restarted announcer. */
   readonly lastValid: ConfigurationSnapshot | undefined
-  /** A copy of this node's layer 2 role, such as standby, for each address. A restarted announcer actor is sent this copy. */
+  /** A copy of the table of Service addresses and this node's layer 2 role for each. It is sent to a restarted announcer. */
   readonly lastTable: DesiredStateReplica<GlobalLayer2Settings, Ip, Layer2AddressRole>
-  /** A copy of the desired BGP peers and routes. The `peers` actor gets it back after a restart. */
+  /** A copy of the desired BGP peers and routes. When the `peers` actor restarts, it is sent this copy. */
   readonly lastPeers: DesiredStateReplica<DesiredPeersWithoutRoutes, string, AdvertisedRoutesForPrefix>
-  /** The gossip encryption keys, which are sent to the gossip thread after each restart. Absent before the first rotation. */
+  /** The gossip encryption keys from the latest key rotation, if any. They are sent again when the gossip thread restarts. */
   readonly keyring?: GossipKeyring
-  /** True if `troupe drain` drained this node. It is sent again to a restarted announcer. */
+  /** True if `troupe drain` drained this node. The flag is kept here, so that it survives a restart of the announcer. */
   readonly isDrained: boolean
 }
 

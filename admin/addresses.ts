@@ -74,7 +74,7 @@ export async function importIpsAsRetainedForServices(
 }
 
 function findConflicts(imported: AddressRetentionRecords, assigned: ReadonlyMap<ServiceKey, readonly Ip[]>) {
-  // Services can share an address, so it is no conflict if the import also lists the address for its current holder.
+  // Services can share an address. An assigned address is no conflict if the imported records list it for the same Service.
   const holders = new Map<Ip, ServiceKey>()
   for (const [key, addresses] of assigned)
     for (const ip of addresses) if (!imported.get(key)?.addresses.includes(ip)) holders.set(ip, key)

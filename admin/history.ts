@@ -11,7 +11,7 @@ export interface DaemonHistoryResponse extends FetchedDaemonHistory {
   readonly history: DebugHistoryResponse
 }
 
-/** The histories that could be read, and the errors for the others. */
+/** The event histories fetched from controllers and speakers, and an error for each daemon that did not respond. */
 export interface DaemonHistoryFetchResults {
   readonly responses: readonly DaemonHistoryResponse[]
   /** One error for each daemon that did not respond. */
@@ -23,7 +23,7 @@ const batchSize = 16
 /** The maximum number of names to filter by in a history URL. With more, the CLI filters the entries itself. */
 const maxNamesInUrl = 40
 
-/** Reads the histories of the daemons. */
+/** Fetches the entries for `troupe history` from each daemon. Also returns an error message for each daemon that fails. */
 export async function fetchDaemonHistories(
   daemons: readonly Daemon[],
   query: HistoryFetchOptions,
@@ -56,8 +56,8 @@ export async function tryFetchHistory(
 }
 
 /**
- * Returns the terms by which to search the history: `name` and, if it names a Service, that Service's IP addresses. The addresses
- * are needed because layer 2 history entries do not name the Service.
+ * Returns the search terms for the daemons' event history: `name` and, if it names a Service, that Service's IP addresses. The
+ * addresses are needed because layer 2 history entries do not name the Service.
  */
 export function listHistorySearchTerms(name: string, entries: readonly HistoryEntryWithSource[]): readonly string[] {
   const ips = entries.flatMap((entry) =>
@@ -66,7 +66,7 @@ export function listHistorySearchTerms(name: string, entries: readonly HistoryEn
   return [...new Set([name, ...ips])]
 }
 
-/** Removes the history entries of all Services except `name`, such as those of Services that had the same address earlier. */
+/** Keeps the history entries that are about the Service `name` or about no Service. Drops the entries of other Services. */
 export const filterHistoryByService = (
   name: string,
   entries: readonly HistoryEntryWithSource[],

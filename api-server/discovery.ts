@@ -51,7 +51,7 @@ function getSubresourceKind(kind: ServedResourceKind, name: string): GroupVersio
   return otherKinds[`${kind.resource}/${name}`] ?? getOwnKind(kind)
 }
 
-/** Returns the group, version and kind for discovery. For built-in kinds, the group and the version are empty. */
+/** Returns a resource's group, version and kind for API discovery. Only custom resources list their group and version there. */
 function getOwnKind(kind: ServedResourceKind): GroupVersionKind {
   return kind.isCustom ? [kind.group, kind.version, kind.kind] : ["", "", kind.kind]
 }
@@ -60,7 +60,7 @@ function getSubresourceVerbs(name: string): readonly string[] {
   return subVerbs[name] ?? ["get", "patch", "update"]
 }
 
-/** Returns the versions of each group, with the preferred one first. */
+/** Groups the served kinds by API group and then by version. The preferred version of each API group comes first. */
 function groupKinds(registry: ResourceKindRegistry): Map<string, Map<string, ServedResourceKind[]>> {
   const result = new Map<string, Map<string, ServedResourceKind[]>>()
   for (const kind of registry.kinds) {

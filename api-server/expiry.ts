@@ -9,7 +9,7 @@ export class ExpiredKubernetesEventDeleter {
   readonly #store: RevisionedObjectStore
   readonly #nowMs: () => number
   readonly #limits: { readonly seconds: number; readonly count: number }
-  /** The stored Kubernetes Events in creation order. Entries of Events that were already deleted are skipped. */
+  /** The Kubernetes Events that are waiting to expire, oldest first. Some may already have been deleted. */
   #queue: { readonly key: ObjectStorageKey; readonly uid: string | undefined; readonly untilMs: number }[] = []
 
   constructor(

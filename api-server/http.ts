@@ -40,7 +40,7 @@ export interface ApiHttpListenerCounts {
   slowWatchersClosed: number
 }
 
-/** One HTTP listener. It handles routing, encodings, errors and watch streams. */
+/** An HTTP listener of the embedded API server. It handles routing, encodings, errors and watch streams. */
 export class ApiHttpListener {
   readonly server: Server
   readonly counts: ApiHttpListenerCounts = { requests: 0, internalErrors: 0, slowWatchersClosed: 0 }

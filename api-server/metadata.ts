@@ -6,7 +6,7 @@ import { dropZeroValues } from "./schema/prune.ts"
 import { metadataSchema } from "./schema/shape.ts"
 import { invalidValueFieldError, requiredFieldError, undecodableBodyError } from "./status.ts"
 
-// Decodes and validates ObjectMeta.
+// This file decodes and validates the `metadata` (ObjectMeta) of Kubernetes objects.
 
 const MAX_ANNOTATION_BYTES = 256 * 1024
 

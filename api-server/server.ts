@@ -39,8 +39,9 @@ export interface EmbeddedApiServerOptions {
   readonly bookmarkIntervalMs?: number
   readonly watchBufferBytes?: number
   readonly maxWatches?: number
-  /** How long Kubernetes Events are kept. Default one hour. `maxEvents` limits their number, by default to 10 000. */
+  /** How long Kubernetes Events are kept. The default is one hour. */
   readonly eventSeconds?: number
+  /** The maximum number of Kubernetes Events that are kept. The default is 10 000. */
   readonly maxEvents?: number
 }
 
@@ -85,7 +86,7 @@ interface InProcessApiClient {
 
 const CRDS = "apiextensions.k8s.io/customresourcedefinitions"
 
-/** Starts an API server with the four system namespaces, the `kubernetes` Service, and the definitions and seeds. */
+/** Starts an API server with the four system namespaces, the `kubernetes` Service, and the CRDs and objects in `options`. */
 export async function startEmbeddedApiServer(options: EmbeddedApiServerOptions): Promise<EmbeddedApiServer> {
   const nowMs = options.nowMs ?? Date.now
   const store = new RevisionedObjectStore({

@@ -111,7 +111,7 @@ function relay(
   const matchesNow = event.type !== "DELETED" && matches(event.object)
   if (matchesNow) send(matchedBefore ? "MODIFIED" : "ADDED", event.object)
   else if (matchedBefore) {
-    // The object no longer matches the selectors. Send its last matching state with the current revision.
+    // The object no longer matches the watch. Send a DELETED event with its last matching state and the new resourceVersion.
     const { resourceVersion } = event.object.metadata
     const previous = event.type === "DELETED" ? event.object : (event.old ?? event.object)
     send("DELETED", { ...previous, metadata: omitUndefined({ ...previous.metadata, resourceVersion }) })

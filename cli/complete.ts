@@ -52,7 +52,7 @@ async function listCandidates({ command, pending, values, operands }: Line, last
 /** A parsed command line, without the word that is being completed. */
 interface Line {
   command: Command
-  /** The option whose value comes next on the command line. It is set if the last complete word is a flag that takes a value. */
+  /** Set if the last complete word is a flag that takes a value. The word that is being completed is then that flag's value. */
   pending: Option | undefined
   readonly values: Record<string, string>
   readonly operands: string[]

@@ -66,8 +66,8 @@ export const addServiceFilterOptions = (command: TroupeCommand): TroupeCommand =
     })
 
 /**
- * Adds hidden -n and -A options to a command that does not use namespaces. kubectl accepts them for cluster-scoped resources too.
- * If -n is not Troupe's namespace, the command warns or fails, as `onOtherNamespace` specifies.
+ * Makes a cluster-wide command accept and ignore -n and -A, as kubectl does for cluster-scoped resources. If -n differs from
+ * --troupe-namespace, the command warns or fails, as `onOtherNamespace` specifies.
  */
 export const addNoOpNamespaceFlags = (
   command: TroupeCommand,

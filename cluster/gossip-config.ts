@@ -19,11 +19,11 @@ export interface GossipConfig {
   /** The gossip timing: the name of a memberlist profile, or overrides of the LAN profile. */
   readonly profile: GossipProfileName | Partial<GossipProtocolSettings>
   /**
-   * If true, incoming gossip is ignored until this speaker supplies the list of nodes to join. Otherwise, other nodes could elect
-   * this speaker to announce an address before it has read the Services from the API server.
+   * If true, the gossip actor ignores incoming traffic until it is given the list of nodes to join. Otherwise, other nodes could
+   * elect this speaker to announce an address before it has read the Services from the API server.
    */
   readonly isSilentUntilPeers?: boolean
-  /** The initial node metadata. If absent, none is published, as in MetalLB. */
+  /** The initial NodeMeta that this node publishes by gossip. If absent, the node publishes none, as in MetalLB. */
   readonly nodeMeta?: NodeMeta
   /** The memberlist label, at most 255 bytes of UTF-8. Nodes with different labels ignore each other. */
   readonly label?: string
@@ -43,7 +43,7 @@ export interface ResolvedGossipConfig {
   readonly isSilentUntilPeers: boolean
 }
 
-/** Validates the configuration and derives the keys. An error names the field and the rule, never the key. */
+/** Validates the gossip configuration and derives the encryption keys. Errors name the invalid setting, never a secret. */
 export function resolveGossipConfig(config: GossipConfig): Result<ResolvedGossipConfig, string> {
   const { name, bindAddress, bindPort, advertise, secretKey, profile } = config
   if (name === "") return err("the gossip node name must not be empty")

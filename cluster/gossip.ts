@@ -48,7 +48,7 @@ export type GossipActorMessage = GossipCommand | Internal
 
 interface GossipState {
   readonly config: ResolvedGossipConfig
-  /** The encryption settings, shared with `streams`. The keys are replaced in place during a rotation. */
+  /** The gossip encryption settings. `GossipStreams` shares this object, so a key rotation changes it in place. */
   readonly security: Omit<GossipDecryptionOptions, "keys"> & { keys: readonly Uint8Array[] }
   readonly machine: GossipProtocolState
   /** Whether incoming gossip is handled. The option `isSilentUntilPeers` blocks it until this actor gets its list of peers. */

@@ -1,9 +1,9 @@
 import { getNodeGossipEndpoint, type GossipProtocolState } from "./swim/state.ts"
 
-/** The IP addresses of gossip members and expected peers. At the connection limit, their TCP connections are closed last. */
+/** The IP addresses of current and expected gossip members. If inbound TCP connections must be shed, theirs are closed last. */
 export class KnownGossipMemberAddresses {
   #machine: GossipProtocolState | undefined
-  /** The cached set of addresses. It is computed lazily, because every membership change invalidates it. */
+  /** The IP addresses of the gossip members and expected peers. Computed on demand, and cleared when the membership changes. */
   #addresses: ReadonlySet<string> | undefined
 
   update(machine: GossipProtocolState, hasMembershipChanged: boolean): void {

@@ -14,7 +14,7 @@ export type GossipCommand =
   | { readonly kind: "node-meta"; readonly nodeMeta: NodeMeta }
   /** Starts a push/pull (full state exchange) with the member now. Ignored if the member is unknown. */
   | { readonly kind: "sync"; readonly name: string }
-  /** Replaces the keys that were derived from `secretKey`. */
+  /** Replaces the gossip encryption keys, including those that were derived from `secretKey`. */
   | { readonly kind: "keyring"; readonly keyring: GossipKeyring }
   | GossipMemberPingRequest
   | GossipKeySubscription
@@ -52,11 +52,11 @@ export interface GossipMemberPingResult {
 /** The gossip secrets during a rotation, byte for byte as in the Secret. Messages with any of them are accepted. */
 export interface GossipKeyring {
   /**
-   * The secrets that may encrypt outgoing messages. The first is the default. Another is used only for a peer that uses it
-   * itself.
+   * The secrets that may encrypt outgoing gossip messages. The first is the default. Any other secret is used only for messages
+   * to a member that encrypts with that secret.
    */
   readonly active: readonly Uint8Array[]
-  /** Secrets that are still accepted, but never used for sending. */
+  /** Old gossip secrets that still decrypt incoming messages, but never encrypt outgoing ones. */
   readonly retired: readonly Uint8Array[]
 }
 

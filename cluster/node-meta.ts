@@ -30,7 +30,10 @@ const ipv6From = 64
 
 type Sections = Pick<NodeMeta, "subnets" | "claims" | "drained" | "isLivenessOff" | "downLinks">
 
-/** Encodes the optional sections of node metadata, with as many subnets and sticky address claims as fit into `budgetBytes`. */
+/**
+ * Encodes the optional sections of gossip NodeMeta. Includes as many subnets, and as many address claims of the election policy
+ * `sticky`, as fit into `budgetBytes`.
+ */
 function encodeNodeMetaSections(
   { subnets, claims, drained, isLivenessOff, downLinks }: Sections,
   budgetBytes: number,
@@ -138,14 +141,14 @@ function decodeSubnets(bytes: Uint8Array): NodeMeta["subnets"] {
 }
 
 /**
- * In gossip metadata, a node's claims to addresses (election policy `sticky`) are grouped by sequence number (epoch). This is
- * the size of a group's header: two bytes for the epoch, and one for the number of claims.
+ * The header size of a group of `sticky` address claims in gossip NodeMeta. The claims in a group have the same epoch, which is a
+ * sequence number. The header has two bytes for the epoch, and one for the number of claims.
  */
 const claimsHeadBytes = 3
 const tagBytes = 3
 const maxGroupSize = 255
 
-/** Encodes sticky address claims in order, as many as fit into `budgetBytes`. */
+/** Encodes the addresses that this node asks to keep announcing, for its gossip metadata. Stops when `budgetBytes` is used up. */
 function encodeStickyAddressClaims(claims: readonly StickyAddressClaim[], budgetBytes: number): readonly number[] {
   const groups: { readonly epoch: number; readonly tags: number[] }[] = []
   let remainingBytes = budgetBytes
@@ -164,7 +167,7 @@ function encodeStickyAddressClaims(claims: readonly StickyAddressClaim[], budget
   ])
 }
 
-/** Decodes the part of a node's gossip metadata that lists its `sticky` address claims. Returns undefined if it is truncated. */
+/** Decodes the gossip metadata that lists the addresses that a node asks to keep announcing. Returns undefined if truncated. */
 function decodeStickyAddressClaims(bytes: Uint8Array): readonly StickyAddressClaim[] | undefined {
   const claims: StickyAddressClaim[] = []
   const view = new DataView(bytes.buffer, bytes.byteOffset, bytes.byteLength)
@@ -224,17 +227,17 @@ interface NodeMetaSubnet {
   /** The subnet in CIDR notation, such as `192.0.2.0/24`. */
   readonly prefix: string
 }
-/** A node's claim to keep announcing an address under the `sticky` election policy. */
+/** A node's request to keep announcing an address even if a higher-ranked node returns (the election policy `sticky`). */
 export interface StickyAddressClaim {
-  /** The hash of the claimed address, from `hashIpAddress`. */
+  /** The hash of the Service address that the node asks to keep announcing, from `hashIpAddress`. */
   readonly address: number
   /** A counter that orders an address's successive owners (1 to 65535). A new owner uses the highest known value plus 1. */
   readonly epoch: number
 }
 
-/** The lowest version of the gossip node metadata which shows that a speaker supports election policies. */
+/** A speaker supports election policies if its gossip node metadata has at least this version. */
 export const minGossipNodeMetaVersionForPolicies = 2
-/** The lowest version of the gossip node metadata which shows that a speaker supports node drains. */
+/** A speaker supports node drains if its gossip metadata has at least this version. */
 export const minGossipNodeMetaVersionForDrain = 2
 /** The version of node metadata that this speaker publishes. */
 export const gossipNodeMetaVersion = 2
@@ -245,7 +248,7 @@ const maxBytes = 512
 /** The maximum number of MACs in the node metadata, by metadata version. Peers learn any further MACs from heartbeats. */
 const maxMacs = { 1: 84, 2: 16 } as const
 
-/** Encodes a node's gossip metadata. Subnets and `sticky` address claims that exceed the size limit are left out. */
+/** Encodes a node's gossip metadata. Omits the subnets and address claims (election policy `sticky`) that do not fit. */
 export function encodeGossipNodeMeta(meta: NodeMeta): Uint8Array {
   const { version } = meta
   const macs = meta.macs.slice(0, version === 1 ? maxMacs[1] : maxMacs[2]).flatMap((mac) => {
@@ -256,7 +259,7 @@ export function encodeGossipNodeMeta(meta: NodeMeta): Uint8Array {
   return Uint8Array.from(version === 1 ? head : [...head, ...encodeNodeMetaSections(meta, maxBytes - head.length)])
 }
 
-/** Decodes node metadata, skipping unknown sections. Returns undefined for foreign or truncated data. Never throws. */
+/** Decodes gossip NodeMeta, skipping unknown sections. Returns undefined if it is truncated or not Troupe's. Never throws. */
 export function decodeGossipNodeMeta(meta: Uint8Array | undefined): NodeMeta | undefined {
   const [first, second, version] = meta ?? []
   if (meta === undefined || first !== prefix[0] || second !== prefix[1] || version === undefined) return undefined
@@ -274,7 +277,7 @@ export function decodeGossipNodeMeta(meta: Uint8Array | undefined): NodeMeta | u
 
 /** Returns a 16-bit hash of an interface name. Interfaces whose hashes collide are treated as one. */
 export const hashInterfaceName = (name: string): number => hashText(name, 2)
-/** Returns a 24-bit hash of an IP address. If two addresses have the same hash, a `sticky` claim to one applies to both. */
+/** Returns a 24-bit hash of an IP address. The election policy `sticky` treats addresses whose hashes collide as one. */
 export const hashIpAddress = (ip: string): number => hashText(ip, 3)
 
 const hashText = (text: string, bytes: number): number =>

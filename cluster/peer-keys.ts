@@ -29,8 +29,8 @@ export class GossipPeerEncryptionKeys {
    */
   record(address: string, key: Uint8Array): void {
     if (!this.#keys.includes(key)) return
-    // `#keys[1]` is the encryption key that MetalLB v0.16 derives from the primary gossip secret. Once any peer uses that key,
-    // use it for unknown peers too. Do not switch to a key from another secret, because some nodes may not have that secret yet.
+    // Once any peer uses `#keys[1]`, the key that MetalLB v0.16 derives from the primary gossip secret, make it the default key.
+    // Keys from other secrets never become the default here, because some nodes may not have those secrets yet.
     if (key === this.#keys[1]) this.#defaultKey = key
     if (this.#byAddress.get(address) === key) return
     if (this.#byAddress.size >= maxGossipMembers) this.#byAddress.clear()

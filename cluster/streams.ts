@@ -27,7 +27,7 @@ export interface GossipStreamOptions {
   /** The source address of the gossip TCP connections that this node opens. */
   readonly sourceAddress: string | undefined
   readonly peerKeys: GossipPeerEncryptionKeys
-  /** Returns the key with a new nonce for one message, or undefined if encryption is off. */
+  /** Pairs `key` with a new nonce, to encrypt one gossip message. Returns undefined if encryption is off. */
   readonly createEncryption: (key: Uint8Array | undefined) => GossipEncryptionParameters | undefined
   readonly inboundTimeoutMs: number
   readonly ring: KnownGossipMemberAddresses
@@ -171,7 +171,7 @@ export class GossipStreams {
     }
     const target = omitUndefined<TcpConnectOptions>({ ...to, timeoutMs: Math.max(1, timeoutMs), sourceAddress })
     const connect = (attempt: 1 | 2): TcpConnection => {
-      // Accept a reply of the maximum size. That is safe because this node opened the connection.
+      // Allow a reply as large as the largest supported member list. This is safe, because this node chose whom to connect to.
       const decoder = new GossipStreamDecoder(
         this.#getSecurity(to.address),
         "reply",

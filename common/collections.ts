@@ -30,16 +30,16 @@ export function findLowerBoundIndex(sorted: readonly string[], value: string): n
   return low
 }
 
-/** A secondary index: finds the names of the objects that have a key, such as the Services that have an address. */
+/** A secondary index from a lookup key to object names, such as from an IP address to the Services that have that address. */
 export class ObjectNamesByKeyIndex<Key> {
   readonly #names = new Map<Key, readonly string[]>()
 
-  /** Returns the sorted names of the objects that have this key. */
+  /** Returns the sorted names that are indexed under `key`, such as the names of the Services that have an address. */
   get(key: Key): readonly string[] {
     return this.#names.get(key) ?? []
   }
 
-  /** Updates the index after the keys of the object `name` have changed from `before` to `after`. */
+  /** Lists the object `name` under the index keys in `after`, instead of under those in `before`. */
   update(name: string, before: readonly Key[], after: readonly Key[]): void {
     for (const key of before) {
       if (after.includes(key)) continue

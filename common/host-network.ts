@@ -1,4 +1,4 @@
-// The interfaces to the host's network that `io/` implements with system calls and the simulator implements in memory.
+// This file defines the API for network access. `io/` implements it with system calls, and the simulator implements it in memory.
 import type { Result } from "./result.ts"
 
 /** Cancels a timer, watch or subscription. */

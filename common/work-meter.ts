@@ -28,7 +28,7 @@ export interface WorkQueueCounts {
   readonly workSeconds: Histogram
   /** The durations of reconciles, in the buckets of `controller_runtime_reconcile_time_seconds`. */
   readonly reconcileSeconds: Histogram
-  /** The sum of the times for which the reconciles in progress have been running. */
+  /** The total elapsed time of all reconciles that are still running. */
   readonly unfinishedSeconds: number
   readonly longestRunningSeconds: number
 }

@@ -18,8 +18,8 @@ export interface AddressConflictProbeRequest {
 }
 
 /**
- * The result of probing an address with ARP or NDP. `off-link` means that no host replied, but that the probing node is not
- * in the address's subnet. `failed` means that no probe could be sent.
+ * The result of probing an address with ARP or NDP. `off-link` is inconclusive: no host replied, but the probing node is outside
+ * the address's subnet. `failed` means that no probe could be sent.
  */
 export type NodeAddressConflictProbeResult =
   | { readonly kind: "free" | "off-link" | "failed" }

@@ -2,7 +2,7 @@ import { omitUndefined } from "../common/omit-undefined.ts"
 import { type Ip, parseIp } from "../protocols/ip.ts"
 import type { ServiceKey } from "./facts.ts"
 
-/** The ConfigMap that stores address records. Its keys are `retention` (a duration) and `assignments` (the records). */
+/** The ConfigMap that records each Service's addresses, under the key `assignments`. The key `retention` holds a duration. */
 export const addressRetentionConfigMapName = "troupe-address-retention"
 
 /** The size limit for the text of all address retention records. A ConfigMap holds at most 1 MiB. */

@@ -30,7 +30,7 @@ export function rejectDuplicateListEntries(
   if (duplicate !== undefined) addError(field, `duplicate definition of ${label} ${quoteStringLikeGo(duplicate)}`)
 }
 
-/** Adds an error for each of the three selector lists that contains a duplicate. */
+/** Adds an error for each of an advertisement's lists of pool, node and Service selectors that contains a duplicate. */
 export function rejectDuplicateSelectors(spec: AdvertisementSelectorFields, addError: ValidationErrorCallback): void {
   for (const field of ["ipAddressPoolSelectors", "nodeSelectors", "serviceSelectors"] as const) {
     const duplicate = findDuplicateSelector(spec[field] ?? [], field)

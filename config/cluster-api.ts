@@ -31,15 +31,15 @@ export interface ClusterApi {
   setDesiredServiceStatuses(desired: DesiredServiceStatuses): void
   /** Sets all desired BGPSessionStates of a node, and deletes the others. */
   setDesiredSessionStates(desired: DesiredBgpSessionStates): void
-  /** Sets the desired conditions of Services. A Service that is not listed keeps its condition. Only the controller calls it. */
+  /** Sets the desired status condition of one type on the listed Services, and leaves others unchanged. Controller only. */
   setDesiredServiceConditions(desired: DesiredServiceConditions): void
   /** Publishes the problems that a speaker has detected for Services, so that the controller sees them for `speakerReportTtlMs`. */
   reportServices(report: ServiceReport): void
-  /** Publishes the nodes that do not respond to a speaker, for the controller. */
+  /** Reports to the controller which nodes do not respond to this speaker. */
   reportSilentNodes(report: SilentNodeReport): void
   /**
-   * Sets the desired readiness of a node's Pods. `not-ready` removes them from all Services, and `restored` reverts
-   * that. Only the controller calls it.
+   * Requests that a node's Pods be marked `not-ready`, which removes them from all Services, or that their readiness be
+   * `restored`. Only the controller calls this method.
    */
   setDesiredPodReadiness(node: string, desired: "not-ready" | "restored"): void
   /** Returns the renew time of a node's Lease, or undefined if it cannot be read. */
@@ -57,16 +57,16 @@ export interface ClusterApi {
 export interface KubernetesResourcesToWatch {
   readonly services?: boolean
   readonly endpoints?: boolean
-  /** Watches the custom resources in Troupe's namespace, and all Nodes and Namespaces. */
+  /** If true, the custom resources in Troupe's namespace and all Nodes and Namespaces are watched. */
   readonly configuration?: boolean
   /** Includes the peers' password Secrets in `configuration`. */
   readonly passwordSecrets?: boolean
   readonly nodes?: boolean
-  /** Watches the speakers' ServiceReports. */
+  /** If true, watches the ServiceReports, in which speakers list the problems that they detect for Services. */
   readonly serviceReports?: boolean
   /** If true, watches the SilentNodeReports, in which speakers list the nodes that do not answer their probes. */
   readonly silentNodes?: boolean
-  /** Watches the speaker Pods in the installation's namespace. */
+  /** If set, watches the speaker Pods: the Pods in the installation's namespace that match `labelSelector`. */
   readonly speakerPods?: { readonly labelSelector: string }
 }
 
@@ -75,13 +75,13 @@ export interface ClusterWatchHandlers {
   service?(key: ServiceKey, service: ServiceFacts | undefined): void
   endpoints?(key: ServiceKey, endpoints: EndpointFacts): void
   node?(name: string, node: NodeFacts | undefined): void
-  /** Receives the complete configuration. */
+  /** Called with all configuration resources, such as IPAddressPools and BGPPeers, and all Nodes and Namespaces. */
   configuration?(facts: ConfigurationFacts): void
   /** Receives the ServiceReports of all speakers. */
   serviceReports?(reports: readonly ReceivedServiceProblemReport[]): void
   /** Receives the SilentNodeReports of all speakers. */
   silentNodes?(reports: readonly ReceivedSilentNodeReport[]): void
-  /** Receives all speaker Pods. */
+  /** Called with the complete list of speaker Pods. */
   speakerPods?(pods: readonly SpeakerPodFacts[]): void
   synced(): void
   /** Called when the API connection is lost or restored. The last known state stays active meanwhile. */
@@ -142,7 +142,7 @@ export interface ConfigurationStateReport {
   /** The speaker's node. Absent for the controller. */
   readonly nodeName?: string
   readonly condition: ConfigurationCondition
-  /** `frr` if the condition is about reloading FRR. Absent if it is about the validity of the custom resources. */
+  /** `frr` if the ConfigurationState condition is about reloading FRR. Absent if it is about validating the custom resources. */
   readonly source?: "frr"
 }
 
@@ -187,13 +187,13 @@ export interface DetectedServiceProblem {
   readonly uid: string
   readonly reason: ServiceProblemReason
   readonly message: string
-  /** How many nodes must report this problem before the controller accepts it. The default is 1. */
+  /** How many nodes must report the same `reason` before the controller sets a condition on the Service. The default is 1. */
   readonly nodes?: number
 }
 
 /**
  * The reason codes of problems that a speaker detects for a Service.
- * - `GossipSplit`, `BothAnnounce`: a second node announces the address, as seen on the network or in the split-brain witness.
+ * - `GossipSplit`, `BothAnnounce`: a second node announces the address, according to the network or the external witness store.
  * - `NoReply`: the announcing node does not reply to ARP or NDP requests.
  * - `RequestsLost`, `RepliesLost`, `NotAnswering`: the cause of missing replies, as diagnosed by the announcing node.
  * - `NoSession`: the Service relies on BGP, and no session of this node carries its routes.
@@ -210,7 +210,7 @@ export const serviceProblemReasons = [
 /** The reason code of a problem that a speaker has detected for a Service. `serviceProblemReasons` describes the codes. */
 export type ServiceProblemReason = (typeof serviceProblemReasons)[number]
 
-/** A ServiceReport as the controller receives it. */
+/** One speaker's report of Service problems, as the controller receives it. */
 export interface ReceivedServiceProblemReport extends ServiceReport {
   /** The ServiceReport's `renewTime` timestamp. A changed value shows that the speaker has written the report again. */
   readonly renewed: string
@@ -221,15 +221,15 @@ export interface SilentNodeReport {
   readonly nodeName: string
   /** Time since the last response, by unresponsive node. */
   readonly silentForMs: ReadonlyMap<string, number>
-  /** The nodes that did answer the speaker's probes during the same period. */
+  /** The nodes that answered the speaker in the round of probes that this report describes. */
   readonly answered: readonly string[]
-  /** When the durations in `silentForMs` were measured, in Unix milliseconds. Any delay in writing the report extends them. */
+  /** The Unix time in milliseconds at which `silentForMs` was measured. The report's writer adds the time elapsed since then. */
   readonly wallMs: number
 }
 
 /** A SilentNodeReport as the controller receives it. */
 export interface ReceivedSilentNodeReport extends Omit<SilentNodeReport, "wallMs"> {
-  /** The report's `renewTime`. It differs in every report, so it shows whether a report is new. */
+  /** The SilentNodeReport's `renewTime`. It changes with every write, so it shows whether the speaker has renewed the report. */
   readonly renewed: string
 }
 
@@ -239,10 +239,10 @@ export const maxUnresponsiveNodesPerReport = 32
 /** Maximum number of findings in a ServiceReport. */
 export const maxServiceProblemsPerReport = 500
 
-/** How long the controller keeps a speaker's report. A speaker that restarts sends a new report within this time. */
+/** How long a speaker's ServiceReport stays valid at the controller. A restarting speaker sends a new one within this time. */
 export const speakerReportTtlMs = 45_000
 
-/** The desired BGPSessionStates of a node, one per BGPPeer. */
+/** The BGPSessionState objects that should exist for a node, one per BGPPeer. */
 export interface DesiredBgpSessionStates {
   readonly nodeName: string
   /** The state of each session, by the name of its BGPPeer. */

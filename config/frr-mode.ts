@@ -10,7 +10,7 @@ import type { FrrPeerSettings } from "./snapshot.ts"
 
 type PeerFacts = ResourceFacts<BGPPeerSpec>
 
-/** A constraint on two peers that share an FRR instance. */
+/** A validation rule that compares two BGPPeers, because one FRR instance must be able to run both. */
 interface PairRule {
   readonly field: keyof BGPPeerSpec
   /** Returns an error message if the two BGPPeers conflict, or undefined. In the sorted list of peers, `p` comes after `q`. */
@@ -45,7 +45,7 @@ const pairRules: readonly PairRule[] = [
   },
 ]
 
-/** Yields MetalLB's errors for peers on one node that FRR cannot combine: by router ID, address or local ASN. */
+/** Yields MetalLB's errors for BGPPeers on one node whose router IDs, peer addresses or local ASNs conflict in FRR. */
 export function* validateFrrPeers({ peers, nodes }: ConfigurationFacts): Iterable<ValidationError> {
   for (const [i, p] of peers.entries())
     for (const q of peers.slice(0, i)) {
@@ -104,7 +104,7 @@ export function toFrrPeerSettings(spec: BGPPeerSpec, profiles: ReadonlyMap<strin
 }
 
 /**
- * The BGPPeer fields that MetalLB leaves out of an FRRConfiguration. With them, frr-k8s could fail to merge the configurations.
+ * The BGPPeer fields that MetalLB omits from an FRRConfiguration, because frr-k8s could otherwise fail to merge it with others.
  */
 const omittedByFrrK8s = ["sourceAddress", "localASN"] as const satisfies readonly (keyof BGPPeerSpec)[]
 

@@ -13,17 +13,17 @@ import { parseAddressRange } from "./pools.ts"
 import { matchesAnySelector } from "./selector.ts"
 
 /**
- * The BGP backends of `METALLB_BGP_TYPE`. `metallb-native` has the restrictions of MetalLB's native mode, for mixed
- * clusters.
+ * The BGP backends of `METALLB_BGP_TYPE`. `metallb-native` has the restrictions of MetalLB's native mode, for clusters that run
+ * both MetalLB and Troupe speakers.
  */
 export const bgpModes = ["native", "frr", "frr-k8s", "metallb-native"] as const
-/** A BGP backend, or `any` for no restrictions. */
+/** The BGP backend that a configuration is validated for. `any` skips the rules that are specific to a backend. */
 export type BgpMode = (typeof bgpModes)[number] | "any"
 
 /** A validation rule that returns an error for each setting that a BGP backend does not support. */
 type ModeRule = (facts: ConfigurationFacts) => Iterable<ValidationError>
 
-/** A BGPPeer field that a backend does not support. `description` is part of MetalLB's error message. */
+/** A BGPPeer field that a backend does not support. `description` is MetalLB's error wording, such as "vrf set". */
 interface RefusedField {
   readonly field: keyof BGPPeerSpec
   readonly description: string
@@ -84,7 +84,7 @@ function* rejectBfdProfiles({ bfdProfiles = [] }: ConfigurationFacts): Iterable<
   if (first !== undefined) yield { object: { kind: "BFDProfile", name: first.name }, text: "bfd profiles section set" }
 }
 
-/** Rejects IPv6 pools that a BGPAdvertisement selects. Layer 2 can announce IPv6 in any mode. */
+/** Rejects IPv6 pools that a BGPAdvertisement selects, because MetalLB's native BGP mode does not support IPv6. */
 function* rejectIpv6Pools({ pools, bgpAdvertisements }: ConfigurationFacts): Iterable<ValidationError> {
   const selected = pools.filter(({ name, labels }) =>
     bgpAdvertisements.some(({ spec: { ipAddressPools = [], ipAddressPoolSelectors = [] } }) => {

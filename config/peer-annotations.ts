@@ -18,8 +18,8 @@ const field = "metadata.annotations"
 const bgpPort = 179
 
 /**
- * Reads Troupe's annotations of a BGPPeer, and adds an error for each invalid one. `secrets` is undefined if they were
- * not read.
+ * Parses Troupe's annotations of a BGPPeer, and adds an error for each invalid annotation. `secrets` is undefined if the
+ * Kubernetes Secrets were not read.
  */
 export function parseBgpPeerAnnotations(
   annotations: Annotations = {},
@@ -118,7 +118,7 @@ const maxImportLimit = 100_000
 const defaultMaximum = 1_000
 /** Maximum number of entries in the import filter. */
 const maxPrefixes = 64
-/** Maximum number of source prefixes, which are typically Pod CIDRs. */
+/** The maximum number of prefixes in a BGPPeer's `import-sources` annotation. They are typically Pod CIDRs. */
 const maxSources = 16
 const defaultTable = 1790
 /** The reserved routing tables: default, main and local. */

@@ -78,7 +78,7 @@ function validatePasswordSecret(
   return undefined
 }
 
-/** Rejects BFD echo mode for peers that get an IPv6 pool, as MetalLB does. */
+/** Rejects BFD echo mode for BGP peers to which a pool with IPv6 addresses is advertised, as MetalLB does. */
 export function validateBfdEchoMode(
   pools: Iterable<Pool>,
   peers: readonly PeerFacts[],

@@ -83,7 +83,7 @@ function readPeer(
     myASN: spec.localASN || myASN,
     peerASN: isDynamic(dynamicASN) ? dynamicASN : peerASN,
     address: address ?? device,
-    // The CRD's default, for objects that were read without it.
+    // 179 is the CRD's default. It is repeated here for objects to which no defaults were applied.
     port: spec.peerPort || 179,
     ...timers,
     connectSeconds,

@@ -67,7 +67,7 @@ export interface BGPAdvertisement {
   readonly localPref: number
   /** The communities of the routes, sorted. Classic ones are written as `65000:1`, and large ones as `65000:1:2`. */
   readonly communities: readonly string[]
-  /** MULTI_EXIT_DISC. If absent, another advertisement for the same prefix may set it. */
+  /** The routes' MULTI_EXIT_DISC. If absent, a route may still get one from another BGPAdvertisement for the same prefix. */
   readonly med?: number
   /** Number of times to prepend the local ASN. If absent, another advertisement for the same prefix may set it. */
   readonly prepend?: number
@@ -139,7 +139,7 @@ export interface BgpPeerSessionSettings {
   readonly ttlSecurityHops?: number
   /** If set, the speaker never connects to the peer, and only accepts its connections on `listenPort`. */
   readonly passive?: true
-  /** The port on which the peer may connect. If absent, the speaker does not listen for it. */
+  /** The local port on which the speaker accepts BGP connections from this peer. If absent, the speaker accepts none. */
   readonly listenPort?: number
   /** Imports the peer's routes into a kernel routing table. */
   readonly import?: PeerRouteImportSettings
@@ -149,7 +149,7 @@ export interface BgpPeerSessionSettings {
 interface PeerTcpAoSettings {
   readonly key: SecretText
   readonly algorithm: "hmac-sha-1-96" | "aes-128-cmac-96"
-  /** The KeyIDs of sent and received segments, from 0 to 255. */
+  /** `sendId` is the TCP-AO KeyID of sent segments, and `receiveId` is that of received segments. Both range from 0 to 255. */
   readonly sendId: number
   readonly receiveId: number
 }
@@ -164,6 +164,6 @@ export interface PeerRouteImportSettings {
   readonly beyondMaximum: "warn" | "shutdown"
   /** The ID of the kernel routing table for imported routes. Several peers may use the same table. */
   readonly table: number
-  /** Source prefixes, such as the Pod CIDR, whose traffic also uses the imported routes instead of the node's default route. */
+  /** Traffic from these prefixes, such as the Pod CIDR, also uses the routes imported by BGP instead of the default route. */
   readonly sources?: readonly string[]
 }

@@ -72,7 +72,7 @@ export function loadGossipSecret(
 
   /**
    * Starts a key rotation whenever the gossip key changes. It watches the Secret, which is much faster than waiting for kubelet
-   * to update the mounted file. The Secret is used only after its key has once matched the key in the mounted file.
+   * to update the mounted file. The file may come from another Secret, so it is polled until the two keys have matched once.
    */
   function follow(initial: Uint8Array, onChange: (keyring: GossipKeyring) => void): void {
     if (initial.length === 0 || stopped.signal.aborted) return

@@ -35,7 +35,7 @@ export class HistoryFileWriter implements HistoryFiles {
     await fs.mkdir(path.dirname(this.#file)).catch(() => undefined) // Ignore errors here, because a later write reports them.
     const rotated = await this.#readTail(this.#rotatedFile)
     const current = await this.#readTail(this.#file)
-    // The two files together may exceed the maximum string length.
+    // Split each history file separately, because their concatenation could exceed the maximum string length.
     const lines = [rotated, current].flatMap((text) => text.split("\n").filter((line) => line !== ""))
     return { lines, characters: current.length }
   }
@@ -57,8 +57,8 @@ export class HistoryFileWriter implements HistoryFiles {
   }
 
   /**
-   * Reads the end of a history file, up to eight times the rotation size. A file can exceed the rotation size, because it starts
-   * with a snapshot of all Services.
+   * Reads the end of a history file. The read limit is up to eight times the size at which files are rotated, because the
+   * snapshot of all Services at the start of a file can make the file larger than that size.
    */
   async #readTail(file: string): Promise<string> {
     try {

@@ -110,7 +110,7 @@ export function startEventHistory(
   }
 }
 
-/** The maximum number of recorded subnets. A host with many Pods may have hundreds of interfaces. */
+/** The maximum number of this host's subnets in a history response. A host with many Pods may have hundreds of interfaces. */
 const maxSubnets = 50
 
 /** Returns the subnets of this host's interfaces. Two nodes that share a subnet are on the same network segment. */
@@ -122,7 +122,10 @@ function listSubnets(): readonly string[] {
   return [...new Set(prefixes)].slice(0, maxSubnets)
 }
 
-/** Parses the URL parameters of a history request, or returns an error. A filter for this node's name matches all entries. */
+/**
+ * Parses the URL parameters of a history request, or returns an error. If the subjects include this node's name (`self`), the
+ * subject filter is dropped, because every entry concerns this node.
+ */
 function parseQuery(query: URLSearchParams, self: string): (HistoryQuery & { readonly waitMs: number }) | string {
   const [since, after, wait] = ["since", "after", "wait"].map((name) => query.get(name) ?? undefined)
   if (since !== undefined && !/^\d{1,15}$/.test(since))

@@ -31,7 +31,7 @@ export class GossipKeyRotation {
     this.#onChange = onChange
   }
 
-  /** Returns true if `key` is the newest gossip key. */
+  /** Returns true if `key` is the newest gossip encryption key, which is the target of any running key rotation. */
   isTarget(key: Uint8Array): boolean {
     return Buffer.compare(key, this.#target) === 0
   }

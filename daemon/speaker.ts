@@ -247,8 +247,8 @@ export async function runSpeaker(context: DaemonContext): Promise<number> {
 const kubeletPort = 10_250
 
 /**
- * Returns the TCP ports on which this speaker probes other nodes. A refused connection also proves that a node is reachable.
- * Routine probes use the health port, which is bound only to loopback, so the node's kernel refuses them and no program is woken.
+ * Returns the TCP ports that this speaker probes to check that other nodes are alive. The usual one is the health port, which
+ * listens only on loopback. The node's kernel refuses the connection, which proves that the node is up and wakes no program.
  */
 const getProbePorts = (flags: FlagValues, gossipPort = 7946) => ({
   routine: flags.number("health-probe-port") || 17_472,

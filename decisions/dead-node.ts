@@ -6,7 +6,7 @@ export interface DeadNodeEvidence {
   readonly node: string
   /** The speakers' current reports of responsive and unresponsive nodes, by the name of the reporting node. */
   readonly reports: ReadonlyMap<string, UnresponsiveNodeFindings>
-  /** The speakers whose report about the node reached the controller late, and that have not sent a newer report yet. */
+  /** The speakers whose first report of `node` as unresponsive was delayed, and is not yet confirmed by a later report. */
   readonly late: ReadonlySet<string>
   readonly nodes: ReadonlyMap<string, KubernetesNodeStatus>
   /** The nodes that currently count as dead, which may include this one. */
@@ -31,7 +31,7 @@ export interface KubernetesNodeStatus {
 export interface DeadNodeDeclarationLimits {
   /** How long a node must stay unresponsive, after the speakers have detected that, before it is declared dead. */
   readonly afterMs: number
-  /** The maximum number of nodes that may count as dead at once. The effective limit is at most a third of all nodes. */
+  /** No further node is declared dead while this many nodes, or a third of all nodes rounded down, are already dead. */
   readonly atOnce: number
 }
 
@@ -83,8 +83,8 @@ export function decideWhetherNodeIsDead(evidence: DeadNodeEvidence): DeadNodeVer
   })
   const forMs = Math.min(...silences.map(({ forMs }) => forMs))
   const silent: DeadNodeReason = { rule: "silent", to: silences.map(({ to }) => to).toSorted(), forMs }
-  // A node that was declared dead stays dead until it shows a sign of life or Kubernetes marks it as not ready. Missing reports
-  // are no sign of life, because reports can expire while speakers restart.
+  // Keep the verdict `dead` until the node shows a sign of life, or Kubernetes takes over by marking it as not ready. A lack of
+  // reports about the node is no sign of life, because reports can expire while speakers restart.
   if (dead.has(node)) return { decision: "dead", reasons: silences.length > 0 ? [silent] : [] }
   if (silences.length === 0) return decideNotDead({ rule: "no-reports" })
   const late = silences.filter(({ to }) => evidence.late.has(to)).map(({ to }) => to)
@@ -107,7 +107,7 @@ export function decideWhetherNodeIsDead(evidence: DeadNodeEvidence): DeadNodeVer
   return { decision: "dead", reasons: [silent] }
 }
 
-/** Formats a reason for logs, Events and `troupe explain node`. */
+/** Describes why a node is or is not declared dead, for logs, Events and `troupe explain node`. */
 export function describeDeadNodeReason(reason: DeadNodeReason): string {
   switch (reason.rule) {
     case "silent":

@@ -7,11 +7,11 @@ export interface ServiceConditionDefinition {
   readonly type: string
   readonly reasons: readonly ServiceProblemReason[]
   /**
-   * Reasons that explain a problem in more detail, but do not set the Service condition by themselves. If speakers report both
-   * one of `reasons` and a detailed reason, the condition shows the detailed reason and its message.
+   * Reason codes that add detail to a problem, but do not set the Service condition by themselves. If speakers report one of
+   * these codes together with a code from `reasons`, the condition shows the detailed code and its message.
    */
   readonly detailedReasons?: readonly ServiceProblemReason[]
-  /** The `status` of the Service condition while a speaker reports a problem whose reason code is listed in `reasons`. */
+  /** The condition's status, such as `True`, for as long as a speaker reports one of the problems in `reasons`. */
   readonly status: ServiceCondition["status"]
   /** The condition to write when no speaker reports the problem any longer. */
   readonly resolved: ServiceCondition
@@ -31,7 +31,7 @@ export const splitBrainCondition: ServiceConditionDefinition = {
   },
 }
 
-/** The condition that other nodes or routers can reach the addresses of a Service. */
+/** The Service condition `Reachable`, which says whether other nodes or routers can reach the Service's addresses. */
 export const reachableCondition: ServiceConditionDefinition = {
   type: `${apiGroup}/Reachable`,
   reasons: ["NoReply", "NoSession"],
@@ -48,8 +48,8 @@ export const reachableCondition: ServiceConditionDefinition = {
 /** A problem with a Service, as reported by one speaker. */
 export interface SpeakerProblemReport extends Pick<DetectedServiceProblem, "reason" | "message" | "nodes"> {
   /**
-   * True if the report was made after this controller started. An older report may come from a node that no longer exists, so it
-   * can keep a condition set but cannot set a new one.
+   * True if the speaker reported the problem after this controller started. An older report may come from a node that no longer
+   * exists, so it can preserve an existing Service condition but cannot add one.
    */
   readonly isFresh: boolean
 }
@@ -68,7 +68,8 @@ export function decideServiceCondition(
   const explaining = findings.filter(({ reason }) => detailedReasons.includes(reason))
   const claims = confirmed.length > 0 && explaining.length > 0 ? explaining : confirmed
   if (claims.length === 0) return isCurrent ? resolved : undefined
-  // Speakers may describe the same problem differently. To avoid needless updates, keep the message while any speaker reports it.
+  // Speakers may word the same problem differently. To avoid needless updates, leave the condition unchanged as long as any
+  // speaker still reports its current message.
   if (isCurrent && claims.some(({ message }) => message === currentCondition.message)) return undefined
   const claim = claims.find(({ isFresh }) => isFresh)
   return claim && { status, reason: claim.reason, message: claim.message }

@@ -18,7 +18,7 @@ export interface ClusterAdminClient {
   apply(objects: readonly object[]): Promise<void>
 }
 
-/** Returns the Pods and their last log lines, which explain a timeout of Helm. */
+/** Lists the namespace's Pods and their last log lines, to show why `helm --wait` failed. */
 async function describePods(kubeconfig: string, namespace: string): Promise<string> {
   const kubectl = async (...args: readonly string[]) =>
     (

@@ -19,14 +19,14 @@ import { resetHostNetworkState, routeClientToApiServer } from "./stacked.ts"
 /** A running Kubernetes cluster, with a client host and a router. */
 export interface DevCluster extends ClusterAdminClient {
   readonly layout: DevClusterLayout
-  /** Path of the administrator's kubeconfig. It works outside the namespaces. */
+  /** The path of the administrator's kubeconfig. It works from outside the cluster's network namespaces. */
   readonly kubeconfig: string
   readonly processes: ProcessSupervisor
   /** Node names by MAC address. */
   readonly macs: ReadonlyMap<string, string>
   /** Runs a program inside a node, as a shell on that machine would. */
   inNode(node: string, command: string, args: readonly string[]): Promise<ProgramRunResult>
-  /** Returns the programs of the control plane that run on a host. */
+  /** Returns the Kubernetes control plane components, such as etcd and kube-apiserver, that run on a host. */
   listControlPlanePrograms(host: string): readonly SupervisedProgram[]
   /** Simulates a power loss: cuts the link, then kills all processes of the node. */
   powerOff(node: string): Promise<void>
@@ -144,7 +144,8 @@ export async function startDevCluster(options: DevClusterOptions = {}): Promise<
         await runProgram("ip", ["-n", layout.switch.namespace, "link", "set", host, "up"])
         for (const program of controlPlane.listPrograms(host)) processes.start(program)
         hosts.forEach(boot)
-        // Wait for a renewed Lease, because a powered-off node stays Ready for 40 s. Ignore errors while etcd has no quorum.
+        // A powered-off node stays Ready for 40 s, so only a renewal of the node's Lease proves that it is back. Ignore read
+        // errors, which occur while etcd has no quorum.
         const hasRenewed = async () => Date.parse(await readLeaseRenewTime(host).catch(() => "")) > bootedMs
         await pollUntil(`waiting for ${host} to renew its Lease`, 120_000, hasRenewed, 1_000)
         await waitForNodeReady(host)

@@ -72,7 +72,7 @@ export async function startControlPlane(
 
   const binaries = path.dirname(await getDevClusterBinaryPath("kube-apiserver"))
   const defineProgram = (host: LabHost, name: string, args: readonly string[]): SupervisedProgram => {
-    // API servers name their Leases after the host, so each needs its own host name.
+    // An API server derives the name of its Lease from the host name, so each API server needs a different host name.
     const withHostName = ["--uts", "sh", "-c", 'hostname "$0" && exec "$@"', host.name]
     const command = wrapCommandToDieWithParent("unshare", [
       ...withHostName,

@@ -6,7 +6,7 @@ import { type SinglePlatformOciImage, writeOciArchive } from "../deploy/image/oc
 /** The FRR image that Troupe's Helm chart refers to. */
 export const frrImage = "quay.io/frrouting/frr:10.5.3"
 
-/** Programs that FRR's scripts and the reloaders need. */
+/** The programs that are needed by FRR's own scripts and by the sidecar scripts that reload FRR's configuration. */
 const tools =
   "sh awk bash basename cat chmod chown cp date dirname flock grep head hostname id ip ls mkdir ps python3 readlink rm sed sleep tail touch tr vtysh"
 const daemons = ["watchfrr", "zebra", "staticd", "bgpd", "bfdd"].map((daemon) => `/usr/lib/frr/${daemon}`)

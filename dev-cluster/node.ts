@@ -10,7 +10,7 @@ const script = fileURLToPath(new URL("./node/node.sh", import.meta.url))
 /** Returns the name of a node's cgroup. */
 export const getNodeCgroupPath = (cluster: DevClusterLayout, node: string): string => `troupe-${cluster.name}-${node}`
 
-/** Writes a node's CNI configuration, and returns the command that runs the node. Killing that process kills the whole node. */
+/** Writes a dev cluster node's CNI configuration, and returns the program that runs the node. Killing it kills the whole node. */
 export function prepareDevClusterNodeProgram(
   cluster: DevClusterLayout,
   host: DevClusterNode,
@@ -54,7 +54,7 @@ const buildCniConfig = ({ podCidrs }: DevClusterNode) => ({
   ],
 })
 
-/** Returns the PID of the node's init process, or undefined while the node is down. */
+/** Returns the PID of the first process in a development cluster node's namespaces, or undefined while the node is down. */
 export function findNodeInitPid(parentPid: number | undefined): number | undefined {
   try {
     const children = fs.readFileSync(`/proc/${parentPid}/task/${parentPid}/children`, "utf8").trim()

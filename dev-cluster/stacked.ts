@@ -23,9 +23,7 @@ export async function runShellOnHost({ name, namespace }: LabHost, script: strin
   return out
 }
 
-/**
- * Acts as the control plane's load balancer: forwards new API connections from the host `client` to the API server on `server`.
- */
+/** Acts as the control plane's load balancer: redirects new API connections from the `client` host to the `server` host. */
 export async function routeClientToApiServer(
   { controlPlane }: DevClusterLayout,
   client: LabHost,

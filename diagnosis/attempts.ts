@@ -12,9 +12,9 @@ export function isDiagnosisConclusive(attempts: readonly Diagnosis[]): boolean {
 }
 
 /**
- * Combines two successive diagnoses of one Service. Normally the later one is returned, with a warning if an earlier failure has
- * ended. The earlier failure stands if the repeated check has the result `unknown`. Hosts rate-limit ICMP errors, so a missing
- * error does not prove recovery.
+ * Combines two successive diagnoses of one Service. Normally returns the later one, with a warning if an earlier failure has
+ * ended. Returns the earlier one if its failed check now has the result `unknown`. That result does not prove recovery, because
+ * the host may only have rate-limited its ICMP errors.
  */
 export function combineSuccessiveDiagnoses(earlier: Diagnosis, later: Diagnosis): Diagnosis {
   const failure = earlier.checks.find(({ result }) => result === "failed")

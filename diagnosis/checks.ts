@@ -43,7 +43,7 @@ export const buildPassedCheck = (subject: DiagnosticCheckTarget, message: string
   message,
 })
 
-/** Builds a check that could not be completed. `message` states why. */
+/** Builds the result of a diagnostic check that could not be completed. `message` states why. */
 export const buildInconclusiveCheck = (subject: DiagnosticCheckTarget, message: string): ServiceDiagnosticCheck => ({
   ...subject,
   result: "unknown",

@@ -6,11 +6,11 @@ import { getDiagnosticProbeObservation } from "./checks.ts"
 /** The client whose return path is checked. */
 export interface ClientForReturnPathCheck {
   readonly address: string
-  /** A message suffix that says how the client was found: " (it sent an ARP request 5s ago)". Empty with `--from`. */
+  /** Says why this client was chosen, such as " (it sent an ARP request 5s ago)". Empty if the user chose it with `--from`. */
   readonly origin: string
 }
 
-/** Clients whose last ARP or NDP request is older than this are ignored. */
+/** A host counts as a recent client of a Service for this long after its last ARP or NDP request. */
 const maxAgeMs = 10 * 60_000
 
 /** Lists the hosts outside the cluster that recently sent ARP or NDP requests for the Service, the latest first. */
@@ -20,8 +20,8 @@ export const listRecentArpNdpClients = (input: DiagnosisInput): readonly Observe
   )
 
 /**
- * Returns the client address that the user passed with `--from`. The default is the host that most recently sent an ARP request
- * for the Service, not counting routers.
+ * Selects the client whose return path is checked: the address given with `--from`, or else the host that most recently sent an
+ * ARP request for the Service and is not a router.
  */
 export function selectClientForReturnPathCheck(input: DiagnosisInput): ClientForReturnPathCheck | undefined {
   if (input.client !== undefined) return { address: input.client, origin: "" }

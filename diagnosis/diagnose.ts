@@ -120,8 +120,8 @@ const hasAllAnswers = (input: DiagnosisInput, { probeNames }: DiagnosisProbePlan
   )
 
 /**
- * Fills in the cause of a diagnosis from the explanation of its first failed check. The cause counts as certain only if all
- * earlier checks and all probes were completed, because an incomplete check may hide the real cause.
+ * Builds the fields of a diagnosis that describe the cause, from the finding of the first failed check. If an earlier check or a
+ * network probe did not complete, the cause is only `probable`, because the real cause may have been missed.
  */
 function toCauseFields(service: string, finding: DiagnosisFinding, isComplete: boolean) {
   const { cause, certainty = "certain", evidence = [], candidates = [], fix, commands = [] } = finding

@@ -68,7 +68,7 @@ export interface DiagnosisFinding
   extends Pick<Diagnosis, "certainty" | "fix">,
     Partial<Pick<Diagnosis, "evidence" | "candidates" | "commands">> {
   readonly cause: DiagnosisCause
-  /** The effect on clients, worded to follow the Service's name: `does not answer at 192.0.2.200`. */
+  /** How the failure affects clients, as a phrase that follows the Service's name, such as `does not answer at 192.0.2.200`. */
   readonly effect: string
   /** The cause of the failure, worded as one clause. If the evidence does not prove the cause, the text says "probably". */
   readonly reason: string
@@ -76,7 +76,7 @@ export interface DiagnosisFinding
   readonly measured: string
 }
 
-/** The cause of a failed diagnostic check, without its effect on clients or the measurement. */
+/** The explanation of why a diagnostic check failed. It omits what was measured and how clients are affected. */
 export type FailureCauseExplanation = Omit<DiagnosisFinding, "effect" | "measured">
 
 /** The cause of a Service's failure, as a stable identifier for scripts and alerts. `docs/diagnose.md` lists all causes. */
@@ -137,7 +137,7 @@ export const diagnosisCauses = [
   "bgp-not-agreed",
   "bgp-hold-timer",
   "bgp-session-down",
-  // Causes that keep clients from finding the announcing node by ARP, NDP or routing (diagnosis step `found`).
+  // These causes keep clients from finding the announcing node by ARP, NDP or routing (step `found` of `troupe diagnose`).
   "interface-down",
   "interface-is-port",
   "interface-unusable",

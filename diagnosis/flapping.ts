@@ -10,12 +10,12 @@ export const flappingWindowMs = 5 * 60_000
 /** Number of disruptions that count as flapping. A normal fail-over or rollout causes one or two. */
 const minRepeats = 3
 /**
- * Returns the extra time to wait for another disruption before a Service no longer counts as flapping. The time is longer if
- * another controller keeps overwriting the Service's status, because such writes come at irregular intervals.
+ * Returns the margin by which the next disruption may be overdue before a Service no longer counts as flapping. The margin is
+ * larger if another controller keeps overwriting the Service's status, because such writes come at irregular intervals.
  */
 const getGraceMs = (kind: ServiceDisruption["kind"]): number => (kind === "overwritten" ? 30_000 : 5_000)
 
-/** Repeated disruptions of a Service with the same `kind`, `by` and `reason`. */
+/** Repeated disruptions of a Service that have the same kind and reason, and involve the same node or field manager. */
 interface Series extends ServiceDisruption {
   readonly count: number
   /** True if the Service is still flapping: the disruption has occurred at least `minRepeats` times, and the last was recent. */

@@ -57,7 +57,7 @@ export type AllocationPreview =
   /** The pool configuration is invalid. Each error message names its object. */
   | { readonly kind: "no-valid-pools"; readonly errors: readonly string[] }
 
-/** The nodes that announce one Service, and their decisions. */
+/** The nodes that announce one Service, and the reasons why each node does or does not announce it. */
 export interface ServiceAnnouncingNodes {
   /** The node that answers ARP and NDP. */
   readonly layer2?: { readonly node: string; readonly interfaces: "all" | readonly string[] }
@@ -78,8 +78,8 @@ export type NodeBgpSession = { readonly node: string; readonly families?: readon
 export interface ServiceDisruption {
   readonly kind: "overwritten" | "withdrawn" | "moved" | "session-lost"
   /**
-   * For the kind `overwritten`: the field manager that overwrote the Service's status, or empty if unknown.
-   * For all other kinds: the name of the affected node.
+   * The name of the affected node. If `kind` is `overwritten`, it is instead the field manager that overwrote the Service's
+   * status, or empty if that is unknown.
    */
   readonly by: string
   readonly reason: string

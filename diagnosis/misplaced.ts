@@ -2,8 +2,8 @@ import type { FailureCauseExplanation } from "./diagnosis.ts"
 import type { DiagnosisInput } from "./input.ts"
 
 /**
- * Looks for a resource that is ignored because it was created in the wrong namespace. If `name` is omitted, any resource of the
- * given `kinds` is reported as the probable cause.
+ * Explains a Service's failure by a resource of the given `kinds` that Troupe ignores because it is in the wrong namespace. If
+ * `name` is omitted, a resource of any name matches, and the explanation is only `probable`.
  */
 export function findResourceInWrongNamespace(
   { misplaced, installNamespace }: DiagnosisInput,

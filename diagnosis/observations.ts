@@ -4,7 +4,7 @@
  * endpoints, nodes and peers that it knows.
  */
 
-/** The results of one request to one speaker. */
+/** The results of the diagnostic probes that one speaker ran for one request. */
 export interface NodeDiagnosticProbeResults {
   readonly service: string
   /** The name of the node that ran the probes. */
@@ -20,9 +20,9 @@ export interface NodeDiagnosticProbeResults {
 export interface DiagnosticProbeRequestOptions {
   /** The node that answers ARP and NDP. The default is the result of this speaker's election. */
   readonly leader?: string
-  /** The interfaces on which that node announces. The default is all. */
+  /** The interfaces on which the `leader` node answers ARP and NDP. The default is all interfaces. */
   readonly interfaces?: readonly string[]
-  /** The name of the BGP-announcing node whose Service ports the `nextHop` probe tests directly, bypassing the router. */
+  /** A node that announces the Service by BGP. The `nextHop` probe tests the Service's ports on it, bypassing the router. */
   readonly nextHop?: string
 }
 
@@ -55,7 +55,7 @@ export type ProbeErrorReason = "not-applicable" | "not-known" | "not-permitted" 
 
 /** Maps the name of each diagnostic probe to the type of the data that it collects. */
 export interface DiagnosticProbeObservationsByName {
-  /** The settings of the interfaces that may carry the Service's traffic. */
+  /** The settings and neighbor cache entries of the interfaces that may carry the Service's traffic. */
   readonly interfaces: ObservedInterfacesAndNeighbors
   /** The hosts that answer ARP or NDP for the Service's addresses. */
   readonly answerers: readonly NeighborResolutionObservation[]
@@ -69,17 +69,17 @@ export interface DiagnosticProbeObservationsByName {
   readonly nextHop: readonly PortProbeResult[]
   /** The results of probing the Service's ports through each BGP peer. */
   readonly routers: readonly RouterPortProbeResult[]
-  /** The return route and the reverse path filter's result, by source prefix. */
+  /** For each client prefix, how this node routes replies and whether `rp_filter` accepts the client's packets. */
   readonly returnPath: ClientReturnPathObservation
   /** Whether the Service's endpoints accept connections from this node. */
   readonly endpoints: EndpointConnectivityObservation
-  /** The BGP sessions, with probes of the peers that are down. */
+  /** The state of the node's BGP sessions, with the results of test connections to the peers whose session is down. */
   readonly sessions: BgpSessionsObservation
 }
 
 /** A node's network interfaces and neighbor entries, as reported by the `interfaces` probe. */
 export interface ObservedInterfacesAndNeighbors {
-  /** The interfaces that can announce, that the request names, or that are in the subnet of a Service address. */
+  /** The interfaces that can answer ARP or NDP, are named in the probe request, or are in the subnet of a Service address. */
   readonly interfaces: readonly ObservedInterface[]
   /** The neighbor entries on these interfaces. At most 1,000 are listed. */
   readonly neighbors: readonly ObservedNeighborCacheEntry[]
@@ -127,9 +127,9 @@ export interface NeighborResolutionObservation {
   readonly ownMac: string
   /** True if the probing interface has an address in the subnet of the Service address. */
   readonly isInSubnet: boolean
-  /** The broadcast requests for the address, and their replies. These include the replies of ARP proxies. */
+  /** The broadcast ARP or multicast NDP requests for the address, and their replies, including those of ARP proxies. */
   readonly byBroadcast: NeighborRequestsAndReplies
-  /** A unicast request to the announcing node. Sent only if broadcasts got no reply and its MAC is known. */
+  /** The result of a unicast ARP or NDP request to the announcing node. Sent only if broadcasts failed and its MAC is known. */
   readonly byUnicast?: NeighborRequestsAndReplies
   /**
    * The result of an ARP or NDP request for the announcing node's own IP address. The request is sent only if requests for the
@@ -154,7 +154,7 @@ export interface ObservedNeighborReply {
   readonly afterMs: number
 }
 
-/** The request counters of one address since the layer 2 thread started. */
+/** The numbers of ARP or NDP requests and replies for one Service address since the layer 2 thread started. */
 export interface NeighborRequestCounters {
   readonly address: string
   readonly requestsReceived: number
@@ -163,7 +163,7 @@ export interface NeighborRequestCounters {
   readonly probes: readonly ReceivedNeighborProbeCounters[]
 }
 
-/** The requests that the announcing node received from one probing node on one interface, and its replies. */
+/** How many ARP or NDP requests the announcing node received from one probing node on one interface, and how many it answered. */
 interface ReceivedNeighborProbeCounters {
   /** The MAC of the probing node. */
   readonly mac: string
@@ -223,7 +223,7 @@ export interface ClientReturnPathObservation {
   readonly arriving: readonly IngressInterface[]
   /** Packets that this node dropped because of `rp_filter`, since it started (TcpExtIPReversePathFilter). */
   readonly reversePathDrops: number
-  /** The number of packets that `rp_filter` dropped while the probe ran. */
+  /** The number of packets that `rp_filter` dropped while `troupe diagnose` was checking the return path. */
   readonly reversePathDropsNow: number
 }
 
@@ -231,19 +231,19 @@ export interface ClientReturnPathObservation {
 export interface IngressInterface {
   readonly interface: string
   readonly rpFilter: number
-  /** The return routes by IPv4 source prefix. The longest prefix comes first, so the first match applies. */
+  /** The routes that replies to clients take, by IPv4 client prefix. The longest prefix is first, so the first match applies. */
   readonly sources: readonly ReturnRouteForPrefix[]
-  /** The number of routes that were omitted because of the size limit. */
+  /** The number of prefixes left out of `sources` by its size limit, plus one if the node's route list hit its own limit. */
   readonly omittedSources: number
 }
 
 /** How a node treats packets from one source prefix, and how it routes the replies. */
 export interface ReturnRouteForPrefix {
-  /** A prefix that packets may come from, such as `203.0.113.0/30` or `0.0.0.0/0`. It is taken from this node's routes. */
+  /** A range of possible client addresses, such as `203.0.113.0/30` or `0.0.0.0/0`. It is taken from this node's routes. */
   readonly prefix: string
   /** True if packets from this prefix pass the reverse path filter of the interface. */
   readonly accepted: boolean
-  /** The interface of the return route. Absent if there is no route. */
+  /** The interface through which the node sends replies to this prefix. Absent if the node has no route to the prefix. */
   readonly returnInterface?: string
   readonly gateway?: string
 }
@@ -278,8 +278,9 @@ export interface ObservedBgpSession {
   readonly state: "idle" | "connect" | "active" | "open-sent" | "open-confirm" | "established"
   /** The time of the last change of `state`, in Unix milliseconds. */
   readonly sinceMs: number
-  /** The times of the last session loss and the last password change, in Unix milliseconds. */
+  /** When the BGP session was last lost, in Unix milliseconds. */
   readonly lostMs?: number
+  /** When the session's password last changed, in Unix milliseconds. */
   readonly passwordChangedMs?: number
   /** TCP MD5 (RFC 2385) or TCP-AO (RFC 5925). */
   readonly authentication: "none" | "md5" | "ao"

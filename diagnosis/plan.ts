@@ -7,7 +7,7 @@ import { deduplicate } from "./text.ts"
 export interface DiagnosisProbePlan {
   /** The node that answers ARP and NDP. */
   readonly leader: string | undefined
-  /** The nodes that send ARP and NDP requests. */
+  /** The nodes that probe the Service's addresses with ARP and NDP requests. */
   readonly resolvers: readonly string[]
   /**
    * The nodes that announce the Service by BGP, except those whose sessions are known to be down. `prober` is the node that sends
@@ -65,8 +65,8 @@ export function planDiagnosisProbes(input: DiagnosisInput): DiagnosisProbePlan {
 }
 
 /**
- * Selects the nodes that send ARP and NDP requests. It prefers nodes that could announce the address, because they are
- * on its segment. Their order differs by address, which spreads the load.
+ * Selects the nodes that test the address with ARP or NDP requests. Candidates of its layer 2 election come first, because they
+ * are on its segment. The election ranks them differently for each address, which spreads the load.
  */
 function selectResolvers(
   { announced, pool }: DiagnosisInput,

@@ -52,7 +52,7 @@ export const describeBgpSessionDown = (
 const getSubcodeName = (code: number, subcode: number): string =>
   bgpNotificationCodeNames[code]?.subcodes[subcode] ?? ""
 
-/** Derives the cause from the NOTIFICATION in the session's last error. Returns undefined if none is recognized. */
+/** Returns why a BGP session is down, judging by the NOTIFICATION in its last error, or undefined if none is recognized. */
 export function classifyBgpNotification({
   lastError = "",
 }: Pick<FailedSession, "lastError">): BgpSessionDownCause<BgpSessionErrorCause> | undefined {
@@ -80,7 +80,7 @@ export function classifyBgpNotification({
   return undefined
 }
 
-/** Derives the cause from the error of the last connection attempt. */
+/** Determines why a BGP session is down from the error of its last connection attempt. */
 export function classifyBgpConnectionError({
   port = 179,
   lastError = "",

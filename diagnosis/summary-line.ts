@@ -22,7 +22,7 @@ export const summarizeLostArpNdpRequests = (address: string, leader: string): Se
   reason: `the ${getNeighborProtocol(address)} requests to ${leader} are lost in transit`,
 })
 
-/** Describes an announcing node that receives requests and sends no replies. */
+/** Summarizes the failure in which the announcing node, `leader`, receives ARP or NDP requests but does not answer them. */
 export const summarizeMissingArpNdpReply = (address: string, leader: string): ServiceFailureSummary => ({
   effect: `does not answer at ${address}`,
   reason: `${leader} receives the ${getNeighborProtocol(address)} requests but does not answer them`,

@@ -22,7 +22,7 @@ export interface DiagnosticCheckSummary {
   readonly exitCode: number
   /** Messages of the failed checks. */
   readonly failed: readonly string[]
-  /** The messages of the checks that did not complete. Checks that are impossible from inside the cluster are not included. */
+  /** The messages of the checks that did not complete, except those that `untestable` covers. */
   readonly unknown: readonly string[]
   /** Descriptions of the things that cannot be tested from inside the cluster, such as "UDP port 53". */
   readonly untestable: readonly string[]

@@ -14,8 +14,8 @@ export function enablePermittedCapabilities(): SyscallResult<void> {
   // Two structs, each with the effective, permitted and inheritable sets.
   const sets = Buffer.alloc(24)
   const status = getCapabilities(header, sets)
-  if (status < 0) return toSyscallFailure("reading the Linux capabilities of this thread", status)
+  if (status < 0) return toSyscallFailure("cannot read the Linux capabilities of this thread", status)
   for (const set of [0, 12]) sets.writeUInt32LE(sets.readUInt32LE(set + 4), set)
   const result = setCapabilities(header, sets)
-  return result < 0 ? toSyscallFailure("enabling the Linux capabilities of this thread", result) : syscallSuccess
+  return result < 0 ? toSyscallFailure("cannot enable the Linux capabilities of this thread", result) : syscallSuccess
 }

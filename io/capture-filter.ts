@@ -68,7 +68,7 @@ const ipv6Layout: Layout = {
   destination: { address: 38, port: loadAt("halfWord", 56) },
 }
 
-/** Accepts packets from or to the speaker's own gossip socket. Other programs use the same port on other addresses. */
+/** Returns BPF code that captures the speaker's gossip packets. It checks the address too, as other programs may use the port. */
 function acceptGossip(
   layout: Layout,
   gossip: PacketCaptureFilter["gossip"],

@@ -41,7 +41,7 @@ export function createFileDescriptorTable(capacity = 8192): SharedArrayBuffer {
   return new SharedArrayBuffer(capacity * Int32Array.BYTES_PER_ELEMENT)
 }
 
-/** Closes the descriptors of an exited thread and returns their number. Call it only after the `exit` event. */
+/** Closes the file descriptors of an exited thread, and returns how many it closed. Call it only after the `exit` event. */
 export function closeLeakedFileDescriptors(descriptorTable: SharedArrayBuffer): number {
   const slots = new Int32Array(descriptorTable)
   let closed = 0

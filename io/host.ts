@@ -57,11 +57,11 @@ const readSysctl = (interfaceName: string, name: string): number =>
  * address, so that the route lookup cannot fail for another reason.
  */
 function accepts(from: string, to: string, interfaceIndex: number): SyscallResult<boolean> {
-  const operation = `checking the reverse path to ${from}`
+  const operation = `cannot check the reverse path to ${from}`
   const request = encodeInboundPacketRouteLookup(from, to, interfaceIndex)
   if (request === undefined) return toSyscallFailureWithoutErrnoName(operation, errno.invalid)
   const response = withNetlinkSocket((fd) => queryNetlink(fd, request, netlinkMessageType.newRoute, operation))
   if (response.ok) return { ok: true, value: true }
-  // A rejected packet gives EINVAL since Linux 6.14, and EXDEV before.
+  // If the reverse path filter rejects the packet, the lookup fails with EINVAL since Linux 6.14, and with EXDEV before.
   return ["EINVAL", "EXDEV"].includes(response.error.code) ? { ok: true, value: false } : response
 }

@@ -36,7 +36,7 @@ export function listInterfaces(
   const fd = opened.value
   try {
     const bound = bindNetlink(fd, 0)
-    if (bound < 0) return toSyscallFailure("binding a netlink socket", bound)
+    if (bound < 0) return toSyscallFailure("cannot bind a netlink socket", bound)
     enableNetlinkStrictChecking(fd)
     const encodeRequest = (type: Parameters<typeof encodeNetlinkDumpRequest>[0]): Uint8Array =>
       index === undefined ? encodeNetlinkDumpRequest(type) : encodeNetlinkRequestForInterface(type, index)

@@ -48,7 +48,7 @@ export function withIcmpv6Socket(
     socketType.raw | socketType.nonBlocking | socketType.closeOnExec,
     socketProtocol.icmpv6,
   )
-  if (fd < 0) return toSyscallFailureWithoutErrnoName("opening an ICMPv6 socket", fd)
+  if (fd < 0) return toSyscallFailureWithoutErrnoName("cannot open an ICMPv6 socket", fd)
   try {
     const bound = setTcpOptions(fd, { device }, "::")
     if (!bound.ok) return bound
@@ -76,7 +76,7 @@ export function withIcmpv6Socket(
             ? errno.invalid
             : sendToSocketAddress(fd, bytes, bytes.length, socketMessageFlag.noSignal, at, at.length)
         return result < 0
-          ? toSyscallFailureWithoutErrnoName(`sending ICMPv6 to ${to} on interface "${device}"`, result)
+          ? toSyscallFailureWithoutErrnoName(`cannot send ICMPv6 to ${to} on interface "${device}"`, result)
           : syscallSuccess
       },
     })

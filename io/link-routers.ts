@@ -27,9 +27,9 @@ export function findRouterLinkLocalAddress(device: string): SyscallResult<string
 /** A Router Solicitation (RFC 4861 §4.1). The kernel adds the checksum. */
 const routerSolicitation = Uint8Array.of(133, 0, 0, 0, 0, 0, 0, 0)
 /**
- * An ICMPv6 Echo Request (RFC 4443 §4.1). Before the router replies, it sends a Neighbor Solicitation, which creates a
- * neighbor entry on this node. Without that entry, a forwarding host ignores Router Advertisements that lack a MAC address,
- * such as BIRD's.
+ * An ICMPv6 Echo Request (RFC 4443 §4.1), sent to get the router into this node's neighbor table. The router's Neighbor
+ * Solicitation before its reply creates the entry. Without the entry, a forwarding host ignores Router Advertisements that lack a
+ * MAC address, such as BIRD's.
  */
 const echoRequest = Uint8Array.of(128, 0, 0, 0, 0x42, 0x47, 0, 1)
 

@@ -20,7 +20,7 @@ export class MulticastMemberships {
   readonly #packetFd: number
   readonly #interfaceIndex: number
   readonly #loop: Pick<PollLoop, "descriptors">
-  /** The descriptor of the UDP socket that joined each multicast group, by the group's MAC. Undefined if none is needed. */
+  /** The joined multicast groups by MAC. Only a solicited-node group has a value: the UDP socket that joined it. */
   readonly #joined = new Map<string, number | undefined>()
   /**
    * The UDP sockets that hold the multicast memberships, newest first. net.core.optmem_max limits each to a few hundred groups.
@@ -37,7 +37,7 @@ export class MulticastMemberships {
     const key = mac.join(":")
     if (this.#joined.has(key)) return syscallSuccess
     const added = this.#setLinkLayer(packetSocketOption.addMembership, mac)
-    if (added < 0) return toSyscallFailure("joining an Ethernet multicast group", added)
+    if (added < 0) return toSyscallFailure("cannot join an Ethernet multicast group", added)
     const listened = this.#listen(mac)
     if (!listened.ok) {
       this.#setLinkLayer(packetSocketOption.dropMembership, mac)
@@ -68,7 +68,7 @@ export class MulticastMemberships {
     for (const fd of this.#udpFds) {
       const result = this.#setGroup(fd, ipv6Option.joinGroup, mac)
       if (result >= 0) return { ok: true, value: fd }
-      if (result !== errno.noMemory) return toSyscallFailure("joining an IPv6 multicast group", result)
+      if (result !== errno.noMemory) return toSyscallFailure("cannot join an IPv6 multicast group", result)
     }
     const opened = openSocket(
       this.#loop.descriptors,
@@ -80,7 +80,7 @@ export class MulticastMemberships {
     const result = this.#setGroup(opened.value, ipv6Option.joinGroup, mac)
     if (result < 0) {
       this.#loop.descriptors.close(opened.value)
-      return toSyscallFailure("joining an IPv6 multicast group", result)
+      return toSyscallFailure("cannot join an IPv6 multicast group", result)
     }
     this.#udpFds = [opened.value, ...this.#udpFds]
     return opened

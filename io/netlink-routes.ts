@@ -20,7 +20,7 @@ const hopLength = 8
 /** Table IDs from this value up do not fit into the one-byte field of a netlink message, and are sent only as an attribute. */
 const compatibleTable = 256
 
-/** Encodes a replacing RTM_NEWROUTE or an RTM_DELROUTE, without NLM_F_ACK. Returns undefined if the route is invalid. */
+/** Encodes a netlink request to add or replace a route, or to delete it, without NLM_F_ACK. Undefined for an invalid route. */
 export function encodeNetlinkRouteChange(
   action: "set" | "remove",
   { table, prefix, metric, nextHops }: KernelRoute,

@@ -22,10 +22,10 @@ const attempts = 5
 /** Opens an rtnetlink socket, calls `use` synchronously, and closes the socket. */
 export function withNetlinkSocket<T>(use: (fd: number) => SyscallResult<T>): SyscallResult<T> {
   const fd = socket(addressFamily.netlink, socketType.raw | socketType.closeOnExec, netlinkRouteProtocol)
-  if (fd < 0) return toSyscallFailureWithoutErrnoName("opening a netlink socket", fd)
+  if (fd < 0) return toSyscallFailureWithoutErrnoName("cannot open a netlink socket", fd)
   try {
     const bound = bindNetlink(fd, 0)
-    return bound < 0 ? toSyscallFailureWithoutErrnoName("binding a netlink socket", bound) : use(fd)
+    return bound < 0 ? toSyscallFailureWithoutErrnoName("cannot bind a netlink socket", bound) : use(fd)
   } finally {
     closeFileDescriptor(fd)
   }
@@ -59,7 +59,7 @@ export function dumpNetlink<T>(
   const isDump = (Buffer.from(request).readUInt16LE(6) & netlinkFlag.dump) !== 0
   for (let attempt = 1; ; attempt++) {
     const sent = sendOnSocket(fd, request, request.length, socketMessageFlag.noSignal)
-    if (sent < 0) return toSyscallFailureWithoutErrnoName(`requesting ${subject}`, sent)
+    if (sent < 0) return toSyscallFailureWithoutErrnoName(`cannot request ${subject}`, sent)
     let left = limit
     const found = readResponse(
       fd,
@@ -72,7 +72,7 @@ export function dumpNetlink<T>(
     const failed = found.value.find((message) => message.type === netlinkMessageType.error)
     // ENOENT means that the address family or table does not exist.
     if (failed !== undefined && readNetlinkError(failed.body) !== errno.noEntry) {
-      return toSyscallFailureWithoutErrnoName(`reading ${subject}`, readNetlinkError(failed.body))
+      return toSyscallFailureWithoutErrnoName(`cannot read ${subject}`, readNetlinkError(failed.body))
     }
     const values = found.value.filter((message) => message.type === type).map(({ body }) => decode(body))
     return { ok: true, value: values.filter((value) => value !== undefined) }
@@ -108,7 +108,7 @@ function readResponse(
   for (;;) {
     const length = receiveFromSocket(fd, buffer, netlinkBufferBytes, socketMessageFlag.doNotWait)
     if (length === errno.intr) continue
-    if (length < 0) return toSyscallFailureWithoutErrnoName(`reading ${subject}`, length)
+    if (length < 0) return toSyscallFailureWithoutErrnoName(`cannot read ${subject}`, length)
     for (const message of splitNetlinkMessages(buffer.slice(0, length))) {
       all.push(message)
       if (isLast(message) || message.type === netlinkMessageType.error) return { ok: true, value: all }

@@ -100,7 +100,7 @@ const connections: readonly BpfInstruction[] = [
   accept,
 ]
 
-/** The IPv6 version of the filter `connections`. Extension headers are not supported. */
+/** Accepts IPv6 TCP from or to `connectionPorts`, and ICMPv6 errors of type 1 and 3. Extension headers are not supported. */
 const connections6: readonly BpfInstruction[] = [
   [halfWordAt, 0, 0, 12],
   [jumpIfEqual, 0, 12, 0x86dd],

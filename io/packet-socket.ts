@@ -53,8 +53,8 @@ export class AfPacketSocket {
   }
 
   send(frame: Uint8Array): SyscallResult<void> {
-    if (!this.#isOpen) return toSyscallFailure("sending a frame", errno.noDevice)
-    if (frame.length > maxFrameBytes) return toSyscallFailure("sending a frame", errno.messageSize)
+    if (!this.#isOpen) return toSyscallFailure("cannot send a frame", errno.noDevice)
+    if (frame.length > maxFrameBytes) return toSyscallFailure("cannot send a frame", errno.messageSize)
     // Copy the frame into a reused buffer. Passing a small array to a system call would make V8 allocate off-heap memory each
     // time.
     this.#out.set(frame)
@@ -64,12 +64,14 @@ export class AfPacketSocket {
       frame.length,
       socketMessageFlag.doNotWait | socketMessageFlag.noSignal,
     )
-    return sent < 0 ? toSyscallFailure("sending a frame", sent) : syscallSuccess
+    return sent < 0 ? toSyscallFailure("cannot send a frame", sent) : syscallSuccess
   }
 
   /** Joins an Ethernet multicast group. Idempotent. */
   joinGroup(mac: Uint8Array): SyscallResult<void> {
-    return this.#isOpen ? this.#memberships.join(mac) : toSyscallFailure("joining a group", errno.noDevice)
+    return this.#isOpen
+      ? this.#memberships.join(mac)
+      : toSyscallFailure("cannot join a multicast group", errno.noDevice)
   }
 
   leaveGroup(mac: Uint8Array): void {
@@ -98,7 +100,7 @@ export class AfPacketSocket {
       const length = receiveFromSocket(this.#fd, this.#in, maxFrameBytes, socketMessageFlag.doNotWait)
       if (length === errno.again) break
       if (length >= 0) this.#handlers.frame(this.#in.subarray(0, length))
-      else if (length !== errno.intr) this.#handlers.error(toSystemError("receiving frames", length))
+      else if (length !== errno.intr) this.#handlers.error(toSystemError("cannot receive frames", length))
     }
     this.#handlers.allRead?.()
   }
@@ -146,7 +148,7 @@ function setReceiveMode(fd: number, { interfaceIndex, receive }: PacketFilter): 
   if (receive === undefined) return undefined
   const request = encodePacketMembershipRequest(interfaceIndex, receive)
   const result = setsockopt(fd, socketLevel.packet, packetSocketOption.addMembership, request, request.length)
-  return result < 0 ? toSyscallFailure(`setting interface ${interfaceIndex} to ${receive}`, result) : undefined
+  return result < 0 ? toSyscallFailure(`cannot set interface ${interfaceIndex} to ${receive}`, result) : undefined
 }
 
 /** The EtherType that a packet socket binds to, by kind of frame. Such a socket receives only incoming frames. */
@@ -168,5 +170,5 @@ function bindTo(fd: number, interfaceIndex: number, protocol: number): SyscallFa
   address.writeUInt16BE(protocol, 2)
   address.writeInt32LE(interfaceIndex, 4)
   const result = bind(fd, address, address.length)
-  return result < 0 ? toSyscallFailure(`binding to interface ${interfaceIndex}`, result) : undefined
+  return result < 0 ? toSyscallFailure(`cannot bind to interface ${interfaceIndex}`, result) : undefined
 }

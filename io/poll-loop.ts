@@ -109,8 +109,8 @@ export class PollLoop {
   }
 
   /**
-   * Polls the sockets repeatedly. Switching to Node's event loop costs more than handling a packet, so this happens only when
-   * messages or promises are waiting. An exception in a callback ends the thread.
+   * Polls the sockets repeatedly. Yields to Node's event loop only when that loop has work or after `maxWaitMs`, because yielding
+   * costs more than handling a packet. An exception in a callback ends the thread.
    */
   readonly #run = (): void => {
     if (!this.#isRunning) return
@@ -125,7 +125,7 @@ export class PollLoop {
     const entries = this.#entries
     const events = this.#events
     const ready = poll(this.#pollEntries, entries.length + 1, this.#timeout, null)
-    if (ready < 0 && ready !== errno.intr) throw new Error(toSystemError("waiting for packets", ready).message)
+    if (ready < 0 && ready !== errno.intr) throw new Error(toSystemError("cannot wait for packets", ready).message)
     const wasWoken = events[entryShorts - 1] !== 0
     if (ready > 0) {
       for (let i = 0; i < entries.length; i++) {
@@ -147,7 +147,7 @@ export class PollLoop {
     this.#timespec[2] = (waitMs - seconds * 1000) * 1e6
   }
 
-  /** Runs the due timers. Returns false if one may have started asynchronous work. */
+  /** Runs the timers that are due. Returns true if all their callbacks declared that they started no asynchronous work. */
   #runDue(): boolean {
     const first = this.#timers[0]
     if (first === undefined) return true

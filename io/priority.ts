@@ -67,11 +67,11 @@ export class RealTimePriorityController {
     if (isRealTime) {
       const seconds = new BigUint64Array(2).fill(BigInt(maxRunSeconds) * 1_000_000n)
       const limited = setResourceLimit(rlimitRtTime, new Uint8Array(seconds.buffer))
-      if (limited < 0) return toSyscallFailure("setting the CPU time limit for real-time threads", limited)
+      if (limited < 0) return toSyscallFailure("cannot set the CPU time limit for real-time threads", limited)
     }
     const [policy, priority] = isRealTime ? [schedulingPolicy.roundRobin, 1] : [schedulingPolicy.ordinary, 0]
     const result = setScheduler(0, policy, Uint8Array.of(priority, 0, 0, 0))
-    if (result < 0) return toSyscallFailure("setting the scheduling priority of this thread", result)
+    if (result < 0) return toSyscallFailure("cannot set the scheduling priority of this thread", result)
     this.#isRealTime = isRealTime
     return syscallSuccess
   }
@@ -83,8 +83,8 @@ export class RealTimePriorityController {
   }
 
   /**
-   * Drops or restores real-time priority depending on the thread's CPU use. Returns "settled" if the priority is unchanged,
-   * which tells the calling `PollLoop` that this timer left no work for the Node.js event loop.
+   * Drops or restores real-time priority depending on the thread's CPU use. If the priority is unchanged, returns "settled" to
+   * tell `PollLoop` that this timer callback started no asynchronous work.
    */
   #checkCpuUse(): "settled" | undefined {
     const share = (readCpuTimeMs() - this.#usedMs) / (performance.now() - this.#checkedMs)
@@ -110,6 +110,6 @@ function readCpuTimeMs(): number {
 export function disableParallelGarbageCollection(): void {
   // Disable the helper threads for garbage collection of the young generation.
   v8.setFlagsFromString("--no-parallel-scavenge")
-  // Disable the helper threads that sweep Node's native objects. When set at run time, this flag has no other effect.
+  // Despite its name, this flag disables only the helper threads that sweep Node's native objects when it is set at run time.
   v8.setFlagsFromString("--single-threaded-gc")
 }

@@ -36,7 +36,7 @@ export const createKernelRoutingApi = (protocol: number): KernelRoutingApi => ({
   reach,
 })
 
-/** The maximum number of changes in a batch. All errors of a batch must fit into the socket's receive buffer. */
+/** The maximum number of route and rule changes per netlink datagram. Their error replies must all fit the receive buffer. */
 const batchSize = 128
 
 function listOwned(protocol: number): ReturnType<KernelRoutingApi["listOwned"]> {
@@ -89,7 +89,7 @@ function applyBatch(
   })
   const bytes = Buffer.concat(requests.filter((request) => request !== undefined))
   const sent = bytes.length === 0 ? 0 : sendOnSocket(fd, bytes, bytes.length, socketMessageFlag.noSignal)
-  if (sent < 0) return toSyscallFailureWithoutErrnoName("changing routes", sent)
+  if (sent < 0) return toSyscallFailureWithoutErrnoName("cannot change routes", sent)
   const failed = readFailures(fd)
   if (!failed.ok) return failed
   const outcomes = batch.map((change, i) => {
@@ -111,7 +111,7 @@ function readFailures(fd: number): SyscallResult<ReadonlyMap<number, number>> {
     const length = receiveFromSocket(fd, buffer, netlinkBufferBytes, socketMessageFlag.doNotWait)
     if (length === errno.intr) continue
     if (length === errno.again) return { ok: true, value: found }
-    if (length < 0) return toSyscallFailureWithoutErrnoName("changing routes", length)
+    if (length < 0) return toSyscallFailureWithoutErrnoName("cannot change routes", length)
     for (const { type, body } of splitNetlinkMessages(buffer.subarray(0, length))) {
       if (type === netlinkMessageType.error) found.set(readNetlinkErrorSequenceNumber(body), readNetlinkError(body))
     }
@@ -132,7 +132,7 @@ function encodeChange(change: RoutingChange, protocol: number): Uint8Array | und
 }
 
 function describeChange(change: RoutingChange): string {
-  const operation = change.kind.startsWith("set") ? "setting" : "removing"
+  const operation = change.kind.startsWith("set") ? "cannot set" : "cannot remove"
   return "route" in change
     ? `${operation} route ${change.route.prefix} in table ${change.route.table}`
     : `${operation} rule from ${change.rule.from} lookup ${change.rule.table}`
@@ -140,7 +140,7 @@ function describeChange(change: RoutingChange): string {
 
 function reach(address: string, device?: string): SyscallResult<RouteLookupResult> {
   const index = device === undefined ? undefined : getInterfaceIndexByName(device)
-  const operation = `looking up the route to ${address}`
+  const operation = `cannot look up the route to ${address}`
   if (index !== undefined && index <= 0)
     return toSyscallFailureWithoutErrnoName(`${operation} by "${device}"`, errno.noDevice)
   const request = encodeNetlinkRouteLookup(address, index)

@@ -11,8 +11,8 @@ export function openSocket(
   protocol: number,
 ): SyscallResult<number> {
   const fd = socket(family, type, protocol)
-  if (fd < 0) return toSyscallFailure("opening a socket", fd)
+  if (fd < 0) return toSyscallFailure("cannot open a socket", fd)
   if (descriptors.keep(fd)) return { ok: true, value: fd }
   closeFileDescriptor(fd)
-  return toSyscallFailure("adding a socket to this thread's file descriptor table", errno.tooManyFiles)
+  return toSyscallFailure("cannot add a socket to this thread's file descriptor table", errno.tooManyFiles)
 }

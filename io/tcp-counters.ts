@@ -3,7 +3,7 @@ import { readFileSync } from "node:fs"
 /** The kernel's `TcpExt` counters by name. They cover the whole network namespace. */
 export type KernelTcpCounters = ReadonlyMap<string, number>
 
-/** Reads the counters of this thread's network namespace. Returns an empty map on failure. */
+/** Reads the kernel's `TcpExt` counters for this thread's network namespace. Returns an empty map on failure. */
 export function readKernelTcpCounters(): KernelTcpCounters {
   try {
     return parseTcpExtCounters(readFileSync("/proc/thread-self/net/netstat", "utf8"))
@@ -26,7 +26,7 @@ interface SecurityOptions {
   readonly minimumTtl: number | undefined
 }
 
-/** What an increase of each kernel counter (`TcpExt`) during a connection attempt says about the dropped segments. */
+/** The kernel's `TcpExt` counters of dropped TCP segments. Each has the explanation to show if it rises while connecting. */
 const meanings = {
   md5: [
     ["TCPMD5Failure", "The MD5 signature was wrong, so the passwords differ"],
@@ -48,8 +48,8 @@ const meanings = {
 } as const
 
 /**
- * Explains a connection timeout from the socket's options and the change of the counters. Segments with a wrong or
- * missing signature are dropped silently (RFC 2385 §2, RFC 5925 §7.3). Returns undefined if no security option is set.
+ * Explains a connection timeout by checking which of the kernel's TCP drop counters rose. The kernel silently drops segments with
+ * a wrong or missing signature (RFC 2385 §2, RFC 5925 §7.3). Returns undefined if the socket has no security option.
  */
 export function explainTcpConnectTimeout(
   { signed, minimumTtl }: SecurityOptions,

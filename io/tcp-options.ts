@@ -60,7 +60,7 @@ export function setIntegerSocketOption(
 ): SyscallResult<void> {
   const bytes = new Uint8Array(Int32Array.of(value).buffer)
   const result = setsockopt(fd, level, option, bytes, bytes.length)
-  return result < 0 ? toSyscallFailureWithoutErrnoName(`setting ${description}`, result) : syscallSuccess
+  return result < 0 ? toSyscallFailureWithoutErrnoName(`cannot set ${description}`, result) : syscallSuccess
 }
 
 function bindToDevice(fd: number, name: string): SyscallResult<void> {
@@ -70,7 +70,9 @@ function bindToDevice(fd: number, name: string): SyscallResult<void> {
     ? setsockopt(fd, socketLevel.socket, socketOption.bindToDevice, bytes, bytes.length)
     : errno.noDevice
   if (result !== errno.noDevice)
-    return result < 0 ? toSyscallFailureWithoutErrnoName(`binding to network device "${name}"`, result) : syscallSuccess
+    return result < 0
+      ? toSyscallFailureWithoutErrnoName(`cannot bind to network device "${name}"`, result)
+      : syscallSuccess
   return toMissingDeviceFailure(name)
 }
 
@@ -82,7 +84,9 @@ export const toMissingDeviceFailure = (name: string): SyscallFailure => ({
 export function bindSocket(fd: number, address: string, port: number): SyscallResult<void> {
   const bytes = encodeSocketAddress(address, port)
   const result = bytes === undefined ? errno.invalid : bind(fd, bytes, bytes.length)
-  return result < 0 ? toSyscallFailureWithoutErrnoName(`binding to ${address} port ${port}`, result) : syscallSuccess
+  return result < 0
+    ? toSyscallFailureWithoutErrnoName(`cannot bind to ${address} port ${port}`, result)
+    : syscallSuccess
 }
 
 /** Sets the TCP MD5 key for a peer (RFC 2385). An empty password removes it. */
@@ -92,7 +96,7 @@ function setTcpMd5Key(fd: number, peer: string, password: string): SyscallResult
   const result = setsockopt(fd, socketLevel.tcp, tcpOption.md5Signature, signature, signature.length)
   signature.fill(0)
   if (result !== errno.noProtocolOption)
-    return result < 0 ? toSyscallFailureWithoutErrnoName("setting a TCP MD5 password", result) : syscallSuccess
+    return result < 0 ? toSyscallFailureWithoutErrnoName("cannot set a TCP MD5 password", result) : syscallSuccess
   return toUnsupportedFailure("TCP MD5 signatures (CONFIG_TCP_MD5SIG)")
 }
 
@@ -129,7 +133,7 @@ type PeerKey = Pick<TcpOptions, "md5Password" | "authentication">
 
 function removeAuthenticationKey(fd: number, peer: string, key: TcpAoKey): SyscallResult<void> {
   const request = encodeTcpAoKeyRemoval(peer, key)
-  const description = "removing a TCP-AO key"
+  const description = "cannot remove a TCP-AO key"
   if (request === undefined) return toSyscallFailureWithoutErrnoName(description, errno.invalid)
   const result = setsockopt(fd, socketLevel.tcp, tcpOption.removeAuthenticationKey, request, request.length)
   return result < 0 && result !== errno.noEntry ? toSyscallFailureWithoutErrnoName(description, result) : syscallSuccess
@@ -147,7 +151,7 @@ function addAuthenticationKey(
   const result = setsockopt(fd, socketLevel.tcp, tcpOption.addAuthenticationKey, request, request.length)
   request.fill(0)
   if (result !== errno.noProtocolOption)
-    return result < 0 ? toSyscallFailureWithoutErrnoName("setting a TCP-AO key", result) : syscallSuccess
+    return result < 0 ? toSyscallFailureWithoutErrnoName("cannot set a TCP-AO key", result) : syscallSuccess
   return toUnsupportedFailure("TCP-AO (Linux 6.7 or later with CONFIG_TCP_AO)")
 }
 

@@ -23,7 +23,7 @@ export interface TcpDestinationAndOptions extends TcpOptions {
 
 /** A TCP socket whose options are set, ready to connect. */
 export interface TcpSocketReadyToConnect {
-  /** The unconnected socket. Node owns and closes its descriptor. */
+  /** The unconnected socket. Node.js owns and closes its file descriptor. */
   readonly socket: net.Socket
   /** The address to connect to, with its zone where it needs one. */
   readonly host: string
@@ -101,7 +101,7 @@ function isTcpAoSupported(): boolean {
   return probed.ok || probed.error.code !== "ENOPROTOOPT"
 }
 
-/** A listening TCP socket with keys and TTL security for each peer. */
+/** A listening TCP socket that supports a TCP MD5 or TCP-AO key and TTL security for each peer. */
 export interface TcpListenerWithPeerKeys {
   readonly port: number
   readonly server: net.Server
@@ -117,7 +117,7 @@ interface ListenAt extends Pick<TcpOptions, "device" | "ttl" | "minimumTtl"> {
   readonly onlyIpv6?: true
 }
 
-/** Opens a listening socket. Accepted connections inherit its options and their peer's key. */
+/** Opens a listening TCP socket. An accepted connection inherits its options, and the TCP MD5 or TCP-AO key set for the peer. */
 export function listenTcpWithOptions(options: ListenAt): Promise<SyscallResult<TcpListenerWithPeerKeys>> {
   const opened = openStream(options.address)
   if (!opened.ok) return Promise.resolve(opened)
@@ -140,7 +140,7 @@ export function listenTcpWithOptions(options: ListenAt): Promise<SyscallResult<T
       const setKey: TcpListenerWithPeerKeys["setKey"] = (peer, key) =>
         isOpen
           ? setPeerKey(peer, key)
-          : toSyscallFailureWithoutErrnoName("setting the TCP authentication key of a peer", errno.badDescriptor)
+          : toSyscallFailureWithoutErrnoName("cannot set the TCP authentication key of a peer", errno.badDescriptor)
       resolve({ ok: true, value: { port, server, setKey, setMinimumTtl } })
     })
   })
@@ -148,7 +148,7 @@ export function listenTcpWithOptions(options: ListenAt): Promise<SyscallResult<T
 
 function setMinimumTtl(socket: net.Socket, minimumTtl: number): SyscallResult<void> {
   const fd = getDescriptor(socket)
-  if (fd === undefined) return toSyscallFailureWithoutErrnoName("setting the minimum TTL", errno.badDescriptor)
+  if (fd === undefined) return toSyscallFailureWithoutErrnoName("cannot set the minimum TTL", errno.badDescriptor)
   return setTcpOptions(fd, { minimumTtl }, socket.localAddress ?? "")
 }
 
@@ -170,14 +170,14 @@ function startListening(fd: number, options: ListenAt): SyscallResult<void> {
   if (!bound.ok) return bound
   const result = listen(fd, 128)
   return result < 0
-    ? toSyscallFailureWithoutErrnoName(`listening on ${options.address} port ${options.port}`, result)
+    ? toSyscallFailureWithoutErrnoName(`cannot listen on ${options.address} port ${options.port}`, result)
     : syscallSuccess
 }
 
 function openStream(address: string): SyscallResult<number> {
   const type = socketType.stream | socketType.nonBlocking | socketType.closeOnExec
   const fd = socket(address.includes(":") ? addressFamily.ipv6 : addressFamily.ipv4, type, 0)
-  return fd < 0 ? toSyscallFailureWithoutErrnoName("opening a TCP socket", fd) : { ok: true, value: fd }
+  return fd < 0 ? toSyscallFailureWithoutErrnoName("cannot open a TCP socket", fd) : { ok: true, value: fd }
 }
 
 function bindSource(fd: number, address: string, source: string): SyscallResult<void> {

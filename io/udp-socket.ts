@@ -64,15 +64,15 @@ export class UdpSocket {
   }
 
   send(bytes: Uint8Array, to: Endpoint, scopeId = 0): SyscallResult<void> {
-    if (!this.#isOpen) return toSyscallFailure("sending a datagram", errno.badDescriptor)
-    if (bytes.length > maxDatagramBytes) return toSyscallFailure("sending a datagram", errno.messageSize)
+    if (!this.#isOpen) return toSyscallFailure("cannot send a datagram", errno.badDescriptor)
+    if (bytes.length > maxDatagramBytes) return toSyscallFailure("cannot send a datagram", errno.messageSize)
     const address = this.#encodeTarget(to)
-    if (address === undefined) return toSyscallFailure(`sending a datagram to ${to.address}`, errno.invalid)
+    if (address === undefined) return toSyscallFailure(`cannot send a datagram to ${to.address}`, errno.invalid)
     if (this.#version === 6) new DataView(address.buffer, address.byteOffset).setUint32(scopeIdAt, scopeId, true)
     this.#out.set(bytes)
     const flags = socketMessageFlag.doNotWait | socketMessageFlag.noSignal
     const sent = sendToSocketAddress(this.#fd, this.#out, bytes.length, flags, address, address.length)
-    return sent < 0 ? toSyscallFailure(`sending a datagram to ${to.address}`, sent) : syscallSuccess
+    return sent < 0 ? toSyscallFailure(`cannot send a datagram to ${to.address}`, sent) : syscallSuccess
   }
 
   close(): void {
@@ -101,7 +101,7 @@ export class UdpSocket {
           this.#incoming.getSource(),
           this.#incoming.getMetadata(),
         )
-      else if (length !== errno.intr) this.#handlers.error(toSystemError("receiving datagrams", length))
+      else if (length !== errno.intr) this.#handlers.error(toSystemError("cannot receive datagrams", length))
     }
   }
 }
@@ -113,7 +113,7 @@ function openUdpSocket(
 ): SyscallResult<UdpSocket> {
   const address = encodeSocketAddress(options.address, options.port)
   if (address === undefined)
-    return toSyscallFailure(`binding to ${options.address} port ${options.port}`, errno.invalid)
+    return toSyscallFailure(`cannot bind to ${options.address} port ${options.port}`, errno.invalid)
   const version = getIpVersion(options.address)
   const type = socketType.datagram | socketType.nonBlocking | socketType.closeOnExec
   const opened = openSocket(loop.descriptors, version === 6 ? addressFamily.ipv6 : addressFamily.ipv4, type, 0)
@@ -161,19 +161,19 @@ function sharePort(fd: number, shared: true | undefined): SyscallFailure | undef
   if (shared === undefined) return undefined
   const bytes = new Uint8Array(Int32Array.of(1).buffer)
   const result = setsockopt(fd, socketLevel.socket, socketOption.reuseAddress, bytes, bytes.length)
-  return result < 0 ? toSyscallFailure("setting SO_REUSEADDR on a UDP socket", result) : undefined
+  return result < 0 ? toSyscallFailure("cannot set SO_REUSEADDR on a UDP socket", result) : undefined
 }
 
 function bindToDevice(fd: number, name: string | undefined): SyscallFailure | undefined {
   if (name === undefined) return undefined
   const bytes = new TextEncoder().encode(`${name}\0`)
   const result = setsockopt(fd, socketLevel.socket, socketOption.bindToDevice, bytes, bytes.length)
-  return result < 0 ? toSyscallFailure(`binding to interface ${name}`, result) : undefined
+  return result < 0 ? toSyscallFailure(`cannot bind to interface ${name}`, result) : undefined
 }
 
 function bindTo(fd: number, { address, port }: Endpoint, bytes: Uint8Array): SyscallFailure | undefined {
   const result = bind(fd, bytes, bytes.length)
-  return result < 0 ? toSyscallFailure(`binding to ${address} port ${port}`, result) : undefined
+  return result < 0 ? toSyscallFailure(`cannot bind to ${address} port ${port}`, result) : undefined
 }
 
 /** The byte offsets of the parts of a `ReceiveBuffer`: socket address, iovec, control messages, msghdr and data. */
@@ -226,7 +226,8 @@ class ReceiveBuffer {
       const data = offset + 16
       if (option === ttlOption[this.#version]) ttl = memory.readInt32LE(data)
       else if (option === infoOption[this.#version]) {
-        // in_pktinfo: index, local address, destination. in6_pktinfo: destination, index.
+        // struct in_pktinfo holds the interface index, the local address and the destination address, in this order.
+        // struct in6_pktinfo holds the destination address and then the interface index.
         to = this.#readAddress(this.#version === 4 ? data + 8 : data)
         interfaceIndex = memory.readInt32LE(this.#version === 4 ? data : data + 16)
       }

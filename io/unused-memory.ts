@@ -3,7 +3,7 @@ import { setFlagsFromString } from "node:v8"
 import { adviseMemory, mallocTrim } from "./system-calls.ts"
 
 const everyMs = 30_000
-/** The delay before V8's flag `--optimize-for-size` is set. Threads must start first, because the flag voids the code cache. */
+/** V8's flag `--optimize-for-size` invalidates the code cache that threads load at start-up, so it is set after this delay. */
 const startedMs = 10_000
 
 // From asm-generic/mman-common.h.
@@ -11,9 +11,9 @@ const MADV_DONTNEED = 4
 const MADV_COLD = 20
 
 /**
- * Every 30 seconds, releases the C library's free memory and the pages of the Node.js executable. Releasing those pages lowers
- * the working set by 8 to 10 MiB if they are charged to this Pod (docs/sizing.md). Also sets V8's flag `--optimize-for-size`, but
- * only after start-up, because the flag invalidates Node's code cache.
+ * Every 30 seconds, releases the C library's free memory and the mapped pages of the Node.js executable. If those pages count
+ * toward this Pod's memory usage, its working set shrinks by 8 to 10 MiB (docs/sizing.md). Also sets V8's flag
+ * `--optimize-for-size`, but only after startup, because the flag invalidates Node's code cache.
  */
 export function startReleasingUnusedMemory(): void {
   setTimeout(() => setFlagsFromString("--optimize-for-size"), startedMs).unref()
@@ -42,7 +42,7 @@ function listMappedPages(file: string): readonly Pages[] {
   })
 }
 
-/** Unmaps memory pages from this process. The kernel maps them again on access, and reclaims them first under memory pressure. */
+/** Marks pages as cold, so that the kernel reclaims them first, and unmaps them. The kernel maps a page again on access. */
 function release(pages: readonly Pages[]): void {
   for (const { address, length } of pages) {
     adviseMemory(address, length, MADV_COLD)

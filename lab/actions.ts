@@ -8,8 +8,8 @@ import { getServiceIps } from "./observe.ts"
 import { readKernelNextHops, readLabRouterBgpRoutes } from "./router.ts"
 import { pollUntil } from "./wait.ts"
 
-// Operations on a lab, used by the demo, the keyboard shortcuts and the tests. The `waitFor…` functions throw a UserError on
-// timeout.
+// This file has the lab operations that the demo, the keyboard shortcuts and the tests use. The `waitFor…` functions throw a
+// UserError on timeout.
 
 /** The network of a lab or a development cluster. */
 export type LabOrDevCluster = Pick<Lab, "layout" | "macs"> & Partial<Pick<Lab, "network">>

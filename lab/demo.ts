@@ -134,8 +134,8 @@ async function runBgpSteps(lab: Lab, step: DemoStepRunner, victim: string) {
   return {
     shop,
     /**
-     * Checks that the crashes of the actors and the speaker changed no route on the BIRD router. Then deletes the Service as a
-     * control, to prove that BIRD's log does show route changes.
+     * Checks that the crashes of the actors and the speaker changed no route on the BIRD router. Then deletes the Service, to
+     * prove that BIRD's log would have shown a route change.
      */
     async end(): Promise<void> {
       await step("actor and speaker crashes changed no BGP route", () => waitForGracefulRestarts(3 * restartsPerCrash))

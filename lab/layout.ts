@@ -64,7 +64,7 @@ export function createLabLayout(name: string, nodes: number): LabLayout {
   return {
     name,
     directory: getLabDirectory(name),
-    // The switch gets an address like every `LabHost`, but that address is never assigned to an interface.
+    // The switch's address is a placeholder that the type `LabHost` requires. It is never assigned to an interface.
     switch: host("switch", 254),
     client: host("client", 100),
     router: host("router", 1),

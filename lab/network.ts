@@ -108,7 +108,7 @@ export async function setSysctls(host: LabHost, values: Readonly<Record<string, 
 
 /** Kills the processes in the lab's namespaces, and removes the namespaces. Idempotent. */
 export async function removeLabNetwork(lab: LabLayout): Promise<void> {
-  // Find the namespaces by name pattern, because an earlier lab of this name may have left namespaces for more nodes.
+  // Find the network namespaces by name pattern, because an earlier lab with the same name may have had more nodes.
   const own = new RegExp(`^troupe-${lab.name}-(switch|client|router|control-plane|node-\\d+)$`)
   const existing = fs.existsSync("/run/netns") ? fs.readdirSync("/run/netns") : []
   for (const namespace of existing.filter((name) => own.test(name))) {

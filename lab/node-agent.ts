@@ -1,4 +1,4 @@
-// Runs on each node: the HTTP server behind every Service, and a relay to the API server's Unix socket.
+// This program runs on each lab node. It serves HTTP as every Service's backend, and relays TCP to the API server's Unix socket.
 import http from "node:http"
 import net from "node:net"
 import { parseArgs } from "node:util"

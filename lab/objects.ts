@@ -67,7 +67,7 @@ const buildCustomResource = (version: string, kind: string, name: string, spec: 
   spec,
 })
 
-/** Returns a pool and an L2Advertisement for all nodes. */
+/** Builds an IPAddressPool with these addresses, and an L2Advertisement that lets any node announce them. */
 export const buildPoolWithL2Advertisement = (name: string, addresses: readonly string[]): LabKubernetesObject[] => [
   buildCustomResource("v1beta1", "IPAddressPool", name, { addresses }),
   buildCustomResource("v1beta1", "L2Advertisement", name, { ipAddressPools: [name] }),

@@ -60,7 +60,7 @@ export function createProcessSupervisor(
   directory: string,
   callbacks: {
     exited(name: string, exitStatus: string): void
-    /** Called at every start and exit. */
+    /** Called each time a supervised process starts or exits. */
     changed?(name: string, isRunning: boolean): void
   },
 ): ProcessSupervisor {

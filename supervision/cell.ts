@@ -34,8 +34,8 @@ type Watcher = (exit: ActorExit) => void
 const maxMessagesPerRun = 32
 
 /**
- * One run of an actor, from its start to its exit. Its phases are waiting → starting → running → stopping → dead. To stop, also
- * after a crash, it waits for the current message handler, stops its children, and then calls the actor's `stop` function.
+ * One run of an actor, from start to exit. Its phases are waiting → starting → running → stopping → dead. When it stops or
+ * crashes, it waits for the current message handler, stops its children, and then calls the actor's `stop` function.
  */
 export class ActorInstance extends NactActor implements RunnableTask {
   readonly kernel: ActorRuntime
@@ -196,7 +196,7 @@ export class ActorInstance extends NactActor implements RunnableTask {
   /** Called if the actor is stopped while `start` is pending. Subclasses can cancel the start. */
   protected abortStart(): void {}
 
-  /** Returns the timeout for `stop`. */
+  /** Returns how long to wait for the actor's `stop` function to finish. */
   protected getStopTimeoutMs(): number {
     return this.spec.shutdownMs
   }

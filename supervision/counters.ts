@@ -11,7 +11,7 @@ export const emptyThreadActorCounters: ThreadActorCounters = {
   deadLetters: {},
 }
 
-/** Adds two sets of counters. `counters.deadLetters` is recomputed as the total of all reasons. */
+/** Sums two threads' counts of actors, messages, restarts and dead letters. The dead letter total is recomputed. */
 export function sumThreadActorCounters(a: ThreadActorCounters, b: ThreadActorCounters): ThreadActorCounters {
   const deadLetters = { ...a.deadLetters }
   for (const [reason, count] of Object.entries(b.deadLetters) as [UndeliveredMessageReason, number][])

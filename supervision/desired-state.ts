@@ -13,16 +13,16 @@ import type { ActorRef } from "./reference.ts"
  *         ── full v4 ───────────────────────────────────────►
  */
 
-/** An update that an actor sends to keep other actors' copies of its desired state current. It can be sent between threads. */
+/** A full or incremental update of an actor's desired state, for other actors that keep a copy. It can cross threads. */
 export interface DesiredStateUpdate<Header, Key, Value> {
-  /** The actor that publishes the desired state. When it restarts, its `uid` changes and the state's `version` starts over. */
+  /** The actor that sent this update. When it restarts, its `uid` changes and the numbering of `version` starts over. */
   readonly owner: ActorRef<DesiredStateResyncRequest>
   /** The name of the data set that this update belongs to, such as `routes`. One actor can publish several data sets. */
   readonly topic: string
   /** The version of the desired state that the recipient must have to apply this update. Absent if the update is a full copy. */
   readonly baseVersion?: number
   readonly version: number
-  /** The part of the desired state that all entries share. Absent if this update does not change it. */
+  /** The part of the desired state that is not stored by key in `entries`. Absent if this update does not change it. */
   readonly header?: Header
   /** The new value of each changed key. An undefined value deletes the key. */
   readonly entries: ReadonlyMap<Key, Value | undefined>
@@ -62,12 +62,12 @@ export class VersionedDesiredState<Header, Key, Value> {
     return this.#entries
   }
 
-  /** The part of the desired state that all entries share. Undefined until `commit` or `restore` is first called. */
+  /** The settings that apply to all entries of the desired state. Undefined until `commit` or `restore` is first called. */
   get header(): Header | undefined {
     return this.#header
   }
 
-  /** True once `commit` has produced the first update, so that a version of the desired state exists. */
+  /** True once the `commit` method has created the first version of this desired state. */
   get isPublished(): boolean {
     return this.#version > 0
   }
@@ -103,15 +103,15 @@ export class VersionedDesiredState<Header, Key, Value> {
     })
   }
 
-  /** Returns an update that contains the whole state, or undefined if there is no state yet. */
+  /** Returns an update with a full copy of the desired state, or undefined if no desired state has been set yet. */
   fullUpdate(): DesiredStateUpdate<Header, Key, Value> | undefined {
     if (this.#header === undefined) return undefined
     return { ...this.#origin, version: this.#version, header: this.#header, entries: new Map(this.#entries) }
   }
 
   /**
-   * Returns an update that has no changes, only the version number of the desired state. An actor that keeps a copy of the state
-   * uses the number to detect a missed update. Returns undefined until `commit` has created the first version.
+   * Returns an empty update that carries only the current version number, so that an actor with a copy of the desired state can
+   * detect a missed update. Returns undefined before the first call of `commit` has created a version.
    */
   versionCheck(): DesiredStateUpdate<Header, Key, Value> | undefined {
     if (!this.isPublished) return undefined
@@ -125,7 +125,7 @@ export class VersionedDesiredState<Header, Key, Value> {
   }
 }
 
-/** A copy of another actor's `VersionedDesiredState`, which is kept current by applying that actor's updates. */
+/** A copy of the desired state that another actor publishes. Applying that actor's updates keeps the copy current. */
 export class DesiredStateReplica<Header, Key, Value> {
   readonly #entries = new Map<Key, Value>()
   #header: Header | undefined
@@ -137,7 +137,7 @@ export class DesiredStateReplica<Header, Key, Value> {
     return this.#entries
   }
 
-  /** The settings that all entries of the desired state share. Undefined until the first full copy of the state arrives. */
+  /** The part of the desired state that is not specific to one key. Undefined until this replica receives the full state. */
   get header(): Header | undefined {
     return this.#header
   }
@@ -155,7 +155,8 @@ export class DesiredStateReplica<Header, Key, Value> {
     const isFull = baseVersion === undefined
     const isVersionCheck = baseVersion === version
     if (!isFull && (owner.uid !== this.#ownerUid || baseVersion !== this.#version)) {
-      // An update was missed. Ask the owner for the full state once, and again only when the owner sends just its version number.
+      // This replica missed an update, so request the full state from the owning actor. While waiting, repeat the request only
+      // in response to a version check, not to every update.
       if (!this.#isResyncing || isVersionCheck) context.send(owner, { kind: "resync", topic })
       this.#isResyncing = true
       return undefined
@@ -174,7 +175,7 @@ export class DesiredStateReplica<Header, Key, Value> {
     return previous
   }
 
-  /** Returns a copy of the replicated desired state, or undefined if no full update has arrived yet. */
+  /** Returns a copy of the desired state that this replica has received, or undefined if no full update has arrived yet. */
   save(): DesiredStateSavedForActorRestart<Header, Key, Value> | undefined {
     return this.#header === undefined ? undefined : { header: this.#header, entries: new Map(this.#entries) }
   }

@@ -113,7 +113,7 @@ export interface TcpListenerHandlers {
 /** A listening TCP socket. */
 export interface TcpListener {
   readonly local: Endpoint
-  /** Sets the key for future connections from `peer`. An empty object removes it. Absent if unsupported. */
+  /** Sets the TCP MD5 or TCP-AO key for new connections from `peer`. `{}` removes the key. Absent if keys are unsupported. */
   readonly setKey?: (peer: string, key: TcpAuthenticationKey) => Outcome<void>
   /** Stops listening. Established connections stay open. */
   close(): void
@@ -168,7 +168,7 @@ export interface TcpHandlers {
 export interface TcpConnection {
   /** The local address and port. Undefined until the connection is established. */
   readonly local: Endpoint | undefined
-  /** All addresses of the interface that has the local address. Available once the connection is established. */
+  /** All IP addresses of the interface that has this TCP connection's local address. Available once it is established. */
   readonly interfaceAddresses?: readonly string[]
   /** The peer's address and port. For an unnumbered target, this is the discovered router. */
   readonly remote: Endpoint

@@ -38,7 +38,7 @@ export class ChildSupervisor {
   readonly #children = new Map<string, Child>()
   /** The child actors that have been removed but have not finished stopping. */
   readonly #leaving = new Set<ActorInstance>()
-  /** For each ID, the most recently removed child actor that has not finished stopping. */
+  /** The child actors that were removed but are still stopping, by child ID. Only the latest with each ID is listed. */
   readonly #leavingById = new Map<string, ActorInstance>()
   #supervisor: ActorSupervisorState
   readonly #toStart = new Fifo<ActorInstance>()
@@ -187,7 +187,7 @@ export class ChildSupervisor {
     }
   }
 
-  /** Stops the siblings that a restart affects, one by one, and then starts the restart delay. */
+  /** Stops, one by one, the sibling actors that must restart with a failed child. Then schedules the restart after its delay. */
   #stopSiblings(plan: RestartPlan, stop: string[]): void {
     if (this.#onStopped !== undefined) return
     for (let id = stop.shift(); id !== undefined; id = stop.shift()) {
@@ -280,7 +280,7 @@ export class ChildSupervisor {
   }
 }
 
-/** Returns the actor `cell` if it has not exited, or else its most recent predecessor that has not exited, if any. */
+/** Returns the first actor instance that has not exited, starting at `cell` and following the `predecessor` links. */
 function findLivePredecessor(cell: ActorInstance | undefined): ActorInstance | undefined {
   while (cell?.phase === "dead") cell = cell.predecessor
   return cell

@@ -264,7 +264,7 @@ export class ActorRuntime {
     else this.deadLetter(to, message, isReply ? "late-reply" : "no-such-actor")
   }
 
-  /** Returns the channel to the thread through which the actor at `path` is reached, or undefined if there is none. */
+  /** Returns the channel to the child or parent thread that is the next hop to the actor at `path`, or undefined if none is. */
   #findLink(path: string): InterThreadChannel | undefined {
     if (this.threads.size > 0) {
       for (let at = path; at !== ""; at = at.slice(0, Math.max(0, at.lastIndexOf("/")))) {

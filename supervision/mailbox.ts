@@ -9,7 +9,7 @@ export const defaultMailboxLimits: MailboxLimits = { capacity: 10_000, overflow:
  * mailbox's capacity.
  */
 export interface ActorRuntimeNotification {
-  /** Builds the message to deliver. Returns undefined if the timer or watch that caused the message has been cancelled. */
+  /** Builds the message for the actor. Returns undefined if the actor has since cancelled the timer or stopped watching. */
   open(): { readonly message: unknown } | undefined
 }
 
@@ -27,7 +27,7 @@ export class Mailbox {
   readonly #shouldDropOldest: boolean
   readonly #ordinary = new Fifo<unknown>()
   #urgent: Fifo<unknown> | undefined
-  /** The number of runtime notifications, such as timer events, in the queue for ordinary messages. */
+  /** The number of actor system messages, such as timer events, in the non-urgent queue. They do not count toward `capacity`. */
   #systemMessages = 0
 
   constructor(limits: MailboxLimits = defaultMailboxLimits) {
@@ -90,4 +90,4 @@ export class Mailbox {
   }
 }
 
-export const cancelledActorMessageMarker = Symbol("nothing")
+export const cancelledActorMessageMarker = Symbol("canceled message")

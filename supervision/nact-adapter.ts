@@ -105,7 +105,7 @@ export class NactLibraryAdapter {
     )
   }
 
-  /** Returns a proxy that lets the nact library send to an actor in another thread, an exited actor, or a waiting caller. */
+  /** Returns a stand-in nact actor for a recipient that is in another thread, has exited, or is a caller awaiting a reply. */
   #createProxy(to: ActorRef<unknown>): Target {
     return {
       dispatch: (message) => this.#kernel.deliver(to, message, false),

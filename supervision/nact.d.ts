@@ -39,7 +39,7 @@ declare module "nact/lib/actor.js" {
     processNext(): void
     handleFault(message: unknown, sender: unknown, error: unknown): void
     stop(): void
-    // The actor library nact sets the following fields from the arguments of `spawn`, the function that creates an actor.
+    // The actor library nact copies these fields from the arguments of its `spawn` function. `f` is the message handler.
     readonly f: (state: unknown, message: unknown, context: object) => unknown
     readonly initialState: unknown
     readonly initialStateFunc: ((context: object) => unknown) | undefined

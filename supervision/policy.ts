@@ -19,7 +19,7 @@ export interface SupervisedChildActor {
 
 export interface ActorSupervisorState {
   readonly policy: SupervisionPolicy
-  /** The children in start order. This is the runtime's own map, because copying it on each crash would be too slow. */
+  /** The child actors in start order. The map is shared with the actor runtime, because a copy per crash would be too slow. */
   readonly children: ReadonlyMap<string, SupervisedChildActor>
   /** The monotonic times of the recent restarts that still count toward the supervisor's restart limit. */
   readonly recentMs: readonly number[]
@@ -35,8 +35,8 @@ export type ActorSupervisorAction =
   | { readonly kind: "give-up"; readonly error: string }
 
 /**
- * Decides which child actors to stop and restart after child `id` has exited. It only returns the actions, and the caller
- * performs them. The caller must also store the `failures` count of the `start` action on the child that exited.
+ * Decides which child actors to stop and restart after child `id` has exited. The caller performs the returned actions. If there
+ * is a `start` action, the caller must also copy its `failures` count to the child that exited.
  */
 export function planRestartsAfterActorExit(
   supervisor: ActorSupervisorState,

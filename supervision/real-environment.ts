@@ -5,7 +5,7 @@ import { openUdp } from "./real-udp.ts"
 import type { ActorEnvironment, SocketApi, RandomNumberSource } from "./environment.ts"
 import { err } from "../common/result.ts"
 
-/** Overrides for parts of the environment, such as the packet sockets and timers of a packet thread. */
+/** Replacements for parts of the actors' default environment, such as its packet sockets or timers. */
 export type ActorEnvironmentOverrides = Partial<Omit<ActorEnvironment, "network">> & {
   readonly network?: Partial<SocketApi>
 }

@@ -49,7 +49,7 @@ export const connectTcp: SocketApi["connectTcp"] = (to, callbacks) => {
   })
 }
 
-/** Returns an error if any of the socket options is set. */
+/** Returns ENOTSUP if any of the given TCP socket options is set, because Node.js sockets cannot set them. */
 const rejectOptions = (...options: readonly unknown[]): NetworkError | undefined =>
   options.every((option) => option === undefined)
     ? undefined
@@ -95,7 +95,7 @@ interface TcpServerWithSocketOptions {
 }
 type PrepareListener = (options: TcpListenOptions) => Promise<Result<TcpServerWithSocketOptions, NetworkError>>
 
-/** Creates a function that listens on a TCP port. `prepare` opens the server, and can set socket options that Node.js lacks. */
+/** Creates a `listenTcp` function. `prepare` opens the listening socket, and can set options that Node.js does not support. */
 export const createTcpListenFunction =
   (prepare: PrepareListener): SocketApi["listenTcp"] =>
   async (options, callbacks) => {

@@ -7,7 +7,7 @@ export interface RunnableTask {
 
 /** The time for which actors may run before they yield to timers and sockets. */
 const sliceMs = 2
-/** How many actor messages are handled between checks for the end of the time slice. Slow messages are checked one by one. */
+/** The number of actor messages between checks for the end of the time slice. While handling is slow, the number is 1. */
 const checkEvery = 4
 const slowMs = 0.1
 
@@ -48,7 +48,7 @@ export class ActorRunQueue {
     this.#arm()
   }
 
-  /** Calls `run` once when the actors next yield to timers and sockets, for example to send messages in one batch. */
+  /** Calls `run` once, when the current or next time slice for running actors ends, for example to send messages in a batch. */
   afterSlice(run: () => void): void {
     this.#afterSlice.push(run)
     this.#arm()

@@ -42,7 +42,7 @@ const snapshotMs = 1_000
  * about 12 MiB. At this limit, no replacement thread is started until a hung thread exits.
  */
 const maxHungWorkers = 2
-/** The pending exits of hung workers, by module URL. */
+/** For each module URL, one promise per hung worker thread. The promise resolves when that thread exits. */
 const hungWorkers = new Map<string, Set<Promise<void>>>()
 
 /** Creates the child spec of an actor that runs in a worker thread. */
@@ -109,7 +109,7 @@ class ThreadHost {
   readonly #kernel: ActorRuntime
   readonly #thread: WorkerThreadSpec
   #worker: Worker | undefined
-  /** Cancels a start that has not created its worker yet. */
+  /** Cancels the thread's startup while it is still waiting for its configuration, before the worker exists. */
   #cancelStart: ((reason: Error) => void) | undefined
   #cell: ThreadCell | undefined
   #resolveStart: ((outcome: ActorExit | undefined) => void) | undefined
@@ -154,7 +154,7 @@ class ThreadHost {
       shutdownMs,
       config,
     }
-    // Turn off Node's tracking of file descriptors. It would warn when `io/` closes one that it opened by a system call.
+    // Turn off Node's file descriptor tracking. Node would warn when code in `io/` closes a descriptor that Node did not open.
     const worker = new Worker(new URL(url), { name: id, workerData: startData, trackUnmanagedFds: false })
     this.#worker = worker
     const link = new ThreadChannelEndpoint({
@@ -239,7 +239,7 @@ class ThreadHost {
     const { link } = this
     if (link === undefined || this.#exit !== undefined) return undefined
     return new Promise((resolve) => {
-      // Wait one more event loop iteration after the timeout, because the reply may have arrived while this thread was blocked.
+      // After the timeout, wait one more event loop iteration. The snapshot may have arrived while this thread was blocked.
       const { environment } = this.#kernel
       const cancel = environment.timers.after(snapshotMs, () => void environment.immediate(() => resolve(undefined)))
       void link.snapshot().then((tree) => {
@@ -274,7 +274,7 @@ class ThreadHost {
 
   #count({ counted }: Extract<ThreadControlMessage, { counted: unknown }>): void {
     if (this.#cell === undefined) return
-    // Do not count the worker's top-level actor here. The parent thread has a proxy for that actor, and counts it already.
+    // Subtract the worker's top-level actor from the number of actors, because the parent thread already counts its proxy.
     const actors = Math.max(0, counted.counters.actors - 1)
     this.#kernel.threadCounters.set(this.#cell.uid, { ...counted, counters: { ...counted.counters, actors } })
   }

@@ -7,7 +7,7 @@ import type { ActorRef } from "./reference.ts"
 
 /** The flow control window: the maximum number of unacknowledged messages in one direction. */
 const window = 8_192
-/** How many of the unacknowledged messages allowed between two threads (`window`) are reserved for urgent messages. */
+/** The number of slots in the flow control window that only urgent messages may use. */
 const reserve = 256
 
 type Request = { readonly kind: "snapshot" } | { readonly kind: "kill"; readonly path: string; readonly reason: string }
@@ -99,7 +99,7 @@ export class ThreadChannelEndpoint implements InterThreadChannel {
     this.#unacknowledged = 0
   }
 
-  /** Sends a lifecycle message to the other thread at once instead of batching it, so that replies to pings are not delayed. */
+  /** Sends a control message, such as a liveness ping or its reply, to the thread at the other end without batching it. */
   control(message: ThreadControlMessage): void {
     if (this.#exit === undefined) this.#options.post([message])
   }

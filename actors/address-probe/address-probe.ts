@@ -98,7 +98,7 @@ function setEnabled(state: AddressProbeState, isEnabled: boolean, context: Actor
   }
 }
 
-/** Runs the controller's latest address probe request, if it is new and lists this node. Writes the result to the ConfigMap. */
+/** Runs a new address conflict probe that the controller requests from this node in a ConfigMap. Writes the result there. */
 async function handleRequest(state: AddressProbeState, context: ActorContext<Message>): Promise<void> {
   const { config, active, data } = state
   const { nodeName, store } = config

@@ -46,12 +46,12 @@ interface PoolActorEntry {
   counters: PoolAddressCounts | undefined
 }
 
-/** The allocator's record of a Service and its actor. `last` is the result of its latest reconcile. */
+/** The allocator's state for one Service. `ref` is the Service's actor, and `last` is the result of the latest reconcile. */
 export interface AllocatorServiceRecord {
   facts: ServiceFacts
   readonly ref: ActorRef<ServiceReconcileRequest>
   last: ServiceReconcileResult | undefined
-  /** True once the Service has been reconciled. */
+  /** True once the Service's first reconcile has started. */
   hasStarted: boolean
   /** True if the Service has changed since it was last evaluated. */
   isDirty: boolean
@@ -62,7 +62,7 @@ export interface AllocatorServiceRecord {
 interface RunningReconcile {
   readonly key: ServiceKey
   readonly mode: ServiceReconcileRequest["mode"]
-  /** True if an address or port may have become free while the Service was being reconciled, so the result may be out of date. */
+  /** True if a pool may have freed an address or port during this reconcile, so a "pool exhausted" result may be out of date. */
   mayHaveChanged: boolean
 }
 
@@ -86,8 +86,8 @@ export interface AllocatorState {
   errors: readonly ValidationError[]
   reported: ConfigurationCondition | undefined
   /**
-   * The allocator's phase. In `adopting`, it registers the addresses that Services already have with the pools. In
-   * `serving`, it also assigns new ones.
+   * The allocator's phase. In `adopting`, it only tells the pools which addresses Services already have. In `serving`, it also
+   * assigns new addresses.
    */
   phase: "adopting" | "serving"
   /** The Services whose existing addresses must still be registered with the pools, in order. */
@@ -108,16 +108,17 @@ export interface AllocatorState {
   waitingForPool: Set<ServiceKey> | undefined
   /** The Services whose actor crashed during a reconcile, each with the kind of reconcile to repeat after the restart. */
   readonly crashed: Map<ServiceKey, ServiceReconcileRequest["mode"]>
-  /** Services to retry shortly because a pool actor was restarting. */
+  /** The Services to reconcile again shortly, because the actor that manages an address pool was restarting. */
   readonly stalled: Set<ServiceKey>
   running: RunningReconcile | undefined
   reconciles: number
   /** The work queue metrics of Service reconciles. */
   readonly deciding: WorkQueueMetricsRecorder
-  /** The work queue metrics of configuration changes. */
+  /** Records each update of the pool configuration in the work queue metrics. */
   readonly configuring: WorkQueueMetricsRecorder
-  /** The number of Service and configuration updates. `updateErrors` counts those that left a Service without an address. */
+  /** The number of Service changes and configuration changes that the allocator has received. */
   updates: number
+  /** The number of changes after which a Service was left waiting for an address. */
   updateErrors: number
   /** True once every Service from the initial list has been reconciled. */
   isReady: boolean

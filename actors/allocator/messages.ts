@@ -41,9 +41,9 @@ import type { ActorContext } from "../../supervision/actor.ts"
 export type PoolActorMessage =
   /** Allows the pool to assign free addresses. Sent once the addresses that Services already have are registered. */
   | { readonly kind: "serve" }
-  /** Tells the pool, per address, about a reservation for a former Service, a known other use, or a conflict probe's result. */
+  /** Tells the pool which addresses are retained for a former Service or used elsewhere, and the results of conflict probes. */
   | { readonly kind: "reserve"; readonly reservations: ReservationsByAddress }
-  /** Registers addresses that a Service already has. The pool accepts this even before it is allowed to assign new addresses. */
+  /** Registers addresses that a Service already has. The pool actor accepts this even before `serve` lets it assign new ones. */
   | {
       readonly kind: "adopt"
       readonly terms: AddressSharingConstraints
@@ -53,7 +53,7 @@ export type PoolActorMessage =
   | { readonly kind: "request"; readonly request: PoolAllocationRequest; readonly replyTo: ActorRef<PoolActorReply> }
   | { readonly kind: "release"; readonly key: ServiceKey }
 
-/** A pool actor's reply when it is asked to register existing addresses (`adopt`) or to allocate addresses (`request`). */
+/** A pool actor's reply to a request to mark a Service's existing addresses as allocated, or to allocate addresses to it. */
 export type PoolActorReply =
   | { readonly kind: "response"; readonly response: PoolAllocationResponse }
   /** The pool actor has restarted and does not yet know which addresses are free. */
@@ -72,7 +72,7 @@ export interface ServiceReconcileRequest {
   readonly replyTo: ActorRef<ServiceReconcileResult>
 }
 
-/** The active address pools and their actors. A new object is created when a pool changes or runs out of addresses. */
+/** A snapshot of the active address pools and their actors. It is replaced when a pool changes or runs out of addresses. */
 export interface ActiveAddressPoolsAndActors {
   readonly definitions: ReadonlyMap<string, Pool>
   readonly refs: ReadonlyMap<string, ActorRef<PoolActorMessage>>
@@ -82,7 +82,7 @@ export interface ActiveAddressPoolsAndActors {
 
 /** A Service actor's reply to a `ServiceReconcileRequest`. */
 export interface ServiceReconcileResult {
-  /** `retry` means that the reconcile did not finish because a pool actor was unavailable. */
+  /** `retry` means that the Service must be reconciled again, because the actor of an address pool was unavailable. */
   readonly kind: "done" | "retry"
   readonly assignment: MultiPoolAddressAssignment | undefined
   /** True if `assignment` is known to list every address that the pools have allocated to this Service. */
@@ -108,7 +108,7 @@ export type ServiceStatusWriterMessage =
   | { readonly kind: "configuration-report"; readonly condition: ConfigurationCondition }
   | { readonly kind: "metrics"; readonly replyTo: ActorRef<ServiceStatusWriterMetrics> }
 
-/** The values of the status writer's metrics. */
+/** The metrics of the actor that writes the status of Services. */
 export interface ServiceStatusWriterMetrics {
   /** The work queue metrics of Service status writes. A conflict counts as an error. */
   readonly writing: WorkQueueCounts
@@ -139,7 +139,7 @@ export type AllocatorInternalMessage =
   | { readonly kind: "retry" | "pool-statuses-due" }
   | { readonly kind: "pool-wait-over" | "retention-due" | "probe-timeout" | "probe-expiry" }
   | { readonly kind: "probe-results"; readonly data: ConfigMapData }
-  /** Wakes the allocator so that it starts any due read or write of the ConfigMaps for retained addresses and conflict probes. */
+  /** Makes the allocator check whether it must read or write the address retention ConfigMap or the conflict probe ConfigMap. */
   | { readonly kind: "wake" }
 
 export type AllocatorContext = ActorContext<AllocatorMessage | AllocatorInternalMessage>
@@ -156,7 +156,7 @@ export interface AllocatorMetrics {
     readonly services: number
   }[]
   readonly services: Readonly<Record<AllocationDecision["state"] | "undecided", number>>
-  /** All current assignments. */
+  /** Each assigned address, with the Service that has it. */
   readonly addresses: readonly { readonly service: ServiceKey; readonly ip: string }[]
   /** Number of reconciles since the allocator started. */
   readonly reconciles: number
@@ -168,16 +168,16 @@ export interface AllocatorMetrics {
   readonly configuring: WorkQueueCounts
   /** Number of Service and configuration updates received. */
   readonly updates: number
-  /** Number of updates that left a Service without its addresses. */
+  /** How often a Service was still waiting for addresses after a change to it had been reconciled. */
   readonly updateErrors: number
   readonly configuration: {
     /** True once a valid configuration has been loaded. */
     readonly loaded: boolean
-    /** True if the latest configuration is invalid. */
+    /** True if the newest custom resources are invalid and were therefore not applied. */
     readonly stale: boolean
     readonly errors: readonly ValidationError[]
   }
-  /** True once all existing Services have been reconciled, or if an invalid configuration prevents that. */
+  /** True once all existing Services have been reconciled. Also true if only an invalid configuration has been seen. */
   readonly isReady: boolean
 }
 

@@ -14,7 +14,7 @@ export interface PoolActorConfig {
 interface PoolState {
   readonly allocator: ActorRef<AllocatorInternalMessage>
   readonly addresses: PoolAllocator
-  /** True once all existing addresses are registered with the pool. Before that, an address that looks free may be in use. */
+  /** True if the pool may assign free addresses. False until it knows all the addresses that Services already have. */
   readonly isServing: boolean
   /** The address usage counters that were last sent to the allocator. */
   readonly lastSent: PoolAddressCounts
@@ -26,7 +26,7 @@ export const poolActor: Actor<PoolActorConfig, PoolState, PoolActorMessage> = {
   start({ pool, allocator }, context) {
     const addresses = new PoolAllocator(pool)
     const state: PoolState = { allocator, addresses, isServing: false, lastSent: addresses.getCounters() }
-    // `context.self` is valid only until a restart, so a restarted pool actor never gets an outdated order to start allocating.
+    // `context.self` expires when this actor restarts, so a `serve` message from before a restart cannot enable allocation.
     context.send(allocator, { kind: "pool-up", pool: pool.name, incarnation: context.self })
     return sendCounters(state, context)
   },

@@ -18,7 +18,7 @@ const timeoutMs = 2_000
 const maxNodes = 3
 /** How long the result of an address conflict probe stays valid, for a free address and for one in use. */
 const validForMs = { free: 10_000, conflict: 60_000 } as const
-/** Limits the stored probe results, in memory and in the ConfigMap, in case a host answers for a whole pool (proxy ARP). */
+/** The maximum number of stored results of address conflict probes. A host with proxy ARP may answer for a whole pool. */
 const maxResults = 4_096
 
 /**
@@ -61,7 +61,7 @@ export class AddressConflictProbeCoordinator {
     this.#context = context
   }
 
-  /** Stores the configuration and watches the ConfigMap of probe requests and results. Call it only if a pool enables probes. */
+  /** Stores the configuration and watches the ConfigMap of address conflict probes. Call it only if a pool enables them. */
   configure(configuration: ConfigurationFacts): void {
     this.#configuration = configuration
     for (const node of this.#inconclusiveAtMs.keys())
@@ -80,20 +80,20 @@ export class AddressConflictProbeCoordinator {
     setOrDelete(this.#waiting, key, address)
   }
 
-  /** Returns and clears whether the Service's conflict probe timed out. If so, the Service gets its address without a probe. */
+  /** Returns true if the Service's address conflict probe timed out and should be skipped. Clears that flag. */
   takeTimeout(key: ServiceKey): boolean {
     return this.#timedOut.delete(key)
   }
 
   /**
-   * Records an address as unused, so that it can be assigned without an ARP or NDP probe. Call it before the address is
-   * released: a speaker may still answer for the address, and a probe would mistake that for a conflict.
+   * Exempts an address from the ARP or NDP conflict probe by recording it as free. Call it before a Service releases the address:
+   * a speaker may still answer for the address, and a probe would mistake that for a conflict.
    */
   exempt(address: Ip): void {
     this.#setResult(address, { kind: "free" })
   }
 
-  /** Starts the next address probe. Writes the request and the known conflicts to the ConfigMap in the background. */
+  /** Starts the next address conflict probe if none is running. Writes that probe and the known conflicts to the ConfigMap. */
   advance(): void {
     const context = this.#context
     const [address] = this.#waiting.values()
@@ -118,8 +118,8 @@ export class AddressConflictProbeCoordinator {
   }
 
   /**
-   * Reads from the ConfigMap the speakers' results of the running ARP or NDP check of whether an address is in use. Pass
-   * "timeout" to end the check with the results so far. Returns undefined if the check continues, or if none is running.
+   * Evaluates the results that speakers have written to the ConfigMap for the running address conflict probe. Pass "timeout" to
+   * end the probe with the results so far. Returns undefined if the probe continues, or if no probe is running.
    */
   evaluate(data: ConfigMapData | "timeout"): FinishedConflictProbe | undefined {
     if (data !== "timeout") this.#data = data
@@ -138,7 +138,7 @@ export class AddressConflictProbeCoordinator {
 
   /**
    * Removes expired results of address conflict probes. Returns true if a removed result was a conflict. Does nothing while
-   * probes are pending, because a long search for a free address could otherwise probe the same addresses forever.
+   * probes are pending. Otherwise a long search for a free address could forget its results and repeat its probes forever.
    */
   expire(): boolean {
     if (this.#request !== undefined || this.#waiting.size > 0) return false
@@ -184,8 +184,8 @@ export class AddressConflictProbeCoordinator {
   }
 
   /**
-   * Selects the nodes that probe an address. The candidates are the nodes that the pool's L2Advertisements select, or all nodes
-   * if they select none.
+   * Selects the nodes that check by ARP or NDP whether an address is already in use. The candidates are the nodes that the pool's
+   * L2Advertisements select, or all nodes if they select none.
    */
   #selectNodes(address: Ip): readonly string[] {
     const facts = this.#configuration

@@ -70,7 +70,7 @@ export function reconcileNextService(state: AllocatorState, context: AllocatorCo
     if ([...state.crashed.values()].includes("adopt")) return
     state.phase = "serving"
     state.reservations.markAllChanged()
-    // Requeue the Services. Their order in the queue depends on their previous addresses, which may have just been loaded.
+    // Requeue the waiting Services. Their order depends on their former addresses, which may have been loaded only now.
     for (const key of Array.from(state.converging)) enqueueServiceForAllocation(state, key)
     for (const { incarnation } of pools.values()) if (incarnation) context.send(incarnation, { kind: "serve" })
   }
@@ -82,7 +82,7 @@ export function reconcileNextService(state: AllocatorState, context: AllocatorCo
   context.log.info("initial sync complete", { services: state.services.size })
 }
 
-/** Postpones a Service if the pool of its previous address is missing but may be created soon. Returns true if it did. */
+/** Defers a Service's allocation and returns true if the pool of its previous address is missing but may be created soon. */
 function deferForPool(state: AllocatorState, key: ServiceKey): boolean {
   const { waitingForPool, reservations, directory } = state
   const facts = state.services.get(key)?.facts
@@ -112,8 +112,8 @@ export function exemptAddressesFromConflictProbe(
 }
 
 /**
- * Prepares to allocate addresses to a Service. Tells the pools about changes to the addresses that are reserved for Services.
- * Returns the Service's previous addresses, known address conflicts, and whether a new address must be probed for conflicts.
+ * Prepares the allocation of a Service's addresses, and sends changed address reservations to the pools. Returns the Service's
+ * previous addresses, known address conflicts, and whether a new address must be probed for conflicts.
  */
 function prepareDecision(
   state: AllocatorState,
@@ -186,7 +186,7 @@ export function onServiceReconciled(
     state.waitingForRelease.add(key)
     if (mayHaveChanged) enqueueServiceForAllocation(state, key)
   } else state.waitingForRelease.delete(key)
-  // Retry only full reconciles. If registering existing addresses failed, the Service is requeued when the pool actor restarts.
+  // Retry only in the mode `converge`. After a failure in the mode `adopt`, the Service is requeued when the pool actor restarts.
   if (mode === "converge" && outcome.kind === "retry") {
     state.stalled.add(key)
     context.timers.set("retry", retryMs, { kind: "retry" })
@@ -211,7 +211,7 @@ function recordVerdict(
   entry.isDirty = false
 }
 
-/** Removes the reasons why pools were skipped. Keeping them would need memory for every pair of pool and Service. */
+/** Removes the reasons why the allocator skipped pools. Storing them would take memory for every pair of pool and Service. */
 function withoutSkippedPools(verdict: AllocationVerdict | undefined): AllocationVerdict | undefined {
   return verdict && { ...verdict, reasons: verdict.reasons.filter(({ kind }) => kind !== "pool-skipped") }
 }

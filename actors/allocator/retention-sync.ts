@@ -14,9 +14,9 @@ import type { AllocatorContext } from "./messages.ts"
  */
 const batchMs = 1_000
 const bytesPerMs = 30
-/** The interval at which retained addresses are checked for expiry. It is also the longest delay before a retry. */
+/** The interval between expiry checks of retained addresses, and the maximum backoff after a failed ConfigMap request. */
 const idleMs = 30_000
-/** The number of failed ConfigMap reads after which allocation starts without knowing the retained addresses. */
+/** After this many failed reads of the address retention ConfigMap, allocation starts without Services' former addresses. */
 const maxInitialReads = 3
 const fields = { op: "addressRetention", configMap: addressRetentionConfigMapName }
 
@@ -26,9 +26,9 @@ const fields = { op: "addressRetention", configMap: addressRetentionConfigMapNam
  * fails.
  */
 export class RetainedAddressPersister {
-  /** True once the retained addresses have been read from the ConfigMap, or reading has failed repeatedly. */
+  /** True once the ConfigMap with each Service's last addresses has been read, or reading it has failed repeatedly. */
   isLoaded = false
-  /** Number of failed requests, and of times that the ConfigMap was found missing or damaged. */
+  /** How often a request for the address retention ConfigMap failed, or the ConfigMap was found missing or damaged. */
   errors = 0
   readonly #table: ServiceAddressRetentionTable
   readonly #store: ConfigMapStore
@@ -49,8 +49,8 @@ export class RetainedAddressPersister {
   #running: Promise<void> | undefined
 
   /**
-   * Starts to read the ConfigMap. `isExpected` is true if Troupe has run in this cluster before, so that a missing
-   * ConfigMap means lost data.
+   * Starts to read the ConfigMap of retained addresses. `isExpected` is true if Troupe has run in this cluster before. In that
+   * case, a missing ConfigMap means that data was lost.
    */
   constructor(
     table: ServiceAddressRetentionTable,
@@ -95,7 +95,7 @@ export class RetainedAddressPersister {
     })
   }
 
-  /** Writes the remaining changes to the ConfigMap. */
+  /** Stops watching the ConfigMap of retained addresses, and writes any unsaved changes to it. */
   async stop(): Promise<void> {
     await Promise.all([this.#watch.stop(), this.#running])
     if (!this.#isStale) await this.#write()
@@ -129,8 +129,8 @@ export class RetainedAddressPersister {
     const text = stored?.data["assignments"]
     const { records, invalidLines } = parseAddressRetentionRecords(text ?? "")
     const isIntact = text !== undefined && invalidLines.length === 0
-    // A damaged ConfigMap may have lost records of retained addresses. The merge deletes from memory each record that is in
-    // `base` (the previous contents) but no longer in the ConfigMap, so leave the lost records out of `base`.
+    // `merge` treats a record as deleted if it is in `base`, the ConfigMap's previous contents, but not in its current contents.
+    // A damaged ConfigMap may have lost records by accident, so leave those out of `base` to keep them in memory.
     const base = [...parseAddressRetentionRecords(this.#storedText).records].filter(
       ([key]) => isIntact || records.has(key),
     )

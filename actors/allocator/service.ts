@@ -37,7 +37,7 @@ import type { AddressAssignment } from "../../decisions/allocation/pool-allocato
 import { getAddressSharingConstraints } from "../../decisions/allocation/request.ts"
 import { groupByPermittedPool } from "../../decisions/allocation/assign.ts"
 
-/** The timeout of a request to a pool or to the status writer. Both reply from memory, so a timeout means a failure. */
+/** The timeout for requests to a pool actor or the status writer actor. Both reply from memory, so a timeout means a failure. */
 const requestTimeoutMs = 10_000
 
 export interface ServiceAllocationConfig {
@@ -53,7 +53,7 @@ interface ServiceState extends ServiceAllocationConfig {
   readonly assignment: MultiPoolAddressAssignment | undefined
   /**
    * True if `assignment` is known to list every address allocated to this Service. It is false after a restart or an unanswered
-   * request, when any pool may have allocated an address to the Service.
+   * request, because a pool may then hold an allocation that this actor does not know of.
    */
   readonly isCertain: boolean
   /** True if the status writer may have a pending write for this Service. */
@@ -84,7 +84,7 @@ export const serviceAllocationActor: Actor<ServiceAllocationConfig, ServiceState
   },
 }
 
-/** Asks the status writer for a write to this Service that the watch has not shown yet. Returns undefined if there is none. */
+/** Returns the Service's status update that the Kubernetes watch has not delivered yet, if the status writer actor has one. */
 async function fetchPendingWrite(
   state: ServiceState,
   facts: ServiceFacts,
@@ -96,7 +96,7 @@ async function fetchPendingWrite(
     (replyTo) => ({ kind: "pending-write", key, replyTo }),
     requestTimeoutMs,
   )
-  // Without the reply, a pending status write could be missed. Crash, so that the reconcile is repeated.
+  // If the status writer actor does not reply, it is unknown whether a write is pending. Crash, so that the reconcile repeats.
   if (!reply.ok)
     throw new Error(
       `cannot check for a pending status update of Service ${key} because the status writer actor did not reply`,
@@ -138,7 +138,7 @@ async function adopt(
   const wanted = state.assignment ?? readAddressAssignment(observed.effective)
   const byPool = wanted && groupByPermittedPool(observed.effective, pools.definitions, wanted.addresses)
   if (wanted === undefined || !byPool?.ok) {
-    // The Service has no addresses to keep. New ones are allocated after the pools have recorded the other Services' addresses.
+    // The Service has no addresses to keep. It gets new ones later, after all existing addresses are registered with the pools.
     const isCertain = state.isCertain && state.assignment === undefined
     const next = { ...state, assignment: undefined, isCertain }
     return [next, toResult("done", next)]
@@ -198,8 +198,8 @@ async function decideAndApply(
 }
 
 /**
- * Returns the cached "pool exhausted" response to a request, if any. The cache is bypassed for a Service that may have an address
- * in the pool, because the Service may have just released that address.
+ * Returns the cached "pool exhausted" response to an allocation request, if any. Bypasses the cache if the Service may hold an
+ * address from that pool. The Service may have just released the address, so the pool may no longer be exhausted.
  */
 const findCachedResponse = (
   { isCertain, assignment }: ServiceState,
@@ -210,11 +210,11 @@ const findCachedResponse = (
     ? findCachedPoolExhaustedResponse(exhausted, request)
     : undefined
 
-/** Returns true if a reconcile freed one of the Service's addresses or ports, or may have, because its allocation was unknown. */
+/** Returns true if a reconcile freed an address or port of the Service, or if the Service's previous addresses are uncertain. */
 const mayHaveReleased = (before: ServiceState, current: ServiceState): boolean =>
   !before.isCertain || hasReleasedAddressOrPort(before.assignment, current.assignment)
 
-/** Sends a request to a pool. Returns undefined if the pool is unavailable. */
+/** Sends an allocation request to the actor of an address pool. Returns undefined if that actor is unavailable. */
 async function sendRequest(
   state: ServiceState,
   request: AllocationRequest,

@@ -13,7 +13,7 @@ import type { ServiceStatusWriterMessage } from "./messages.ts"
 /** Maximum number of concurrent status writes. */
 const maxInFlight = 16
 const backoffMs = { min: 200, max: 30_000 }
-/** The maximum number of earlier values of `status.loadBalancer.ingress` that are remembered per Service. */
+/** After a failed write, a Service's `status.loadBalancer.ingress` is uncertain. At most this many possible values are kept. */
 const maxBaseIngresses = 4
 
 export interface ServiceStatusWriterConfig {
@@ -31,11 +31,11 @@ interface Entry extends PendingStatusWrite {
    * actor's last write if that is newer.
    */
   readonly resourceVersion: string
-  /** The phase of the write. It is `delayed` after a failure, until the back-off ends or the Service changes. */
+  /** The phase of the Service's status write. After a failure it is `delayed` until the back-off ends or the Service changes. */
   readonly phase: "ready" | "in-flight" | "delayed" | "written"
   /** The newest desired status that arrived while a write was running. It is written next. */
   readonly next?: { readonly service: ServiceFacts; readonly desired: DesiredServiceStatus }
-  /** True if the Service's status no longer needs to be written. The writer forgets the Service when the running write ends. */
+  /** True if the Service's status no longer needs to be written. This entry is deleted when the write in flight ends. */
   readonly isSettled: boolean
   readonly failures: number
 }
@@ -141,8 +141,8 @@ const createEntry = (service: ServiceFacts, desired: DesiredServiceStatus): Entr
 })
 
 /**
- * Replaces the status that is to be written for a Service. If the watch has not yet delivered the previous write, the next
- * write uses the `resourceVersion` that the previous one returned.
+ * Replaces the status that is to be written for a Service. If the cached Service predates the last status write, the next write
+ * uses the `resourceVersion` from the response to that write.
  */
 function updateEntry(entry: Entry, service: ServiceFacts, desired: DesiredServiceStatus): Entry {
   if (!entry.basedOn.includes(service.resourceVersion)) return createEntry(service, desired)

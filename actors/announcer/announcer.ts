@@ -97,7 +97,7 @@ export const announcerActor: Actor<AnnouncerConfig, AnnouncerState, AnnouncerMes
   },
 }
 
-/** Recomputes and publishes derived state after a message. Changes are detected by comparing the state's fields by reference. */
+/** Updates and publishes what depends on the announcer's state, such as gossip metadata. Compares fields by reference. */
 function propagateChanges(
   before: AnnouncerState,
   state: AnnouncerState,
@@ -109,7 +109,8 @@ function propagateChanges(
     joinWhenReady(state, context)
     if (!isSame(getLayer2TableAndRouteInputs(before), getLayer2TableAndRouteInputs(state))) {
       state.pending.isDirty = true
-      // Schedule publishing of the addresses and routes. If `view` changed, re-evaluating the Services already does this.
+      // Schedule an update of the layer 2 table and the BGP routes. If the cluster view changed, re-evaluating the Services
+      // already schedules that update.
       if (state.view === before.view) scheduleAnnouncementPublishing(state, context)
     }
   }
@@ -231,7 +232,7 @@ function handle(state: AnnouncerState, message: AnnouncerMessage, context: Actor
       if (onServiceAnnouncementActorStarted(state, message.key, context)) scheduleAnnouncementPublishing(state, context)
       return
     case "evaluate-due":
-      // Announcements are published after a Service's decision arrives. If no decision is requested, schedule publishing now.
+      // Each Service actor's reply triggers an update of the announcements. If no actor is asked, schedule that update here.
       if (!requestQueuedAnnouncementDecisions(state, context)) scheduleAnnouncementPublishing(state, context)
       return
     case "decided":
@@ -286,7 +287,7 @@ function onSynced(
   for (const key of state.facts.records.keys())
     if (!listed.services.has(key)) onServiceChanged(state, key, undefined, context)
   state.facts = pruneDeletedNodesAndEndpoints(state.facts, listed)
-  // If speaker Pods are not watched, their addresses never arrive, so continue with an empty list.
+  // Without a watch on the speaker Pods, their IP addresses are never reported. Continue as if there were no such Pods.
   if (state.members.speakerAddresses === undefined) onSpeakerPods(state, [], context)
   configure(state, context)
   queueAllAnnouncementDecisions(state, context)
@@ -357,7 +358,7 @@ function logJoinBlocker(
 /** How long elections wait for a complete member list after gossip starts. */
 const memberListTimeoutMs = 2_000
 
-/** Starts the timer that limits the wait for a complete gossip member list. Does nothing until this node has tried to join. */
+/** Starts the timeout after which elections accept an incomplete gossip member list. Does nothing before a join attempt. */
 function scheduleAcceptMembers({ members }: AnnouncerState, context: ActorContext<AnnouncerMessage>): void {
   if (members.joined !== undefined) context.timers.set("settle", memberListTimeoutMs, { kind: "settle" })
 }
@@ -374,7 +375,7 @@ function onMembership(
   yieldToWitness(state, context)
 }
 
-/** Recomputes which addresses this node stops announcing because the split-brain witness has a newer claim from another node. */
+/** Updates the addresses that this node withdraws because the split-brain witness reports that another node announces them. */
 function yieldToWitness(state: AnnouncerState, { environment, timers, log }: ActorContext<AnnouncerMessage>): void {
   const { config, members, witness } = state
   if (config.witness === undefined || witness.report === undefined) return

@@ -43,15 +43,15 @@ export const createSpeakerConfigurationState = (getNowMs: () => number): Speaker
   meter: createWorkQueueMetricsRecorder(getNowMs),
 })
 
-/** Whether the newest custom resources become active on this node. */
+/** The result of trying to replace this speaker's active configuration with the newest custom resources. */
 export type ConfigurationActivationResult =
   /** The configuration is accepted. `notes` describes settings that have no effect. */
   | { readonly kind: "accepted"; readonly snapshot: ConfigurationSnapshot; readonly notes: readonly string[] }
   | { readonly kind: "unchanged"; readonly notes: readonly string[] }
   | { readonly kind: "invalid"; readonly errors: readonly ValidationError[] }
   /**
-   * The configuration is valid but is not applied, because a Service that this node announces would lose its pool. The speaker
-   * tries again when its announcements change.
+   * The configuration is valid but is not applied, because it has no pool for the addresses of a Service that this node
+   * announces. The speaker tries again when its announcements change.
    */
   | { readonly kind: "refused"; readonly service: ServiceKey }
 
@@ -132,7 +132,7 @@ function listErrorTexts(verdict: ConfigurationActivationResult): readonly string
   return verdict.kind === "refused" ? [`${verdict.service}: ${refusalMessage}`] : []
 }
 
-/** Logs whether a configuration was accepted. Repeated refusals because of the same Service are logged only once. */
+/** Logs whether a configuration was accepted. If it keeps being refused because one Service would lose its pool, logs once. */
 export function logConfigurationActivation(
   verdict: ConfigurationActivationResult,
   { refusedFor }: SpeakerConfigurationState,

@@ -1,7 +1,7 @@
 import type { ServiceKey } from "../../config/facts.ts"
 import type { NodeIneligibleReason } from "../../decisions/announcement/node-eligibility.ts"
 
-/** Which Services move to other nodes at shutdown. The announcer sends this after it has updated the layer 2 thread. */
+/** Which Services other nodes take over when this speaker shuts down. Sent once the layer 2 hand-over has been requested. */
 export interface ShutdownHandOverPlan {
   readonly kind: "prepared"
   /** The number of Services that another node takes over. */
@@ -18,7 +18,7 @@ export interface DrainStatus {
   /** The reason why this node may not announce. Absent if it is eligible. */
   readonly ineligibleReason?: NodeIneligibleReason
   readonly services: readonly ServiceDrainProgress[]
-  /** The number of prefixes that are still advertised, by peer. */
+  /** The number of prefixes that this node currently advertises, by BGP peer. */
   readonly routes: Readonly<Record<string, number>>
   /** True if this node no longer announces anything. */
   readonly done: boolean

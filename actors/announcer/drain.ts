@@ -29,7 +29,7 @@ export interface DrainState {
   readonly waitingFor: Set<ServiceKey> | undefined
   /** The recipient of the `ShutdownHandOverPlan`. Set only during a shutdown. */
   readonly replyTo: ActorRef<ShutdownHandOverPlan> | undefined
-  /** When each address started to move to another node. An entry is removed when the layer 2 thread reports the result. */
+  /** When this node began to hand each address over to another node. An entry is removed when the hand-over ends or times out. */
   readonly handingOver: Map<string, number>
   /** The number of address hand-overs that the new leader confirmed, and the number that timed out. */
   readonly handOvers: { confirmed: number; timeout: number }
@@ -47,8 +47,8 @@ export const createDrainState = (): DrainState => ({
 })
 
 /**
- * Returns the Services whose announcement this node must re-evaluate before it tells other speakers that it is drained. These are
- * all Services whose actor has started, or none if `canDecide` is false.
+ * Returns the Services whose announcement this node must re-evaluate before it tells other speakers that it is drained. A Service
+ * is included only if its actor has started. The set is empty if the speaker cannot evaluate Services yet (`canDecide`).
  */
 export const listServicesToReevaluateForDrain = (
   records: AnnouncerServiceRecords,
@@ -56,8 +56,8 @@ export const listServicesToReevaluateForDrain = (
 ): Set<ServiceKey> => new Set(canDecide ? [...records].flatMap(([key, { starts }]) => (starts > 0 ? [key] : [])) : [])
 
 /**
- * Records that a Service has been re-evaluated for a drain or shutdown of this node. An evaluation that used an outdated drain
- * state does not count.
+ * Removes a re-evaluated Service from the Services that a drain or shutdown of this node waits for. Does nothing if this node's
+ * drain or shutdown state has changed since the evaluation started.
  */
 export function markServiceReevaluatedForDrain(
   { waitingFor, isLeaving, isDrained }: DrainState,
@@ -89,7 +89,7 @@ export function planShutdownHandOver(
  */
 const handOverWithinMs = 3000
 
-/** Records the time at which an address starts to move to another node, based on its old and new layer 2 table entry. */
+/** Records when this node starts to hand an address over to another node, which is when its election role stops being `own`. */
 export function recordAddressHandOverStart(
   { handingOver }: DrainState,
   ip: string,

@@ -70,8 +70,8 @@ const usesPolicy = ({ pools }: ConfigurationSnapshot, matches: (policy: string) 
     .some(({ l2Advertisements }) => l2Advertisements.some(({ election }) => election?.some(matches) === true))
 
 /**
- * Recomputes which node each address gets under the election policy `spread`, if the addresses or their candidate nodes
- * changed. An unchanged assignment remains the same object.
+ * Reassigns addresses to nodes under the election policy `spread`, if the addresses or their candidate nodes have changed. If the
+ * new assignment equals the previous one, the previous object is reused.
  */
 export function updateAddressSpreadPolicyState(
   before: AddressSpreadPolicyState,

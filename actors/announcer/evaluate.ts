@@ -29,13 +29,13 @@ import { type AnnouncementDecisionResult, serviceAnnouncementActor } from "./ser
 import type { AnnouncerState } from "./state.ts"
 import type { AnnouncerMessage } from "./wiring.ts"
 
-/** Returns the snapshot of nodes, speakers and configuration for evaluating Services, if there is a valid configuration. */
+/** Collects the nodes, speakers and configuration that announcement decisions use. Undefined without a valid configuration. */
 function buildView(state: AnnouncerState): SpeakerClusterView | undefined {
   const { config, configuration, facts, members, layer2, drain, spreadPolicy } = state
   const { snapshot } = configuration
   if (snapshot === undefined) return undefined
   const { drained, withoutDrainSupport } = findDrainedNodes(drain, members, config.nodeName)
-  // Speakers without drain support matter only while a node is being drained, so list them only then.
+  // The cluster view lists the speakers without drain support only while a node is being drained. They do not matter otherwise.
   const isRelevant = drained !== undefined || facts.nodes.values().some(hasDrainingTaint)
   const isMetallbSpeaker = (member: GossipMember) =>
     member.name !== config.nodeName && member.nodeMeta === undefined && isLiveGossipMember(member)
@@ -103,8 +103,8 @@ export function refreshClusterView(state: AnnouncerState, context: ActorContext<
   state.view = view
   logElection(before?.election, view?.election, context)
   if (before === undefined || view === undefined) return queueAllAnnouncementDecisions(state, context)
-  // Schedule an evaluation even if no Service is affected, because the layer 2 or BGP settings or the result of the election
-  // policy `spread` may have changed.
+  // Schedule an evaluation of the announcements even if the change affects no Service directly. The layer 2 or BGP settings, or
+  // the result of the election policy `spread`, may have changed.
   if (scheduleEvaluation(state, context)) queueAffected(state, before, view)
 }
 
@@ -112,8 +112,8 @@ function queueAffected(state: AnnouncerState, before: SpeakerClusterView, view: 
   const { facts, pending } = state
   const change = compareClusterViews(before, view)
   if (change === "all") return queueAll(state)
-  // Update the `reports` actor even if this node's announcements stay the same. A BGPPeer's node selector can change how many
-  // nodes advertise a Service.
+  // The `reports` actor needs the number of nodes that advertise each Service by BGP. That number depends on the BGPPeers' node
+  // selectors, so it can change even if this node's announcements stay the same.
   const { peers } = view.snapshot
   const hasSamePeers =
     peers.every(({ nodeSelectors }) => nodeSelectors.length === 0) && isDeepStrictEqual(peers, before.snapshot.peers)
@@ -230,7 +230,7 @@ function renewSharing(state: AnnouncerState): void {
   }
 }
 
-/** Recomputes which node each address gets under the election policy `spread`, and queues the affected Services. */
+/** Recomputes how the election policy `spread` distributes addresses over nodes, and queues the affected Services. */
 function renewSpread(state: AnnouncerState): void {
   const { view, spreadPolicy, facts } = state
   if (view?.election?.kind !== "on") return
@@ -258,7 +258,7 @@ function requestDecision(
   return true
 }
 
-/** Stores a changed Service and queues it for evaluation. Starts an actor for a new LoadBalancer Service of this class. */
+/** Stores a changed Service and queues it for evaluation. Starts an actor for a new Service that this speaker manages. */
 export function onServiceChanged(
   state: AnnouncerState,
   key: ServiceKey,
@@ -284,12 +284,12 @@ export function onServiceChanged(
   queueAnnouncementDecision(state, key, context)
 }
 
-/** After this many restarts of a Service's actor, the announcement of other Services no longer waits for its first decision. */
+/** A speaker evaluates all Services before it announces any. It stops waiting for one whose actor restarted this many times. */
 const maxBlockingStarts = 3
 
 /**
- * Queues the decision whether to announce a Service, after the Service's actor has started or restarted. Returns true if that
- * actor has crashed so often that the other Services are now announced without waiting for its decision.
+ * Queues a Service's announcement decision after the Service's actor has started or restarted. If the actor keeps crashing, the
+ * announcer stops waiting for its first decision, so that other Services can be announced. Returns true when that happens.
  */
 export function onServiceAnnouncementActorStarted(
   state: AnnouncerState,
@@ -304,7 +304,7 @@ export function onServiceAnnouncementActorStarted(
   return record.starts > maxBlockingStarts && state.pending.undecided.delete(key)
 }
 
-/** Stores a Service's announcement decision, and queues the affected addresses and prefixes for publishing. */
+/** Stores a Service's announcement decision, and marks the affected layer 2 addresses and BGP prefixes as needing an update. */
 export function storeAnnouncementDecision(
   { config, facts, pending }: AnnouncerState,
   message: AnnouncementDecisionResult,

@@ -11,19 +11,19 @@ import type { ServiceAnnouncement } from "../../decisions/announcement/transitio
 import type { AnnouncementDecisionInput, AnnouncementDecisionRequest, AnnouncementOutcome } from "./service.ts"
 import type { NewServiceEndpointHoldDownState } from "./stabilizing-endpoints.ts"
 
-/** The announcer's cache of Services, endpoints and Nodes. It also records whether and how this node announces each Service. */
+/** The announcer actor's cache of Services, endpoints and Nodes, with this node's announcement decision for each Service. */
 export interface AnnouncerResourceCache {
   /** Each Service that this speaker may announce, or still announces. Mutated in place, because it may have 10,000 entries. */
   readonly records: AnnouncerServiceRecords
-  /** Finds the Services in `records` by IP address. It covers the addresses in a Service's status and in its last evaluation. */
+  /** An index of the Services by IP address. It covers the addresses in each one's status and last announcement decision. */
   readonly byAddress: ObjectNamesByKeyIndex<Ip>
-  /** An index of `records` by the prefixes that each Service advertises. */
+  /** Finds the Services in `records` by a BGP prefix that they advertise. */
   readonly byPrefix: ObjectNamesByKeyIndex<string>
   /** The endpoints that elections use, by Service. Mutated in place. */
   readonly endpoints: Map<ServiceKey, EndpointFacts>
   /** The Services with new endpoints that elections do not use yet. Mutated in place. */
   readonly stabilizing: Map<ServiceKey, NewServiceEndpointHoldDownState>
-  /** The Services whose endpoints the current watch has delivered. After its initial list, all other endpoints are dropped. */
+  /** The Services whose endpoints the current watch has delivered. Once it has synced, other Services' endpoints are evicted. */
   readonly listedEndpoints: Set<ServiceKey>
   readonly nodes: ReadonlyMap<string, NodeFacts>
   /** True once the Kubernetes watches have delivered their initial list of objects. */
@@ -36,11 +36,11 @@ export interface AnnouncerResourceCache {
 
 export type AnnouncerServiceRecords = Map<ServiceKey, AnnouncerServiceRecord>
 
-/** The announcer's state for one Service. */
+/** The announcer actor's record of one Service: its addresses, its child actor and its latest announcement decision. */
 export interface AnnouncerServiceRecord {
   service: ServiceFacts | undefined
   readonly actor: ActorRef<AnnouncementDecisionRequest>
-  /** How often the Service's actor has started. */
+  /** The number of times that the actor for this Service has started. */
   starts: number
   /** The latest result of evaluating whether this node announces the Service. It survives a restart of the Service's actor. */
   decided: AnnouncementOutcome | undefined
@@ -79,7 +79,7 @@ export function cacheServiceEndpoints(
   else endpoints.set(key, serviceEndpoints)
 }
 
-/** Stores or deletes a Node. Returns `facts` itself if the Node is unchanged. */
+/** Returns a copy of the cache with the Node stored, or removed if `node` is undefined. Returns `facts` if nothing changes. */
 export function withNodeFacts(
   facts: AnnouncerResourceCache,
   name: string,
@@ -93,14 +93,14 @@ export function withNodeFacts(
 
 /** Removes cached Nodes and endpoints that were missing when the watch listed all objects, and marks the cache as synced. */
 export function pruneDeletedNodesAndEndpoints(
-  facts: AnnouncerResourceCache,
+  cache: AnnouncerResourceCache,
   syncedMessage: KubernetesWatchMessage & { kind: "synced" },
 ): AnnouncerResourceCache {
-  const { endpoints, stabilizing, listedEndpoints } = facts
+  const { endpoints, stabilizing, listedEndpoints } = cache
   for (const known of [endpoints, stabilizing])
     for (const key of known.keys()) if (!listedEndpoints.has(key)) known.delete(key)
-  const nodes = new Map(facts.nodes.entries().filter(([name]) => syncedMessage.nodes.has(name)))
-  return { ...facts, nodes, isSynced: true }
+  const nodes = new Map(cache.nodes.entries().filter(([name]) => syncedMessage.nodes.has(name)))
+  return { ...cache, nodes, isSynced: true }
 }
 
 /** Updates a Service's record, and the indexes that find Services by address and by prefix. */

@@ -19,8 +19,8 @@ import type { AnnouncerConfig } from "./wiring.ts"
 /** The table of addresses that the layer 2 thread should answer for, and the thread's latest report. */
 export interface Layer2AddressTableState {
   /**
-   * The addresses that the layer 2 thread should answer for. After a restart of the announcer, it holds the restored table
-   * until a new one is published.
+   * The addresses for which the layer 2 thread should answer ARP and NDP. After the announcer actor restarts, this is the table
+   * from before the restart, until the actor publishes a new one.
    */
   readonly table: VersionedDesiredState<GlobalLayer2Settings, Ip, Layer2AddressRole>
   /** True if the layer 2 thread has started and still waits for its first address table. */
@@ -28,12 +28,12 @@ export interface Layer2AddressTableState {
   readonly report: Layer2StatusReport | undefined
   /**
    * The time at which this node took over each address from a failed node. An entry is needed only until the layer 2 thread's
-   * next report shows the take-over. Mutated in place.
+   * next status report includes the takeover. Mutated in place.
    */
   readonly taken: Map<Ip, number>
   /**
-   * When this node stopped answering ARP and NDP for each address, in favor of another node that also answered. An entry is
-   * needed only until the layer 2 thread's next status report shows the change. Mutated in place.
+   * The time at which this node gave up each address to another node that also answered ARP or NDP for it. An entry is needed
+   * only until the layer 2 thread's next status report shows the change. Mutated in place.
    */
   readonly yielded: Map<Ip, number>
 }
@@ -47,8 +47,8 @@ export const createLayer2AddressTableState = (table: Layer2AddressTableState["ta
 })
 
 /**
- * How long the announcer remembers that this node took over or gave up an address. After this time, the layer 2 thread's periodic
- * report includes the change.
+ * The time within which the layer 2 thread's periodic report shows that this node took over or gave up an address. The announcer
+ * keeps its own record of the change for this long.
  */
 const reportWithinMs = 1500
 
@@ -74,8 +74,8 @@ export function withLayer2StatusReport(
 }
 
 /**
- * Records that this node took an address over, or gave it up to another node. The layer 2 thread's periodic report can take up
- * to one second to show the change.
+ * Records at once that this node took an address over or gave it up, because the layer 2 thread's periodic report can take up to
+ * one second to show the change.
  */
 export function recordAddressOwnershipChange(
   { taken, yielded }: Layer2AddressTableState,

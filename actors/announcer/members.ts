@@ -50,8 +50,8 @@ export const markGossipMemberListIncomplete = ({ speakers }: Layer2ElectionMembe
 })
 
 /**
- * Stores a gossip member list. Layer 2 elections use the list once it includes all speakers, or once the speaker has stopped
- * waiting for them. `speakerAddresses` is undefined until the speaker Pods have been listed.
+ * Stores a gossip member list. Layer 2 elections use the list once it includes all speakers, or once the wait for missing
+ * speakers has timed out. `speakerAddresses` is undefined until the speaker Pods have been listed.
  */
 export function storeGossipMemberList(
   membership: Layer2ElectionMembership,
@@ -96,8 +96,8 @@ function listsAllSpeakers(
 const syncIntervalMs = 5_000
 
 /**
- * Decides whether to exchange gossip state (push/pull) now with a member that also announces one of this node's addresses. One of
- * the two has outdated state, and the periodic exchange takes 30 seconds or more. Returns that member as `syncWith`.
+ * Decides whether to start a gossip push/pull with a member that also announces one of this node's addresses. Either that member
+ * or this node has outdated state, and the periodic push/pull takes 30 seconds or more. Returns the member as `syncWith`.
  */
 export function planGossipSyncOnAddressConflict(
   members: KnownGossipMembers,
@@ -107,7 +107,7 @@ export function planGossipSyncOnAddressConflict(
   if (event.kind !== "contested") return { next: members, syncWith: undefined }
   const { by } = event
   const lastSyncMs = new Map([...members.lastSyncMs].filter(([, atMs]) => nowMs - atMs < syncIntervalMs))
-  // Synchronize the member list with a speaker only once per `syncIntervalMs`, even if it competes for several addresses.
+  // Start at most one push/pull per `syncIntervalMs` with a speaker, even if it announces several of this node's addresses.
   if (lastSyncMs.has(by)) return { next: members, syncWith: undefined }
   return { next: { ...members, lastSyncMs: lastSyncMs.set(by, nowMs) }, syncWith: by }
 }
@@ -145,8 +145,8 @@ export function decideFastFailoverState(
 }
 
 /**
- * Stores the latest gossip member list and, after the start-up wait for members, rebuilds `byName`. A member that gossip has
- * forgotten stays in `byName` as dead while its Node exists.
+ * Stores the latest gossip member list. Also rebuilds the index `byName`, unless gossip is still discovering the speakers after
+ * its start. A member that is missing from the list stays in the index as dead while its Node exists.
  */
 export function updateKnownGossipMembers(
   members: KnownGossipMembers,

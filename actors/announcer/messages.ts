@@ -23,7 +23,7 @@ import type { NodeIneligibleReason } from "../../decisions/announcement/node-eli
 import type { AnnouncementProtocol } from "../../decisions/announcement/transition.ts"
 import type { WithdrawalReason } from "../../decisions/announcement/withdrawal.ts"
 
-/** The messages that other actors send to the announcer. */
+/** The messages to the announcer, the actor that decides which Services this node announces. */
 export type AnnouncerCommand =
   | KubernetesWatchMessage
   /** The actor that watches the API server has stopped. After its restart, it sends all objects again. */
@@ -34,13 +34,13 @@ export type AnnouncerCommand =
   | SplitBrainWitnessStatusReport
   /** The named thread has started or restarted, and needs its full state. */
   | { readonly kind: "thread-started"; readonly thread: "gossip" | "layer2" | "witness" }
-  /** The BGP peer manager (`peers`) or the status reporter (`reports`) has started or restarted, and needs all its input. */
+  /** The BGP peer manager (`peers`) or the status reporter (`reports`) has started or restarted, and needs its full state. */
   | { readonly kind: "peers-started" | "reports-started" }
   /** Restores the last valid configuration after a restart of the announcer. It stays active if the current one is invalid. */
   | { readonly kind: "last-valid"; readonly snapshot: ConfigurationSnapshot }
   /**
-   * Restores the layer 2 address table after a restart of the announcer. If the layer 2 thread restarts before all Services
-   * have been re-evaluated, it receives this table.
+   * Gives a restarted announcer the layer 2 addresses that it had last sent to the layer 2 thread. The announcer needs them if
+   * that thread also restarts before all Services have been re-evaluated.
    */
   | {
       readonly kind: "restore"
@@ -48,7 +48,7 @@ export type AnnouncerCommand =
     }
   /** Starts or ends a drain by `troupe drain`. Sent again after a restart of the announcer. */
   | { readonly kind: "drain"; readonly isDrained: boolean }
-  /** Requests this node's drain status. The sender passes the state of the BGP sessions in `bgp`, for use in the reply. */
+  /** Requests this node's drain status. `bgp` is the state of the BGP sessions, which is needed to compute that status. */
   | { readonly kind: "drain-status"; readonly replyTo: ActorRef<DrainStatus>; readonly bgp: BgpPeeringStatus }
   /** Moves all layer 2 addresses to other nodes before a shutdown. BGP sessions are closed separately. */
   | { readonly kind: "leave"; readonly replyTo: ActorRef<ShutdownHandOverPlan> }
@@ -68,8 +68,8 @@ export type AnnouncerCommand =
 /** A query that selects the Services in a speaker's status. The default is the first page of all Services. */
 export interface SpeakerStatusQuery {
   /**
-   * Limits the status to this Service, and explains the layer 2 election result for every node. Without it, a large cluster
-   * explains the result only for the best-ranked nodes.
+   * Limits the status to this Service. The status then explains the layer 2 election result for every node. Otherwise, in a
+   * large cluster, it covers only the best-ranked nodes.
    */
   readonly service?: ServiceKey
   /** The Services to list. `announced` selects those that this node announces. */
@@ -89,7 +89,7 @@ export interface SpeakerStatus extends BgpPeeringStatus {
   readonly connection?: { readonly connected: boolean; readonly reason: string }
   readonly configuration: ConfigurationStatus
   readonly gossip: "off" | "unknown" | GossipStatus
-  /** The reason why this node has not joined all other speakers in gossip. Absent once it has. */
+  /** What this speaker is waiting for before it can join the others in gossip. Absent if it has joined or gossip is off. */
   readonly missingToJoin?: string
   /** The names of this node's interfaces. */
   readonly interfaces: readonly string[]
@@ -125,11 +125,11 @@ export interface Layer2ElectionPoliciesStatus {
  */
 export interface SplitBrainWitnessStatus extends Omit<SplitBrainWitnessStatusReport, "kind"> {
   readonly onSplit: ReactionToSplitBrain
-  /** The addresses that this node stopped announcing because the witness has a newer claim from another node. */
+  /** The addresses that this node withdrew because the split-brain witness shows that another node claimed them more recently. */
   readonly yielded: readonly string[]
 }
 
-/** The state of fast fail-over, with the layer 2 thread's last report. */
+/** Whether fast fail-over is on, and the layer 2 thread's latest report on failure detection. */
 export interface FastFailoverStatus {
   readonly state: "on" | "off"
   /** The reason why fast fail-over is off. */
@@ -187,7 +187,7 @@ export interface SpeakerMetrics extends BgpPeeringStatus {
   }[]
   /** The reason why this node may not announce. Absent if it is eligible. */
   readonly ineligibleReason?: NodeIneligibleReason
-  /** The number of address hand-overs that the new leader confirmed, and the number that timed out. */
+  /** The number of layer 2 address hand-overs that the new announcing node confirmed, and the number that timed out. */
   readonly handOvers: { readonly confirmed: number; readonly timeout: number }
   readonly layer2: Pick<
     Layer2StatusReport,

@@ -8,13 +8,13 @@ export interface AnnouncerWorkQueues {
   readonly due: Set<ServiceKey>
   /** True while an `evaluate-due` message, which triggers the evaluation of the queued Services, is waiting in the mailbox. */
   isEvaluating: boolean
-  /** The addresses whose Services changed. Services that share such an address must repeat their joint leader election. */
+  /** The addresses whose Services changed. The layer 2 election must be repeated for all Services that share such an address. */
   readonly sharing: Set<Ip>
   /** The addresses whose entry in the layer 2 table must be computed again. */
   readonly addresses: Set<Ip>
   /** The prefixes whose BGP routes must be computed again. */
   readonly prefixes: Set<string>
-  /** The Services that must be sent to the `reports` actor again. */
+  /** The Services whose announcement state must be sent again to the actor that reports their status (`reports`). */
   readonly reports: Set<ServiceKey>
   /**
    * The Services that have not been evaluated yet. No addresses or routes are published until this set is empty. Otherwise a
@@ -25,7 +25,7 @@ export interface AnnouncerWorkQueues {
   isDirty: boolean
   /** True while a `flush` message, which triggers the publishing of changed addresses and routes, is waiting in the mailbox. */
   isFlushScheduled: boolean
-  /** The deadline for the next update to the `reports` actor. Undefined if none is due. */
+  /** The latest time to send changed Services to the actor that writes their statuses. Undefined if no update is pending. */
   reportDeadlineMs: number | undefined
   /** The work queue metrics for evaluating which Services this node announces. */
   readonly deciding: WorkQueueMetricsRecorder

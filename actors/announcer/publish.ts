@@ -24,7 +24,7 @@ import { computeStickyPolicyAddressClaims, buildOwnGossipMetadata } from "./stic
 import type { AnnouncerConfig, AnnouncerMessage } from "./wiring.ts"
 import { buildSplitBrainWitnessCommand } from "./witness.ts"
 
-/** Schedules `publishAnnouncements` to run after the messages that are already in the mailbox, if there is a change to publish. */
+/** If announcements have changed, schedules `publishAnnouncements` to run after the announcer actor's queued messages. */
 export function scheduleAnnouncementPublishing(
   { pending }: AnnouncerState,
   context: ActorContext<AnnouncerMessage>,
@@ -47,7 +47,7 @@ export function publishAnnouncements(state: AnnouncerState, context: ActorContex
   scheduleReports(pending, context)
 }
 
-/** Schedules a debounced update to the `reports` actor. Further changes postpone the update, but not past a deadline. */
+/** Schedules a debounced update to the actor that reports statuses and Events. Changes postpone it, but not past a deadline. */
 function scheduleReports(pending: AnnouncerWorkQueues, { timers, environment }: ActorContext<AnnouncerMessage>): void {
   const nowMs = environment.clock.monotonicMs()
   pending.reportDeadlineMs ??= nowMs + reportAtLatestMs
@@ -59,8 +59,8 @@ const reportWithinMs = 200
 const reportAtLatestMs = 2_000
 
 /**
- * Returns the cluster-wide inputs of the layer 2 address table and the BGP routes. When one of these inputs changes, the table
- * and the routes are published again.
+ * Returns the cluster-wide state that determines this node's layer 2 addresses and BGP routes. When any part of it changes, the
+ * addresses and routes are published to the other actors again.
  */
 export const getLayer2TableAndRouteInputs = ({ view, members, witness, configuration }: AnnouncerState) => ({
   view,
@@ -73,8 +73,8 @@ function publishTable(state: AnnouncerState, view: SpeakerClusterView, context: 
   const { config, facts, layer2, pending, drain, witness, members } = state
   const { table } = layer2
   if (!table.isPublished) {
-    // Publish the first address table only after every election has used a gossip member list. Earlier results may be wrong, and
-    // would move addresses between nodes after a restart.
+    // Send the layer 2 thread no addresses until gossip has listed its members and every Service has been evaluated with that
+    // list. Earlier election results may be wrong, and would move addresses between nodes after a restart.
     if (view.speakers === "unknown" || facts.records.values().some(({ decided }) => decided?.isProvisional === true))
       return
     for (const ip of table.entries.keys()) pending.addresses.add(ip)
@@ -136,8 +136,8 @@ function collectRoutes(
 export const topicsPublishedByAnnouncer = ["table", "routes", "services"] as const
 
 /**
- * Sends the layer 2 address table, the BGP routes or the Service list again, as `topic` selects. With `versionCheck`, sends
- * only the version, so that recipients can detect a missed update.
+ * Resends the layer 2 address table, the BGP routes or the Service list, as `topic` selects. With `versionCheck`, sends only that
+ * data's version number, so that recipients can detect a missed update.
  */
 export function resendAnnouncerDesiredState(
   state: AnnouncerState,
@@ -156,10 +156,11 @@ export function resendAnnouncerDesiredState(
   }
 }
 
-/** Recomputes the addresses that this node claims under the election policy `sticky`, and sets a timer for the next due claim. */
+/** Recomputes which addresses this node claims under the election policy `sticky`, and schedules the next recomputation. */
 export function updateStickyPolicyAddressClaims(state: AnnouncerState, context: ActorContext<AnnouncerMessage>): void {
   const { config, facts, members, layer2, witness, sticky, pending } = state
-  // After a restart, leave this node's address claims unchanged until it has evaluated all Services and knows what it announces.
+  // After a restart, this node knows what it announces only once it has evaluated all Services. Until then, keep its `sticky`
+  // claims unchanged.
   if (!layer2.table.isPublished || pending.undecided.size > 0) return
   const nowMs = context.environment.clock.monotonicMs()
   const records: AnnouncerResourceCache["records"] = state.view?.election?.kind === "on" ? facts.records : new Map()
@@ -191,7 +192,7 @@ export function sendAnnouncedIpsToSplitBrainWitness(
   context.send(config.witness.ref, command)
 }
 
-/** Sends the changed Services to the `reports` actor, which writes their status. Waits until all Services are evaluated. */
+/** Sends the changed Services to the `reports` actor, which writes their status. Does nothing until all are evaluated once. */
 export function publishServicesToStatusReporter(state: AnnouncerState, context: ActorContext<AnnouncerMessage>): void {
   const { config, facts, view, pending, routes, services, layer2 } = state
   if (!routes.isPublished || view === undefined) return
@@ -210,8 +211,8 @@ export function sendLayer2StateToStatusReporter(state: AnnouncerState, context: 
 }
 
 /**
- * Publishes the addresses and routes after a drain has started or ended, or a shutdown has begun. Then records the drain state
- * for this node's gossip metadata. Call it after all Services have been re-evaluated.
+ * Updates this node's layer 2 and BGP announcements after a drain has started or ended, or a shutdown has begun. Then records the
+ * drain state for this node's gossip metadata. Call it after all Services have been re-evaluated.
  */
 export function publishDrainState(state: AnnouncerState, context: ActorContext<AnnouncerMessage>): void {
   publishAnnouncements(state, context)
@@ -234,7 +235,7 @@ export function resendAddressTableToLayer2Thread(state: AnnouncerState, context:
   const { table } = state.layer2
   const update = table.fullUpdate()
   state.layer2 = { ...state.layer2, isWaiting: update === undefined }
-  // Tell the layer 2 thread which addresses this node took over, because gossip may not have detected the failures yet.
+  // Include the addresses that this node took over from failed nodes, because gossip may not report those nodes as dead yet.
   const taken = new Set(
     [...listAddressesTakenFromFailedNodes(state.layer2)].filter((ip) => table.entries.get(ip)?.role === "standby"),
   )
@@ -245,7 +246,7 @@ export function resendAddressTableToLayer2Thread(state: AnnouncerState, context:
     )
 }
 
-/** Subscribes to a gossip, layer 2 or witness thread that has started or restarted, and sends it the state that it needs. */
+/** Subscribes to the reports of a newly started gossip, layer 2 or split-brain witness thread, and sends it its state. */
 export function subscribeAndSyncStartedThread(
   state: AnnouncerState,
   thread: "gossip" | "layer2" | "witness",

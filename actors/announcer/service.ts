@@ -25,7 +25,7 @@ import { findEffectiveServiceAddressPool } from "../../decisions/announcement/se
 export interface AnnouncementDecisionRequest {
   readonly kind: "evaluate"
   readonly input: AnnouncementDecisionInput
-  /** How this node has announced the Service so far. With it, a restarted Service actor does not repeat Events and log lines. */
+  /** This node's current announcement of the Service. A restarted Service actor uses it to avoid repeating Events and logs. */
   readonly announcement: ServiceAnnouncement | undefined
 }
 
@@ -45,11 +45,11 @@ export interface AnnouncementDecisionResult {
 export interface AnnouncementOutcome {
   /** The Service's addresses. Empty if it has no valid address in a pool. */
   readonly ips: readonly Ip[]
-  /** The Service's addresses that use layer 2. They differ from `ips` only for a Service with two pools. */
+  /** The Service's layer 2 addresses. They differ from `ips` only if those come from two pools and just one pool uses layer 2. */
   readonly layer2Ips: readonly Ip[]
   /** How this node announces the Service, if it does. The same object is reused until the announcement changes. */
   readonly announcement: ServiceAnnouncement | undefined
-  /** This node's rank among the nodes that can take the Service over. Undefined if it has none or fast fail-over is off. */
+  /** This node's rank among the nodes that can take the Service over. Undefined if it is unranked or fast fail-over is off. */
   readonly failoverRank: OwnLayer2FailoverRank | undefined
   /** The node that answers ARP and NDP for the Service. */
   readonly leader: string | undefined

@@ -9,26 +9,26 @@ import { isEndpointReady, listEndpointNodes, listServingEndpoints } from "../../
  */
 const delayMs = 3_000
 /**
- * How long layer 2 elections ignore a new endpoint on a node that had none, if the Service's older endpoints are all terminating.
- * The delay is short, because terminating endpoints may stop serving soon.
+ * Replaces `delayMs` if all of the Service's older endpoints are terminating. Those may stop serving soon, so layer 2 elections
+ * ignore the first endpoint on a node for only this long.
  */
 const shortDelayMs = 1_000
 
-/** The endpoints of a Service, some of which are too new to be used in elections. */
+/** The hold-down state of a Service that has endpoints which are too new to count in layer 2 elections. */
 export interface NewServiceEndpointHoldDownState {
   readonly all: EndpointFacts
   /**
-   * When each node got its first endpoint for the Service, on the monotonic clock. Lists only nodes whose endpoints are still
-   * too new to count in elections.
+   * When each node got its first endpoint for the Service, on the monotonic clock. Layer 2 elections ignore new endpoints for a
+   * hold-down time, and only the nodes that are still within that time are listed.
    */
   readonly sinceMs: ReadonlyMap<string, number>
-  /** Layer 2 elections ignore new endpoints for a while. This is the monotonic time at which the first such delay ends. */
+  /** The monotonic time at which the oldest of the held-back endpoints starts to count in layer 2 elections. */
   readonly dueMs: number
 }
 
 /**
- * Holds back endpoints that are too new to be used in elections. Returns the usable endpoints as `counted`, and the state of
- * the delay as `stabilizing` if any endpoint is held back.
+ * Keeps a Service's new endpoints out of layer 2 elections for a hold-down time. Returns the endpoints that elections may use
+ * (`counted`) and, if any endpoint is still held down, the hold-down state (`stabilizing`).
  */
 export function holdDownNewEndpoints(
   allEndpoints: EndpointFacts,

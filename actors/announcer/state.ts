@@ -33,11 +33,11 @@ export interface AnnouncerState {
   view: SpeakerClusterView | undefined
   spreadPolicy: AddressSpreadPolicyState
   readonly pending: AnnouncerWorkQueues
-  /** The BGP routes by prefix, as published to the `peers` actor. */
+  /** The routes to advertise, by prefix. Changes are sent to the `peers` actor, which manages the BGP peers. */
   readonly routes: VersionedDesiredState<BgpPeerSelectionInputs, string, AdvertisedRoutesForPrefix>
-  /** The Services and their announcements, as published to the `reports` actor. */
+  /** The Services and their announcements, as sent to the actor that writes status objects and Events. */
   readonly services: VersionedDesiredState<AnnounceableServicesUpdateHeader, ServiceKey, AnnounceableService>
-  /** The state of gossip and layer 2 that was last sent to the `reports` actor. */
+  /** The live gossip members, ARP and NDP counters and address conflicts that were last sent to the `reports` actor. */
   networkState: Layer2NetworkState | undefined
 }
 

@@ -19,24 +19,24 @@ import type { AnnouncerConfig } from "./wiring.ts"
  * claim for such addresses in its gossip metadata, and the newest claim wins. `nodeMeta` is the metadata last sent.
  */
 export interface StickyLayer2ElectionState {
-  /** The addresses that this node asks to keep announcing. Undefined until the layer 2 thread gets its first address table. */
+  /** This node's claims under the election policy `sticky`. Undefined until addresses are first sent to the layer 2 thread. */
   readonly claiming: OwnStickyElectionClaims | undefined
   readonly nodeMeta: NodeMeta | undefined
 }
 
 export const initialStickyLayer2ElectionState: StickyLayer2ElectionState = { claiming: undefined, nodeMeta: undefined }
 
-/** An address that this node answers for and that uses the election policy `sticky`. */
+/** An address that this node announces, and may keep even if a higher-ranked node returns (the election policy `sticky`). */
 export interface StickyElectionAddress {
-  /** True if this node is the address's normal leader, which wins the election with all nodes alive and without `sticky`. */
+  /** True if this node would win the election for the address if all nodes were alive and the policy `sticky` were off. */
   readonly isDefaultLeader: boolean
-  /** True if this node has just taken the address over from a failed node. It then claims it without the usual delay. */
+  /** True if this node has just taken the address over from a failed node. The `sticky` claim is then made immediately. */
   readonly isTakenOver: boolean
 }
 
-/** The addresses that this node claims under the election policy `sticky`, and when further claims are due. */
+/** The addresses that this node claims under the election policy `sticky`, and when it will claim the next one. */
 export interface OwnStickyElectionClaims {
-  /** The addresses that this node asks to keep announcing, most important first. Only those that fit are sent by gossip. */
+  /** This node's claims to keep announcing addresses, most important first. Gossip sends only those that fit into NodeMeta. */
   readonly claims: readonly StickyAddressClaim[]
   /** For each address, the time since which this node has announced it without interruption. */
   readonly sinceMs: ReadonlyMap<Ip, number>
@@ -45,8 +45,8 @@ export interface OwnStickyElectionClaims {
 }
 
 /**
- * How long this node must announce an address before claiming it under the election policy `sticky`. During a gossip partition,
- * two nodes may announce the same address for up to 1.5 seconds. The delay ensures that the one that backs off makes no claim.
+ * How long this node must announce an address before it claims the right to keep it under the election policy `sticky`. During a
+ * gossip partition, two nodes may announce an address for up to 1.5 seconds. The one that backs off must not make a claim.
  */
 const claimAfterMs = 2000
 const maxEpoch = 65_535
@@ -81,8 +81,8 @@ export function claimAnnouncedIpsUnderStickyPolicy(
       isDefaultLeader: isDefaultLeader && (claims.get(address)?.isDefaultLeader ?? true),
     })
   }
-  // Sort the `sticky` claims by importance, because gossip metadata has limited space and the end of the list may be cut off.
-  // Addresses that would move to another node without a claim come first. Among equals, existing claims precede new ones.
+  // Put the most important `sticky` claims first, because gossip metadata has limited space and the list may be truncated. A
+  // claim matters most if this node would lose the address without it. Among equals, existing claims precede new ones.
   const places = new Map(before.claims.map(({ address }, i) => [address, i]))
   const getPlace = (address: number) => places.get(address) ?? before.claims.length
   const inOrder = [...claims].sort(
@@ -92,16 +92,19 @@ export function claimAnnouncedIpsUnderStickyPolicy(
   return { claims: inOrder.map(([address, { epoch }]) => ({ address, epoch })), sinceMs, dueMs }
 }
 
-/** The delay between taking over an address and making a `sticky` claim to it, so that one gossip update carries many claims. */
+/**
+ * How long a node waits after a takeover before it claims the address under the election policy `sticky`. The delay lets one
+ * gossip update carry the claims to many addresses.
+ */
 export const stickyPolicyTakeoverClaimDelayMs = 10
 
-/** The inputs for computing which addresses this node claims under the election policy `sticky`. */
+/** The inputs of `computeStickyPolicyAddressClaims`, which selects the addresses that this node asks to keep announcing. */
 export interface StickyPolicyAddressClaimInput {
   readonly nodeName: string
   readonly records: AnnouncerServiceRecords
   readonly members: Pick<KnownGossipMembers, "byName" | "membership">
   readonly layer2: Layer2AddressTableState
-  /** The addresses that this node stopped announcing because the split-brain witness has a newer claim from another node. */
+  /** The addresses that this node withdrew because the split-brain witness shows that another node announced them later. */
   readonly yieldedToWitness: ReadonlySet<string>
 }
 
@@ -127,7 +130,7 @@ export function computeStickyPolicyAddressClaims(
   return claimAnnouncedIpsUnderStickyPolicy({ claims, sinceMs }, held, (address) => epochs.get(address), nowMs)
 }
 
-/** Returns this node's address claims under the election policy `sticky`. After a restart, they come from gossip. */
+/** Returns the addresses that this node claims under the election policy `sticky`. After a restart, reads its NodeMeta. */
 const getOwnClaims = (
   claiming: OwnStickyElectionClaims | undefined,
   nodeName: string,
@@ -149,8 +152,8 @@ function findHeldAddresses(
     const { failoverRank, announcement } = decided ?? {}
     const [ip] = failoverRank?.ips ?? []
     if (failoverRank?.sticky === undefined || ip === undefined) continue
-    // Under the election policy `sticky`, the node with the newest claim keeps an address. Claim an address that was taken over
-    // only if the take-over is recent. Otherwise, after a network partition, two nodes would keep claiming it from each other.
+    // Under the election policy `sticky`, the node with the newest claim keeps an address. Only a recent takeover justifies
+    // a claim. If old takeovers did too, two nodes would keep claiming the address from each other after a network partition.
     const isTakenOver = isJustTaken(ip)
     const isLeader = announcement?.layer2?.interfacesMissing === false && !isYielded(ip) && !yieldedToWitness.has(ip)
     if (isTakenOver || isLeader) held.set(ip, { isDefaultLeader: failoverRank.sticky.isDefaultLeader, isTakenOver })
@@ -168,7 +171,8 @@ export function buildOwnGossipMetadata(
   view: SpeakerClusterView | undefined,
 ): NodeMeta | undefined {
   if (config.gossip === undefined || config.livenessConfig === undefined || report?.macs === undefined) return undefined
-  // After a restart, wait until gossip reports this node's earlier `sticky` claims. Publishing now would overwrite them.
+  // After a restart, publish no NodeMeta until gossip has returned the address claims that this node made under the election
+  // policy `sticky`. New NodeMeta would overwrite them.
   if (claiming === undefined && members.membership.received === undefined) return undefined
   return omitUndefined({
     version: gossipNodeMetaVersion,

@@ -12,7 +12,7 @@ import type { SplitBrainWitnessActorAndReaction } from "./yield-to-witness.ts"
 import type { AnnouncerCommand } from "./messages.ts"
 import type { AnnouncementDecisionResult } from "./service.ts"
 
-/** The settings of the announcer, and references to the actors that it sends messages to. */
+/** The configuration of the announcer actor, which decides what this node announces, and the actors that it sends messages to. */
 export interface AnnouncerConfig {
   readonly nodeName: string
   readonly api: Pick<ClusterApi, "recordEvent" | "reportConfiguration">
@@ -33,7 +33,7 @@ export interface AnnouncerConfig {
   readonly ignoreExcludeLoadBalancer?: boolean
   /** The connection to the witness, an external store that detects split brains. Absent if none is configured. */
   readonly witness?: SplitBrainWitnessActorAndReaction
-  /** The settings of fast fail-over and conflict detection. Absent if both are off. */
+  /** The fast fail-over switch and the reaction to address conflicts. Absent if fast fail-over and conflict detection are off. */
   readonly livenessConfig?: { readonly liveness: boolean; readonly conflictPolicy: "defend" | "cease" }
 }
 
@@ -45,10 +45,10 @@ export type AnnouncerMessage =
   | InternalMessage
 type InternalMessage =
   | { readonly kind: "service-started"; readonly key: ServiceKey }
-  /** A Service's new endpoints are now old enough to be used in elections. */
+  /** A timer message that ends the delay during which layer 2 elections ignore a Service's new endpoints. */
   | { readonly kind: "endpoints-due"; readonly key: ServiceKey }
   /** A timer message that ends the start-up wait for gossip to discover all speakers. */
   | { readonly kind: "settle" }
-  /** A timer message that logs why this node has not joined gossip yet, unless the reason equals `lastLogged`. */
+  /** The timer for logging why this node has not joined gossip yet. `lastLogged` prevents logging the same reason again. */
   | { readonly kind: "joining-due"; readonly lastLogged?: string }
   | { readonly kind: "evaluate-due" | "flush" | "check-versions" | "claims-due" | "witness-due" | "reports-due" }

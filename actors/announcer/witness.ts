@@ -9,15 +9,15 @@ import {
 import type { Layer2AddressTableState } from "./layer2-table.ts"
 
 /**
- * The last messages exchanged with the witness, the external store that detects split brains. Also holds the addresses that
- * this node stopped announcing because of the witness's report.
+ * The last messages exchanged with the witness, the external store that detects split brains. Also holds the addresses that this
+ * node stopped announcing to end a split brain.
  */
 export interface SplitBrainWitnessClientState {
   readonly report: SplitBrainWitnessStatusReport | undefined
   readonly lastSent: SplitBrainWitnessCommand | undefined
-  /** The addresses that this node stopped announcing because the witness has a newer claim from another node. */
+  /** The addresses that this node withdrew because the split-brain witness shows that another node announced them later. */
   readonly yielded: ReadonlySet<string>
-  /** For each other node that claims the same address as this node, since when gossip reports it alive. The key is `IP NODE`. */
+  /** The time since which gossip has shown the other node in a split brain as alive. The key is `IP NODE`. */
   readonly aliveSinceMs: ReadonlyMap<string, number>
 }
 
@@ -29,9 +29,9 @@ export const initialSplitBrainWitnessClientState: SplitBrainWitnessClientState =
 }
 
 /**
- * Recomputes which addresses this node must stop announcing because another node claimed them more recently in the split-brain
- * witness, an external store of who announces each address. An unchanged set of addresses keeps its object identity.
- * The returned `dueMs` is when to call this function again, or infinity if there is no need.
+ * Recomputes which addresses this node must stop announcing because the split-brain witness has a newer claim from another node.
+ * If the addresses are unchanged, the previous set is reused. Call this function again at the returned `dueMs`, unless that is
+ * infinity.
  */
 export function updateIpsWithdrawnForSplitBrain(
   witness: SplitBrainWitnessClientState,
@@ -45,7 +45,7 @@ export function updateIpsWithdrawnForSplitBrain(
   const conflicts = witness.report?.conflicts ?? []
   const since = new Map<string, number>()
   for (const { ip, node } of conflicts) {
-    // Skip suspect members too, because a network partition may already separate them from this node.
+    // Time a conflict only while gossip reports the other node as alive. A suspect node may be behind a network partition.
     if (inputs.members.get(node)?.state !== "alive") continue
     const pair = `${ip} ${node}`
     since.set(pair, witness.aliveSinceMs.get(pair) ?? nowMs)
@@ -67,7 +67,7 @@ export function updateIpsWithdrawnForSplitBrain(
   }
 }
 
-/** Logs the addresses that this node stops or resumes announcing because of a claim at the split-brain witness. */
+/** Logs each address that this node stops or resumes announcing because of another node's claim in the split-brain witness. */
 export function logSplitBrainWithdrawals(
   before: SplitBrainWitnessClientState,
   { yielded, report }: SplitBrainWitnessClientState,
@@ -91,8 +91,8 @@ export function logSplitBrainWithdrawals(
 }
 
 /**
- * Builds the message that tells the split-brain witness which addresses this node announces. Returns undefined until the layer
- * 2 address table is published.
+ * Builds the message that tells the split-brain witness actor which addresses this node announces. Returns undefined until the
+ * layer 2 thread has been told which addresses to answer for.
  */
 export function buildSplitBrainWitnessCommand(
   witness: SplitBrainWitnessClientState,

@@ -12,7 +12,7 @@ export type ReactionToSplitBrain = "report" | "settle" | "fence"
 /** The valid reactions to a split brain. */
 export const validReactionsToSplitBrain: readonly ReactionToSplitBrain[] = ["report", "settle", "fence"]
 
-/** The actor that talks to the witness, and what to do when it reports a split brain. */
+/** The actor that communicates with the split-brain witness, and this node's configured reaction to a split brain. */
 export interface SplitBrainWitnessActorAndReaction {
   readonly ref: ActorRef<SplitBrainWitnessCommand>
   readonly onSplit: ReactionToSplitBrain
@@ -22,19 +22,19 @@ interface YieldContext {
   readonly self: string
   readonly onSplit: ReactionToSplitBrain
   /**
-   * Returns how long the other node that claims the address has been a live gossip member during the conflict. Returns
-   * undefined if that node is not a live member.
+   * Returns how long gossip has shown the other node in a split brain as alive. Returns undefined if that node is not a live
+   * gossip member.
    */
   readonly getAliveMs: (conflict: SplitBrainWitnessConflict) => number | undefined
 }
 
 /**
- * If two nodes announce one address and the configured reaction is `settle`, this node withdraws only after gossip has shown
- * the other node as alive for this long. The delay is longer than gossip needs to detect a network partition.
+ * With the split-brain reaction `settle`, this node withdraws an address only after gossip has shown the other announcing node as
+ * alive for this long. Gossip detects a network partition sooner, so the two nodes are then known to reach each other.
  */
 export const splitBrainAddressWithdrawalDelayMs = 20_000
 
-/** Returns the addresses that this node must stop announcing, because the witness has a newer claim from another node. */
+/** Returns the addresses that this node must stop announcing, because the split-brain witness has another node's newer claim. */
 export function selectSplitBrainWithdrawals(
   alreadyWithdrawn: ReadonlySet<string>,
   conflicts: readonly SplitBrainWitnessConflict[],

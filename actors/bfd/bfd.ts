@@ -53,7 +53,7 @@ export interface BfdActorState {
   readonly subscribers: readonly ActorRef<BfdReport>[]
   /** True if counters have changed since the last report. The next periodic timer tick then sends a report. */
   readonly isStale: boolean
-  /** True while a `publish` message is in the mailbox. */
+  /** True while a `publish` message, which sends a BFD report to the subscribers, is waiting in the mailbox. */
   readonly isPublishScheduled: boolean
   readonly droppedReported: number
   /** The callers that wait for the shutdown to complete. Once this is set, new sessions are ignored. */
@@ -63,7 +63,7 @@ type Self = ActorContext<BfdActorMessage>
 
 /** Interval for reporting counters and for retrying sockets that failed to open. */
 const tickMs = 1000
-/** The maximum number of subscribers. Beyond it, a new subscriber replaces the oldest one. */
+/** The maximum number of actors that subscribe to BFD reports. Beyond it, a new subscriber replaces the oldest one. */
 const maxSubscribers = 8
 
 /**
@@ -275,7 +275,7 @@ function onStarted(state: BfdActorState, key: string, context: Self): BfdActorSt
   return { ...state, sessions: new Map(state.sessions).set(key, { ...entry, isAlive: true }) }
 }
 
-/** Reports the session of a crashed actor as Down immediately. */
+/** Handles the exit of a BFD session's actor. If the session was not being closed, it is reported as Down immediately. */
 function onExited(state: BfdActorState, key: string, exit: ActorExit, context: Self): BfdActorState {
   const entry = state.sessions.get(key)
   if (entry === undefined) return state

@@ -4,7 +4,7 @@ import type { ActorRef } from "../../supervision/reference.ts"
 
 /** Commands for the BFD thread. */
 export type BfdCommand =
-  /** Sets all sessions. A session that is not listed sends AdminDown and ends. */
+  /** Replaces the list of desired BFD sessions. A running session that is not listed sends AdminDown and ends. */
   | { readonly kind: "sessions"; readonly sessions: readonly DesiredBfdSession[] }
   | { readonly kind: "subscribe"; readonly subscriber: ActorRef<BfdReport> }
   /** Shuts all BFD sessions down. Each sends AdminDown until its peer's Detection Time has passed. Then `replyTo` is notified. */
@@ -21,8 +21,8 @@ export interface BfdSessionId {
   readonly vrf?: string
   readonly multihop: boolean
   /**
-   * If set, the session is single-hop if the peer is in a connected subnet, and multihop otherwise. The session's report shows
-   * the selected mode in `multihop`.
+   * Selects the BFD mode automatically: single-hop for a peer in a connected subnet, and multihop for any other peer. The
+   * session's report shows the selected mode in `multihop`.
    */
   readonly multihopOffLink?: true
 }
@@ -48,7 +48,7 @@ export interface BfdProfile {
   readonly minimumTtl?: number
 }
 
-/** Returns the key that identifies a session in reports. */
+/** Returns the string that identifies a BFD session, such as `192.0.2.1%eth0 from 192.0.2.2`. */
 export function toBfdSessionKey({
   peer,
   local,
@@ -122,7 +122,7 @@ export interface BfdCounters {
    * restarts do not count. This lets subscribers notice a failure that began and ended between two reports.
    */
   readonly pathLosses: number
-  /** The number of times that a change of the session's state, settings or error was reported to the parent actor. */
+  /** How often the BFD session's actor has notified its parent that the session's state, settings or error changed. */
   readonly notifications: number
   readonly sendErrors: number
 }

@@ -69,7 +69,7 @@ export class BfdReceiver {
   /** Opens missing sockets and closes those that are no longer needed. A later call retries those that failed to open. */
   listen(needed: readonly BfdReceiveSocketSpec[]): void {
     const byKey = new Map(needed.map((spec) => [toSocketKey(spec), spec]))
-    // If other VRFs have sockets too, all sockets must allow port sharing, because they bind the same UDP port.
+    // If any BFD socket is in a non-default VRF, all of them must allow port sharing, because every VRF uses the same UDP ports.
     const shared = needed.some(({ vrf }) => vrf !== undefined)
     for (const [key, { socket, device }] of this.#sockets) {
       // A VRF device that was deleted and created again has a new interface index, so its socket must be reopened.
@@ -128,8 +128,8 @@ export class BfdReceiver {
     const { to, ttl, interfaceIndex } = arrival
     const envelope = { from: from.address, to, ttl, multihop, vrf, interface: this.interfaces.get(interfaceIndex) }
     if (spec.isEcho) {
-      // FRR addresses its IPv6 Echo packets to this node, so they must be sent back here. Standard Echo packets are addressed to
-      // their own sender (RFC 5881 §4), and the kernel forwards those.
+      // FRR addresses its IPv6 Echo packets to its peer, so this process must reflect them. A standard Echo packet is addressed
+      // to its own sender (RFC 5881 §4), so the kernel forwards it back.
       const reason = findBfdEchoDropReason(this.#directory, envelope)
       if (reason !== undefined) return this.#drop(reason)
       return void this.#sockets.get(toSocketKey(spec))?.socket.send(bytes, from, interfaceIndex)

@@ -35,9 +35,9 @@ export interface BfdSessionConfig {
 }
 
 export type BfdSessionMessage =
-  /** Sets the desired state. After `close`, it enables the session again. */
+  /** Sets the desired state of the BFD session. A session that was closed by `close` is enabled again. */
   | { readonly kind: "desired"; readonly desired: DesiredBfdSession }
-  /** Closes the BFD session. It sends AdminDown until the peer's Detection Time has passed, and then reports `closed`. */
+  /** Closes the BFD session. The actor sends AdminDown until the peer's Detection Time has passed, and then reports `closed`. */
   | { readonly kind: "close" }
   | ReceivedBfdControlPacket
   | { readonly kind: "timer"; readonly timer: BfdTimerName }
@@ -67,7 +67,7 @@ export interface BfdSessionActorState {
   /** The last send error. It is logged once, and cleared by the next successful send. */
   readonly sendError?: string
   readonly echoError?: string
-  /** True if a report of the counters is scheduled. */
+  /** True if a timer is running to report the BFD session's counters to the parent actor. */
   readonly isReportScheduled: boolean
 }
 type Self = ActorContext<BfdSessionMessage>

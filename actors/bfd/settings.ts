@@ -11,12 +11,12 @@ export const maxBfdSessions = 512
 const firstSourcePort = 49_152
 const sourcePorts = 65_536 - firstSourcePort
 
-/** Lists the UDP source ports reserved for the BFD session with the index `slot`. `random` selects which port comes first. */
-export function listBfdSourcePorts(slot: number, random: number): readonly number[] {
+/** Lists the UDP source ports reserved for the BFD session with this index. `random` selects which port comes first. */
+export function listBfdSourcePorts(sessionIndex: number, random: number): readonly number[] {
   const rounds = sourcePorts / maxBfdSessions
   return Array.from(
     { length: rounds },
-    (_, round) => firstSourcePort + slot + ((round + (random % rounds)) % rounds) * maxBfdSessions,
+    (_, round) => firstSourcePort + sessionIndex + ((round + (random % rounds)) % rounds) * maxBfdSessions,
   )
 }
 

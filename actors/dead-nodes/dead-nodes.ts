@@ -37,8 +37,8 @@ interface StoredReport {
   readonly report: ReceivedSilentNodeReport
   readonly atMs: number
   /**
-   * The unresponsive nodes whose first report from this speaker was delayed and may be outdated, each with the report's arrival
-   * time. An entry is removed when a later report confirms that the node is still unresponsive.
+   * The nodes that had already been unresponsive for over `maxPromptSilenceMs` when this speaker first reported them. Such a
+   * report may be outdated, so the node stays here until a later report confirms it. The value is the report's arrival time.
    */
   readonly late: ReadonlyMap<string, number>
 }
@@ -51,7 +51,7 @@ interface DeadNodesState {
    * started is ignored until the speaker renews it.
    */
   readonly reports: Map<string, StoredReport>
-  /** True once the watch has listed the existing reports in which speakers name unresponsive nodes. */
+  /** True once the initial list of SilentNodeReports has arrived from the API server. */
   hasListedReports: boolean
   /** The nodes that are declared dead, each with the reasons. */
   readonly dead: Map<string, DeadNodeVerdict>
@@ -64,13 +64,13 @@ interface DeadNodesState {
   /** Nodes whose Pods this controller has marked not ready. */
   readonly fenced: Set<string>
   /**
-   * The kubelet Lease of each unresponsive node: when it was last read, the first `renewTime` seen, and whether it was renewed
-   * since.
+   * The kubelet Lease of each unresponsive node: the time of the last read, the first `renewTime` that was read, and whether
+   * `renewTime` has changed since that first read.
    */
   readonly leases: Map<string, { readonly readMs: number; readonly first?: string; readonly isRenewed: boolean }>
   /**
-   * The last time that any speaker stopped reporting a node as unresponsive. The controller ignores its own TCP probes of nodes
-   * from before this time, because they may have failed during a network partition.
+   * The last time that any speaker stopped reporting a node as unresponsive. That may mark the end of a network partition, so the
+   * controller ignores the results of its own earlier TCP probes.
    */
   lastRecoveryMs: number
   /** The time and result of this controller's last TCP probe of each unresponsive node. */
@@ -80,11 +80,11 @@ interface DeadNodesState {
   returns: number
 }
 
-/** A speaker's first report of an unresponsive node is late if the outage is older than this. Late reports need confirmation. */
+/** If a node has been unresponsive for longer than this when a speaker first reports it, a second report must confirm it. */
 const maxPromptSilenceMs = 1_000
 /**
- * The minimum time between a speaker's first report of a long-unresponsive node and the second report that must confirm it. The
- * speaker probes the node again meanwhile.
+ * If a speaker's first report of an unresponsive node is late, a second report confirms it only after this delay. The delay gives
+ * the speaker time to probe the node again.
  */
 const confirmAfterMs = 400
 /** How long a speaker's report of unresponsive nodes stays valid. Speakers renew it about every second or faster. */
@@ -178,7 +178,7 @@ function onNodeChanged(state: DeadNodesState, name: string, node: NodeFacts | un
   const isBack = before !== undefined && hasNotReadyTaint(before) && node !== undefined && !hasNotReadyTaint(node)
   if (!isBack) return
   if (fenced.delete(name)) config.api.setDesiredPodReadiness(name, "restored")
-  // Remove the node from the stored reports of unresponsive nodes, because they predate its recovery.
+  // The node has recovered, so remove it from the speakers' earlier reports of unresponsive nodes.
   for (const [speaker, { report, ...stored }] of reports) {
     const silentForMs = new Map([...report.silentForMs].filter(([silent]) => silent !== name))
     reports.set(speaker, { ...stored, report: { ...report, silentForMs } })

@@ -15,7 +15,7 @@ interface FrrSessionHistory {
 
 export type FrrSessionHistories = ReadonlyMap<string, FrrSessionHistory>
 
-/** Updates the session histories, by peer name. A session that FRR does not list is Idle. */
+/** Updates each BGP session's state and up and down counts from FRR's status. A session that FRR does not list is Idle. */
 export function updateFrrSessionHistories(
   before: FrrSessionHistories,
   peers: readonly DesiredBgpPeer[],
@@ -91,7 +91,7 @@ function listPeerPrefixes({ session, routes }: DesiredBgpPeer): readonly string[
   return [...all].filter((prefix) => families.includes(getPrefixFamily(prefix)))
 }
 
-/** Returns the routes of a peer that FRR already advertises. */
+/** Returns the desired routes for a BGP peer, limited to the prefixes that FRR already advertises. */
 export const listRoutesAnnouncedByFrr = (
   { routes }: DesiredBgpPeer,
   { announced }: FrrStatus,

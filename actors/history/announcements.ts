@@ -30,7 +30,7 @@ export const buildAnnouncementHistoryEntries = ({
 
 const protocols: readonly AnnouncementProtocol[] = ["bgp", "layer2"]
 
-/** The addresses that a node announces with one protocol, before and after a decision. Undefined means none. */
+/** The addresses of a Service that a node announces with one protocol, before and after a change. Undefined means none. */
 interface Change {
   readonly protocol: AnnouncementProtocol
   readonly before: readonly string[] | undefined

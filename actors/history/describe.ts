@@ -7,7 +7,7 @@ export const formatHistoryEntrySource = ({
   by,
 }: Pick<HistoryEntryWithSource, "component" | "by">): string => (component === "controller" ? "controller" : by)
 
-/** Describes a history entry as a phrase that follows the name of the node or controller that recorded it. */
+/** Describes a history entry, as in "shuts down". The caller puts the name of the node or controller in front. */
 export function describeHistoryEntry(entry: HistoryEntry): string {
   // Remove the leading "<addresses> from " of an allocation's reason, because `describeAction` already names the addresses.
   const reason = entry.reason?.replace(/^[\da-f.:, ]+ from (?=pool )/, "") ?? ""

@@ -13,8 +13,8 @@ import type { EventHistoryMetrics, HistoryPage, HistoryQuery } from "./messages.
 export const maxAverageHistoryEntryChars = 400
 
 /**
- * A bounded list of history entries and recorded decision inputs, as JSON lines. When it is full, the oldest lines are dropped.
- * Lines that describe current state, such as an ongoing announcement, remain readable even then.
+ * A bounded buffer of JSON lines: a daemon's history entries, and the inputs for `troupe history replay`. When it is full, the
+ * oldest lines are dropped, except those that describe current state, such as an ongoing announcement.
  */
 export class HistoryBuffer {
   readonly #maxEntries: number
@@ -25,13 +25,13 @@ export class HistoryBuffer {
   /** The number of lines that have been dropped from the buffer because it was full. */
   #dropped = 0
   #characters = 0
-  /** How many lines in the buffer hold input data for replaying decisions (`DecisionInputHistoryRecord`) rather than events. */
+  /** How many lines in the buffer are input data for `troupe history replay` rather than events. */
   #facts = 0
-  /** Number of entries added so far. */
+  /** The number of history entries added to this buffer so far, not counting recorded decision inputs. */
   #written = 0
   /**
-   * The latest history entry for each ongoing state, such as an announcement, under a key such as `bgp default/web`. These
-   * entries are kept even when the buffer is full and drops its oldest lines.
+   * The latest history entry for each thing that is still in effect, such as a BGP announcement (key `bgp default/web`). These
+   * entries are kept even when the history is full and drops its oldest entries.
    */
   readonly #active = new Map<string, { readonly line: string; readonly atMs: number; readonly position: number }>()
 
@@ -49,7 +49,7 @@ export class HistoryBuffer {
     const line = JSON.stringify(entry)
     const position = this.#dropped + this.#lines.length
     const subject = getSubject(entry)
-    // When the daemon restarts, only address assignments and decision inputs stay current. Announcements end with the process.
+    // A daemon restart ends all ongoing state, such as announcements, except address assignments and recorded decision inputs.
     if (entry.type === "started") this.#deactivate(/^(?!address |fact )/)
     if (entry.type === "fact" && entry.subject === "everything" && entry.value === undefined) this.#deactivate(/^fact /)
     if (subject !== undefined) {
@@ -73,11 +73,11 @@ export class HistoryBuffer {
     return line
   }
 
-  /** Returns the lines that match a query, oldest first, with the cursor for the next query. */
+  /** Returns the history entries that match a query as JSON lines, oldest first, with the cursor for the next query. */
   read({ subjects, facts = false, sinceMs = 0, after }: HistoryQuery): HistoryPage {
     const total = this.#dropped + this.#lines.length
     const [instanceId, position, atMs] = (after ?? "").split(".")
-    // Line positions start at 0 in each process. For a cursor from an earlier process, use its timestamp instead.
+    // A pagination cursor's line number is valid only in the process that issued it. After a restart, use the cursor's time.
     const from = instanceId === this.#instanceId ? Number(position) : 0
     const laterThanMs =
       instanceId === this.#instanceId || after === undefined ? sinceMs : Math.max(sinceMs, Number(atMs))
@@ -128,8 +128,8 @@ export class HistoryBuffer {
   }
 
   /**
-   * Forgets the recorded state (`DecisionInputHistoryRecord`) of each Service that has no address and is not announced. Deleting such
-   * a Service writes no history entry, so its state would stay forever. The next decision about the Service records it again.
+   * Stops keeping the `DecisionInputHistoryRecord` of each Service that has no address and is not announced. The record would
+   * otherwise be kept forever, because deleting such a Service writes no history entry. The next decision writes a new record.
    */
   #dropIdleServices(): void {
     const listSubjects = (service: string) => ["address", "bgp", "layer2"].map((kind) => `${kind} ${service}`)
@@ -140,7 +140,7 @@ export class HistoryBuffer {
     }
   }
 
-  /** Marks history entries as no longer describing ongoing state if their key, such as `bgp default/web`, matches `pattern`. */
+  /** Forgets the ongoing states, such as announcements, whose key matches `pattern`. An example key is `bgp default/web`. */
   #deactivate(pattern: RegExp): void {
     for (const subject of this.#active.keys()) if (pattern.test(subject)) this.#active.delete(subject)
   }

@@ -45,17 +45,17 @@ type AnnouncementEntry =
       readonly service: ServiceKey
       readonly ips: readonly string[]
       readonly protocol: AnnouncementProtocol
-      /** The new leader of the address, if any. This node keeps answering until the new leader announces it. */
+      /** The node that is now elected for the address, if any. This node answers ARP and NDP until that node takes over. */
       readonly to?: string
     }
 
 /** A layer 2 fail-over or conflict that a speaker observed. */
 type Layer2HistoryEntry =
-  /** This node took over from the unresponsive leader `from`. */
+  /** This node began to answer ARP and NDP for the addresses, because the elected node `from` stopped responding. */
   | { readonly type: "taken-over"; readonly ips: readonly string[]; readonly from: string }
   /** This node stopped answering for the addresses, because the node `to` ranks higher in the election and announces them. */
   | { readonly type: "handed-back"; readonly ips: readonly string[]; readonly to: string }
-  /** This node stopped answering after a change of leader. `to` is absent if no takeover was observed. */
+  /** This node stopped answering ARP and NDP for the addresses after a leader change. `to` is absent if no takeover was seen. */
   | { readonly type: "handed-over"; readonly ips: readonly string[]; readonly to?: string }
   /** A host that is not a speaker claims an address that this node announces. */
   | { readonly type: "conflict"; readonly ips: readonly string[]; readonly mac: string }

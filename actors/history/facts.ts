@@ -22,15 +22,15 @@ export interface DecisionInputHistoryRecord {
   readonly atMs: number
   readonly type: "fact"
   /**
-   * The object whose state is recorded, such as `speaker`, `node alpha`, `pool default` or `service default/web`. When the
-   * history actor starts or rotates its file, it records `everything` without a `value`, which invalidates all earlier records.
+   * The object whose state is recorded, such as `speaker`, `node alpha`, `pool default` or `service default/web`. The special
+   * subject `everything` with no `value` invalidates all earlier records. The history actor writes it at start and on rotation.
    */
   readonly subject: string
-  /** The state of the recorded object, such as a node, a pool or a Service. Absent if the object was deleted. */
+  /** The state of the object that `subject` names, such as a node, a pool or a Service. Absent if the object was deleted. */
   readonly value?: unknown
 }
 
-/** Creates a history marker. Only decisions after the marker can be replayed, because older ones have lost some inputs. */
+/** Creates the record after which decisions can be replayed. The history has dropped some inputs of earlier decisions. */
 export const createDecisionReplayStartMarker = (atMs: number): DecisionInputHistoryRecord => ({
   atMs,
   type: "fact",
@@ -38,10 +38,10 @@ export const createDecisionReplayStartMarker = (atMs: number): DecisionInputHist
   value: "above",
 })
 
-/** Returns true if a JSON line is a `DecisionInputHistoryRecord`. String values cannot match, as their quotes are escaped. */
+/** Returns true if a JSON line is a `DecisionInputHistoryRecord`. A substring test is safe, as JSON escapes quotes in strings. */
 export const isDecisionInputHistoryLine = (line: string): boolean => line.includes('"type":"fact"')
 
-/** Validates parsed JSON from a file or another daemon. */
+/** Returns true if parsed JSON from a file or another daemon has the form of a `DecisionInputHistoryRecord`. */
 export const isDecisionInputHistoryRecord = (value: unknown): value is DecisionInputHistoryRecord =>
   typeof value === "object" &&
   value !== null &&
@@ -52,7 +52,7 @@ export const isDecisionInputHistoryRecord = (value: unknown): value is DecisionI
   "atMs" in value &&
   Number.isFinite(value.atMs)
 
-/** A speaker's view of the cluster as recorded in the event history, without nodes and pools, which are recorded separately. */
+/** A speaker's view of the cluster, as the event history stores it. Nodes and pools have their own history records. */
 export type RecordedClusterWideDecisionInputs = Omit<SpeakerClusterView, "nodes" | "snapshot" | "hasFailoverRanks">
 
 /** The recorded inputs of the decisions about one Service, from which they can be replayed. */
@@ -60,11 +60,9 @@ export interface RecordedServiceDecisionInputs {
   readonly service: ServiceFacts
   readonly endpoints?: EndpointFacts
   readonly shared?: SharedAddressElection
-  /**
-   * The inputs of the layer 2 election for the Service's first address. For the election policy `sticky`, `claims` holds the
-   * sequence number of each node's claim to the address. For the policy `spread`, `order` lists the preferred nodes.
-   */
+  /** For the election policy `sticky`: the sequence number of each node's claim to the Service's first address. */
   readonly claims?: ReadonlyMap<string, number>
+  /** For the election policy `spread`: the preferred nodes for the Service's first address. */
   readonly order?: readonly string[]
   /**
    * The controller's allocation requests to the address pools, with the responses. Absent in a speaker's history, and if the
@@ -74,10 +72,10 @@ export interface RecordedServiceDecisionInputs {
   readonly hints?: AddressRetentionAndConflictInputs
 }
 
-/** The maximum number of pool requests that are recorded for one decision, which may try many full pools. */
+/** The maximum number of requests to address pools that the history records for one allocation, which may try many full pools. */
 const maxExchanges = 50
 
-/** Yields history records of the inputs that decided whether to announce a Service. Omits state unchanged since `before`. */
+/** Yields history records with the inputs of a Service's announcement decision. Omits cluster state that equals `before`. */
 export function* buildAnnouncementInputRecords(
   atMs: number,
   key: ServiceKey,
@@ -108,7 +106,7 @@ export function* buildAnnouncementInputRecords(
   yield createFact(atMs, `service ${key}`, known)
 }
 
-/** Yields history lines with the inputs of an address allocation. Omits unchanged pools; `before` has the last recorded pools. */
+/** Yields history records of an address allocation's inputs. Omits pools that equal their last recorded state in `before`. */
 export function* buildAllocationInputRecords(
   atMs: number,
   key: ServiceKey,
@@ -126,7 +124,7 @@ export function* buildAllocationInputRecords(
   yield createFact(atMs, `service ${key}`, state)
 }
 
-/** Creates a history record that discards the recorded state of `subject`, such as `node alpha` or `everything`. */
+/** Creates a history record that marks `subject`, such as `node alpha`, as deleted. `everything` stands for all subjects. */
 export const createObjectDeletionHistoryRecord = (atMs: number, subject: string): DecisionInputHistoryRecord => ({
   atMs,
   type: "fact",
@@ -152,7 +150,7 @@ function* recordChanges<T>(
     if (!now.has(name)) yield createObjectDeletionHistoryRecord(atMs, `${kind} ${name}`)
 }
 
-/** Omits the `sticky` claims and `spread` assignments from the cluster-wide election inputs. They are recorded per Service. */
+/** Removes the per-address data of the election policies `sticky` and `spread`. The history stores it with each Service. */
 const withoutAddresses = (election: Layer2ElectionPolicyInputs): Layer2ElectionPolicyInputs =>
   election.kind === "off" ? election : { ...election, claims: new Map(), spread: emptyAddressSpreadPolicyAssignment }
 
@@ -173,7 +171,7 @@ function trimService(whole: ServiceFacts): ServiceFacts {
   return { ...service, resourceVersion: "", annotations: pickByName(annotations, isOwn) }
 }
 
-/** Keeps one endpoint per node, because a decision reads only whether the node has an endpoint and whether one is ready. */
+/** Keeps one endpoint per node. Announcement decisions depend only on whether a node has an endpoint and whether one is ready. */
 function trimEndpoints({ key, endpoints }: EndpointFacts): EndpointFacts {
   const serving = endpoints.filter(isEndpointReadyOrServing)
   const kinds = Map.groupBy(serving, ({ nodeName = "", addresses }) => `${nodeName} ${addresses.length > 0}`)

@@ -8,7 +8,7 @@ export interface AnnouncementsAtPointInTime {
   readonly sessions: readonly { readonly node: string; readonly peer: string; readonly isUp: boolean }[]
 }
 
-/** The Services that have an address, and the nodes that announce it. */
+/** The use of one address: the Services to which it is assigned, and the nodes that announce it. */
 interface AnnouncedAddress {
   readonly services: readonly ServiceKey[]
   /** The node that answers ARP or NDP for the address, if any. */
@@ -17,7 +17,7 @@ interface AnnouncedAddress {
   readonly bgp: readonly string[]
 }
 
-/** Reconstructs the state at `atMs` (Unix milliseconds) from merged entries, which must be sorted oldest first. */
+/** Reconstructs the announcements and BGP sessions at `atMs` (Unix milliseconds) from history entries, sorted oldest first. */
 export function reconstructStateFromHistory(
   entries: readonly HistoryEntryWithSource[],
   atMs: number,
@@ -46,7 +46,7 @@ export function reconstructStateFromHistory(
         break
       case "announcement-ended":
         if (entry.protocol === "bgp") change(entry.ips, (address) => ({ ...address, bgp: removeName(address.bgp, by) }))
-        // If another node was elected (`entry.to`), the old node keeps answering ARP and NDP until a `handed-over` entry.
+        // If another node was elected (`entry.to`), the old node answers ARP and NDP until the history shows `handed-over`.
         else if (entry.to === undefined) change(entry.ips, (address) => replaceAnnouncer(address, by))
         break
       case "taken-over":

@@ -79,7 +79,7 @@ interface EntriesState {
   readonly fileCharacters: number
   /** The length beyond which the history file is rotated. */
   readonly rotateAtCharacters: number
-  /** Long-polling queries that wait for a new entry. */
+  /** The long-polling queries that are waiting for a new history entry. */
   readonly waiting: ReadonlyMap<number, ReadHistoryRequest>
   readonly lastQueryId: number
 }
@@ -172,7 +172,7 @@ const truncateReason = (entry: HistoryEntry | DecisionInputHistoryRecord): Histo
     ? entry
     : { ...entry, reason: truncateText(entry.reason, maxReasonLength) }
 
-/** Appends lines to the history file. If it is full, starts a new file with the entries that describe current state. */
+/** Appends lines to the history file. If it is full, starts a new file and copies the entries that are still in effect to it. */
 function persist(state: EntriesState, lines: readonly string[]): EntriesState {
   const { files } = state.config
   if (files === undefined) return state
@@ -182,7 +182,7 @@ function persist(state: EntriesState, lines: readonly string[]): EntriesState {
   else files.append(written)
   const characters = countCharacters(written)
   if (!isFull) return { ...state, fileCharacters: state.fileCharacters + characters }
-  // The history file was rotated. Forget the last recorded cluster view and pools, so that the new file gets them in full.
+  // The history file was rotated. Forget which cluster state and pools were recorded, so that the new file gets a full copy.
   const { view: _, pools: __, ...others } = state
   return {
     ...others,
@@ -192,8 +192,8 @@ function persist(state: EntriesState, lines: readonly string[]): EntriesState {
 }
 
 /**
- * Returns the file length that triggers a rotation. Each new file starts with the entries that describe current state, so the
- * threshold is at least twice their length.
+ * Returns the length at which the history file is rotated. A new file starts with `activeCharacters` of entries that describe the
+ * current state, so the threshold is at least twice that.
  */
 const computeRotationThreshold = ({ maxEntries }: HistoryConfig, activeCharacters: number): number =>
   Math.max(maxEntries * maxAverageHistoryEntryChars, 2 * activeCharacters)
@@ -208,7 +208,7 @@ function read(state: EntriesState, request: ReadHistoryRequest, context: ActorCo
   }
   const id = state.lastQueryId + 1
   context.timers.set(`waited ${id}`, request.waitMs, { kind: "wait-expired", id })
-  // Advance the query's cursor, so that the lines that did not match are not searched again while the query waits.
+  // The query now waits for new history entries. Advance its cursor, so that the existing entries are not searched again.
   const waiting: ReadHistoryRequest = { ...request, query: { ...request.query, after: page.next } }
   return { ...state, lastQueryId: id, waiting: new Map([...state.waiting, [id, waiting]]) }
 }

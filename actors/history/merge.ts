@@ -40,8 +40,8 @@ function estimateClockOffsetMs(
 const maxSkewMs = 100
 
 /**
- * Reorders history entries so that a node's takeover of an address precedes the previous node's hand-over. Clock skew between the
- * nodes can reverse the two.
+ * Reorders history entries so that causes come first: the new node starts announcing an address, and then the old node stops.
+ * Clock skew between the nodes can reverse the two entries.
  */
 function sortCausesFirst(entries: readonly HistoryEntryWithSource[]): readonly HistoryEntryWithSource[] {
   const ordered = [...entries]

@@ -42,7 +42,7 @@ export type HistoryCommand =
 /** Tells the history actor about an allocation decision that changed a Service. */
 export interface AllocationDecidedMessage {
   readonly kind: "addresses-decided"
-  /** The field manager of the program that overwrote the Service's status, as in the history entry `address-assigned`. */
+  /** The field manager that overwrote the Service's status, or empty if unknown. Absent if the status was not overwritten. */
   readonly overwrittenBy?: string
   readonly atMs: number
   readonly service: ServiceKey
@@ -83,14 +83,14 @@ export interface AnnouncementChangedMessage {
 export interface ReadHistoryRequest {
   readonly kind: "read"
   readonly query: HistoryQuery
-  /** How long to wait for a new entry if none matches. */
+  /** How long to wait for a new history entry if no existing entry matches the query. */
   readonly waitMs: number
   readonly replyTo: ActorRef<HistoryPage>
 }
 
 /** A filter for history entries, and the position from which to continue reading. */
 export interface HistoryQuery {
-  /** The addresses, Services, nodes or peers of which an entry must mention one. Empty selects all entries. */
+  /** Selects the entries that mention any of these addresses, Services, nodes or peers. An empty list selects all entries. */
   readonly subjects: readonly string[]
   /** If true, also returns the recorded inputs from which `troupe history replay` recomputes allocations and announcements. */
   readonly facts?: boolean
@@ -117,7 +117,7 @@ export interface DebugHistoryResponse extends Omit<HistoryPage, "lines"> {
   readonly name: string
   /** The daemon's current time, in Unix milliseconds. */
   readonly nowMs: number
-  /** The host's subnets as CIDRs. Older versions omit them. */
+  /** The subnets of the daemon's host, in CIDR notation. Older versions of Troupe omit this field. */
   readonly subnets?: readonly string[]
   /** The entries, oldest first. */
   readonly entries: readonly HistoryEntry[]

@@ -28,11 +28,11 @@ import type {
 import { decodeMapsAndSetsFromJson, encodeMapsAndSetsForJson } from "./json-value.ts"
 import type { RecordedPoolRequestAndResponse } from "./messages.ts"
 
-/** The result of repeating a process's decisions with this version, from the recorded inputs. */
+/** The result of recomputing a daemon's recorded allocation or announcement decisions with this version of Troupe. */
 export interface RecordedDecisionsReplayResult {
-  /** The node whose speaker recorded the replayed history. Absent for a controller's history, or one without decisions. */
+  /** The node whose speaker recorded the history. Absent if a controller recorded it, or if there is nothing to replay. */
   readonly nodeName?: string
-  /** The number of recorded decisions that had the same result when they were computed again. */
+  /** The number of recorded allocation and announcement decisions that had the same result when they were replayed. */
   readonly same: number
   readonly differences: readonly DecisionChangedOnReplay[]
   /** The number of past allocation and announcement decisions that cannot be replayed because the history lacks their inputs. */
@@ -41,14 +41,14 @@ export interface RecordedDecisionsReplayResult {
 
 /**
  * An allocation or announcement decision that had a different result when replayed. `was` is the recorded result, and `now` is
- * the new one. If the replay sent an address pool a request for which no response was recorded, `now` is that request.
+ * the new one. If the replay needs a pool response that was not recorded, `now` is the unanswered request.
  */
 export interface DecisionChangedOnReplay {
   readonly was: Decision
   readonly now: HistoryEntry | Unchanged | AllocationRequest
 }
 
-/** Means that a recorded decision, when it is computed again, leaves the Service's address or announcement unchanged. */
+/** The result of a replayed decision that changes neither the Service's addresses nor its announcement. */
 interface Unchanged {
   readonly type: "unchanged"
   readonly reason?: string
@@ -115,7 +115,7 @@ function replayAllocation(
   const { atMs, service: key } = entry
   const inputs = facts.getService(key)
   if (inputs === undefined) return undefined
-  // A deleted Service has no allocation decision to replay. Return the history entry itself, so that no difference is reported.
+  // A deleted Service has no allocation to recompute. Return the recorded result, so that the replay counts it as unchanged.
   if (inputs === "gone") return entry
   const { service, hints = {}, exchanges } = inputs
   if (exchanges === undefined) return undefined
@@ -129,8 +129,8 @@ function replayAllocation(
 }
 
 /**
- * Runs an allocation decision, and answers its pool requests with the recorded responses. Returns the decision, or the first
- * request that differs from the recording.
+ * Replays an address allocation. Its requests to address pools get the responses that the history recorded. Returns the verdict,
+ * or the first request that differs from the recorded one.
  */
 function runWithRecordedResponses(
   steps: ReturnType<typeof reconcileServiceAddressAllocation>,
@@ -164,14 +164,14 @@ class FactStore {
     if (!subject.startsWith("service ")) this.#view = undefined
   }
 
-  /** Returns the recorded decision inputs of a Service, `gone` if the Service was deleted, or undefined if they are missing. */
+  /** Returns what the history recorded about a Service for replay, `gone` if it was deleted, or undefined if data is missing. */
   getService(key: ServiceKey): RecordedServiceDecisionInputs | "gone" | undefined {
     const fact = this.#facts.get(`service ${key}`) as RecordedServiceDecisionInputs | "gone" | undefined
-    // Report a deleted Service (`gone`) even if other recorded inputs are missing, because replaying a deletion needs none.
+    // Return `gone` even if the history is incomplete, because the decision about a deleted Service needs no other input.
     return this.#isComplete || fact === "gone" ? fact : undefined
   }
 
-  /** The recorded pools, sorted by name as in a compiled configuration. */
+  /** The address pools from the history, sorted by name as in a running daemon's configuration. */
   get pools(): ReadonlyMap<string, Pool> {
     return new Map([...this.#listFacts<Pool>("pool")].sort(([a], [b]) => (a < b ? -1 : 1)))
   }

@@ -25,8 +25,8 @@ export function locateAnnouncingInterface(
 }
 
 /**
- * Returns where this node really announces an address. `elected` is the election result. Failure detection can override that
- * result, for example when this node takes the address over from a failed node.
+ * Returns whether this node announces an address on this interface (`here`), on others (`elsewhere`), or not at all. This is the
+ * election result `elected`, unless failure detection overrides it, as after a takeover from a failed node.
  */
 export function applyLayer2ElectionOverrides(
   elected: AnnouncingInterfaceLocation,
@@ -39,7 +39,7 @@ export function applyLayer2ElectionOverrides(
 
 const none: ReadonlySet<Ip> = new Set()
 
-/** Returns the addresses that differ between two sets of election exceptions (taken over, given up or being handed over). */
+/** Returns the addresses whose override of the layer 2 election, such as a takeover, differs between `before` and `after`. */
 export const diffLayer2ElectionOverrides = (
   before: Layer2ElectionOverrides,
   after: Layer2ElectionOverrides,

@@ -8,7 +8,7 @@ export type GratuitousAnnouncementSchedule = ReadonlyMap<Ip, Burst>
 interface Burst {
   readonly left: number
   readonly dueMs: number
-  /** True if one extra gratuitous announcement is due now, in addition to the scheduled ones. */
+  /** True if a one-time gratuitous announcement is queued for immediate sending. It does not change the schedule. */
   readonly hasExtra?: true
 }
 
@@ -31,8 +31,8 @@ export function updateAnnouncementBursts(
 }
 
 /**
- * Starts a new series of gratuitous ARP or NDP announcements for addresses that this node already announces. The series is one
- * announcement shorter than for a new address, and has a lower priority.
+ * Schedules more gratuitous ARP or NDP announcements for addresses that this node already announces. Each gets one announcement
+ * fewer than a new address, and the first announcements of new addresses are sent before them.
  */
 export function restartAnnouncementBursts(
   bursts: GratuitousAnnouncementSchedule,

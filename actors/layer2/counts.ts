@@ -22,8 +22,8 @@ export interface ArpNdpFrameCounts {
 export type ArpNdpCounterName = Exclude<keyof ArpNdpFrameCounts, "dropped" | "inquiries" | "requesters">
 
 /**
- * The probes that one speaker has sent for `troupe diagnose`. An ARP probe has no sender address (RFC 5227 §2.1.1); an
- * NDP probe has a nonce (RFC 3971 §5.3.2).
+ * Counts the `troupe diagnose` probes that this node has received from one speaker. An ARP probe is recognized by its missing
+ * sender address (RFC 5227 §2.1.1), and an NDP probe by its nonce (RFC 3971 §5.3.2).
  */
 export interface ReceivedArpNdpProbeCounts {
   readonly ip: Ip
@@ -32,7 +32,7 @@ export interface ReceivedArpNdpProbeCounts {
   readonly byBroadcast: number
   readonly unicastToThisNode: number
   readonly answered: number
-  /** Monotonic time of the last probe. */
+  /** The monotonic time at which the last of these ARP or NDP probes was received. */
   readonly atMs: number
 }
 const maxProbeSenders = 256
@@ -44,8 +44,8 @@ export class ArpNdpFrameCounter {
   #isEmpty = true
 
   /**
-   * `onFirstCount` is called when the first ARP or NDP frame is counted after the counters were collected with `take`.
-   * It is also called, with `isUrgent` set, for the first probe from `troupe diagnose`, which waits for the count.
+   * `onFirstCount` signals that there are new counts to collect. It is called for the first ARP or NDP frame after each `take`.
+   * It is also called for the first probe from `troupe diagnose`, with `isUrgent` set, because that command is waiting.
    */
   constructor(onFirstCount: (isUrgent: boolean) => void) {
     this.#onFirstCount = onFirstCount
@@ -63,8 +63,8 @@ export class ArpNdpFrameCounter {
   }
 
   /**
-   * Records a host that sent an ARP or NDP request for the address. Repeated requests from that host are ignored until `take`
-   * is called.
+   * Records a host that sent an ARP or NDP request for the address. Each host is recorded only once until `take` collects the
+   * records.
    */
   addRequester(address: Ip, senderIp: Ip, requester: () => ArpNdpRequester): void {
     // The unspecified address is used for duplicate address detection (RFC 4862 §5.4).
@@ -131,7 +131,10 @@ export class NodeWideArpNdpFrameCounter {
     }
   }
 
-  /** Notes which of `ips` this node no longer serves. Beyond `maxDeparted` such addresses, the oldest lose their counters. */
+  /**
+   * Marks those of `ips` that have left the layer 2 table as departed. Keeps the ARP and NDP counters of only the last
+   * `maxDeparted` departed addresses.
+   */
   prune(ips: Iterable<Ip>): void {
     for (const ip of ips) {
       if (this.#table.has(ip)) this.#departed.delete(ip)
@@ -167,7 +170,7 @@ export class NodeWideArpNdpFrameCounter {
 
 const maxFullReport = 16
 
-/** Fills in the unchanged ARP and NDP counters, which a partial report omits, from the previous report. Mutates `previous`. */
+/** Merges a report that lists only the changed ARP and NDP counters into the previous totals. Mutates `previous`. */
 export function mergeLayer2StatusReports(
   previous: Layer2StatusReport | undefined,
   { isPartial, ...report }: Layer2StatusReport,

@@ -39,7 +39,7 @@ export interface Layer2InterfaceActorConfig {
   readonly settings: InterfaceArpNdpSettings
   readonly resources: HeartbeatKeysAndArpNdpRateLimits
   readonly parent: ActorRef<Layer2InterfaceActorReport | FailureDetectorToLayer2RootMessage>
-  /** The election results by address, shared by all interfaces. The parent actor signals changes with a `desired` message. */
+  /** The layer 2 election results by address. All interface actors share this map, and get a `desired` message on changes. */
   readonly table: ReadonlyMap<Ip, Layer2AddressRole>
   readonly isOwnMac: (mac: string) => boolean
 }
@@ -56,22 +56,22 @@ export interface InterfaceArpNdpSettings {
   readonly repeatMs?: number
 }
 
-/** The desired state of one interface. The election results are not included, because all interfaces share them. */
+/** The desired ARP, NDP and heartbeat settings of one interface. Election results are in a table that all interfaces share. */
 interface InterfaceDesiredState {
   readonly kind: "desired"
   readonly link: NetworkInterface
   readonly arp: boolean
   readonly ndp: boolean
-  /** The addresses whose layer 2 election result has changed. A newly started interface actor checks all addresses. */
+  /** The addresses to check because their layer 2 election result has changed. A newly started actor also checks all others. */
   readonly changed: readonly Ip[]
   /**
-   * The settings for detecting failed nodes on this interface. Undefined turns the detection off. `frozen` also turns it off,
-   * but the interface keeps answering ARP and NDP for its current addresses.
+   * The settings for detecting failed nodes on this interface. Both undefined and `frozen` turn the detection off. With
+   * `frozen`, the interface keeps the addresses that it took over from failed nodes.
    */
   readonly watch: HeartbeatAndAddressConflictConfig | "frozen" | undefined
   /**
    * The Service addresses that this node had taken over from failed nodes on this interface, before the interface's actor
-   * restarted. The field is used only when the detection of failed nodes starts on the interface.
+   * restarted. The actor restores these takeovers when it starts failure detection, and ignores the field afterwards.
    */
   readonly taken: ReadonlySet<Ip> | undefined
 }
@@ -82,7 +82,7 @@ export type Layer2InterfaceActorMessage =
   | { readonly kind: "watch-late" }
   | { readonly kind: "burst" }
   | { readonly kind: "flush" }
-  /** Asks the actor to send `interface-handed-over` when it has handed over all addresses that this node lost in the election. */
+  /** Asks the interface actor to reply once it has handed over the addresses whose layer 2 election this node has lost. */
   | { readonly kind: "await-hand-over"; readonly name: string }
   | { readonly kind: "failed"; readonly error: Error }
 
@@ -92,13 +92,13 @@ export interface Layer2InterfaceActorState {
   readonly activity: InboundArpNdpActivityTracker
   readonly desired: InterfaceDesiredState | undefined
   /**
-   * The election result for each address: whether this node should announce it on this interface or on another one. Takeovers
-   * from failed nodes are not included.
+   * For each address that this node is elected to announce: whether to announce it on this actor's interface, or only on other
+   * interfaces. Addresses that were taken over from failed nodes are not included.
    */
   readonly answers: Map<Ip, AnnouncingInterfaceLocation>
   /**
-   * New election results that are not applied yet, because the failure detection actor must process them first. Undefined if
-   * there are none.
+   * New layer 2 election results that take effect once the actor that detects failed nodes has acknowledged them, or after
+   * `watchLateMs`. Undefined if there are none.
    */
   readonly waiting: Map<Ip, AnnouncingInterfaceLocation> | undefined
   /** The addresses that the interface's failure detection actor tracks. */
@@ -111,7 +111,7 @@ export interface Layer2InterfaceActorState {
   /** The addresses that this interface announces. An address is listed only while its ARP or NDP socket is open. */
   readonly announced: Set<Ip>
   readonly bursts: GratuitousAnnouncementSchedule
-  /** This interface's name, set while the parent actor waits for the interface to hand its addresses over to other nodes. */
+  /** The interface name to report once all addresses are handed over to other nodes. Absent if no such report was requested. */
   readonly handingOver?: string
 }
 type Self = ActorContext<Layer2InterfaceActorMessage>
@@ -120,7 +120,7 @@ type Self = ActorContext<Layer2InterfaceActorMessage>
 const flushMs = 2000
 const urgentFlushMs = 200
 const limitRetryMs = 100
-/** The longest wait for the failure detection actor to acknowledge new election results. After it, they are applied anyway. */
+/** How long new election results wait for the failure detection actor to process them. They are then applied without it. */
 const watchLateMs = 50
 
 /** Answers ARP and NDP on one interface, and announces new addresses. */
@@ -187,8 +187,8 @@ export const layer2InterfaceActor: Actor<
 }
 
 /**
- * Applies the interface's new desired state. New election results go to the failure detection actor before they take effect, so
- * that this node never announces an address that another node still holds.
+ * Applies the interface's new desired state. New layer 2 election results first go to the failure detection actor, which tracks
+ * the addresses that other nodes still answer for. This keeps two nodes from announcing the same address.
  */
 function applyDesired(
   before: Layer2InterfaceActorState,
@@ -233,7 +233,7 @@ function applyDesired(
     return commit({ ...state, watch: undefined, isWatchStarted: false }, overrides, context)
   }
   const next = { ...state, watch: state.watch ?? spawnWatch(state, context), generation: state.generation + 1 }
-  // Start the timeout for applying election results only at the first pending change, so that later ones cannot extend it.
+  // Limit the wait for the failure detection actor's acknowledgment. Later changes must not restart this timer.
   if (before.waiting === undefined) context.timers.set("watch-late", watchLateMs, { kind: "watch-late" })
   if (state.isWatchStarted) updateWatch(next, readsAll ? undefined : changed, context)
   return state.watch === undefined && taken !== undefined
@@ -241,7 +241,7 @@ function applyDesired(
     : next
 }
 
-/** Serializes the interface settings that determine which addresses failure detection tracks, so that they can be compared. */
+/** Serializes an interface's ARP, NDP and failure detection modes. If the result changes, all addresses are re-evaluated. */
 const toSelectionKey = ({ arp, ndp, watch }: InterfaceDesiredState): string =>
   [arp, ndp, typeof watch === "object" ? watch.gossip !== undefined : watch].join()
 
@@ -294,8 +294,8 @@ function updateWatch(state: Layer2InterfaceActorState, changed: readonly Ip[] | 
 }
 
 /**
- * Returns the exceptions to the layer 2 election result that a new failure detection actor starts with. If this node announces
- * an address without being elected or replacing a failed node, the address is marked as being handed over to another node.
+ * Returns the takeovers, hand-overs and other election overrides that a new failure detection actor inherits. An address that
+ * this node still announces counts as a hand-over, unless this node is elected for it or took it over from a failed node.
  */
 function getInheritedOverrides(
   { overrides, announced }: Layer2InterfaceActorState,

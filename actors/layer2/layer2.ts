@@ -51,13 +51,12 @@ export interface Layer2Config {
   /** A regular expression for the interfaces to put into promiscuous mode, for cards or drivers that lose ARP broadcasts. */
   readonly promiscuousInterfaces?: string
   /**
-   * A regular expression for the interfaces that receive all multicast groups. It helps with cards that lose
-   * solicited-node groups.
+   * A regular expression for the interfaces to put into all-multicast mode, for network cards that otherwise lose NDP multicasts.
    */
   readonly allMulticastInterfaces?: string
   /** The interval at which each address is announced again. If absent, only addresses new to an interface are announced. */
   readonly repeatSeconds?: number
-  /** The limit for ARP and NDP packets that this node sends to each switch port. If absent, there is no limit. */
+  /** The rate limit for the ARP and NDP packets that this node sends on each of its links to a switch. Default: no limit. */
   readonly maxPacketsPerSecond?: number
 }
 
@@ -79,11 +78,11 @@ type Self = ActorContext<Layer2ActorMessage>
  */
 const scanEveryMs = 10_000
 /**
- * Each interface adds this much to the interval between interface scans, so that idle CPU use stays constant on nodes with many
- * interfaces. The interval is at least `scanEveryMs`.
+ * The interval between interface scans is this value times the number of interfaces, but at least `scanEveryMs`. This keeps idle
+ * CPU use constant on nodes with many interfaces.
  */
 const scanMsPerInterface = 250
-/** Minimum time between two scans. It merges the link events of many Pods that start together. */
+/** The minimum time between two scans of the interfaces. When many Pods start together, one scan covers many link events. */
 const scanPauseMs = 50
 const reportPauseMs = 1000
 const maxSubscribers = 16
@@ -172,7 +171,7 @@ export const layer2Actor: Actor<Layer2Config, Layer2State, Layer2ActorMessage> =
         return state
       case "liveness-counted": {
         const watchReports = new Map(state.watchReports)
-        // A failure detection actor sends a last report when it stops. Do not keep it if the interface has no such actor now.
+        // A failure detection actor sends a last report when it stops. Discard the report if detection is off on the interface.
         if (!state.watching.has(message.name)) watchReports.delete(message.name)
         else watchReports.set(message.name, message)
         state.totals.add({ ...emptyArpNdpFrameCounts, dropped: message.dropped })
@@ -294,8 +293,8 @@ function onLinksChanged(state: Layer2State, context: Self): Layer2State {
 }
 
 /**
- * Lists the interfaces and updates their actors. With `resync`, unchanged interfaces are updated too, so that they
- * retry failed operations.
+ * Lists the network interfaces and updates the actor of each one. In the mode `resync`, the actors of unchanged interfaces are
+ * updated too, so that those actors retry failed operations.
  */
 function scan(state: Layer2State, mode: "changes-only" | "resync", context: Self): Layer2State {
   const scannedMs = context.environment.clock.monotonicMs()

@@ -14,7 +14,7 @@ export class InboundArpNdpActivityTracker {
   receivedMs = -Infinity
   /**
    * The last two hosts that sent an ARP or NDP request. This node tests its own link by sending requests to them. Two are kept
-   * because one of them may be the failed node.
+   * because one of them may be the node that is suspected of having failed.
    */
   neighbors: readonly Ip[] = []
   #sampledMs = -Infinity

@@ -55,7 +55,7 @@ export interface GlobalLayer2Settings {
 export interface ArpNdpRequestCountsReply {
   readonly kind: "request-counts"
   readonly requests: readonly NeighborRequestCounters[]
-  /** Hosts that have recently requested these addresses. */
+  /** The hosts that have recently sent ARP or NDP requests for the queried addresses. */
   readonly requesters: readonly RecentArpNdpRequester[]
 }
 
@@ -76,7 +76,10 @@ export interface Layer2AddressRole {
   readonly interfaces: "all" | readonly string[]
   /** The nodes that rank higher than this node in the election, highest first. The list includes failed nodes. */
   readonly ahead?: readonly string[]
-  /** Further nodes that outrank this one for a speaker that has not yet learned of drains or of this node's `sticky` claim. */
+  /**
+   * The nodes that are not in `ahead`, but that a speaker with outdated gossip data may rank higher than this node. That speaker
+   * may not know that those nodes are drained, or that this node claims the address under the election policy `sticky`.
+   */
   readonly aheadWithStaleGossip?: readonly string[]
   /**
    * The interfaces on which each higher-ranked node would announce the address. Nodes that use all interfaces are omitted.
@@ -85,7 +88,7 @@ export interface Layer2AddressRole {
   readonly interfacesOf?: Readonly<Record<string, readonly string[]>>
 }
 
-/** The settings of heartbeats and address conflict detection. Without them, other hosts' announcements are ignored. */
+/** The settings of heartbeats and address conflict detection. A speaker without these settings does neither. */
 export interface HeartbeatAndAddressConflictConfig {
   /** This node's name. */
   readonly self: string
@@ -114,7 +117,7 @@ export interface HeartbeatAndAddressConflictConfig {
  */
 export interface Layer2StatusReport {
   readonly kind: "layer2-report"
-  /** Names of all interfaces that are not excluded, whether they can answer or not. */
+  /** The names of this node's interfaces that are not excluded from layer 2, even those that cannot answer ARP or NDP. */
   readonly interfaces: readonly string[]
   /** The master of each interface that is a port of a bridge, bond or VRF. */
   readonly masters?: ReadonlyMap<string, string>
@@ -155,7 +158,7 @@ export interface Layer2FailureDetectionReport {
   readonly silentLeaders?: Readonly<Record<string, string>>
 }
 
-/** The monitored nodes that answer heartbeats on any interface, and those that have stopped. */
+/** Reports which monitored nodes answer heartbeats on at least one interface, and which have stopped answering. */
 export interface NodeHeartbeatReport extends NodeNamesByHeartbeatState {
   readonly kind: "monitored-nodes"
 }

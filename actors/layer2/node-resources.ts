@@ -16,16 +16,19 @@ const checkIntervalMs = 1000
  */
 const unsolicitedShare = 2 / 3
 
-/** The lowest allowed limit of ARP and NDP packets per second. A lower one would block two-frame ARP announcements. */
+/**
+ * The lowest allowed rate limit for ARP and NDP, in packets per second. Announcements may use two thirds of the limit, and an ARP
+ * announcement needs two packets: a gratuitous request and a gratuitous reply.
+ */
 export const minArpNdpRateLimit = 3
 
-/** The heartbeat keys and packet rate limits that all interfaces of the layer 2 thread share. The object is mutable. */
+/** The keys that authenticate heartbeats, and the ARP and NDP rate limits. All interfaces share this one mutable object. */
 export class HeartbeatKeysAndArpNdpRateLimits {
-  /** Heartbeat keys. Empty until the gossip actor has sent its keys. */
+  /** The HMAC keys that authenticate heartbeats. Empty until the gossip actor has sent its keys. */
   keys: HeartbeatKeys = []
   readonly #clock: ActorEnvironment["clock"]
   readonly #maxPacketsPerSecond: number | undefined
-  /** The packet rate of each switch port, by MAC. VLAN interfaces share the MAC and the switch port of their parent. */
+  /** A rate limiter for each switch port, keyed by interface MAC. VLAN interfaces share their parent's MAC and switch port. */
   readonly #ports = new Map<string, SlidingWindowRateLimiter>()
   readonly #requests = new SlidingWindowRateLimiter()
   #subnets: readonly { readonly name: string; readonly prefix: Prefix }[] = []
@@ -78,7 +81,7 @@ export class HeartbeatKeysAndArpNdpRateLimits {
     )
   }
 
-  /** Reserves and returns a time for the next ARP or NDP check of a Service address. All interfaces share one schedule. */
+  /** Returns when an interface may next ask a peer to check an address by ARP or NDP. Each call takes a node-wide time slot. */
   reserveCheckMs(): number {
     this.#nextCheckMs = Math.max(this.#clock.monotonicMs(), this.#nextCheckMs) + checkIntervalMs
     return this.#nextCheckMs

@@ -6,8 +6,8 @@ import { includesInterface } from "./answers.ts"
 import type { Layer2AddressRole, HeartbeatAndAddressConflictConfig } from "./messages.ts"
 
 /**
- * Returns this node's role in the layer 2 election for an address, and the nodes that rank higher. Returns undefined if the
- * address needs neither fail-over nor conflict detection on the interface `link`.
+ * Returns this node's role for an address, such as elected or standby, and the nodes that outrank it in the layer 2 election.
+ * Returns undefined if neither fail-over nor conflict detection applies to the address on the interface `link`.
  */
 export function getOwnElectionRankForAddress(
   { link, arp, ndp }: { readonly link: NetworkInterface; readonly arp: boolean; readonly ndp: boolean },

@@ -8,12 +8,12 @@ import type { Layer2State } from "./state.ts"
 import { collectInterfaceSubnets, getLinkSubnets } from "./subnets.ts"
 import type { HeartbeatPeersOnInterfaceReport } from "./watch.ts"
 
-/** Returns the formatted MAC of an interface. Cached, because each scan needs it. */
+/** Returns the formatted MAC of an interface. The result is cached, because every scan of the node's interfaces needs it. */
 export const formatLinkMac = memoize(({ mac }: NetworkInterface) => formatMac(mac))
 
 /**
- * Returns the MACs of the answering interfaces, those with a subnet first, then by interface index. The order matters
- * because the gossip metadata holds only 16.
+ * Returns the MACs of the interfaces that answer ARP or NDP. Interfaces that have a subnet come first, because gossip NodeMeta
+ * holds only 16 MACs. Within each group, the order is by interface index.
  */
 export function listLayer2InterfaceMacs(answering: Layer2State["answering"]): readonly string[] {
   const links = Array.from(answering.values(), ({ link }) => link).sort((a, b) => a.index - b.index)
@@ -99,8 +99,8 @@ const collectHeartbeats = (watchReports: Layer2State["watchReports"]) =>
   )
 
 /**
- * Returns the addresses whose elected node does not answer ARP or NDP. A node that answers on another interface is not
- * reported.
+ * Returns the addresses whose elected node does not answer ARP or NDP, each with that node's name. An address is omitted if its
+ * node answers on another of this node's interfaces.
  */
 function findUnreachableAddresses(watchReports: Layer2State["watchReports"]): Readonly<Record<string, string>> {
   const missing = [...watchReports].flatMap(([name, { reachability }]) => {

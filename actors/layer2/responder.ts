@@ -76,7 +76,7 @@ export class ArpNdpResponder {
   readonly #macText: string
   readonly #protocol: (typeof protocols)[ArpOrNdp]
   readonly #setup: ArpNdpResponderOptions
-  /** The addresses that need each solicited-node group. */
+  /** The IPv6 addresses that this responder listens for, indexed by their solicited-node multicast group. */
   readonly #listeners = new ObjectNamesByKeyIndex<Ip>()
   readonly #failedGroups = new Set<Ip>()
   #socket: PacketSocket | undefined

@@ -6,7 +6,7 @@ import type { Verdict } from "../../decisions/verdict.ts"
 
 /** The protocols that this node answers on one interface. */
 export interface InterfaceArpNdpSupport {
-  /** False if the configuration excludes the interface. This node then treats it as if it did not exist. */
+  /** False if the interface's name matches the pattern of excluded interfaces. This node then ignores the interface entirely. */
   readonly isPresent: boolean
   readonly arp: boolean
   readonly ndp: boolean
@@ -64,8 +64,8 @@ export interface InterfaceNamePatternError {
 }
 
 /**
- * Compiles an unanchored regular expression in Go's syntax for interface names. The value is undefined for an empty
- * pattern, which matches no name.
+ * Compiles a pattern for interface names, which is an unanchored regular expression in Go's syntax. An empty pattern matches no
+ * name, and compiles to undefined.
  */
 export function compileInterfaceNamePattern(
   field: InterfaceNamePatternField,

@@ -57,7 +57,7 @@ export interface Layer2State {
   readonly scannedMs: number
   readonly totals: NodeWideArpNdpFrameCounter
   readonly livenessTotals: Layer2FailureDetectionCounts
-  /** The last report of each interface's failure detection actor. */
+  /** By interface, the last report from the actor that detects failed nodes and address conflicts on that interface. */
   readonly watchReports: ReadonlyMap<string, Pick<FailureDetectionReport, "overrides" | "reachability" | "heartbeats">>
   readonly reportedMs: number
   readonly subscribers: readonly ActorRef<Layer2StatusReport>[]

@@ -12,17 +12,17 @@ export interface FailureDetectionSocketHandlers {
   onClaim(claim: ArpNdpAddressClaim): void
   /** Called for each heartbeat frame. The bytes are valid only during the call. */
   onHeartbeat(frame: Uint8Array): void
-  /** Called after each batch of frames. */
+  /** Called each time a socket has finished delivering a batch of received frames. */
   onBatchEnd(): void
   onDrop(reason: "malformed-claim" | "group-claim"): void
 }
 
-/** The decoding errors that only mean that a valid ARP or NDP frame announces no address. They are not counted as drops. */
+/** The decoder's error codes for frames that claim no address, such as ARP probes. These frames do not count as drops. */
 const harmless: ReadonlySet<string> = new Set(["ether-type", "operation", "not-gratuitous", "probe"])
 
 /** The sockets on one interface that exchange heartbeats and receive the ARP and NDP replies and announcements of other hosts. */
 export class FailureDetectionSockets {
-  /** The interface of these sockets. It may be replaced as long as its index and MAC stay the same. */
+  /** The network interface to which the sockets are bound. A caller may assign a newer object with the same index and MAC. */
   link: NetworkInterface
   /** False if a socket could not be opened. The error has been logged. */
   isOpen = true

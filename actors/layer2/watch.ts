@@ -41,8 +41,8 @@ export type FailureDetectorToLayer2RootMessage =
 /** Messages from a failure detection actor to its interface actor. */
 export type FailureDetectorToInterfaceMessage =
   /**
-   * Reports the addresses that this node has taken over or given up despite the layer 2 election result. Sent when they change,
-   * and to acknowledge each update of the desired state. `generation` is the sequence number of the latest such update.
+   * Reports the addresses that this node has taken over or given up, contrary to the layer 2 election. Sent when the addresses
+   * change, and to acknowledge each desired state update. `generation` is the sequence number of the latest update.
    */
   | { readonly kind: "overrides"; readonly generation: number; readonly overrides: Layer2ElectionOverrides }
   | { readonly kind: "announce"; readonly ips: readonly Ip[]; readonly mode: "burst" | "once" }
@@ -51,7 +51,7 @@ export type FailureDetectorToInterfaceMessage =
 export interface FailureDetectionReport {
   readonly kind: "liveness-counted"
   readonly name: string
-  /** The failure detection counters since the previous report. */
+  /** The numbers of address takeovers, conflicts, heartbeat pings and similar events since the previous report. */
   readonly counts: Layer2FailureDetectionCounts
   readonly overrides: Layer2ElectionOverrides
   readonly reachability: ArpNdpReachabilityResult
@@ -68,8 +68,8 @@ export interface HeartbeatPeersOnInterfaceReport {
 }
 
 /**
- * A message that configures the failure detection actor of one interface. The actor acknowledges it with a reply (of kind
- * `overrides`) that repeats the sequence number in `generation`.
+ * A message that configures the failure detection actor of one interface. `generation` is the message's sequence number. The
+ * actor acknowledges the message by repeating that number in an `overrides` reply.
  */
 interface LivenessDesiredState {
   readonly kind: "desired"
@@ -80,7 +80,7 @@ interface LivenessDesiredState {
   readonly desired: SegmentSpeakerLivenessConfig
   /** The addresses to remove. If present, `desired.addresses` holds only the addresses that have changed. */
   readonly removed?: readonly Ip[]
-  /** The interface's earlier address takeovers and handovers, which the failure detection actor resumes when it starts. */
+  /** The address takeovers and hand-overs in effect on the interface. A newly started failure detection actor adopts them. */
   readonly adopt: Layer2ElectionOverrides
 }
 
@@ -108,7 +108,7 @@ class Watch implements SegmentSpeakerLivenessEnvironment {
   #current: LivenessDesiredState | undefined
   #sockets: FailureDetectionSockets | undefined
   #timer: { readonly dueMs: number; readonly cancel: CancelFunction } | undefined
-  /** The number of open TCP probes of gossip ports. Node's event loop has to run while there are any. */
+  /** The number of pending TCP probes of other speakers' gossip ports. They need the Node.js event loop to keep running. */
   #connections = 0
   readonly #events: AddressOwnerOrConflictEvent[] = []
   readonly #announcements = { burst: [] as Ip[], once: [] as Ip[] }
@@ -265,7 +265,7 @@ class Watch implements SegmentSpeakerLivenessEnvironment {
 
   countDrop(reason: string): void {
     this.#dropped.set(reason, (this.#dropped.get(reason) ?? 0) + 1)
-    // Report unauthenticated heartbeats less often, because another cluster on the same segment can send them constantly.
+    // Report unauthenticated heartbeats less often than other drops. Another cluster on the segment may send them constantly.
     this.#countWithin(reason === "unauthenticated-heartbeat" ? countIntervalMs : countDelayMs)
   }
 
@@ -348,7 +348,7 @@ class Watch implements SegmentSpeakerLivenessEnvironment {
   }
 }
 
-/** The actor that detects failed nodes on one interface. It runs the logic in `cluster/liveness`. Its actor kind is `watch`. */
+/** The actor that detects failed nodes on one interface. It runs the logic in `cluster/liveness`. */
 export const nodeFailureDetectorActor: Actor<NodeFailureDetectorConfig, Watch, NodeFailureDetectorMessage> = {
   kind: "watch",
   start: (config, context) => new Watch(config, context),

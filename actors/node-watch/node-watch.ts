@@ -59,9 +59,9 @@ interface NodeWatchState {
   readonly config: UnreachableNodeReporterConfig
   readonly nodes: Map<string, NodeFacts>
   watch: NodeLivenessProbeSchedule
-  /** The next round of probes and its start time. Undefined during a round, and before the Nodes are listed. */
+  /** The next round of node liveness probes and its start time. Undefined during a round, and until the Node list has arrived. */
   planned: { readonly probeRound: NodeLivenessProbeRound; readonly atMs: number } | undefined
-  /** The round of probes that is running, if any. */
+  /** The running round of TCP probes of other nodes, if any. */
   probeRound: NodeLivenessProbeRound | undefined
   /** The number of the current round of probes, so that a late reply does not count for a later round. */
   round: number
@@ -176,8 +176,8 @@ function schedule(state: NodeWatchState, probeRound: NodeLivenessProbeRound, con
 }
 
 /**
- * Schedules `next`, a round of TCP probes of other nodes, if it starts sooner than the planned round. A running round is
- * replaced only if `next` is thorough (it probes several ports of each node) and the running round is not.
+ * Reschedules the TCP probes of other nodes if the round `next` would start before the scheduled round. A round that is already
+ * running is canceled only if `next` probes several ports of each node and the running round does not.
  */
 function scheduleEarlier(state: NodeWatchState, next: NodeLivenessProbeRound, context: ActorContext<Message>): void {
   const { probeRound, planned } = state
@@ -191,7 +191,7 @@ function scheduleEarlier(state: NodeWatchState, next: NodeLivenessProbeRound, co
 }
 
 function startRound(state: NodeWatchState, context: ActorContext<Message>): void {
-  // Ignore a stale timer message, which can arrive if the timer fired just before the round was rescheduled.
+  // Ignore a stale timer message, which can arrive if the timer fired just before the liveness probes were rescheduled.
   if (state.planned === undefined) return
   state.probeRound = state.planned.probeRound
   state.planned = undefined

@@ -24,7 +24,7 @@ import type {
 export type BgpPeerManagerCommand =
   | AdvertisedRoutesUpdate
   | DesiredStateResyncRequest
-  /** The named thread has started or restarted, and needs its full state. */
+  /** The BGP or BFD thread has started or restarted, so the complete desired state must be sent to it. */
   | { readonly kind: "thread-started"; readonly thread: BgpOrBfdThreadName }
   | { readonly kind: "thread-ended"; readonly thread: BgpOrBfdThreadName }
   /** Restores the desired peers and routes that this actor had before it restarted. They are used until new routes arrive. */

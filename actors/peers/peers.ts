@@ -47,7 +47,7 @@ export interface BgpPeerManagerConfig {
   readonly reports: ActorRef<SpeakerStatusReporterCommand>
   /** The actor that records the speaker's decisions for the `troupe history` command. Absent if recording is disabled. */
   readonly history?: ActorRef<HistoryCommand>
-  /** The actor that starts and stops the BGP and BFD threads. It also backs up the desired peers and routes. */
+  /** The actor that starts and stops the BGP and BFD threads. It restores the desired state when the peer manager restarts. */
   readonly stateHolder: ActorRef<BgpAndBfdThreadsNeededMessage | DesiredPeersUpdate>
   readonly secrets?: BgpPasswordSecretReader
 }
@@ -220,7 +220,7 @@ function publishBfdStates(state: PeersState, context: ActorContext<Message>): Pe
   return { ...state, paths }
 }
 
-/** Sends a started or restarted thread its full state. */
+/** Subscribes to the BGP or BFD thread after it has started or restarted, and sends the thread its full desired state. */
 function onThreadStarted(state: PeersState, thread: BgpOrBfdThreadName, context: ActorContext<Message>): PeersState {
   const { config, paths, bfdSessions } = state
   if (thread === "bfd") {

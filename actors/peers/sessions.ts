@@ -8,8 +8,8 @@ import { deriveRouterId } from "./router-id.ts"
 /**
  * The component that reads the Secrets with BGP passwords.
  * - `speaker`: This speaker reads them.
- * - `backend`: frr-k8s reads them, and gets only a reference to each Secret.
- * - `backend-only`: Like `backend`, but the speaker does not look them up at all (`--frrk8s-secret-passthrough`).
+ * - `backend`: The speaker validates each Secret, and passes only a reference to frr-k8s, which reads the password.
+ * - `backend-only`: The speaker passes the reference to frr-k8s without reading the Secret (`--frrk8s-secret-passthrough`).
  */
 export type BgpPasswordSecretReader = "speaker" | "backend" | "backend-only"
 
@@ -56,7 +56,7 @@ function dropSecretReference(peer: ValidatedBgpPeer): ValidatedBgpPeer {
   return { ...peer, frr }
 }
 
-/** Returns the peer without its password if it refers to a Secret. */
+/** Removes the plain-text password from a BGP peer whose FRR settings refer to a password Secret. */
 function dropPlainPassword(peer: ValidatedBgpPeer): ValidatedBgpPeer {
   if (peer.frr?.passwordSecret === undefined) return peer
   const { isPasswordUnread: _, session, ...rest } = peer

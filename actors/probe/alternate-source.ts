@@ -14,8 +14,8 @@ export interface SourceAndDestinationIps {
 const anyLinkLocal = "fe80::1" as Ip
 
 /**
- * Finds source and destination addresses that match no BGP neighbor on the peer, so that the peer expects no password. It uses a
- * second address of this node, or else link-local addresses. Returns undefined if neither is available.
+ * Finds addresses for a test connection that needs no password, because the router has no BGP neighbor configured for them.
+ * Uses a second address of this node as the source, or else link-local addresses. Returns undefined if neither is available.
  */
 export async function findProbeIpsMatchingNoBgpNeighbor(
   { link, peer, gateway }: NextHopToBgpPeer,

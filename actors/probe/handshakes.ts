@@ -19,10 +19,10 @@ const firstPort = 61_440
 const ports = 64
 /** The number of probes sent. It rotates the source port, so that concurrent probes are different flows. */
 let probesSent = 0
-/** The timeout for each of the two attempts of a handshake probe. */
+/** How long a port probe waits for a response to its SYN or UDP datagram. The probe tries twice. */
 const timeoutMs = 500
 
-/** The addresses and port of one handshake probe. */
+/** The addresses and port of one TCP SYN or UDP probe that is sent as a raw frame. */
 export interface RawPortProbeTarget {
   /** The source address of the probe, which is an address of this node. */
   readonly source: Ip
@@ -87,7 +87,7 @@ export class RawPortProber {
     const result = await new Promise<RawPortProbeResult>((resolve) => {
       const end = (outcome: Omit<RawPortProbeResult, "afterMs">) => {
         const afterMs = roundMs(clock.monotonicMs() - sentMs)
-        // Resolve in an immediate callback, because the packet receive loop does not run promise callbacks between frames.
+        // Resolve the promise in an `immediate` callback, because the poll loop runs no promise callbacks between frames.
         this.#environment.immediate(() => resolve({ ...outcome, afterMs }))
       }
       const waiting = { segment, isUdp, end }
@@ -118,7 +118,7 @@ export class RawPortProber {
   }
 }
 
-/** Opens a packet socket for handshake probes on one link. The caller must close the prober. */
+/** Opens a packet socket on one interface to probe TCP and UDP ports with raw frames. The caller must close the prober. */
 export function openRawPortProber(
   link: DiagnosticProbeInterface,
   family: "ipv4" | "ipv6",

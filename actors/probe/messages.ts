@@ -55,7 +55,7 @@ export interface ServiceProbeTargets {
   readonly omittedEndpoints: number
   /** The node that should answer ARP and NDP, if one is known. */
   readonly leader?: AnnouncingNode
-  /** The IP addresses of the BGP-announcing node whose Service ports the `nextHop` probe tests. */
+  /** The IP addresses of a node that announces the Service by BGP. The `nextHop` probe tests the Service through that node. */
   readonly nextHopAddresses: readonly string[]
   readonly sessions: readonly BgpSessionReport[]
 }

@@ -22,13 +22,13 @@ import { probePortsViaLayer2, probePortsViaBgpNextHop } from "./probes/ingress.t
 import { probeReturnPath } from "./probes/return-path.ts"
 import { ArpNdpProbeRateLimiter } from "./request-budget.ts"
 
-/** The configuration of the probe thread. It must be structured-cloneable. */
+/** The configuration of the thread that runs the probes of `troupe diagnose`. It must be structured-cloneable. */
 export interface DiagnosticProbeThreadActorConfig {
   /** The regular expression of interfaces that the layer 2 thread ignores. */
   readonly excludeInterfaces?: string
 }
 
-interface ObserverState {
+interface DiagnosticProbeThreadState {
   readonly exclude: InterfaceNamePattern | undefined
   readonly budget: ArpNdpProbeRateLimiter
 }
@@ -53,7 +53,7 @@ const probesByName: {
 /** Runs probes in a thread of its own, so that a slow or crashing probe cannot affect announcements or BGP sessions. */
 export const diagnosticProbeThreadActor: Actor<
   DiagnosticProbeThreadActorConfig,
-  ObserverState,
+  DiagnosticProbeThreadState,
   DiagnosticProbeThreadRequest
 > = {
   kind: "observer",
@@ -71,7 +71,7 @@ export const diagnosticProbeThreadActor: Actor<
 }
 
 async function runProbes(
-  { exclude, budget }: ObserverState,
+  { exclude, budget }: DiagnosticProbeThreadState,
   message: DiagnosticProbeThreadRequest,
   { environment }: ActorContext<DiagnosticProbeThreadRequest>,
 ): Promise<NodeDiagnosticProbeResults["answers"]> {

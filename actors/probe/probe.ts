@@ -22,7 +22,7 @@ import type {
 import { addNodeNamesToReplies } from "./names.ts"
 import { buildServiceProbeTargets } from "./subject.ts"
 
-/** The speaker's actors that the probe actor queries. */
+/** The settings of the actor that runs the probes of `troupe diagnose`, including the other actors that it queries. */
 export interface DiagnosticProbeActorConfig {
   readonly nodeName: string
   readonly announcer: ActorRef<AnnouncerCommand>

@@ -64,7 +64,7 @@ export class NeighborResolver {
     await this.#budget.acquire()
     const atMs = this.#environment.clock.monotonicMs()
     const request = { mac, senderIp: sender, target, to: destination }
-    // The nonce lets the announcing speaker recognize and count probes.
+    // The NDP nonce marks the solicitation as a probe of `troupe diagnose`, so that the announcing speaker can count it.
     const nonce = this.#environment.random.bytes(6)
     const sent = this.#socket.send(
       isIpv6 ? buildNeighborSolicitationFrame({ ...request, nonce }) : buildArpRequestFrame(request),

@@ -30,7 +30,7 @@ export function pickAddressInPrefix(
   return undefined
 }
 
-/** Omits each client prefix whose replies are routed like those of the next wider prefix. Sorts the rest, longest first. */
+/** Sorts source prefixes longest first, and omits each one that is filtered and routed like its closest covering prefix. */
 export function removeRedundantReturnRoutes(sources: readonly ReturnRouteForPrefix[]): readonly ReturnRouteForPrefix[] {
   const parsed = sources.flatMap((source) => {
     const prefix = parsePrefix(source.prefix)
@@ -46,8 +46,8 @@ export function removeRedundantReturnRoutes(sources: readonly ReturnRouteForPref
 }
 
 /**
- * Returns true if `rp_filter` treats two client prefixes alike and replies to both leave by the same interface. If it drops
- * their packets, the gateways must match too. Otherwise gateways are ignored, so that all nodes' Pod subnets can be merged.
+ * Returns true if two client prefixes have the same `rp_filter` result and the same return interface. Dropped prefixes must also
+ * have the same gateway. Accepted prefixes need not, so that the Pod subnets of all nodes can be merged.
  */
 const hasSameResult = (a: ReturnRouteForPrefix, b: ReturnRouteForPrefix): boolean =>
   a.accepted === b.accepted && a.returnInterface === b.returnInterface && (a.accepted || a.gateway === b.gateway)

@@ -22,7 +22,7 @@ export function buildServiceProbeTargets(
       tcpPorts.map((port): EndpointProbeTarget => omitUndefined({ address, port, ready, node })),
     ),
   )
-  // Local endpoints come first, so that the limit does not cut them off.
+  // Put this node's endpoints first, so that they are kept when the list is truncated to `maxEndpoints`.
   const rankLocal = (endpoint: EndpointProbeTarget) => Number(endpoint.node === nodeName)
   endpoints.sort((a, b) => rankLocal(b) - rankLocal(a))
   return omitUndefined({

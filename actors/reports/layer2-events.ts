@@ -33,8 +33,8 @@ export function toLayer2KubernetesEvent(
       return { ip, type: "Warning", reason: "addressConflict", message }
     }
     case "handed-over": {
-      // Record a Kubernetes Event only if the hand-over has a reason, such as a drain. After a failure, the node that takes over
-      // records the Event. A rolling update needs no Event.
+      // Record a Kubernetes Event only if there is a reason to report, such as a drain. Other hand-overs need none from this
+      // node: a rolling update is routine, and a failure is reported by the node that takes over.
       if (handOverReason === undefined) return undefined
       const { ip, to, mac } = event
       const outcome =

@@ -19,9 +19,9 @@ interface CounterSample {
   readonly replies: number
 }
 
-/** The minimum time for which the ARP and NDP counters of an unreachable Service are observed before a cause is reported. */
+/** The minimum time for which this node counts ARP and NDP packets before it reports why a Service is unreachable. */
 const minObservationMs = 20_000
-/** The extra observation time per unreachable Service. It is needed because addresses are probed one at a time. */
+/** The time added to `minObservationMs` for each unreachable Service, because their addresses are probed one at a time. */
 const perServiceMs = 2_000
 
 /** Returns true if this node announces the Service and other nodes report that they get no reply. */

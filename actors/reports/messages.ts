@@ -20,11 +20,11 @@ export interface AnnounceableServicesUpdate {
   readonly update: DesiredStateUpdate<AnnounceableServicesUpdateHeader, ServiceKey, AnnounceableService>
 }
 
-/** The header of an `AnnounceableServicesUpdate`, which applies to all Services. */
+/** The part of an `AnnounceableServicesUpdate` that is not specific to one Service. */
 export interface AnnounceableServicesUpdateHeader {
   /**
-   * True once the announcer has sent its address table to the layer 2 thread. Until then, no ServiceL2Status is changed,
-   * because the thread may still answer for the addresses of an older table.
+   * True once the announcer actor has told the layer 2 thread which addresses to answer for. Until then, no ServiceL2Status is
+   * changed, because the thread may still answer for an earlier set of addresses.
    */
   readonly hasLayer2Table: boolean
 }
@@ -40,7 +40,7 @@ export interface AnnounceableService extends Pick<ServiceFacts, "uid" | "conditi
   }
   readonly bgp?: {
     readonly routes: readonly { readonly prefix: string }[]
-    /** The number of nodes that advertise the Service by BGP. Absent if a node also answers ARP or NDP for it. */
+    /** The number of nodes that advertise the Service by BGP. Set only if BGP is the only way that the Service is announced. */
     readonly bgpOnlyNodeCount?: number
   }
 }

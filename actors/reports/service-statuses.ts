@@ -17,7 +17,7 @@ export class AnnouncementStatusTracker {
   readonly #byAddress = new ObjectNamesByKeyIndex<string>()
   readonly #byPrefix = new ObjectNamesByKeyIndex<string>()
   readonly #dirty = new Set<ServiceKey>()
-  /** The interfaces (layer 2) or peers (BGP) last returned for each Service's status. Each map is absent until first computed. */
+  /** By protocol and Service, the interfaces (layer 2) or peers (BGP) that `takeChanges` last returned for the status object. */
   readonly #written: { [K in Kind]?: Map<ServiceKey, readonly string[]> } = {}
 
   /** The Services that this node may announce. Undefined until the announcer has evaluated every Service. */
@@ -31,7 +31,7 @@ export class AnnouncementStatusTracker {
 
   /**
    * Applies an update to this actor's copy of the Services, and returns the keys of the changed Services. Returns undefined if
-   * an earlier update was missed, or if this update only checks that the copy is current.
+   * the update carries only a version number, or if an earlier update was missed.
    */
   applyServices({ update }: AnnounceableServicesUpdate, context: Sender): readonly ServiceKey[] | undefined {
     const previous = this.#services.apply(update, context)
@@ -45,8 +45,8 @@ export class AnnouncementStatusTracker {
   }
 
   /**
-   * Applies an update to this actor's copy of the BGP routes. Returns false if the update carries only a version number, or if
-   * an earlier update was missed.
+   * Applies an update to this actor's copy of the BGP routes. Returns false if nothing was applied, because the update was only
+   * a version check or because an earlier update was missed.
    */
   applyRoutes({ update }: DesiredPeersUpdate, context: Sender): boolean {
     const previous = this.#routes.apply(update, context)
@@ -66,7 +66,7 @@ export class AnnouncementStatusTracker {
 
   /**
    * Returns the BGP peers to which the Service's prefixes are advertised, whether or not their sessions are up. As in MetalLB,
-   * if several Services share a prefix, each of them lists the peers of all.
+   * this includes peers that get one of those prefixes only because another Service shares it.
    */
   listPeers(service: AnnounceableService | undefined): DesiredPeersWithoutRoutes {
     const routes = listPrefixes(service).flatMap((prefix) => this.#routes.entries.get(prefix) ?? [])
@@ -82,7 +82,7 @@ export class AnnouncementStatusTracker {
   takeChanges(): readonly Omit<DesiredServiceStatuses, "nodeName">[] {
     const { header, entries } = this.#services
     if (header === undefined) return []
-    // ServiceL2Status depends on the layer 2 address table, so keep the Services marked as changed until it exists.
+    // ServiceL2Status objects need the layer 2 election results. Until those are known, keep the Services marked as changed.
     const dirty = header.hasLayer2Table ? takeAllFromSet(this.#dirty) : [...this.#dirty]
     const isKnown = { layer2: header.hasLayer2Table, bgp: this.peers !== undefined }
     return (["layer2", "bgp"] as const).flatMap((kind) => {

@@ -17,7 +17,7 @@ export interface BgpSessionOutages {
 
 export const initialBgpSessionOutages: BgpSessionOutages = { peers: undefined, reports: [], missingSinceMs: new Map() }
 
-/** Stores the desired BGP peers or the session states, and records when each session went down. */
+/** Applies a change of the desired BGP peers or their session states, and tracks since when each session has been down. */
 export function updateBgpSessionOutages(
   before: BgpSessionOutages,
   changes: Partial<Pick<BgpSessionOutages, "peers" | "reports">>,
@@ -56,7 +56,7 @@ export function findServicesWithoutBgpSession(
     if (bgp?.bgpOnlyNodeCount === undefined) return []
     const carrying = listPeers(known)
     const present = conditions?.[reachableCondition.type]
-    // An existing NoSession condition shows that the outage has already lasted long enough to be reported.
+    // If the Service's `Reachable` condition already reports a BGP outage (`NoSession`), do not delay reporting it again.
     const hasCondition = present?.status === reachableCondition.status && present.reason === "NoSession"
     const isLost = (peer: DesiredPeersWithoutRoutes[number]) => {
       const sinceMs = missingSinceMs.get(peer.name)

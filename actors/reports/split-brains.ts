@@ -19,7 +19,7 @@ const expiryMs = 30_000
 const getSplitKey = ({ reason, ip, node }: Pick<SplitBrainRecord, "reason" | "ip" | "node">): string =>
   `${reason} ${ip} ${node}`
 
-/** Records a layer 2 event if it is evidence of a split brain. */
+/** Records a split brain if an event from the layer 2 thread shows that another node announces the same address. */
 export function recordSplitBrain(
   splitBrains: SplitBrainRecords,
   { event, interface: name, mac: ownMac }: Layer2OwnershipEvent,
@@ -96,8 +96,8 @@ export function listSplitBrainServiceProblems(
 }
 
 /**
- * Rebuilds a split-brain report from the Service's status condition, so that the condition survives a speaker restart. Returns
- * undefined unless the Service has an address that this node has stopped announcing because another node claims it (`yielded`).
+ * Rebuilds a split-brain report from the Service's condition, so that the condition survives a speaker restart. Returns undefined
+ * unless one of the Service's addresses is in `yielded`, the addresses that this node gave up because another node claims them.
  */
 function buildFindingFromCondition(
   { conditions, ips }: AnnounceableService,

@@ -36,7 +36,7 @@ interface KnownService {
 
 interface ServiceConditionsState {
   readonly api: ClusterApi
-  /** The Services that have a split-brain or reachability condition. */
+  /** The Services whose status has a `SplitBrain` or `Reachable` condition. */
   readonly services: Map<ServiceKey, KnownService>
   /**
    * The latest ServiceReport from each node. A deleted report stays in effect until it expires, because its speaker may only be
@@ -83,7 +83,7 @@ export const serviceConditionsActor: Actor<ServiceConditionsActorConfig, Service
   },
 }
 
-/** Updates the cached conditions of a Service. Returns true if the desired conditions must be computed again. */
+/** Caches a Service's current `status.conditions`. Returns true if they have changed and must be reconciled. */
 function updateService(
   { services, received }: ServiceConditionsState,
   key: ServiceKey,
@@ -134,8 +134,8 @@ function reconcile(state: ServiceConditionsState, context: ActorContext<Message>
 }
 
 /**
- * Records a Warning Event for each Service on which the given condition newly shows a problem. Only the reachability condition
- * has such an Event.
+ * Records a Warning Event for each Service whose status condition has just changed to report a problem. Does nothing if the
+ * condition's definition has no `event`.
  */
 function recordEvents(
   { type, status, event }: ServiceConditionDefinition,

@@ -37,9 +37,9 @@ export interface AdjRibOut {
    */
   readonly lastRefresh: Map<IpFamily, { readonly atMs: number; isDue: boolean }>
   readonly refused: readonly UnadvertisableRoute[]
-  /** The number of prefixes that should be advertised to the peer, including those that cannot be advertised. */
+  /** The number of prefixes in the desired routes for the peer, including those that this session cannot advertise. */
   readonly wanted: number
-  /** A snapshot of the routes that the peer will have once all `pending` UPDATEs are sent. */
+  /** A snapshot of the routes that the peer will have received from this node once all `pending` UPDATEs are sent. */
   readonly baseline?: AdjRibOutSnapshot
   /** A snapshot of the routes from the last time that all UPDATEs had been sent. New UPDATEs are computed against it. */
   readonly sentBaseline?: AdjRibOutSnapshot

@@ -29,7 +29,7 @@ interface AdvertiserState {
 const initialAdvertisements = 3
 /** The interval between the first few Router Advertisements: MIN_DELAY_BETWEEN_RAS (RFC 4861 §10). */
 const initialIntervalMs = 3_000
-/** The minimum interval between periodic advertisements (MinRtrAdvInterval, RFC 4861 §6.2.1). */
+/** The minimum interval between periodic Router Advertisements (MinRtrAdvInterval, RFC 4861 §6.2.1). */
 const minIntervalMs = 7_500
 const maxIntervalMs = 10_000
 /** The delay before a Router Advertisement is retried while the link is down or its address is tentative. */
@@ -53,7 +53,7 @@ function advertise(state: AdvertiserState, context: ActorContext<SendRouterAdver
       context.log.warn("cannot send Router Advertisements to BGP peers", { op: "advertiseRouter", device, error })
     }
     scheduleNext(retryMs)
-    // Sending failed, so routers may forget this node. Reset the count to send the next Router Advertisements at short intervals.
+    // Routers may drop this node as a neighbor while sending fails. Reset `sent` to return to the short initial interval.
     return { device, sent: 0, error }
   }
   if (state.sent === 0) {

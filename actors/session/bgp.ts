@@ -351,7 +351,7 @@ function onSessionReport(state: BgpState, received: BgpSessionReport, context: B
   return scheduleReport({ ...state, peers }, context)
 }
 
-/** Publishes a report, at most once per `reportEveryMs`. */
+/** Sends the state of all BGP sessions to the subscribers, at most once per `reportEveryMs`. */
 function scheduleReport(state: BgpState, context: BgpContext): BgpState {
   const waitMs = state.lastReportMs + reportEveryMs - context.environment.clock.monotonicMs()
   if (waitMs <= 0) return publish(state, context)

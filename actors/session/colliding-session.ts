@@ -26,7 +26,7 @@ const timerNames: Readonly<Record<CollidingSessionTimer, string>> = {
   keepalive: "second-keepalive",
 }
 
-/** The message that tells a peer actor that the hold or keepalive timer of its `CollidingBgpSession` has expired. */
+/** A timer message: the hold or keepalive timer of the second connection in a BGP connection collision has expired. */
 export interface CollidingBgpSessionTimerExpiry {
   readonly kind: "second-timer"
   readonly timer: CollidingSessionTimer
@@ -58,7 +58,7 @@ export function stepCollidingBgpSession(
   return isClosed ? undefined : { session, connection: number }
 }
 
-/** Performs a state machine effect for the second connection of a collision. Returns true if its session has ended. */
+/** Performs a state machine effect on the second connection of a BGP collision. Returns true if that connection has ended. */
 function perform(
   effect: BgpFsmEffect,
   connection: BgpConnection | undefined,

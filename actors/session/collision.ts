@@ -145,7 +145,7 @@ function closeCollided(connection: BgpConnection | undefined): void {
   connection?.finish()
 }
 
-/** Resolves a collision in favor of the second connection, and closes the first. */
+/** Resolves a BGP connection collision by closing the peer's current connection and continuing with the `second` one. */
 function replaceFirst(
   state: BgpPeerActorState,
   second: CollidingBgpSession,

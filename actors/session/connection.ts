@@ -18,7 +18,7 @@ export interface BgpConnection {
   /** The local address and port of the connection. */
   readonly localEnd: Endpoint | undefined
   readonly remoteEnd: Endpoint
-  /** All addresses of the interface that has the local address. */
+  /** All addresses of the interface that has this connection's local address. */
   readonly interfaceAddresses: readonly string[]
   send(message: OutgoingBgpMessage): boolean
   /**
@@ -26,7 +26,7 @@ export interface BgpConnection {
    * again.
    */
   write(bytes: Uint8Array): boolean
-  /** Confirms that a batch of events was processed. Reading from the socket pauses while too many are unconfirmed. */
+  /** Confirms that one batch of received BGP events was processed. Reading pauses while too many batches are unconfirmed. */
   acknowledge(): void
   /** Flushes and closes the connection. Later input is ignored. */
   finish(): void

@@ -12,8 +12,8 @@ export const kernelRouteProtocolId = 179
 /** The priority of Troupe's policy routing rules: after those of most CNIs, before the main table (32766). */
 const routingRulePriority = 17_900
 /**
- * The priority of the policy routing rules that try the main table, ignoring its default route, before the imported routes.
- * These rules apply only to packets from the configured `sources` prefixes.
+ * The priority of the policy routing rules that give the main table precedence over routes imported from BGP peers. These rules
+ * ignore the main table's default route, and apply only to packets from the configured `sources` prefixes.
  */
 const mainFirstPriority = 17_899
 const mainTable = 254

@@ -216,7 +216,7 @@ function recordChange(installed: NonNullable<KernelRoutesState["installed"]>, ch
   }
 }
 
-/** Records the first error of a kernel route update. Logs it only if it is new and route import is in use. */
+/** Records the first error of a kernel route update. Logs it if route import is in use, unless it was just reported. */
 function recordError(state: KernelRoutesState, error: string, log: KernelContext["log"]): void {
   if (state.error !== undefined) return
   state.error = error

@@ -9,7 +9,7 @@ import type { TcpAoMasterKeyTuple } from "../../supervision/environment.ts"
 /** Commands for a BGP backend. */
 export type BgpCommand =
   | DesiredPeersUpdate
-  /** Sets all peers and their routes at once, for callers without incremental updates. Sessions of other peers are closed. */
+  /** Replaces the complete list of BGP peers and their routes. Sessions to peers that are not listed are closed. */
   | { readonly kind: "peers"; readonly peers: readonly DesiredBgpPeer[] }
   /** Tells the BGP backend the current state of each peer's BFD session. */
   | { readonly kind: "paths"; readonly paths: BfdStatesByBgpPeer }
@@ -20,8 +20,8 @@ export type BgpCommand =
   | { readonly kind: "shutdown"; readonly replyTo: ActorRef<{ readonly kind: "shut-down" }> }
 
 /**
- * An incremental update of the desired BGP peers and routes. `update.header` lists all peers. Sessions to any other peer are
- * closed. Each entry of `update` holds the routes for one prefix.
+ * An incremental update of the desired BGP peers and routes. The header of the update lists all peers, and sessions to unlisted
+ * peers are closed. The entries of the update map each changed prefix to its routes.
  */
 export interface DesiredPeersUpdate {
   readonly kind: "peers-update"
@@ -40,8 +40,8 @@ export interface DesiredBgpPeer {
   readonly name: string
   readonly session: BgpPeerSettings
   /**
-   * The routes to advertise. A prefix that is in several groups gets the communities of all of them, and the other attributes
-   * of the first group.
+   * The routes to advertise, grouped by path attributes. A prefix that is in several groups gets the communities of all those
+   * groups, and the other attributes of the first one.
    */
   readonly routes: readonly BgpRouteGroup[]
   /**
@@ -80,7 +80,7 @@ export interface BgpRouteGroup {
   readonly med?: number
   /** Number of times to prepend the local ASN. Ignored for iBGP. */
   readonly prepend?: number
-  /** The prefixes of the group, in canonical CIDR notation. */
+  /** The prefixes that are advertised with these path attributes, in canonical CIDR notation. */
   readonly prefixes: readonly string[]
 }
 

@@ -9,7 +9,7 @@ interface NextHopInputs {
   /** This node's address on the connection. */
   readonly local: Ip
   readonly peer: string
-  /** All addresses of the interface that has the local address. */
+  /** All addresses of the interface that holds this node's address on the BGP connection. */
   readonly interfaceAddresses: readonly string[]
   /** Configured address families. */
   readonly families: readonly IpFamily[]
@@ -28,7 +28,7 @@ export function selectNextHops(inputs: NextHopInputs): Readonly<Record<IpFamily,
 export const needsNextHopFromInterface = (settings: BgpPeerSettings, local: Ip): boolean =>
   listBgpSessionIpFamilies(settings).some((family) => family !== getIpFamily(local))
 
-/** Returns true if `next` is usable and should replace `before`, because `before` is unreachable or has left the interface. */
+/** Returns true if next hop `next` is usable, and `before` is unreachable or is no longer an address of the interface. */
 export function shouldReplaceNextHop(
   next: BgpNextHopSelection,
   before: BgpNextHopSelection,

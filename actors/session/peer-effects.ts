@@ -143,8 +143,8 @@ function onStateChanged(
 }
 
 /**
- * Records why the session went down. A connection error also mentions the previous failure, because many routers refuse
- * connections for a while after a NOTIFICATION.
+ * Records why the BGP session went down. If the reason is a TCP error, appends the last non-TCP failure to the text, because many
+ * routers refuse connections for a while after a NOTIFICATION.
  */
 function withLastError(state: BgpPeerActorState, reason: BgpSessionDownReason | undefined): BgpPeerActorState {
   if (reason === undefined) return state

@@ -39,7 +39,7 @@ export type BgpPeerActorEvent =
   | { readonly kind: "imports"; readonly name: string; readonly imports?: ImportedPeerRoutes }
 
 type BgpPeerActorCommand =
-  /** Sets the settings and routes. After `close`, it starts the session again. */
+  /** Replaces the BGP peer's desired settings and routes. If `close` has ended the session, the session starts again. */
   | { readonly kind: "desired"; readonly peer: DesiredBgpPeer }
   /** Closes the connection without a NOTIFICATION, so that the peer keeps the routes (RFC 4724 §4.2). */
   | { readonly kind: "close-for-restart" }
@@ -79,7 +79,7 @@ export interface BgpPeerActorState {
   readonly desired?: DesiredBgpPeer
   readonly target?: TcpConnectOptions
   readonly path?: BgpPeerBfdState
-  /** The BGP state machine. Absent before the first `desired` message, or if the settings are invalid. */
+  /** The BGP state machine. Absent until the actor has received the peer's settings, or if they are invalid. */
   readonly session?: BgpSession
   /** The ID of the session's current connection, which is a key of the `open` map. */
   readonly connection?: number
@@ -101,7 +101,7 @@ export interface BgpPeerActorState {
   readonly lostMs?: number
   readonly passwordChangedMs?: number
   readonly lastError?: string
-  /** The listener's error, if the peer cannot connect. It is reported only while the session is not established. */
+  /** Why this speaker cannot listen for the peer's connections. It is reported only while the session is not established. */
   readonly listenError?: string
   /**
    * The last session failure that was not a TCP error, typically a NOTIFICATION. It is added to the text of later connection

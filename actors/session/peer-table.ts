@@ -10,8 +10,8 @@ import type {
 import { patchRouteGroups, groupRoutesForPeer } from "./route-groups.ts"
 
 /**
- * The maximum number of changed prefixes for which a peer's route groups are updated incrementally. With more changes, it is
- * cheaper to group and sort all routes again.
+ * A BGP peer's routes are grouped by path attributes. Up to this many changed prefixes, the groups are updated incrementally.
+ * With more changes, it is cheaper to group and sort all routes again.
  */
 const maxPatchedPrefixes = 256
 

@@ -41,7 +41,7 @@ export const bgpPeerActor: Actor<BgpPeerActorConfig, BgpPeerActorState, BgpPeerA
     rejected: createRejectedRouteCounts(),
   }),
   receive: (state, message, context) => report(handle(state, message, context), context),
-  /** Drops all connections without a NOTIFICATION, because an actor that stops without `close` is about to be restarted. */
+  /** Drops all connections without a NOTIFICATION. Unless a `close` message came first, the actor is only being restarted. */
   stop(state) {
     for (const connection of state.open.values()) connection.destroy()
   },

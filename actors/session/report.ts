@@ -19,7 +19,7 @@ import type {
 import { getCurrentBgpConnection, type BgpPeerActorState } from "./peer-state.ts"
 import { countPrefixesInPeerFamilies } from "./routes.ts"
 
-/** Builds the report for status output and metrics. It contains no password. */
+/** Builds the report on one BGP session, for status output and metrics. The report contains no password. */
 export function buildBgpSessionReport(state: BgpPeerActorState, desired: DesiredBgpPeer): BgpSessionReport {
   const { config, ribOut, session, counters, listenError, lastError } = state
   const connection = getCurrentBgpConnection(state)
@@ -34,7 +34,7 @@ export function buildBgpSessionReport(state: BgpPeerActorState, desired: Desired
     lostMs: state.lostMs,
     passwordChangedMs: state.passwordChangedMs,
     lastError: session?.state === "established" ? lastError : (listenError ?? lastError),
-    // Until routes are first advertised, this is an estimate that may count a prefix twice if it is in two route groups.
+    // Until routes are first advertised, this is an estimate. A prefix with two sets of path attributes may count twice.
     prefixesDesired: ribOut?.wanted ?? countPrefixesInPeerFamilies(desired.session, desired.routes),
     prefixesSent: ribOut?.sent.size ?? 0,
     updatesSent: state.updatesSent,

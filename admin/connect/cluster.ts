@@ -74,7 +74,7 @@ function readCurrentContext(file: string): string | undefined {
   }
 }
 
-/** Returns a local test cluster's kubeconfig path. `lab` is set if `troupe lab` started the cluster, not `npm run cluster`. */
+/** Returns a local test cluster's kubeconfig path. The result also has the name, as `lab`, if `troupe lab` started it. */
 function selectLab(name: string) {
   const directory = getLabDirectory(name)
   const kubeconfig = `${directory}/kubeconfig`

@@ -158,7 +158,7 @@ const getDaemonName = ({ component, name, node }: DaemonPod): string =>
 const compareByName = (a: Daemon, b: Daemon): number => (a.name < b.name ? -1 : 1)
 
 /**
- * Returns the speaker on `node`, or all daemons without a node.
+ * Returns the speaker on `node`. If `node` is undefined, returns all daemons.
  * @throws {UserError} if the node has no speaker.
  */
 function filterByNode<T extends Pick<Daemon, "name" | "component">>(

@@ -71,8 +71,8 @@ export const fetchBgpRoutes = (endpoint: DaemonDebugEndpoint, peer: string): Pro
   requestJson(endpoint, "GET", `/debug/bgp/routes?peer=${encodeURIComponent(peer)}`)
 
 /**
- * Asks the controller whether it considers `node`, and any unreachable nodes, to be dead. Returns null if the controller timed
- * out.
+ * Asks the controller which nodes it considers dead. The response covers `node` and all nodes that are dead or suspected. Returns
+ * null if the controller timed out.
  */
 export const fetchDeadNodes = (endpoint: DaemonDebugEndpoint, node: string): Promise<DeadNodeDetectionStatus | null> =>
   requestJson(endpoint, "GET", `/debug/dead-nodes?node=${encodeURIComponent(node)}`)

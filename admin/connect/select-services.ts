@@ -96,7 +96,7 @@ export async function fetchServices(
   return selectServices(services, name, scope, defaultNamespace)
 }
 
-/** Returns the `namespace/name` of a named Service, or undefined if the name can match more than one. */
+/** Resolves a command-line argument to a Service's `namespace/name`. Returns undefined if it could match several Services. */
 function resolveServiceKey(
   name: string,
   { namespace, allNamespaces }: ServiceFilterOptions,

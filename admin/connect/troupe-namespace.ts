@@ -12,8 +12,8 @@ export const defaultTroupeNamespace = "metallb-system"
 const timeoutMs = 10_000
 
 /**
- * Returns `options.troupeNamespace`, or else the namespace in which the speakers run. Returns `fallback` if none is found or
- * the cluster is unreachable, which the command then reports.
+ * Returns `options.troupeNamespace` if it is set, and otherwise the namespace in which the speakers run. Returns `fallback` if no
+ * speaker is found or the cluster is unreachable. Reporting an unreachable cluster is left to the caller.
  *
  * @throws {UserError} if there are several installations and the kubeconfig's context selects none of them.
  */
@@ -29,7 +29,8 @@ export async function findTroupeNamespace(
   if (found.length > 1)
     throw new UserError(`Speakers run in several namespaces: ${found.join(", ")}. Select one with --troupe-namespace.`)
   if (found[0] !== undefined || fallback === defaultTroupeNamespace) return found[0] ?? fallback
-  // Look for speaker Pods in the default namespace: a local lab has no DaemonSets, and a user may not be allowed to list them.
+  // No speaker was found, perhaps because this is a local lab without DaemonSets, or because the user may not list DaemonSets.
+  // Look for speaker Pods in Troupe's default namespace.
   const listed = await withClusterClient(options, (cluster) =>
     listApiCollection(cluster, podCollection(defaultTroupeNamespace, "")),
   )

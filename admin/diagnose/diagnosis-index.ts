@@ -65,7 +65,7 @@ export interface ServiceDiagnosisInputs extends Pick<DiagnosisInput, "configurat
   readonly getInput: (service: ServiceKey) => DiagnosisInput | undefined
 }
 
-/** Returns an index that provides the diagnosis input for each Service. Data that all Services share is computed only once. */
+/** Returns a lookup of the `DiagnosisInput` of each Service. Data that all Services share is computed only once. */
 export function buildServiceDiagnosisInputs(gathered: ObservedClusterState): ServiceDiagnosisInputs {
   const { objects, installNamespace, loadBalancerClass, statuses, silent, controller, client, nowMs } = gathered
   const facts = buildClusterFacts(objects, installNamespace)

@@ -16,7 +16,7 @@ import { listSpeakerStatusCollections } from "../manifests/reported-status.ts"
 import { readSpeakerStatuses } from "../status/read.ts"
 import type { ObservedClusterState } from "./diagnosis-index.ts"
 
-/** The maximum number of speakers that are asked to list all Services. What the remaining speakers announce is predicted. */
+/** The maximum number of speakers that are asked to list all Services. The diagnosis predicts the other speakers' decisions. */
 const maxFullStatuses = 8
 
 /** Options that tell `gatherClusterState` which Troupe installation and which Services to read. */
@@ -29,7 +29,7 @@ export interface ClusterStateQueryOptions {
   readonly service?: ServiceKey | undefined
 }
 
-/** The state of a cluster, with the speakers that can run probes and the sources that could not be read. */
+/** The cluster state that `troupe diagnose` has read, the speakers that can run probes, and a list of what it could not read. */
 export interface DiagnosisClusterState extends ObservedClusterState {
   readonly speakers: readonly Daemon[]
   /** Describes each daemon whose Pod is not running. */

@@ -12,7 +12,7 @@ import { listServiceAddresses } from "../../diagnosis/text.ts"
 import type { Daemon } from "../connect/daemons.ts"
 import { RateLimitError, requestServiceDiagnosticProbes } from "../connect/debug-client.ts"
 
-/** The minimum time between a node's ARP or NDP probes. A speaker accepts at most 10 probe requests per second. */
+/** The pause per ARP or NDP probe before a node is asked to probe again. It keeps below the speaker's 10 requests per second. */
 const packetIntervalMs = 150
 /** The maximum number of Services that one node probes at a time. It keeps the queue for the speaker's rate limiter short. */
 const maxServicesPerNode = 4

@@ -20,9 +20,9 @@ export function findGossipPartitions(statuses: readonly SpeakerStatus[]): Diagno
 }
 
 /**
- * Replaces the predicted layer 2 leader with the node that actually answers ARP and NDP for the address. The two differ after
- * missed heartbeats have caused a failover, and during a gossip partition. If several nodes answer, selects the node in the
- * larger partition.
+ * Replaces the computed winner of the layer 2 election with the node that actually answers ARP and NDP for the address. The two
+ * differ after missed heartbeats have caused a failover, and during a gossip partition. If several nodes answer, selects the node
+ * in the larger partition.
  */
 export function applyActualLayer2Announcer(
   announced: ServiceAnnouncingNodes,

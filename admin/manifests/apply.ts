@@ -15,7 +15,7 @@ export function simulateKubectlApply(present: JsonObject | undefined, manifest: 
   return status === undefined ? result : { ...result, status }
 }
 
-/** Compares two objects. Of the metadata, only labels and annotations count, except last-applied-configuration. */
+/** Compares two objects, ignoring metadata other than labels and annotations. Also ignores `last-applied-configuration`. */
 export const hasSameObjectContent = (a: JsonObject, b: JsonObject): boolean =>
   isDeepStrictEqual(selectComparableFields(a), selectComparableFields(b))
 

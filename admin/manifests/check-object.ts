@@ -58,7 +58,7 @@ export function validateMetallbResource(object: JsonObject): ResourceValidationR
   }
 }
 
-/** Returns the error for a MetalLB resource outside the installation's namespace, with the webhook's text. */
+/** Returns an error if a MetalLB resource is outside Troupe's namespace. It starts with the admission webhook's message. */
 export const checkMetallbResourceNamespace = (
   object: JsonObject,
   installNamespace: string,

@@ -26,7 +26,7 @@ export interface ManifestCheckFinding {
   /** The affected object, such as `IPAddressPool metallb-system/blue`. */
   readonly object?: string
   readonly field?: string
-  /** The message. It is MetalLB's text if MetalLB has the same rule. */
+  /** The error or warning message. If MetalLB has the same validation rule, the message is MetalLB's. */
   readonly text: string
 }
 
@@ -36,7 +36,7 @@ export interface ManifestCheckReport {
   readonly mode: BgpMode
   /** How many resources of `metallb.io` were checked. */
   readonly resources: number
-  /** The number of kustomize patches and objects with unsubstituted variables, which could not be checked fully. */
+  /** The number of manifests that could not be checked fully, because they are kustomize patches or contain variables. */
   readonly unrendered: number
   /** The errors and warnings, in the order of files and lines. */
   readonly findings: readonly ManifestCheckFinding[]
@@ -47,9 +47,9 @@ export interface ManifestCheckOptions {
   readonly mode: BgpMode
   /** The namespace of the installation. */
   readonly installNamespace: string
-  /** True if the checked objects include everything that MetalLB resources can refer to, such as Secrets. */
+  /** True if the objects to validate include every object that MetalLB resources can refer to, such as Secrets. */
   readonly isComplete: boolean
-  /** Patches and templates, which cannot be checked fully. They may define any object, so no object is reported as missing. */
+  /** Patches and templates, which cannot be checked fully. If there are any, references to missing objects are not reported. */
   readonly unrendered?: readonly ManifestTemplateOrPatch[]
 }
 
@@ -140,7 +140,7 @@ function toConfigurationFinding(
   const located = findManifest({ ...object, namespace: installNamespace })
   if (other === undefined)
     return createFinding(severity, located, installNamespace, field ?? "", `${text}${hint}`, object, toFieldPath(field))
-  // If only one of the two conflicting objects is in a file, report the conflict there, because the user can edit that file.
+  // If only one of two conflicting objects comes from a manifest file, report the error on that one, which the user can edit.
   const second = findManifest({ kind: object.kind, namespace: installNamespace, name: other })
   const [first, rest] =
     located?.file === undefined && second?.file !== undefined ? [second, located] : [located, second]
@@ -151,8 +151,8 @@ function toConfigurationFinding(
 }
 
 /**
- * Compiles the configuration and returns its errors. Conflicts between advertisements are only detected on a node, so if there
- * are no Nodes, it compiles again with one made-up node.
+ * Compiles the configuration and returns its errors. Advertisements conflict only if they select a common node, so if there are
+ * no Nodes, the configuration is compiled again with a placeholder node.
  */
 function compileErrors(facts: ConfigurationFacts, mode: BgpMode, namespace: string): readonly ValidationError[] {
   const nodes: readonly NodeFacts[] = [{ name: "any", labels: {}, networkUnavailable: false, internalIPs: [] }]

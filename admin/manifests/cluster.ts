@@ -62,7 +62,7 @@ export function listApiCollectionsForServiceDryRun(installNamespace: string, sco
 }
 
 /**
- * Lists the same objects as `connectAndListClusterObjects`, over an existing connection.
+ * Lists the objects that address allocation and announcement depend on, over an existing connection to the cluster.
  * @throws {UserError} if an essential list fails.
  */
 export async function listClusterObjects(

@@ -44,8 +44,8 @@ const listClusterIps = (service: JsonObject | undefined): readonly string[] => {
 const getFamily = (ip: string) => (ip.includes(":") ? "IPv6" : ip.includes(".") ? "IPv4" : undefined)
 
 /**
- * Applies the API server's defaults that affect a Service's addresses, and clears the load balancer status of other
- * types. Omitted IP families are taken from `before`.
+ * Applies the API server's defaults that affect a Service's addresses. Clears `status.loadBalancer` unless the Service's type is
+ * LoadBalancer. Omitted IP families are taken from `before`, the previous version of the Service.
  */
 export function applyServiceDefaults(
   service: JsonObject,

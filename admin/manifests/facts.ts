@@ -32,7 +32,7 @@ export interface ClusterFacts {
   readonly endpoints: ReadonlyMap<ServiceKey, EndpointFacts>
   readonly nodes: ReadonlyMap<string, NodeFacts>
   readonly configuration: ConfigurationFacts
-  /** The nodes that have a speaker Pod with an IP address. "off" if no such Pod is known; all nodes then count as speakers. */
+  /** The nodes that have a speaker Pod with an IP address, or "off" if none is known. Every node is then assumed to run one. */
   readonly speakers: ReadonlySet<string> | "off"
   /** True if the speakers run with `--ignore-exclude-lb`. */
   readonly ignoresExcludeLabel: boolean
@@ -105,7 +105,7 @@ function readResources(objects: KubernetesObjectMap, installNamespace: string) {
   return { configuration: found as unknown as Resources, unreadable }
 }
 
-/** Returns true for a Pod with an IP address and the speaker label of the manifests or the chart. */
+/** Returns true for a Pod that has an IP address and whose `app.kubernetes.io/component` or `component` label is `speaker`. */
 function isSpeaker(pod: JsonObject): boolean {
   const labels = asStringMap(getObjectAt(pod, "metadata")["labels"])
   const component = labels["app.kubernetes.io/component"] ?? labels["component"]

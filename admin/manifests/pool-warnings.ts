@@ -10,7 +10,7 @@ const maxListed = 5
 
 const contains = (prefixes: readonly Prefix[], ip: Ip) => prefixes.some((prefix) => prefixContains(prefix, ip))
 
-/** Warns about pools that contain the address of a node or BGP peer, and about exclusions outside their pool. */
+/** Warns if a pool contains the address of a node or BGP peer, or if its `troupe.dev/exclude` lists addresses outside it. */
 export function* findAddressPoolWarnings(facts: ConfigurationFacts) {
   const uses = [...findNodeAndPeerAddressesInUse(facts)]
   for (const { name, blocks, excluded = [], avoidBuggyIPs } of parseIpAddressPools(

@@ -21,7 +21,7 @@ import {
 
 /** A kustomize patch, or a document with variables, that must be rendered before it is applied. `text` tells the user how. */
 export interface ManifestTemplateOrPatch extends ManifestFileError {
-  /** The manifest's schema errors that applying it as a kustomize patch or substituting its variables would not fix. */
+  /** The schema errors that would remain even after the patch is applied or the variables are substituted. */
   readonly errors: readonly ManifestFileError[]
 }
 
@@ -39,14 +39,14 @@ const needsRendering = ({ text }: ManifestFileError): boolean =>
   text === unrenderedPatchMessage || text === unrenderedTemplateMessage
 
 /**
- * Separates complete objects from documents that must be rendered first: patches, templates and objects with variables. `nearby`
- * holds the kustomization files near the manifests. They are used to recognize patches.
+ * Separates complete objects from documents that must be rendered first: patches, templates and objects with variables. The
+ * kustomization files near the manifests are used to recognize patches.
  */
 export function separateUnrenderedManifests(
   { manifests, errors: parseErrors }: ParsedManifests,
-  nearby: readonly ManifestObjectInFile[] = [],
+  nearbyKustomizations: readonly ManifestObjectInFile[] = [],
 ): ManifestsWithPatchesAndTemplates {
-  const kustomizations = [...manifests, ...nearby].filter(isKustomization)
+  const kustomizations = [...manifests, ...nearbyKustomizations].filter(isKustomization)
   const patchFiles = new Set(
     kustomizations.flatMap((kustomization) => listReferencedFiles(kustomization, "patches", "patchesStrategicMerge")),
   )
@@ -112,8 +112,8 @@ function withKustomizedNamespace(
 }
 
 /**
- * Finds variables in the fields that the load balancer reads. `name` is absent for a template expression. A password may
- * contain any characters, and is skipped.
+ * Finds unexpanded variables such as `${NAME}` and `{{` templates in the fields that the load balancer reads. `name` is absent
+ * for a template. `spec.password` is skipped, because a password may contain any characters.
  */
 function findVariables(object: JsonObject): readonly { readonly field: string; readonly name?: string }[] {
   if (!isMetalLBResource(object) && getObjectAt(object, "spec")["type"] !== "LoadBalancer") return []

@@ -43,9 +43,9 @@ interface SimulationOptions {
   readonly objects?: KubernetesObjectMap
 }
 
-/** The limit of reconciles per Service. It stops a simulation in which Services keep requeuing each other. */
+/** The maximum number of reconciles per Service in a simulated allocation, so that Services cannot requeue each other forever. */
 const maxReconcilesPerService = 50
-/** The current time in the simulation. It lies far in the future, so that simulated address releases are newer than real ones. */
+/** The simulation's clock. It is far in the future, so a simulated release of an address counts as later than any real one. */
 const nowMs = Number.MAX_SAFE_INTEGER
 
 /**
@@ -113,7 +113,7 @@ export class AllocationSimulator {
 
   /**
    * Reconciles the queued Services until the queue is empty. Set `expectsPools` if more pools will be applied later. A Service
-   * then stays queued if its reserved previous address belongs to a pool that does not exist yet.
+   * then stays queued if no pool contains its previous address yet.
    */
   settle({ expectsPools = false } = {}): readonly SimulatedServiceAllocation[] {
     const results: SimulatedServiceAllocation[] = []
@@ -160,7 +160,7 @@ export class AllocationSimulator {
     return this.#services.keys()
   }
 
-  /** Returns the Service with its simulated status, or undefined if the controller does not manage it. */
+  /** Returns the Service as the simulated allocation has left it, or undefined if the controller does not manage the Service. */
   facts(key: ServiceKey): ServiceFacts | undefined {
     return this.#services.get(key)?.facts
   }

@@ -92,7 +92,7 @@ function describeLayer2Reasons(after: ServiceAnnouncingNodes): readonly string[]
   )
 }
 
-/** Returns the reasons that rule out both layer 2 and BGP on a node, or undefined if there are none. */
+/** Returns the protocol-independent reasons why a node does not announce the Service, or undefined if there are none. */
 function describeRejection({ verdicts }: ServiceAnnouncingNodes, node: string): readonly string[] | undefined {
   const verdict = verdicts.get(node)
   return verdict === undefined || verdict.decision.kind === "considered"

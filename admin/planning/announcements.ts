@@ -23,7 +23,7 @@ export interface ActiveSpeakerConfiguration extends Pick<ClusterFacts, "ignoresE
   readonly snapshots: ReadonlyMap<string, ConfigurationSnapshot>
   /** Returns the other Services that share an IP address, and therefore a layer 2 election, with this Service. */
   readonly listSharers: (service: ServiceFacts) => readonly ServiceWithEndpoints[]
-  /** The configuration compiled without node selectors. Absent if there is no valid configuration. */
+  /** The configuration with all BGPPeers and BGPAdvertisements, whichever nodes they select. Absent if it cannot be compiled. */
   readonly clusterWide?: ConfigurationSnapshot
   /** The validation errors in the current MetalLB resources, from compiling them for the whole cluster. */
   readonly errors: readonly ValidationError[]
@@ -104,7 +104,7 @@ function compileValidSubset(configuration: ConfigurationFacts, namespace: string
   }
 }
 
-/** The nodes and speakers for which announcements are predicted. If `speakers` is "off", every node is assumed to run one. */
+/** The cluster state for predicting which nodes announce a Service. `speakers: "off"` assumes a speaker on every node. */
 export interface AnnouncingNodePredictionInputs {
   readonly nodes: ReadonlyMap<string, NodeFacts>
   readonly speakers: ReadonlySet<string> | "off"
@@ -117,8 +117,8 @@ export interface AnnouncingNodePredictionInputs {
 export const noServiceAnnouncers: ServiceAnnouncingNodes = { bgp: [], verdicts: new Map() }
 
 /**
- * Predicts which nodes announce a Service. By default, the remaining nodes skip the layer 2 election once its winner is known.
- * Set `electsOnEveryNode` to run the election for every node.
+ * Predicts which nodes announce a Service, by computing each speaker's decision. Once the winner of the layer 2 election is
+ * known, the election is not repeated for the other speakers, unless `electsOnEveryNode` is set.
  */
 export function predictAnnouncements(
   service: ServiceFacts,
@@ -156,7 +156,7 @@ export function predictAnnouncements(
       if (selected.length > 0) bgp.push({ node, prefix, peers: selected })
     }
   }
-  // Recompute the decision of the node that won the layer 2 election. The loop above may have computed it without an election.
+  // Evaluate the Service again for the winner of the layer 2 election. The loop above may have skipped the election for it.
   const own = leader === undefined ? undefined : snapshots.get(leader)
   if (leader !== undefined && own !== undefined) {
     const verdict = decideOn(leader, own, true)

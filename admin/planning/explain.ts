@@ -54,7 +54,7 @@ export interface ServiceExplanation {
     readonly rule?: string
     /** Whether each pool could give the Service an address, in the order in which the allocator tries the pools. */
     readonly pools: readonly { readonly pool: string; readonly result: string }[]
-    /** Messages about address changes that the controller should make but has not yet written to the Service. */
+    /** A note for the user. It is set only if the controller still has to update the Service's addresses. */
     readonly due?: readonly string[]
   }
   readonly sharesWith: readonly ServiceKey[]
@@ -83,7 +83,7 @@ interface ProtocolExplanation {
 export interface ExplainServiceOptions {
   readonly installNamespace: string
   readonly loadBalancerClass: string
-  /** The state that running speakers reported. Absent if none was queried. */
+  /** The announcement state that the running speakers reported. Absent if no speaker was queried. */
   readonly live?: ReportedAnnouncementState
 }
 
@@ -312,7 +312,7 @@ const listDownSessions = (
 const describeDownSession = ({ peer, state, lastError }: ReportedBgpSession): string =>
   `BGP session to ${peer} is down (state ${state})${lastError === "" ? "" : `: ${lastError}`} (troupe status bgp ${peer})`
 
-/** Explains why a node does or does not announce by layer 2, apart from the election result. */
+/** Explains why a node does or does not announce a Service by layer 2. Omits the details of the election. */
 function describeLayer2Reasons(
   verdict: ServiceAnnouncementVerdict,
   isLeader: boolean,

@@ -43,7 +43,7 @@ export interface ManifestChangePlan {
   readonly errors: readonly ManifestPlanError[]
   /** Services that change, in key order. */
   readonly services: readonly PlannedServiceChange[]
-  /** The number of Services that Troupe manages and that the manifests do not affect. */
+  /** The number of Services that Troupe manages and that would not change if the manifests were applied. */
   readonly unchanged: number
   readonly notes: readonly string[]
 }
@@ -208,7 +208,7 @@ function applyAll(
 const applyDefaults = (object: JsonObject, families: ClusterIpFamilies, before?: JsonObject): JsonObject =>
   object["kind"] === "Service" ? applyServiceDefaults(object, families, before) : object
 
-/** Applies a Service manifest to the simulation. The Service keeps its simulated addresses. */
+/** Applies a Service manifest to the allocation simulator. An existing LoadBalancer Service keeps its assigned addresses. */
 function applyService(
   allocation: AllocationSimulator,
   key: string,

@@ -9,7 +9,7 @@ import type { ServiceKey } from "../../config/facts.ts"
 import { listElectionCandidates } from "../../diagnosis/steps/unannounced/reasons.ts"
 import { formatTable } from "../table.ts"
 
-/** The layer 2 state of one Service, merged from all speakers. */
+/** Which nodes announce one Service by layer 2, or why none does, merged from the status of all speakers. */
 interface Layer2ServiceState {
   readonly service: ServiceKey
   readonly ips: readonly string[]

@@ -3,7 +3,7 @@ import { UserError } from "../../common/user-error.ts"
 import type { Daemon } from "../connect/daemons.ts"
 import { fetchSpeakerStatus } from "../connect/debug-client.ts"
 
-/** The statuses that could be read, and the errors for the other speakers. */
+/** The status of each speaker that responded, and the error of each speaker that did not. */
 export interface SpeakerStatusesAndErrors {
   readonly answers: readonly { readonly daemon: Daemon; readonly status: SpeakerStatus }[]
   /** The error of each speaker that did not respond, by node. */

@@ -56,7 +56,7 @@ function walk(
   }
 }
 
-/** Adds the paths of a value and of all its descendants. */
+/** Adds the field path of `value`, and the paths of all fields nested in it, to `result`. */
 function insertAll(
   schema: OpenApiSchema | undefined,
   value: unknown,

@@ -6,7 +6,7 @@ import { computeFieldsOwnedByApply, findChangedFields } from "./compare.ts"
 import { mergeAppliedFields, pruneFieldsOmittedFromApply } from "./merge.ts"
 import { FieldPathSet } from "./set.ts"
 
-// Field ownership (`metadata.managedFields`) and server-side apply.
+// This file implements field ownership (`metadata.managedFields`) and server-side apply.
 
 interface Manager {
   readonly name: string

@@ -53,7 +53,7 @@ export class ClusterIpAndNodePortAllocator {
     return this.#addresses.has(parseIp(address) ?? address)
   }
 
-  /** Returns true if the address is in one of the Service networks. */
+  /** Returns true if the address is in one of the CIDR ranges for cluster IPs. */
   covers(address: string): boolean {
     const ip = parseIp(address)
     return ip !== undefined && this.#networks.some((network) => prefixContains(network, ip))
@@ -71,7 +71,7 @@ export class ClusterIpAndNodePortAllocator {
     const first = ipToNumber(network.address)
     const bits = getAddressBits(wanted) - network.length
     const size = Number(1n << BigInt(Math.min(bits, 20)))
-    // The search skips the first two addresses of the CIDR: the network address, and the cluster IP of the `kubernetes` Service.
+    // Never allocate the first two addresses of the CIDR: the network address, and the cluster IP of the `kubernetes` Service.
     const start = this.#advance()
     for (let i = 0; i < size; i++) {
       const offset = 2 + ((start + i) % Math.max(1, size - 3))

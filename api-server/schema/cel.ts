@@ -52,7 +52,7 @@ function visit(
   }
 }
 
-/** Finds the item in the old list that has the same key fields as `item`. If the list has no key fields, no item matches. */
+/** Finds the previous version of a list item in `old` by comparing the fields `keys`. Returns undefined if `keys` is empty. */
 function findOldItem(keys: readonly string[], item: unknown, old: unknown): unknown {
   if (keys.length === 0 || !Array.isArray(old) || !isObject(item)) return undefined
   return old.find(

@@ -23,7 +23,7 @@ export class PcapngWriter {
     write(encodePcapngSectionHeader())
   }
 
-  /** Writes the frames in time order. */
+  /** Writes the captured frames to the pcapng output, sorted by time. */
   add(frames: readonly FrameCapturedOnNode[]): void {
     for (const { node, interface: name, atMs, bytes } of frames.toSorted((a, b) => a.atMs - b.atMs))
       this.#write(encodePcapngPacketBlock(this.#getInterfaceId(`${node} ${name}`), atMs, Buffer.from(bytes, "base64")))

@@ -38,7 +38,7 @@ export function startSupportArchive(
     const entry = { name: `${directory}/${name}`, size: body.length, mtime: new Date(nowMs), mode: 0o600 }
     const stream = pack.entry(entry)
     stream.end(body)
-    // Also wait for `written`, because the tar entry's stream never closes after a write error.
+    // After a write error, the tar entry's stream never closes. The output pipeline `written` then rejects and ends the wait.
     await Promise.race([once(stream, "close"), written])
     files++
     bytes += body.length

@@ -5,7 +5,7 @@ export interface SupportArchiveResourceType extends ApiResourceCollection {
   readonly file: string
 }
 
-/** Returns the collections that go into the archive. */
+/** Returns the Kubernetes resource types whose objects go into the support archive. */
 export function listResourceTypesForSupportArchive(namespace: string): readonly SupportArchiveResourceType[] {
   const createCollection = (
     apiVersion: string,

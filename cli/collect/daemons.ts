@@ -3,7 +3,7 @@ import { omitUndefined } from "../../common/omit-undefined.ts"
 import type { ApiServerClient } from "../../kubernetes/client/cluster.ts"
 import { readStreamTail } from "../../admin/connect/log-text.ts"
 
-/** A controller or speaker, and the ways to connect to its debug endpoint, in order of preference. */
+/** A controller or speaker, with the clients that can reach its debug endpoint. The preferred client comes first. */
 export interface DaemonWithDebugEndpointClients {
   readonly name: string
   readonly transports: readonly DebugEndpointClient[]
@@ -39,7 +39,7 @@ export interface DaemonDebugFiles {
   readonly failures: readonly string[]
 }
 
-/** Limits the status of one speaker to about 5 MB. */
+/** The maximum number of status pages that are fetched from one speaker, about 5 MB in total. */
 const maxStatusPages = 100
 
 /**

@@ -1,7 +1,7 @@
 import { isObject, type JsonObject, asArray, getObjectAt, asString } from "../../kubernetes/client/json.ts"
 import { omitUndefined } from "../../common/omit-undefined.ts"
 
-// Redacts secrets in objects and texts. A secret is recognized by its context, such as a field named `password`.
+// This file redacts secrets in objects and texts. A secret is recognized by its context, such as a field named `password`.
 
 /** Called for each removed secret. `isSurelySecret` is true if it came from a secret field that only administrators write. */
 export type RedactedSecretCallback = (removedText: string, isSurelySecret: boolean) => void
@@ -18,7 +18,7 @@ const isSecretName = (name: string): boolean =>
   sensitiveName.test(name) && !referenceSuffix.test(name) && !referenceFlags.has(name)
 
 const lastApplied = "kubectl.kubernetes.io/last-applied-configuration"
-/** Keys of Secrets whose values are public. */
+/** The keys in a Secret's data whose values are not confidential. */
 const publicKeys = new Set(["ca.crt", "tls.crt", "namespace", "username"])
 
 /** Returns a copy of the object without secrets and managedFields. */

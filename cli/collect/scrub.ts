@@ -1,8 +1,8 @@
-/** The shortest and longest secrets that `troupe collect` searches for and removes from the files that it collects. */
+/** The length limits for the secrets that `troupe collect` searches for and removes from the files that it collects. */
 const minLength = 6
 const maxLength = 8 * 1024
 const lineOfKey = 24
-/** Stricter search limits for suspected secrets, because any user can add such strings through an annotation. */
+/** Limits on the length and number of suspected secrets to redact. Any user can add such strings through an annotation. */
 const maxUncertainLength = 512
 const maxPerPrefix = 16
 
@@ -13,7 +13,7 @@ const maxPerPrefix = 16
 export class SecretScrubber {
   /** The secret strings to remove, grouped by their first characters. Each group is sorted longest first. */
   readonly #needles = new Map<string, string[]>()
-  /** A filter that speeds up the search. An entry is 1 if its index is the hash of some secret's first three characters. */
+  /** A lookup table that speeds up the search for secrets in text. It has a 1 at the hash of each secret's first 3 characters. */
   readonly #prefixHashes = new Uint8Array(1 << 16)
   #skipped = 0
 
@@ -84,7 +84,7 @@ function listBase64Forms(bytes: Buffer): readonly string[] {
       .toString("base64")
       .replace(/={1,2}$/, "")
     const from = Math.ceil((offset * 8) / 6)
-    // If the secret ends partway through a base64 character, omit that character, because the next byte also affects it.
+    // Omit the last base64 character if the secret fills only part of it, because its other bits come from the data that follows.
     const to = ((offset + bytes.length) * 8) % 6 === 0 ? encoded.length : encoded.length - 1
     const inner = encoded.slice(from, to)
     return inner.length < minLength ? [] : [inner, inner.replaceAll("+", "-").replaceAll("/", "_")]

@@ -40,7 +40,7 @@ export const runActorsCommand = (options: ActorsCommandOptions): Promise<number>
   })
 
 /**
- * Crashes the actor `PATH` or `PROCESS:PATH`, and returns the exit code.
+ * Crashes an actor and returns the command's exit code. `target` is the actor's path, optionally after a daemon name and a colon.
  * @throws {UserError} if the actor is ambiguous or does not exist.
  */
 export const runKillActorCommand = (target: string, options: DaemonSelectionOptions): Promise<number> =>

@@ -34,7 +34,7 @@ const wanted: readonly ApiResourceCollection[] = [
   { ...configMapCollection("kube-system"), fieldSelector: "metadata.name=kube-proxy" },
 ]
 
-/** The [API group, resource] pairs that the user must be allowed to create to install Troupe. */
+/** Installing Troupe requires the `create` permission for these [API group, resource] pairs. */
 const created = [
   ["", "namespaces"],
   ["apps", "daemonsets"],

@@ -274,8 +274,8 @@ function listFiles(directory: string, ending: string): readonly string[] {
 }
 
 /**
- * Returns the ways to reach a daemon's Pod. A speaker's health port listens on the node's loopback address, so only
- * port forwarding can reach it.
+ * Returns a function that creates the transports to a daemon's Pod: port forwarding and, for a controller, the API server's Pod
+ * proxy. The proxy cannot reach a speaker, whose health port listens on the node's loopback address.
  */
 const createPodConnector =
   (cluster: ApiServerClient, namespace: string) =>

@@ -6,7 +6,7 @@ import { addNoOpNamespaceFlags, addDaemonSelectionOptions, createOutputOption } 
 const codes =
   "Exit code: 0 the change took effect or, without --wait, has started; 2 --wait timed out; 1 the change was refused, or the speaker did not respond."
 
-/** Returns the node that the arguments name. A single argument is a name, even if it is the word `node`. */
+/** Returns the node name from the command's arguments. The word `node` alone is taken as the name, not as a resource type. */
 const parseNodeName = (words: readonly string[]): string | undefined =>
   parseResourceArgument(words, ["node"]).name ?? words[0]
 

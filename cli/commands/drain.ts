@@ -70,7 +70,7 @@ async function printAllStatuses(
   return missing.length > 0 ? exitCode.unknown : exitCode.ok
 }
 
-/** Returns the only selected speaker. A drain moves traffic, so an ambiguous selection is an error. */
+/** Returns the speaker to drain or undrain. Throws unless exactly one speaker is selected, because a drain moves traffic. */
 function selectOnlySpeaker(daemons: readonly Daemon[]): Daemon {
   const speakers = daemons.filter(({ component }) => component !== "controller")
   const [only] = speakers

@@ -44,7 +44,7 @@ export async function runPlanCommand(options: PlanCommandOptions): Promise<numbe
   const { manifests, namespace: fileNamespace = defaultTroupeNamespace } = files
   throwFirst([...files.errors, ...files.unrendered])
   if (manifests.length === 0) throw new UserError(`No Kubernetes objects found in ${options.filename.join(", ")}.`)
-  // Prefer the namespace in which Troupe runs to the one in the files, because Troupe ignores resources in other namespaces.
+  // Troupe reads resources only in its own namespace, so prefer that namespace to the one that the manifests name.
   const state = options.state && (await readState(options.state))
   const installNamespace =
     options.troupeNamespace ??

@@ -125,7 +125,7 @@ export async function runStatusCommand(options: StatusCommandOptions): Promise<n
   return summary.exitCode
 }
 
-/** Runs a subcommand of `troupe status`. `show` prints the speakers' statuses, and returns the results of its health checks. */
+/** Runs a `troupe status` subcommand and returns its exit code. `show` prints the speakers' statuses and checks their health. */
 async function showSpeakers(
   options: StatusCommandOptions,
   show: (

@@ -18,7 +18,7 @@ export interface VersionCommandOptions extends DaemonSelectionOptions {
 interface RunningVersion {
   readonly component: string
   readonly version: string
-  /** Where the daemons of this version run: node names for speakers, and Pod names for controllers. */
+  /** The node names of the speakers, or the Pod names of the controllers, that run `version`. */
   readonly locations: readonly string[]
 }
 

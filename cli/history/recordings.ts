@@ -6,7 +6,7 @@ import { UserError } from "../../common/user-error.ts"
 import { describeSystemError } from "../../common/output.ts"
 import { parseJson } from "../../kubernetes/client/json.ts"
 
-/** The history of one process. */
+/** The history entries that one controller or speaker process recorded. */
 export interface HistoryRecording {
   readonly name: string
   readonly entries: readonly (HistoryEntry | DecisionInputHistoryRecord)[]
@@ -32,8 +32,8 @@ export function readHistoryRecording(file: string): HistoryRecording {
 }
 
 /**
- * Parses the JSON values of a history file. Keeps the history entries and the inputs that were recorded for replaying decisions,
- * and drops everything else.
+ * Parses the JSON values of a history file. Keeps the history entries and the `DecisionInputHistoryRecord`s, which are needed to
+ * replay decisions. Drops all other values.
  */
 export const parseRecordedHistoryEntries = (values: readonly unknown[]): HistoryRecording["entries"] =>
   values.flatMap((value) => (isDecisionInputHistoryRecord(value) ? value : (parseHistoryEntry(value) ?? [])))

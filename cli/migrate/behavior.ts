@@ -29,7 +29,7 @@ interface BehaviorChange {
   readonly text: string
 }
 
-/** Lists the changes of behavior that affect objects of this cluster, and the Services that lose their announcement. */
+/** Lists how migrating from MetalLB changes behavior for this cluster's objects, and which Services stop being announced. */
 export function* checkMigrationBehaviorChanges(input: MigrationBehaviorChangeCheckInput): Iterable<MigrationFinding> {
   const { installed, speaker } = input
   if (!isInstallationOlderThan(installed, "0.17.0") || isInstallationOlderThan(installed, "0.13.0"))
@@ -53,7 +53,7 @@ export function* checkMigrationBehaviorChanges(input: MigrationBehaviorChangeChe
 const ignoresExcludeLabel = (settings: DaemonFlagsAndEnv): boolean =>
   /^(1|t|true)$/i.test(settings.get("--ignore-exclude-lb") ?? "")
 
-/** Returns the Services that at least one node announces with these settings. */
+/** Predicts which Services at least one node announces if the speakers run with the flags and environment in `settings`. */
 function predictAnnouncedServices(
   { facts, installed }: MigrationBehaviorChangeCheckInput,
   settings: DaemonFlagsAndEnv,

@@ -143,7 +143,7 @@ function* checkBgpBackend({ bgp }: MetallbOrTroupeInstallation, kept: KeptFrr | 
 
 type KeptFrr = "frr" | "frr-k8s"
 
-/** Returns the FRR backend that remains after the migration, if any. The Helm values must enable it explicitly. */
+/** Returns the FRR backend that the Helm values explicitly enable, if any. Only such a backend remains after the migration. */
 function findKeptFrr(release: HelmRelease | undefined): KeptFrr | undefined {
   const values = release?.values
   if (getObjectAt(values, "frrk8s")["external"] === true) return "frr-k8s"
@@ -152,7 +152,7 @@ function findKeptFrr(release: HelmRelease | undefined): KeptFrr | undefined {
 
 const frrGroup = "frrk8s.metallb.io"
 
-/** Reports custom FRR configuration that would lose its effect. */
+/** Reports custom FRR configuration that would no longer apply after the migration to Troupe. */
 function* checkCustomFrr(
   objects: readonly JsonObject[],
   installed: MetallbOrTroupeInstallation | undefined,
@@ -263,7 +263,8 @@ function describeNextStep(
       `Replace MetalLB's chart in charts/ with ${chart}.`,
       "Then upgrade your own chart as usual.",
     ].join("\n")
-  // Replace a chart only with a chart. The plain manifests name their objects differently, and would add a second load balancer.
+  // Advise users of MetalLB's chart to use Troupe's chart. The plain manifests name their objects differently, and would install
+  // a second load balancer.
   if (by === "chart" || typeof by === "object")
     return `Make your deployment tool use ${chart} instead of MetalLB's chart.\nKeep the release name. For a subchart, use the alias metallb.`
   return by === "operator"

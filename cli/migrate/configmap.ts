@@ -17,7 +17,7 @@ import { convertLegacyConfigToResources } from "./resources.ts"
 export interface LegacyConfigMapConversion {
   /** The generated custom resources, in the order in which they are printed. */
   readonly resources: readonly JsonObject[]
-  /** Messages about renamed objects. */
+  /** One message for each pool or BFD profile that was renamed to give it a valid Kubernetes name. */
   readonly changes: readonly string[]
   /** The unrecognized keys in the legacy ConfigMap. They are probably typos. */
   readonly unknown: readonly string[]

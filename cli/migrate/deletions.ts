@@ -6,7 +6,7 @@ import type { HelmRelease } from "./release.ts"
 
 const roles = /(:controller|:speaker|-controller|-pod-lister|-prometheus|-metrics-reader)$/
 
-/** Name patterns, by kind, of the objects that exist in both MetalLB's and Troupe's chart. The upgrade keeps them. */
+/** Name patterns, by kind, of the objects in both MetalLB's and Troupe's chart. Helm updates them instead of deleting them. */
 const replacedNames: Readonly<Record<string, RegExp>> = {
   ClusterRole: roles,
   ClusterRoleBinding: roles,

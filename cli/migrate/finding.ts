@@ -20,7 +20,7 @@ export interface MigrationFinding {
   readonly command?: string
 }
 
-/** Creates a `MigrationFinding`. `command` is an optional fix. */
+/** Creates a finding about a migration from MetalLB. `command` is an optional command that fixes the problem. */
 export const createMigrationFinding = (
   impact: MigrationImpactCategory,
   subject: string,

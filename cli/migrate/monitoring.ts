@@ -6,7 +6,7 @@ import type { HelmRelease } from "./release.ts"
 import { getDaemonSettingOrDefault } from "./settings.ts"
 import type { WorkloadToMigrate } from "./workloads.ts"
 
-/** Compares the metrics endpoint and the scrape annotations of a daemon. */
+/** Reports how the migration to Troupe changes a daemon's metrics endpoint and Prometheus scrape annotations. */
 export function* checkPrometheusScrapeChanges(
   workload: WorkloadToMigrate,
   installed: MetallbOrTroupeInstallation,

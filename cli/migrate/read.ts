@@ -22,7 +22,7 @@ export class LegacyMetallbConfigSection {
     this.path = path
   }
 
-  /** Returns the paths of the configuration keys, including nested ones, that the conversion has not read. */
+  /** Returns the paths of the keys in this part of the legacy ConfigMap, including nested keys, that were never read. */
   listUnreadKeys(): readonly string[] {
     const own = [...this.#values.keys()].filter((key) => !this.#readKeys.has(key)).map((key) => this.#getPath(key))
     return [...own, ...this.#inside.flatMap((section) => section.listUnreadKeys())]

@@ -17,7 +17,7 @@ export interface HelmRelease {
   readonly chart: string
   /** Names or aliases of the subcharts that lead to MetalLB's chart. Empty if it is the top-level chart. */
   readonly subchartPath: readonly string[]
-  /** The values that Troupe's chart would get. For a subchart they may include defaults of MetalLB's chart. */
+  /** The Helm values that a migration would pass to Troupe's chart. For a subchart, they may include MetalLB's defaults. */
   readonly values: JsonObject
   /** Objects that MetalLB's chart rendered. `template` is relative to that chart. */
   readonly objects: readonly { readonly template: string; readonly object: JsonObject }[]
@@ -71,8 +71,8 @@ function decodeRecord(data: string): JsonObject {
 }
 
 /**
- * Resets the Helm values whose defaults differ between MetalLB's chart and Troupe's, assuming that the user did not set them. For
- * a subchart, Helm does not record which values the user set. At worst, a wrong assumption causes a needless migration warning.
+ * Clears the Helm values whose defaults differ between MetalLB's chart and Troupe's. Helm does not record which subchart values
+ * the user set, so these are assumed to be MetalLB's defaults. At worst, that causes a needless migration warning.
  */
 function withoutChangedDefaults(values: JsonObject): JsonObject {
   const { metricsPort } = getObjectAt(values, "prometheus")

@@ -67,11 +67,11 @@ export function readWorkloadsToMigrate(
   })
 }
 
-/** Matches the flags and environment variables that affect neither addresses nor announcements, or have their own check. */
+/** Matches the flags and environment variables that affect neither addresses nor announcements, or are checked elsewhere. */
 const harmlessSettings =
   /^(--(port|host|log-level|tls-min-version|tls-cipher-suites|health-probe-port|pprof-bind-address|bgp-debounce-timeout|frrk8s-namespace)|METALLB_(BGP_TYPE|ML_SECRET_KEY)|FRR_\w+|GO[A-Z]+)$/
 
-/** Compares each flag and variable of the running Pods with its value after the migration. */
+/** Compares each flag and environment variable of MetalLB's running Pods with its value after the migration to Troupe. */
 export function* checkDaemonSettingChanges(
   { component, before, after }: WorkloadToMigrate,
   release: HelmRelease | undefined,
@@ -149,7 +149,7 @@ export function* checkLostPodCustomizations(
     affinity,
     imagePullSecrets,
     nodeSelector: Object.keys(getObjectAt(nodeSelector)).filter((label) => label !== "kubernetes.io/os"),
-    // An upgrade replaces `tolerations` as a whole, so read them from the live object to include those added by hand.
+    // The upgrade to Troupe replaces all `tolerations`. Read them from the live object, to include those that were added by hand.
     tolerations: asArray(getPodSpec(live)["tolerations"])
       .filter(isObject)
       .filter((toleration) => !isDefaultToleration(toleration)),

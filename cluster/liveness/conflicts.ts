@@ -6,7 +6,7 @@ import type { ArpNdpAddressClaim, SegmentSpeakerLivenessContext } from "./state.
 
 /** A conflict in which another host has recently sent ARP or NDP packets for an address of this node. */
 interface Dispute {
-  /** The other host's ARP or NDP packet that awaits a reaction. The address conflict ends if no packet is waiting at `dueMs`. */
+  /** The conflicting ARP or NDP packet that this node will handle at `dueMs`. If there is none by then, the conflict ends. */
   claim: ArpNdpAddressClaim | undefined
   dueMs: number
   defendedMs: number
@@ -28,8 +28,8 @@ const ceaseMs = 60_000
 const lookupValidMs = 60_000
 
 /**
- * Handles ARP and NDP packets in which another host claims an address of this node. They do not prove that a speaker is
- * alive, but they matter because clients use the MAC from the latest packet.
+ * Handles ARP and NDP packets in which another host claims an address of this node. Such packets can divert traffic, because
+ * clients use the MAC from the latest one. Unlike heartbeats, they do not prove that a speaker is alive.
  */
 export class AddressConflictHandler {
   dueMs = Infinity
@@ -37,7 +37,7 @@ export class AddressConflictHandler {
   readonly #detector: FailureDetector
   readonly #ownership: AddressOwnershipTracker
   readonly #disputes = new Map<Ip, Dispute>()
-  /** The ARP or NDP lookups for members that publish no MACs, by node address. */
+  /** The ARP or NDP lookups that find the MAC of a gossip member whose NodeMeta lists none, by the member's IP address. */
   readonly #lookups = new Map<Ip, { readonly name: string; readonly sentMs: number; mac?: string }>()
   /** A cache of member names by MAC, built on demand. */
   #names: Map<string, string> | undefined
@@ -73,8 +73,8 @@ export class AddressConflictHandler {
     const dispute = this.#disputes.get(ip) ?? createDispute()
     if (dispute.claim !== undefined) return
     const nowMs = this.#context.host.nowMs()
-    // If the competing speaker does not answer heartbeats, it will not give up the address, so defend the address quickly. Wait
-    // 10 ms for both frames of a gratuitous ARP (request and reply), so that this node reacts only once.
+    // A competing speaker that does not answer heartbeats will not give up the address, so skip the grace period. Wait only 10
+    // ms, so that this node reacts once to both frames of a gratuitous ARP (request and reply).
     const isUnresponsive = name !== undefined && this.#detector.peers.get(name)?.cause !== undefined
     const isUrgent = isUnresponsive && (this.#ownership.getState(ip) === "taken" || !this.#isAhead(name, ip))
     const delayMs = name === undefined || isUrgent ? 10 : graceMs
@@ -113,11 +113,11 @@ export class AddressConflictHandler {
   #onAnnouncement(ip: Ip, name: string): void {
     const peer = this.#detector.peers.get(name)
     const isReplaced = peer?.failure !== undefined && this.#isAhead(name, ip) && this.#ownership.isTakenOver(ip)
-    // A peer that was declared down has announced the address. If its heartbeats are missing, the peer is up and the network
-    // probably filters heartbeats. If its heartbeats arrive, the peer can send but not receive, so it still counts as down.
+    // An announcement from a peer that was declared down means that the network probably filters the peer's heartbeats. The
+    // exception is a peer whose heartbeats do arrive: it can send but not receive, so it still counts as down.
     if (isReplaced && !peer.isFiltered && this.#context.host.nowMs() - peer.lastSeenMs > speakerStallFailoverGraceMs) {
       peer.isFiltered = true
-      // Monitor the peer by TCP probes. The peer's speaker may only be restarting, and another failure must still be detected.
+      // Monitor the peer by TCP probes instead. Its speaker may just be restarting, and if it fails again, this node must notice.
       this.#detector.forwarding.track(peer)
       this.#ownership.evaluateAll()
     }
@@ -144,8 +144,8 @@ export class AddressConflictHandler {
   /** Handles another speaker's announcement of an address that this node holds. Defends the address by announcing it again. */
   #onContest(dispute: Dispute, { ip, mac }: ArpNdpAddressClaim, by: string, nowMs: number): void {
     const { host, counts, members } = this.#context
-    // If two nodes announce the same address and exchange no heartbeats, only the node that ranks higher in the election
-    // announces the address again, so that clients choose that node.
+    // If two nodes announce the same address and exchange no heartbeats, only the one that ranks higher in the election defends
+    // the address with gratuitous ARP or NDP. Clients then settle on that node.
     const isOutranked = this.#isAhead(by, ip) && this.#detector.peers.get(by)?.mac === undefined
     const defended = !isOutranked && dispute.defences++ < maxDefences
     counts.contests++
@@ -157,8 +157,8 @@ export class AddressConflictHandler {
     dispute.reportedMs = nowMs
     host.report({ kind: "contested", ip, by, mac, defended })
     if ((members.get(by)?.state ?? "dead") !== "dead") return
-    // Gossip considers the other announcing node dead, which suggests a split brain. If that node ranks higher in the election,
-    // its speaker may just have restarted, so the split brain is reported only if the conflict persists.
+    // Gossip considers the other announcing node dead, which suggests a split brain. Do not report one if that node ranks higher
+    // in the election and exchanges heartbeats with this node, because its speaker may just have restarted.
     if (this.#isAhead(by, ip) && !isOutranked) return
     counts.splits++
     host.report({ kind: "split-brain", ip, node: by, mac })

@@ -19,15 +19,15 @@ import {
 import type { PeerSpeakerGossipInfo, SegmentSpeakerLivenessContext } from "./state.ts"
 
 /**
- * The callbacks of a `FailureDetector`. They receive peer failures, and provide the address information that heartbeats
- * carry.
+ * The callbacks through which a `FailureDetector` reports that other speakers have failed or recovered, and gets the claims to
+ * Service addresses that it sends in heartbeats.
  */
 export interface FailureDetectorListener {
-  /** Returns true if the peer's failure or recovery can change which addresses this node answers for. */
+  /** Returns true if the named speaker's failure or recovery can change for which addresses this node answers ARP and NDP. */
   dependsOn(name: string): boolean
   /** Returns true if this node would take over at least one address if the peer failed. */
   isNextAfter(name: string): boolean
-  /** Returns the peers that this node must still ask, in a heartbeat ping, whether they answer ARP or NDP for an address. */
+  /** Returns the speakers that the next heartbeat pings must ask whether they answer ARP or NDP for an address. */
   listQueriedPeers(): Iterable<string>
   buildPingPayload(name: string): Heartbeat["addresses"]
   buildAckPayload(ping: Heartbeat): Pick<Heartbeat, "addresses" | "sample">
@@ -60,7 +60,7 @@ const portProbeIntervalMs = 10_000
 export class FailureDetector {
   readonly peers = new Map<string, MonitoredPeerSpeaker>()
   readonly forwarding: NodeAliveAfterSpeakerFailureTracker
-  /** This node answers no heartbeat pings until this time, so that other nodes declare it down and take its addresses over. */
+  /** This node ignores heartbeat pings until this time. That forces other nodes to take over after a hand-over has timed out. */
   mutedUntilMs = 0
   readonly #context: SegmentSpeakerLivenessContext
   readonly #listener: FailureDetectorListener
@@ -70,13 +70,13 @@ export class FailureDetector {
   readonly #deferred = new Set<MonitoredPeerSpeaker>()
   /** Peers with an unanswered ping that are not down yet. */
   readonly #suspects = new Set<MonitoredPeerSpeaker>()
-  /** The peers that have been seen and are not down, in name order, starting after this node. */
+  /** The other speakers that have been seen on this segment and are not down, in name order, starting after this node. */
   #ring: MonitoredPeerSpeaker[] = []
-  /** The peers that this node monitors. */
+  /** The speakers that this node monitors with heartbeat pings. */
   #subjects: readonly MonitoredPeerSpeaker[] = []
   /** The peers that monitor this node. */
   #monitors: readonly MonitoredPeerSpeaker[] = []
-  /** True if no peer was answering heartbeats when this thread stalled. The next reply then means that this node is back. */
+  /** True if this thread was paused while no speaker answered its heartbeats. The next ack then ends this node's isolation. */
   #wasIsolatedBeforePause = false
   #nextRoundMs = Infinity
   #nextHelloMs = 0
@@ -108,14 +108,14 @@ export class FailureDetector {
     return this.#ring.at(-1)?.name
   }
 
-  /** The monitored peers that answer. */
+  /** The names of the speakers that this node monitors and that answer its heartbeats. */
   get responsive(): readonly string[] {
     return this.#subjects.filter((peer) => peer.isResponsive).map(({ name }) => name)
   }
 
   /**
-   * Returns true if heartbeats reliably show whether the named speaker is up. Returns false if no monitored speaker answers
-   * heartbeats, if the network filters the named speaker's heartbeats, or if that speaker can send but not receive.
+   * Returns true if heartbeats reliably show whether the named speaker is up. This requires that the network does not filter its
+   * heartbeats, that it can receive as well as send, and that at least one speaker that this node monitors answers heartbeats.
    */
   covers(name: string): boolean {
     const peer = this.peers.get(name)
@@ -129,8 +129,8 @@ export class FailureDetector {
     for (const peer of this.peers.values()) {
       const member = members.get(peer.name)
       const hasChanged = member?.state !== before.get(peer.name)?.state
-      // Forget a peer that is no longer alive in gossip and that this node does not ping, because its state would become stale.
-      // If the peer is still running, its next discovery broadcast adds it again.
+      // Forget a speaker that is no longer alive in gossip and that this node does not ping, because its heartbeat state would
+      // become stale. If the speaker is still running, its next discovery broadcast adds it again.
       const isUnwatched =
         member?.state !== "alive" && hasChanged && peer.failure === undefined && !this.#isRelevant(peer)
       if (!config.liveness || isUnwatched || (member === undefined && !peer.isResponsive)) {
@@ -138,8 +138,8 @@ export class FailureDetector {
         this.#suspects.delete(peer)
         this.#deferred.delete(peer)
       } else if (hasChanged) {
-        // Check again that the peer's gossip port accepts TCP connections. Otherwise, a new firewall rule that refuses
-        // connections could be mistaken for a crash of the peer's speaker.
+        // A refused connection counts as a crash of the peer's speaker only if its gossip port is known to be open. Test the port
+        // again, because a new firewall rule may now refuse connections.
         this.#retestPort(peer)
         if (peer.suspicion?.cause !== undefined) peer.suspicion.dueMs = this.#context.host.nowMs()
       }
@@ -150,8 +150,8 @@ export class FailureDetector {
   }
 
   /**
-   * Sends a heartbeat ping to another speaker, unless one was sent very recently. If no live speaker is known on this segment,
-   * only speakers that are already in `peers` are pinged. If `when` is `deferred`, the ping waits for the rate limit.
+   * Sends a heartbeat ping to another speaker, unless one was just sent. A `deferred` ping waits for the rate limit. A speaker
+   * that this detector does not track yet is pinged only if at least one live speaker is known on this segment.
    */
   probe(name: string, when: "now" | "deferred" = "now"): void {
     const peer = this.#ring.length > 0 ? this.#getPeer(name) : this.peers.get(name)
@@ -205,7 +205,7 @@ export class FailureDetector {
     if (peer.cause !== undefined) this.probe(peer.name)
     else if (message.kind === "hello") peer.helloMs = peer.lastSeenMs
     else if (message.kind === "alert") this.#onAlert(peer, message.suspects)
-    // If none of the peers that this node monitors responds, ping the heartbeat's sender. A reply proves that our own link works.
+    // If no monitored speaker responds, ping the speaker that sent this message. Its reply proves that this node's link works.
     else if (!this.#subjects.some((subject) => subject.isResponsive)) this.probe(peer.name)
   }
 
@@ -214,8 +214,8 @@ export class FailureDetector {
     const { host, members } = this.#context
     const member = members.get(name)
     if (peer === undefined || member === undefined) return
-    // A reply to the TCP probe shows that the peer's kernel is running, but may have come over another network. Record the
-    // reply only if the peer's address is on this layer 2 segment, or if the peer's speaker has crashed.
+    // A reply to the TCP probe shows that the probed node's kernel is running, but the reply may have come over another network.
+    // Count it as a sign of life only if the node's address is on this layer 2 segment, or if its speaker has crashed.
     const hasCrashed = result === "refused" || peer.failure?.cause === "process-dead"
     if (hasCrashed || host.isNeighbor(member.address)) peer.kernelSeenMs = host.nowMs()
     if (result === "accepts" && !peer.isPortOpen) {
@@ -233,7 +233,7 @@ export class FailureDetector {
   #pingRound(nowMs: number): void {
     this.#nextRoundMs = nowMs + heartbeatIntervalMs - ((nowMs + this.#options.clockOffsetMs) % heartbeatIntervalMs)
     for (const peer of this.#subjects) this.#ping(peer)
-    // Ping the peers that monitor this node and have sent a new discovery broadcast, so that they discover this node too.
+    // If a peer that monitors this node has broadcast a hello since it was last pinged, ping it so that it discovers this node.
     for (const peer of this.#monitors) if (peer.helloMs > peer.pingedMs) this.#defer(peer)
     const queried = [...this.#listener.listQueriedPeers()].flatMap((name) => this.peers.get(name) ?? [])
     for (const peer of queried.sort((a, b) => a.pingedMs - b.pingedMs).slice(0, heartbeatMonitorsPerNode))
@@ -241,8 +241,8 @@ export class FailureDetector {
   }
 
   /**
-   * Broadcasts a hello message, by which peers discover this node. The interval grows until all nodes of a segment together
-   * send at most ten hellos per second.
+   * Broadcasts a hello message, by which peers discover this node. The interval doubles after each hello, up to a limit that
+   * grows with the number of peers, so that the whole segment settles at no more than about ten hellos per second.
    */
   #sendHello(nowMs: number): void {
     this.#send("hello", undefined, {})
@@ -263,8 +263,8 @@ export class FailureDetector {
   }
 
   /**
-   * Sends queued low-priority heartbeat pings as far as the rate limit allows. Speakers that may have failed are pinged first,
-   * so that the pings that discover other speakers at startup do not delay failure detection.
+   * Sends deferred heartbeat pings as far as the rate limit allows. Speakers that are suspected of having failed are pinged
+   * first, so that the many discovery pings at startup do not delay failure detection.
    */
   #pingDeferred(): void {
     while (this.#deferred.size > 0 && this.#context.host.nowMs() >= this.#outbox.spareMs) {
@@ -294,7 +294,7 @@ export class FailureDetector {
       if (other !== peer && isSuspected && this.#isRelevant(other)) suspects.push({ name: other.name })
     }
     const addresses = this.#listener.buildPingPayload(peer.name)
-    // Broadcast one of the repeated pings, in case the peer's MAC address has changed.
+    // Send one retry of an unanswered heartbeat ping as a broadcast, in case the peer's MAC address has changed.
     this.#send("ping", pings === minMissedPingsForFailure - 1 ? undefined : peer.mac, {
       to: peer.name,
       suspects,
@@ -315,8 +315,8 @@ export class FailureDetector {
     for (const { name } of ping.suspects) {
       const peer = this.#getPeer(name)
       if (peer === undefined) continue
-      // Another node asks whether this node can reach the peer. Ping the peer only on the second such request, because a single
-      // late ack can cause the first.
+      // Another node asks whether this node can reach the peer. Ping the peer only if the question is repeated, because one late
+      // ack is enough to make that node ask once.
       const isRepeated = nowMs - peer.queriedMs < 2 * heartbeatIntervalMs
       peer.queriedMs = nowMs
       if (peer.failure !== undefined) suspects.push({ name, cause: peer.failure.cause, isConfirmed: true })
@@ -346,7 +346,8 @@ export class FailureDetector {
     this.#deferred.delete(peer)
     if (cause === undefined) this.#confirm(peer.name, ack.suspects, nowMs)
     else {
-      // Restart the timeouts of the other suspected peers, because this node's own link or the switch may have been down.
+      // A silent peer answers again, so the fault may have been this node's link or the switch. Restart the timeouts of the other
+      // suspected peers.
       this.#resetSuspicions()
       this.#retestPort(peer)
       this.#scheduleHello()
@@ -361,8 +362,8 @@ export class FailureDetector {
   }
 
   /**
-   * Handles an alert in which the node `monitor` reports that a third node is down. Pings the third node, and may also ping
-   * `monitor`, whose reply can confirm the failure.
+   * Handles an alert in which the node `monitor` reports that a third node is down. Pings the third node. May also ping
+   * `monitor` to ask it to confirm the failure.
    */
   #onAlert(monitor: MonitoredPeerSpeaker, [suspect]: readonly HeartbeatSuspectedNode[]): void {
     const peer = suspect && this.peers.get(suspect.name)
@@ -371,8 +372,8 @@ export class FailureDetector {
     const { suspicion } = peer
     if (suspicion === undefined || suspicion.confirmation !== undefined) return
     if (this.#subjects.includes(peer)) this.#ping(monitor)
-    // This node does not monitor the suspected peer. To avoid flooding the nodes that reported the failure, ask them to confirm
-    // it only if this node would take over one of the peer's addresses.
+    // This node does not monitor the suspected speaker. Verify the reported failure only if this node would take over one of that
+    // speaker's addresses. Otherwise the nodes that reported the failure would be flooded with pings.
     else if (this.#listener.isNextAfter(peer.name)) {
       suspicion.monitors = [...(suspicion.monitors ?? []), monitor].slice(-heartbeatMonitorsPerNode)
       this.#probePort(peer)
@@ -391,7 +392,8 @@ export class FailureDetector {
   /** Pings a suspected peer again, and declares it down when it has been silent long enough and the failure is confirmed. */
   #investigate(peer: MonitoredPeerSpeaker, suspicion: PeerNodeFailureEvidence, nowMs: number): void {
     if (suspicion.hasLinkTestFailed === true && this.#context.host.receivedMs() >= (suspicion.linkTestMs ?? 0)) {
-      // This node's own link was down, so the peer's silence proves nothing. The peer may have taken over this node's addresses.
+      // This node's own link was down and is back. Stop suspecting the other speakers, and announce this node's addresses again,
+      // because another speaker may have taken them over.
       this.#resetSuspicions()
       return this.#listener.onRejoin()
     }
@@ -409,8 +411,8 @@ export class FailureDetector {
       if (isSubject) this.#send("alert", undefined, { suspects: [{ name: peer.name }] })
       this.#publishNodes()
     }
-    // If this node cannot probe the peer's gossip port, it relies on another node's report of the failure. That node must
-    // already have declared the peer down, because a mere suspicion can result from lost probes.
+    // If this node cannot probe the gossip port of the suspected speaker, it relies on a third node's failure report. The third
+    // node must already have declared the speaker down, because a mere suspicion can result from lost probes.
     const isConfirmed = suspicion.confirmation?.isConfirmed === true
     const canAdopt = isConfirmed && !peer.isPortOpen && suspicion.pings > 1 && evidence.silentMs >= evidence.timeoutMs
     const cause = suspicion.cause ?? (canAdopt ? suspicion.confirmation?.cause : undefined)
@@ -434,7 +436,7 @@ export class FailureDetector {
     if (isRetry && (isSubject || monitor !== undefined)) this.#ping(peer)
     else if (isRetry || (!isSubject && nowMs - peer.pingedMs >= evidence.silentMs / 4)) this.#defer(peer)
     if (isRetry && monitor !== undefined && !isConfirmed) this.#ping(monitor)
-    // Probe the gossip port again. A killed process can appear to accept connections until the kernel has freed its memory.
+    // Probe an open gossip port again. A killed speaker's port can stay open until the kernel has freed the process's memory.
     if (suspicion.port !== "accepts" || cause !== undefined || nowMs < peer.nextPortProbeMs) return
     peer.nextPortProbeMs = nowMs + 2 * computeHeartbeatPingRetryIntervalMs(evidence.timeoutMs)
     this.#probePort(peer)
@@ -456,7 +458,7 @@ export class FailureDetector {
     if (member?.state !== "alive") return `${peer.name} is not a live gossip member`
     const isOnlyPeer = this.#ring.length === 1 && this.#ring[0] === peer && peer.ackedMs > -Infinity
     if (cause !== "process-dead" && !(isOnlyPeer && silentMs >= speakerStallFailoverGraceMs)) return undefined
-    // Before declaring the peer down, check that this node receives packets. Otherwise it must not take over addresses.
+    // Test this node's own link before declaring another speaker down. A node that receives no packets must not take over.
     if (linkTestMs !== undefined && host.receivedMs() >= linkTestMs)
       return "this node's own link works, because it receives ARP or NDP packets"
     if (
@@ -485,8 +487,8 @@ export class FailureDetector {
   }
 
   /**
-   * Returns the ack timeout of a peer. If this node does not monitor the peer, it is estimated from the peers that it
-   * does monitor.
+   * Returns how long to wait for a speaker's heartbeat ack. For a speaker that this node does not monitor, the timeout of a
+   * monitored speaker serves as an estimate.
    */
   #getTimeoutMs(peer: MonitoredPeerSpeaker): number {
     if (peer.ackedMs === -Infinity && peer.mac !== undefined && this.#subjects.includes(peer))
@@ -495,8 +497,8 @@ export class FailureDetector {
   }
 
   /**
-   * Returns the state of a peer, and creates it if necessary. Returns undefined for a name that is neither a member nor
-   * a known peer, so the map stays bounded.
+   * Returns the heartbeat state of another speaker. Missing state is created only if heartbeats are enabled and the speaker is a
+   * gossip member, so the map stays bounded.
    */
   #getPeer(name: string): MonitoredPeerSpeaker | undefined {
     const { config, members } = this.#context

@@ -32,8 +32,8 @@ export class NodeAliveAfterSpeakerFailureTracker {
   }
 
   /**
-   * Starts TCP probes that check whether the node of a failed speaker is still up. Probing ends when the node stops answering,
-   * when gossip no longer lists the speaker as alive, or after `maxTakeoverWithoutGratuitousArpNdpMs`.
+   * Starts TCP probes that check whether a node is still up after its speaker's heartbeats have stopped. Probing ends when the
+   * node stops answering, when gossip no longer lists the speaker as alive, or after `maxTakeoverWithoutGratuitousArpNdpMs`.
    */
   track(peer: MonitoredPeerSpeaker): void {
     const nowMs = this.#context.host.nowMs()
@@ -49,7 +49,7 @@ export class NodeAliveAfterSpeakerFailureTracker {
     peer.isFiltered = false
   }
 
-  /** Probes by TCP each node whose speaker has failed but whose kernel may still forward. Returns the nodes no longer probed. */
+  /** Sends a TCP probe to each tracked node whose speaker has failed. Returns the nodes that this call stopped tracking. */
   tick(): readonly MonitoredPeerSpeaker[] {
     const { host, members } = this.#context
     const nowMs = host.nowMs()

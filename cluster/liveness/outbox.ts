@@ -35,8 +35,8 @@ export class HeartbeatSendQueue {
   }
 
   /**
-   * The time at which the token bucket of the heartbeat rate limit will be almost full. Low-priority pings wait until then, so
-   * that they never delay regular heartbeats.
+   * The earliest time at which a low-priority ping may be sent. The token bucket of the heartbeat rate limit is then at most one
+   * token short of full, so the ping never delays regular heartbeats.
    */
   get spareMs(): number {
     return this.#emptyMs + (maxHeartbeatFramesPerBurst - 1) * frameIntervalMs
@@ -46,8 +46,8 @@ export class HeartbeatSendQueue {
   send(message: Heartbeat, mac: string | undefined, priority: "high" | "normal"): void {
     if (this.dueMs === Infinity && this.#takeToken()) return this.#host.send([message], mac)
     const queue = this.#queues[priority]
-    // Queue only the newest heartbeat of each kind for a recipient. An older heartbeat, such as the ack of a replayed ping, is
-    // dropped.
+    // Queue only the newest heartbeat of each kind for a recipient. Comparing `sentMs` keeps the ack of an old, replayed
+    // ping from replacing a newer ack.
     const key = `${message.kind} ${message.to || message.suspects[0]?.name} ${message.session}`
     const queued = queue.get(key)
     if (queued === undefined && queue.size >= maxQueued) this.#host.countDrop("heartbeat-queue-full")

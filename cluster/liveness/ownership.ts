@@ -30,12 +30,12 @@ interface Active {
    * The reason why this node answers for the address:
    * - `own`: this node is elected.
    * - `taken`: it replaces a failed node.
-   * - `covering`: it answers for a failed speaker whose node still forwards traffic. It sends no gratuitous announcements, so
-   *   existing clients stay with that node.
+   * - `covering`: another node's speaker has failed, but that node still forwards traffic. This node answers requests but sends
+   *   no gratuitous announcements, so existing clients keep using the other node.
    */
   readonly state: "own" | "taken" | "covering"
   announcedMs: number
-  /** Another member that also answers for the address. */
+  /** Another speaker that also answers ARP or NDP for the address. */
   competitor?: { readonly name: string; readonly sinceMs: number }
 }
 
@@ -50,9 +50,9 @@ interface HandOver {
 
 /** How long an address's old owner keeps answering after the new owner has started, so that no ARP or NDP request is lost. */
 const overlapMs = 50
-/** How long a series of gratuitous announcements counts as still running. No new series is needed during this time. */
+/** The assumed duration of a burst of gratuitous ARP or NDP. By default, no new burst for the address starts during this time. */
 const burstMs = 3000
-/** The delay before the second gratuitous announcement, when this node wins clients back from another node. */
+/** The delay before `reclaim` repeats its gratuitous ARP or NDP, in case the first frame is lost. */
 const repeatMs = 200
 
 const isAnnouncing = (entry: Entry | undefined): entry is Active => entry?.state === "own" || entry?.state === "taken"
@@ -65,7 +65,7 @@ const isActive = (entry: Entry | undefined): entry is Active => entry?.state ===
  */
 export class AddressOwnershipTracker {
   readonly table = new Map<Ip, AddressElectionRank>()
-  /** Service addresses by peer speaker. The next heartbeats ask that speaker whether it answers ARP or NDP for them. */
+  /** For each peer speaker, the addresses to query in the next heartbeats: does that speaker answer ARP or NDP for them? */
   readonly queries = new Map<string, Set<Ip>>()
   /** The time of the next scheduled action: ending an address hand-over, or repeating a gratuitous announcement. */
   dueMs = Infinity
@@ -145,7 +145,7 @@ export class AddressOwnershipTracker {
   evaluateAll(): void {
     this.#previousDependencies = this.#dependencies
     this.#dependencies = new Set()
-    // If the segment has no other speakers, as on a Pod's veth, no take-over is possible, so skip other nodes' addresses.
+    // If the segment has no other speakers, as on a Pod's veth, no takeover is possible, so evaluate only this node's addresses.
     for (const ip of (this.#detector.peers.size === 0 ? this.#entries : this.table).keys()) this.evaluate(ip)
     this.#previousDependencies.clear()
     for (const name of this.queries.keys()) if (!this.#isReachable(name)) this.queries.delete(name)
@@ -184,14 +184,14 @@ export class AddressOwnershipTracker {
       if (isActive(entry) && this.#getPrecedence(ip, name) !== "first") this.query(name, ip)
   }
 
-  /** Asks a peer, in the next ping, whether it answers for the address. */
+  /** Makes the next heartbeat ping ask the speaker on node `name` whether it answers ARP or NDP for `ip`. */
   query(name: string, ip: Ip): void {
     if (this.#isReachable(name)) this.queries.set(name, (this.queries.get(name) ?? new Set<Ip>()).add(ip))
   }
 
   /**
-   * Returns the addresses to include in the next ping, which asks the peer whether it answers ARP or NDP for them. Addresses
-   * that do not fit are sent in later pings.
+   * Returns the Service addresses that the next heartbeat ping asks the peer about, each with this node's own claim. The peer
+   * replies whether it announces them. Addresses that do not fit are sent in later pings.
    */
   buildPingPayload(name: string): readonly HeartbeatServiceIpClaim[] {
     const ips = this.queries.get(name)
@@ -202,8 +202,8 @@ export class AddressOwnershipTracker {
   }
 
   /**
-   * Returns this node's state for each address that a peer's ping asks about. If the peer has released an address, this node
-   * announces it again, so that clients switch to this node.
+   * Returns whether this node announces each address that a peer's heartbeat ping asks about. If the peer has just released one
+   * of this node's addresses, this node repeats its gratuitous ARP or NDP, so that clients switch to this node.
    */
   buildAckPayload({ from, addresses }: Heartbeat): readonly HeartbeatServiceIpClaim[] {
     return addresses.map(({ ip, precedence }) => {
@@ -234,7 +234,7 @@ export class AddressOwnershipTracker {
     if (this.queries.get(from)?.size === 0) this.queries.delete(from)
   }
 
-  /** Schedules the end of an address's hand-over, because another host has started to answer for the address. */
+  /** Called when another host starts to answer for an address that this node is handing over. Schedules when this node stops. */
   onSuccessor(ip: Ip, to: string | undefined, mac: string): void {
     const entry = this.#entries.get(ip)
     if (entry?.state !== "handing-over" || entry.successor !== undefined) return
@@ -258,8 +258,8 @@ export class AddressOwnershipTracker {
   }
 
   /**
-   * Wins back clients that may have learned another node's MAC for the address. Announces the address now, and again shortly
-   * afterwards in case that frame is lost. Also starts a new burst, unless one began within `burstMs`.
+   * Sends gratuitous ARP or NDP for the address, because clients may have cached another node's MAC. Sends it now, and again
+   * after `repeatMs` in case the frame is lost. Also starts a burst of announcements, unless one began within `burstMs`.
    */
   reclaim(ip: Ip): void {
     const { host } = this.#context
@@ -311,8 +311,8 @@ export class AddressOwnershipTracker {
   }
 
   /**
-   * Sends gratuitous announcements for an address that another speaker has released. This node may have withheld them to keep
-   * clients on a node that forwards traffic although its speaker is down. Those clients have since moved to the other speaker.
+   * Sends gratuitous ARP or NDP for an address that another speaker has stopped announcing, because clients may be using that
+   * speaker's MAC. This also ends any delay that was meant to keep clients on a node whose speaker has failed.
    */
   #onReleased(ip: Ip): void {
     const { peers, forwarding } = this.#detector
@@ -326,8 +326,8 @@ export class AddressOwnershipTracker {
   }
 
   /**
-   * Returns the details of a node's failure if heartbeats show that the node is down, although gossip still lists it as alive.
-   * Returns undefined if the node may still answer ARP or NDP for `ip`.
+   * Returns a node's failure as detected by heartbeats, which can be earlier than gossip detects it. Returns undefined if no
+   * failure is known, or if the node may still answer ARP or NDP for `ip`.
    */
   #getFailure(name: string, { ip, elsewhere }: AddressElectionRank): PeerSpeakerFailure | undefined {
     const { peers } = this.#detector
@@ -359,14 +359,14 @@ export class AddressOwnershipTracker {
     }
     if (entry.state === state) return
     this.#set(ip, { state, announcedMs: this.#context.host.nowMs() })
-    // This node is now elected for an address that it had taken over. Announce it again, as MetalLB would at this point, in
-    // case the earlier announcements were lost.
+    // This node took the address over from a failed node, and has now also won its election. Announce the address again, as
+    // MetalLB would at this point, in case the earlier announcements were lost.
     if (entry.state === "taken") this.#context.host.announce(ip, "burst")
   }
 
   /**
-   * Starts answering ARP and NDP for the address. Leaves the address to a node that ranks higher in the election if that node
-   * still answers heartbeats, even though gossip has declared it dead.
+   * Starts answering ARP and NDP for the address, unless a node that ranks higher in the election is dead in gossip but still
+   * answers heartbeats. In that case, this node leaves the address to that node.
    */
   #succeed(
     { ip, role, ahead }: AddressElectionRank,
@@ -418,8 +418,8 @@ export class AddressOwnershipTracker {
   }
 
   /**
-   * Resolves a conflict in which this node and a peer both answer for an address. The node with the weaker claim yields.
-   * Returns true if this node has to keep asking the peer about the address.
+   * Resolves a conflict in which this node and a peer both answer ARP or NDP for an address. The node with the weaker claim
+   * yields. Returns true if this node's heartbeats must keep asking whether the peer answers for the address.
    */
   #contest(
     ip: Ip,

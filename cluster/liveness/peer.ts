@@ -13,11 +13,11 @@ export interface PeerNodeFailureEvidence {
   port?: "accepts" | "refused"
   /** The cause of the failure according to this node's own evidence. Absent until that evidence is sufficient. */
   cause?: NodeFailureCause
-  /** When this node last tested its own link by ARP or NDP. The test runs if no other node confirms that the peer is down. */
+  /** The time of this node's last ARP or NDP test of its own link. It runs if no other node confirms the suspected failure. */
   linkTestMs?: number
   /** True if this node has tested its own link with ARP or NDP requests and got no reply. */
   hasLinkTestFailed?: boolean
-  /** Other nodes that have broadcast that the suspected speaker is down. This node can ask them to confirm the failure. */
+  /** The nodes that broadcast an alert about the suspected speaker. This node pings them, as a reply can confirm the failure. */
   monitors?: readonly MonitoredPeerSpeaker[]
   /**
    * A report from another node (`by`) that also cannot reach the suspected speaker. `isConfirmed` is true if the reporting node
@@ -40,8 +40,8 @@ export class MonitoredPeerSpeaker {
   /** The peer's MAC. Undefined until one of its heartbeats has been seen. */
   mac: string | undefined
   /**
-   * When the last heartbeat from the peer arrived. It shows that heartbeats are not filtered, but only an ack proves that the
-   * peer is alive.
+   * When the last heartbeat of any kind arrived from the peer. It shows that the network does not filter heartbeats. Only an ack
+   * proves that the peer is alive, because other kinds can be replayed.
    */
   lastSeenMs = -Infinity
   /** When the peer's last hello (its discovery broadcast) arrived. */
@@ -52,7 +52,7 @@ export class MonitoredPeerSpeaker {
   ackedMs = -Infinity
   /** The number of heartbeat pings since the peer's last reply. A pause or link outage of this node does not reset the count. */
   unansweredPings = 0
-  /** When another node last asked this one to confirm the peer's failure. */
+  /** When another speaker last asked this node whether it can reach this peer speaker. */
   queriedMs = -Infinity
   suspicion: PeerNodeFailureEvidence | undefined
   failure: PeerSpeakerFailure | undefined
@@ -85,7 +85,7 @@ export class MonitoredPeerSpeaker {
     return Math.max(minHeartbeatAckTimeoutMs, 1.5 * Math.max(...this.#roundTripsMs))
   }
 
-  /** Why the peer does not answer this node, confirmed or not. Undefined while it answers. */
+  /** The confirmed or suspected cause of the peer's failure to answer this node. Undefined while the peer answers. */
   get cause(): NodeFailureCause | undefined {
     return this.failure?.cause ?? this.suspicion?.cause
   }

@@ -5,9 +5,9 @@ import type { SegmentSpeakerLivenessContext } from "./state.ts"
 
 /** The results of checking, on one segment, whether other speakers answer ARP and NDP for their Service addresses. */
 export interface ArpNdpReachabilityResult {
-  /** Maps an address to its owner's name, if the owner answers heartbeats but does not answer ARP or NDP for the address. */
+  /** The addresses that get no ARP or NDP reply although the announcing node answers heartbeats, with that node's name. */
   readonly addresses: ReadonlyMap<Ip, string>
-  /** The nodes that answer this node's test ARP or NDP requests for their Service addresses on this network segment. */
+  /** The nodes on this segment that answered when this node sent a test ARP or NDP request for an address that they announce. */
   readonly responsive: ReadonlySet<string>
 }
 
@@ -25,7 +25,7 @@ export class ArpNdpReachabilityChecker {
   readonly #ownership: AddressOwnershipTracker
   #samples: Iterator<Ip, undefined> | undefined
   #nextSampleMs = 0
-  /** The speaker whose Service addresses this node tests by ARP or NDP. `misses` counts the requests since its last reply. */
+  /** The speaker that this node is checking for ARP or NDP replies. `misses` counts the requests since the last reply. */
   #subject: { readonly name: string; sampledMs: number; requests: number; misses: number } | undefined
   readonly #unanswered = new Map<Ip, { readonly sinceMs: number; readonly misses: number }>()
 
@@ -50,8 +50,8 @@ export class ArpNdpReachabilityChecker {
   }
 
   /**
-   * Returns the next address of this node that a peer should check with an ARP or NDP request. Returns undefined if no check
-   * is due.
+   * Returns the next Service address that this node announces, so that another speaker can test by ARP or NDP that it is
+   * reachable. Returns undefined if no test is due.
    */
   takeSample(): Ip | undefined {
     const { host } = this.#context
@@ -72,14 +72,14 @@ export class ArpNdpReachabilityChecker {
     }
     const subject = this.#subject
     subject.sampledMs = host.nowMs()
-    // Choose the Service address to test by ARP or NDP. Alternate between `sample`, which the peer offered in its heartbeat
-    // reply, and the unanswered address that was tested longest ago. After `minMisses` misses in a row, test only `sample`.
+    // Alternate the ARP or NDP requests between the address in the peer's heartbeat reply (`sample`) and a retry of the oldest
+    // unanswered address. Stop the retries after `minMisses` unanswered requests in a row.
     const [oldest = sample] = this.#unanswered.keys()
     const ip = subject.requests++ % 2 === 0 && subject.misses < minMisses ? oldest : sample
     const { sinceMs = host.nowMs(), misses = 0 } = this.#unanswered.get(ip) ?? {}
     if (host.resolve(ip, misses === 0 ? mac : undefined) !== "sent") return
     subject.misses++
-    // An address that gets no reply may have moved to another node. Ask the peer whether it still owns the address.
+    // If ARP or NDP requests for an address go unanswered, it may have moved. Ask the ack's sender whether it still owns it.
     if (this.#unanswered.has(oldest)) this.#ownership.query(from, oldest)
     this.#unanswered.delete(ip)
     if (this.#unanswered.size >= maxUnanswered) this.#unanswered.delete(oldest)

@@ -17,7 +17,7 @@ import {
 
 /** The state of heartbeats on one interface, for `troupe status`. */
 export interface HeartbeatStatus {
-  /** Monitored peers that answer. */
+  /** The names of the speakers that this node monitors and that answer its heartbeats. */
   readonly responsive: readonly string[]
   /** Live gossip members that do not answer on this interface. */
   readonly unresponsive: readonly string[]
@@ -49,7 +49,7 @@ export class SegmentSpeakerLivenessMonitor {
     return Math.min(this.#detector.dueMs, this.#ownership.dueMs, this.#conflicts.dueMs)
   }
 
-  /** A copy of the sets of addresses that this node has taken over or given up despite the election result. */
+  /** A copy of this node's deviations from the election result: the addresses that it has taken over or given up. */
   get answering(): Layer2ElectionOverrides {
     return this.#ownership.answering
   }
@@ -65,7 +65,7 @@ export class SegmentSpeakerLivenessMonitor {
     return { responsive, unresponsive: silent.map(({ name }) => name) }
   }
 
-  /** Returns the failure detection counters and resets them. */
+  /** Returns the numbers of address takeovers, conflicts, heartbeat pings and similar events since the previous call. */
   takeCounts(): Layer2FailureDetectionCounts {
     const counts = { ...this.#context.counts }
     Object.assign(this.#context.counts, emptyLayer2FailureDetectionCounts)
@@ -73,8 +73,8 @@ export class SegmentSpeakerLivenessMonitor {
   }
 
   /**
-   * Applies new layer 2 election results. `desired.addresses` lists all addresses or, if `removed` is given, only those that
-   * changed. `inherited` has the addresses that the interface already answered for before failure detection started.
+   * Applies new layer 2 election results. If `removed` is given, `desired.addresses` lists only the changed addresses.
+   * `inherited` has the addresses that the interface had taken over or was handing over before this monitor started.
    */
   update(desired: SegmentSpeakerLivenessConfig, removed?: readonly Ip[], inherited?: Layer2ElectionOverrides): void {
     const { self, mac, liveness, conflictPolicy, members, addresses } = desired
@@ -93,8 +93,8 @@ export class SegmentSpeakerLivenessMonitor {
       this.#detector.update(before)
       this.#conflicts.invalidate()
       ownership.evaluateAll()
-      // A member's gossip state has changed. Without reliable heartbeats from that member, this node cannot tell whether the
-      // member announced this node's addresses in the meantime. Announce them again, as MetalLB does.
+      // A member whose gossip state has changed may have announced this node's addresses. Only reliable heartbeats from that
+      // member can rule this out. Without them, announce the addresses again, as MetalLB does.
       const changed = before.size === 0 ? [] : members.filter(({ name, state }) => state !== before.get(name)?.state)
       if (changed.some(({ name }) => !this.#detector.covers(name))) this.#reannounce()
     }
@@ -153,7 +153,7 @@ export class SegmentSpeakerLivenessMonitor {
   }
 }
 
-/** Caches the members by name for each member array. All interfaces of a node get the same array, so they share one map. */
+/** Caches an index by name for each list of gossip members. All interfaces get the same list, so they share one index. */
 const indexes = new WeakMap<SegmentSpeakerLivenessConfig["members"], SegmentSpeakerLivenessContext["members"]>()
 
 function indexByName(members: SegmentSpeakerLivenessConfig["members"]): SegmentSpeakerLivenessContext["members"] {

@@ -1,6 +1,6 @@
 /** The number of nodes that monitor each node on a segment. */
 export const heartbeatMonitorsPerNode = 3
-/** The interval between heartbeat pings to a peer. With three pings and three acks each time, a node sends 48 frames a second. */
+/** The heartbeat ping interval. A node pings three speakers and acks the pings of three, so it sends 48 frames a second. */
 export const heartbeatIntervalMs = 125
 /** The refill rate of the token bucket for heartbeat frames. The size of the bucket is `maxHeartbeatFramesPerBurst`. */
 export const heartbeatFramesPerSecond = 57
@@ -14,18 +14,18 @@ export const minMissedPingsForFailure = 6
  * wait is skipped if a TCP probe shows that the speaker has crashed or that its node is unreachable.
  */
 export const speakerStallFailoverGraceMs = 310
-/** The extra wait before an unresponsive node is declared down if no heartbeat from it has ever arrived on this segment. */
+/** Extends the heartbeat timeout for a node from which no heartbeat has ever arrived on this layer 2 segment. */
 export const peerDiscoveryGraceMs = 600
-/** If a timer fires later than this, this node assumes that its own process was paused. */
+/** If a timer is late by more than this, the speaker assumes that its own process was paused. */
 export const processPauseThresholdMs = 100
 /**
- * How long this node may keep answering ARP and NDP for an address after losing its election. The key is `standby` if this node
- * is still a candidate, else `handing-over`. A standby waits longer, because the winner may be a speaker that is still starting.
+ * How long this node may keep answering ARP and NDP for an address after losing its election, by this node's new role. A standby,
+ * which is still a candidate, waits longer, because the winner may be a speaker that is still starting.
  */
 export const addressHandOverTimeoutMs = { standby: 10_000, "handing-over": 2000 } as const
 /**
- * How long a node that takes over from a failed speaker may withhold gratuitous announcements, so that clients stay on the old
- * node while its kernel still forwards traffic. Gossip normally declares the speaker dead sooner, which also ends the wait.
+ * The longest delay of gratuitous ARP and NDP after a takeover from a failed speaker. The delay keeps clients on the old node
+ * while its kernel still forwards traffic. It normally ends sooner, when gossip declares the speaker dead.
  */
 export const maxTakeoverWithoutGratuitousArpNdpMs = 10_000
 /** Time in which gossip normally resolves a disagreement about the election. */

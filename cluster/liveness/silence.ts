@@ -12,9 +12,9 @@ export interface MissedHeartbeatEvidence {
   readonly missedPings: number
   /** Time since the first unanswered ping. */
   readonly silentMs: number
-  /** Ack timeout for this peer. */
+  /** How long to wait for the peer speaker to acknowledge a heartbeat ping. */
   readonly timeoutMs: number
-  /** The result of a TCP probe of the peer's gossip port. `unknown` if the port has not been seen to accept a connection. */
+  /** The result of a TCP probe of the peer's gossip port. It is `unknown` until the port is known to accept connections. */
   readonly port: "unknown" | "no-answer" | "accepts" | "refused"
   /** Whether the peer has ever been seen on this segment. */
   readonly wasSeen: boolean
@@ -24,7 +24,7 @@ export interface MissedHeartbeatEvidence {
 export const computeHeartbeatPingRetryIntervalMs = (timeoutMs: number): number =>
   Math.min(heartbeatIntervalMs, Math.max(minHeartbeatAckTimeoutMs, timeoutMs / 4))
 
-/** Returns the duration of silence after which `diagnosePeerFailureCause` finds a failure. */
+/** Returns how long a peer speaker must leave heartbeat pings unanswered before this node considers it failed. */
 export function computePeerSilenceTimeoutMs({ timeoutMs, port, wasSeen }: MissedHeartbeatEvidence): number {
   const retriesMs = 2 * timeoutMs + (minMissedPingsForFailure - 2) * computeHeartbeatPingRetryIntervalMs(timeoutMs)
   if (!wasSeen) return retriesMs + peerDiscoveryGraceMs

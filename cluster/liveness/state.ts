@@ -1,17 +1,17 @@
 import type { NodeFailureCause, Heartbeat } from "../../protocols/heartbeat/message.ts"
 import type { Ip } from "../../protocols/ip.ts"
 
-/** The gossip members and the election results for one layer 2 segment. */
+/** The inputs of failure detection on one layer 2 segment: its settings, the gossip members and the election results. */
 export interface SegmentSpeakerLivenessConfig {
   readonly self: string
   /** MAC of this node's interface on the segment. */
   readonly mac: string
-  /** The other speakers. Every address is re-evaluated whenever this is a new array, even one with the same content. */
+  /** The other speakers. A new array, even an equal one, makes this node re-evaluate which addresses it answers for. */
   readonly members: readonly PeerSpeakerGossipInfo[]
   readonly addresses: readonly AddressElectionRank[]
   /**
-   * Enables failure detection by heartbeats. If false, gossip alone decides, but hand-overs and conflict detection
-   * still work.
+   * Enables failure detection by heartbeats. If false, only gossip detects failed speakers. Address hand-overs and conflict
+   * detection still work.
    */
   readonly liveness: boolean
   /**
@@ -43,11 +43,11 @@ export interface AddressElectionRank {
   readonly role: "own" | "standby" | "handing-over"
   /** The nodes that rank higher than this node in the election, highest first. The list includes failed nodes. */
   readonly ahead: readonly string[]
-  /** The nodes that outrank this node in the election, but whose L2Advertisements limit the address to other interfaces. */
+  /** The nodes that outrank this node in the election, but whose L2Advertisements for the address exclude this interface. */
   readonly elsewhere?: readonly string[]
   /**
-   * Additional nodes that rank above this node in the election of a speaker with outdated information. That speaker may not know
-   * that those nodes are drained, or that this node claims the address under the election policy `sticky`.
+   * Nodes that are not in `ahead`, but that a speaker with stale gossip would rank above this node. Such a speaker may not know
+   * yet that those nodes are drained, or that this node claims the address under the election policy `sticky`.
    */
   readonly aheadWithStaleGossip?: readonly string[]
 }
@@ -75,20 +75,20 @@ export interface SegmentSpeakerLivenessEnvironment {
   resolve(ip: Ip, mac: string | undefined): "sent" | "limited" | "failed"
   /**
    * Tests whether this node's own link works, by sending ARP or NDP requests for another node's address and for recently seen
-   * neighbors. If a reply arrives, `receivedMs()` returns a later time.
+   * neighbors. The caller detects a reply by checking `receivedMs()` afterward.
    */
   testLink(nodeAddress: Ip): void
   /** Returns when the last ARP or NDP packet arrived on the interface. */
   receivedMs(): number
-  /** Reserves and returns a time for the next ARP or NDP check of a Service address. All interfaces share one schedule. */
+  /** Returns when this interface may next ask a peer to check an address by ARP or NDP. Each call takes a node-wide time slot. */
   reserveCheckMs(): number
-  /** Sends gratuitous ARP or an unsolicited advertisement: once, or repeated as for a new address. */
+  /** Sends gratuitous ARP or an unsolicited Neighbor Advertisement. `once` sends one, and `burst` sends a series. */
   announce(ip: Ip, mode: "burst" | "once"): void
-  /** Returns false if the address lies in the subnet of another interface and not in a subnet of this one. */
+  /** Returns true if the address lies in a subnet of this interface, or outside the subnets of all interfaces. */
   isOnLink(ip: Ip): boolean
   /** Returns true if the address lies in a subnet of this interface and of no other, so that packets to it use this segment. */
   isNeighbor(ip: Ip): boolean
-  /** Called when this node has taken over or given up an address despite the election result, or has ended such an exception. */
+  /** Called when this node starts or stops overriding a layer 2 election result, as when it takes over from a failed node. */
   onAnsweringChange(): void
   onNodesChange(nodes: NodeNamesByHeartbeatState): void
   report(event: AddressOwnerOrConflictEvent): void
@@ -108,22 +108,22 @@ export interface Layer2ElectionOverrides {
   /** The addresses that this node has taken over, because all higher-ranked nodes are down on this segment. */
   readonly taken: ReadonlySet<Ip>
   /**
-   * The addresses that this node has taken over without sending gratuitous announcements. Existing clients thus stay with the
-   * failed node, whose kernel still forwards traffic. Absent if empty.
+   * The addresses that this node has taken over from a failed speaker whose node still forwards traffic. No gratuitous ARP or
+   * NDP is sent for them, so existing clients keep using that node. Absent if empty.
    */
   readonly unannounced?: ReadonlySet<Ip>
-  /** The addresses that this node does not answer for, although it is elected. */
+  /** The addresses for which this node won the election, but currently does not answer ARP or NDP. */
   readonly yielded: ReadonlySet<Ip>
-  /** The addresses that this node answers for, but no longer announces, until their new owner starts. Absent if empty. */
+  /** The addresses being handed over. This node answers ARP and NDP for them until the new owner does. Absent if empty. */
   readonly handingOver?: ReadonlySet<Ip>
 }
 
-/** The counters of failure detection, for the metrics. */
+/** Counts the takeovers, address conflicts, heartbeat pings and other events of layer 2 failure detection, for the metrics. */
 export interface Layer2FailureDetectionCounts {
   readonly takeovers: Readonly<Partial<Record<NodeFailureCause, number>>>
   /** The number of addresses that this node has given up to a node that takes precedence in the election. */
   readonly yields: number
-  /** How often another speaker has announced an address that this node holds. */
+  /** The number of times that another speaker has announced an address that this node answers for. */
   readonly contests: number
   /** How often a host outside the cluster has claimed an address of this node with ARP or NDP. */
   readonly conflicts: number
@@ -134,7 +134,7 @@ export interface Layer2FailureDetectionCounts {
   readonly probesMissed: number
 }
 
-/** The state shared by the components that, on one interface, detect failed speakers and decide which addresses to answer for. */
+/** The state that failure detection, address ownership tracking and conflict handling share on one interface. */
 export interface SegmentSpeakerLivenessContext {
   readonly host: SegmentSpeakerLivenessEnvironment
   readonly counts: { -readonly [Name in keyof Layer2FailureDetectionCounts]: Layer2FailureDetectionCounts[Name] }
@@ -142,7 +142,7 @@ export interface SegmentSpeakerLivenessContext {
   members: ReadonlyMap<string, PeerSpeakerGossipInfo>
 }
 
-/** The failure detection counters, all set to zero. */
+/** The initial counts of layer 2 takeovers, address conflicts, heartbeat pings and related events. All are zero. */
 export const emptyLayer2FailureDetectionCounts: Layer2FailureDetectionCounts = {
   takeovers: {},
   yields: 0,

@@ -1,9 +1,9 @@
 /**
- * The state of dead node detection. Each speaker probes the three nodes that follow its own by name. If one does not
- * answer, it probes up to 32, to distinguish a dead node from a network partition. `actors/node-watch/` sends the probes.
+ * The state of dead node detection. Each speaker probes the next three nodes in name order. If one does not answer, the speaker
+ * probes up to 32 nodes, to distinguish a dead node from a network partition. `actors/node-watch/` sends the probes.
  */
 export interface NodeLivenessProbeSchedule {
-  /** The other nodes in name order, starting after this node. */
+  /** The other nodes, sorted by name. The list starts with the name that follows this node's, and wraps around. */
   readonly others: readonly string[]
   /**
    * When each node last answered a liveness probe. A node that has never answered is not reported as unresponsive, because a
@@ -12,7 +12,7 @@ export interface NodeLivenessProbeSchedule {
   readonly answeredMs: ReadonlyMap<string, number>
   /** When each unresponsive node stopped answering. A node is listed only after repeated and indirect probes have also failed. */
   readonly silentSinceMs: ReadonlyMap<string, number>
-  /** When this node last finished probing all other nodes for liveness, or a sample of `maxProbed` nodes if there are more. */
+  /** When the last full round of liveness probes ended. A full round probes all other nodes, up to a limit of `maxProbed`. */
   readonly probedAllMs: number
   /** The nodes that answer this speaker's layer 2 heartbeats. They are known to be up, so they get TCP probes less often. */
   readonly responsive: ReadonlySet<string>
@@ -38,7 +38,7 @@ export interface NodeLivenessProbeRoundResult {
 export interface UnresponsiveNodeFindings {
   /** How long each unresponsive node has not answered probes. Empty if all nodes answer. */
   readonly silentForMs: ReadonlyMap<string, number>
-  /** The nodes that answered in the same round of probes. */
+  /** The nodes that answered in the round of liveness probes that produced these findings. */
   readonly answered: readonly string[]
 }
 
@@ -51,14 +51,14 @@ export const nodeLivenessProbeTimeoutMs = 250
 const watchedNodes = 3
 /** The maximum number of nodes that a speaker probes for liveness at a time. This is enough to recognize a network partition. */
 const maxProbed = 32
-/** The delay between routine rounds of probes, for each node in the round. It limits a speaker to four probes per second. */
+/** The delay between routine rounds of liveness probes is this value times the number of nodes probed: four probes per second. */
 const perNodeMs = 250
 /** The interval between TCP probes of a node whose speaker answers layer 2 heartbeats, which already show that it is alive. */
 const withHeartbeatsEveryMs = 5_000
 const silenceIntervalMs = 1_000
 /**
- * For `forMs` after a node stops answering, rounds of probes are only `pauseMs` apart, so that the node is soon reported again.
- * The controller needs that second report if the first one was delayed, for example by an etcd leader election.
+ * For `forMs` after a node stops answering, rounds of probes are only `pauseMs` apart, so that a second report follows quickly.
+ * If the first report arrives late, for example during an etcd leader election, the controller waits for the second one.
  */
 const newSilence = { forMs: 4_000, pauseMs: 100 }
 /** The duration of a node's silence after which probing slows down. Kubernetes has noticed the failure by then. */
@@ -163,8 +163,8 @@ export function applyNodeLivenessProbeResults(
   const probedAllMs = nodes.length >= Math.min(before.others.length, maxProbed) ? nowMs : before.probedAllMs
   const watch = { ...before, answeredMs, probedAllMs }
   if (!isThorough || isLate) {
-    // Do not report unresponsive nodes to the controller after a single probe, or if this process may have been paused. If a
-    // node has just stopped answering, probe again now, repeatedly and also through other speakers.
+    // Report nothing to the controller, because this round is unreliable: it probed each node only once, or this process may have
+    // been paused. If a node has just stopped answering, start a thorough round at once.
     const hasNewSilence = silent.some((node) => !before.silentSinceMs.has(node))
     return { watch, next: hasNewSilence ? planImmediateRound(watch) : planNodeLivenessProbeRound(watch, nowMs) }
   }

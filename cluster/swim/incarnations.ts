@@ -8,11 +8,11 @@ import type { GossipIncarnationRateLimit, GossipMemberRecord, GossipProtocolStat
 /** The highest incarnation that is sent or accepted. memberlist would wrap to 0 and then be ignored. */
 export const maxGossipIncarnationNumber = 0xffff_0000
 /**
- * The highest incarnation number (the version of a node's state in gossip) that is accepted if the node's previous number is
- * unknown, as this node's is after a restart.
+ * The highest gossip incarnation number that is accepted for a node whose previous number is unknown. After a restart, this
+ * node's own previous number is unknown too.
  */
 const maxInitialIncarnation = 0x8000_0000
-/** How much the version of a node's membership record (incarnation) may grow per second. 2³¹ increments take eight months. */
+/** How much a gossip member's incarnation may grow per second. At this rate, using up 2³¹ numbers takes eight months. */
 const perSecond = 100
 const burst = 1000
 /**
@@ -40,9 +40,8 @@ export function chargeGossipIncarnationRateLimit(
 }
 
 /**
- * Returns the highest incarnation number (version of a gossip membership entry) that this node accepts for the node `name`.
- * `isVerified` is true if this node fetched the number over TCP from a trusted source. For another node's number, the trusted
- * source is that node. For this node's own number, it is any configured peer.
+ * Returns the highest gossip incarnation number that this node accepts for the node `name`. `isVerified` is true if this node
+ * fetched the number over TCP from the node `name` itself or, if `name` is this node, from any configured peer.
  */
 export function computeMaxAcceptedGossipIncarnation(
   { name: self }: Pick<GossipProtocolState, "name">,

@@ -188,7 +188,7 @@ export function mergeRemoteMemberList(
   }
 }
 
-/** Refutes a message about this node, such as a suspicion, by broadcasting an alive message with a higher incarnation number. */
+/** Refutes false gossip about this node, such as a suspicion, by broadcasting an alive message with a higher incarnation. */
 function refute(context: GossipProtocolStepContext, self: GossipMemberRecord, accusation: number): void {
   const { draft } = context
   const next = Math.max(draft.incarnation, accusation) + 1
@@ -198,8 +198,8 @@ function refute(context: GossipProtocolStepContext, self: GossipMemberRecord, ac
   adjustOwnGossipHealthScore(context, 1)
   storeNode(context, node)
   const { name, addr, port, meta, vsn, incarnation } = node
-  // A gossip message replaces a queued one with the same key. Use this node's address as the key, as the Go library memberlist
-  // does, so that a message queued under this node's name is kept.
+  // Queue the broadcast under this node's address, as the Go library memberlist does. Under this node's name, it would replace
+  // any broadcast that is already queued under that name.
   broadcast(context, formatGossipNodeAddress(addr), { kind: "alive", node: name, addr, port, meta, vsn, incarnation })
 }
 
@@ -226,7 +226,7 @@ function leaveTemporarily(context: GossipProtocolStepContext): void {
   const { draft } = context
   if (draft.leaving !== "no") return
   const { gossipToTheDeadMs, probeIntervalMs } = draft.settings
-  // A gossip member forgets dead nodes only after it has pinged all members in turn, so also wait that long before rejoining.
+  // Stay away until the other members have forgotten this node. That takes `gossipToTheDeadMs` plus one full round of probes.
   const awayMs = gossipToTheDeadMs + (draft.nodes.size + 5) * probeIntervalMs
   rejectGossipMessage(
     context,

@@ -126,7 +126,7 @@ export function onGossipMemberProbeDeadline(context: GossipProtocolStepContext):
     context.effects.push({ kind: "late-success", node: target })
     return endProbe(context, -1)
   }
-  // A timer this late means that this process was paused, so the missing reply is no sign that the probed node has failed.
+  // If the deadline timer fired over a probe interval late, this process was paused. Do not suspect the probed node.
   if (nowMs - deadlineMs > draft.settings.probeIntervalMs) return endProbe(context, 1)
   onGossipMemberSuspectMessage(context, { kind: "suspect", node: target, incarnation, from: draft.name })
   // Nodes that ping the target for this node send a negative acknowledgment (nack) if it does not answer. If the nacks are
@@ -228,7 +228,7 @@ export function onGossipIndirectPingTimer(context: GossipProtocolStepContext, se
   setGossipProtocolTimer(context, `relay/${seqNo}`, relay.deadlineMs - nowMs)
 }
 
-/** Returns the source address in the ping or, if it has none, that of the datagram. */
+/** Returns where to send the reply to a gossip ping: the source that the ping names, or else the datagram's source. */
 function getReplyEndpoint(
   { sourceAddr, sourcePort }: GossipPing | GossipIndirectPing,
   from: GossipEndpoint,

@@ -49,7 +49,7 @@ export interface GossipMemberFailureSuspicion {
   readonly k: number
   /** The gossip members that suspect that the node has failed. The member that first suspected the node is listed first. */
   readonly accusers: readonly string[]
-  /** When the node became suspected of having failed. If its state has changed since, this timeout does not declare it dead. */
+  /** When the gossip member became suspect. The suspicion timeout is ignored if the member's state has changed since then. */
   readonly changedMs: number
 }
 
@@ -91,7 +91,7 @@ export interface GossipProtocolConfig {
   readonly settings: GossipProtocolSettings
   /** The number of bytes that encryption and the memberlist label add to each packet. */
   readonly overheadBytes: number
-  /** This node's metadata. MetalLB's speakers have none. */
+  /** This node's gossip metadata (memberlist's NodeMeta), in encoded form. MetalLB's speakers publish none. */
   readonly meta?: Uint8Array | undefined
 }
 
@@ -202,7 +202,7 @@ export type GossipProtocolEffect =
     }
   /** The member list has changed. */
   | { readonly kind: "members-changed" }
-  /** This node has finished one attempt to contact each expected peer that was not yet in its gossip member list. */
+  /** A round of gossip joins has ended. This node tried once to contact each speaker that was missing from its member list. */
   | {
       readonly kind: "join-ended"
       readonly expected: number

@@ -153,7 +153,7 @@ export const gossipMemberStatesByWireCode = ["alive", "suspect", "dead", "left"]
 export const listGossipPushPullMemberEntries = (context: GossipProtocolStepContext): GossipPushPullMemberEntry[] =>
   [...context.draft.nodes.values()].map(toPushPullNode)
 
-/** Caches each node's entry in the member list that gossip peers exchange, so that an unchanged node yields the same object. */
+/** Caches each member's entry in gossip push/pull messages, so that unchanged entries can be compared by reference. */
 const entries = new WeakMap<GossipMemberRecord, GossipPushPullMemberEntry>()
 function toPushPullNode(node: GossipMemberRecord): GossipPushPullMemberEntry {
   const { name, addr, port, meta, vsn, incarnation, state } = node

@@ -52,7 +52,7 @@ import {
 /** Timeout for sending the leave message, as in MetalLB. */
 const LEAVE_MS = 1000
 
-/** Applies an event and returns the next state with its effects. Deterministic, and does not modify `state`. */
+/** Applies an event to the gossip state machine and returns the next state and effects. Deterministic; never modifies `state`. */
 export function step(
   state: GossipProtocolState,
   event: GossipProtocolEvent,

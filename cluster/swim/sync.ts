@@ -105,12 +105,12 @@ export function onGossipTcpRequest(
 /** Handles the outcome of a gossip TCP request that this node sent: either the reply, or the reason why none arrived. */
 export function onGossipTcpReplyOrFailure(
   context: GossipProtocolStepContext,
-  exchange: string,
+  exchangeId: string,
   result: GossipTcpMessage | { kind: "nothing"; reason: string },
 ): void {
-  const purpose = context.draft.exchanges.get(exchange)
+  const purpose = context.draft.exchanges.get(exchangeId)
   if (!purpose) return
-  context.draft.exchanges.delete(exchange)
+  context.draft.exchanges.delete(exchangeId)
   if (purpose.kind === "ping") {
     return onGossipTcpPingResult(context, purpose.seqNo, result.kind === "ack" && result.seqNo === purpose.seqNo)
   }
@@ -125,7 +125,7 @@ export function onGossipTcpReplyOrFailure(
 
 /**
  * Merges another node's member list. If the protocol versions are incompatible, returns an error message and merges nothing.
- * `remote` is set if this node started the exchange.
+ * `remote` is the other node's endpoint. It is passed only if this node started the push/pull.
  */
 function mergeTable(
   context: GossipProtocolStepContext,
@@ -166,14 +166,14 @@ function checkGossipVersions(
   return undefined
 }
 
-/** Sets the expected members. Joins are retried for those that are missing. */
+/** Sets the peers that should be gossip members. This node keeps trying to join those that are not members yet. */
 export function setExpectedGossipPeers(context: GossipProtocolStepContext, peers: readonly GossipEndpoint[]): void {
   const { draft } = context
   const known = new Set(draft.peers.map(toEndpointKey))
   draft.peers = peers.slice(0, gossipProtocolStateLimits.peers)
   draft.failedRounds = 0
   if (!draft.round) return joinMissingGossipPeers(context)
-  // Add new peers to the running round of join attempts, because the next round may be a minute away.
+  // Gossip join attempts are in progress. Add the new peers to this round, because the next round may be a minute away.
   const added = listMissingPeers(context).filter((peer) => !known.has(toEndpointKey(peer)))
   const { waiting, expected } = draft.round
   advanceRound(context, { ...draft.round, waiting: [...waiting, ...added], expected: expected + added.length })
@@ -185,7 +185,7 @@ const ROUND_MS = 60_000
 
 export function joinMissingGossipPeers(context: GossipProtocolStepContext): void {
   const { draft } = context
-  // This node has left the gossip cluster temporarily to reset the version of its state (incarnation number). Join later.
+  // Postpone the join attempts while this node is away from the gossip cluster to reset its incarnation number.
   if (draft.leaving === "away") return setGossipProtocolTimer(context, "join", ROUND_MS)
   if (draft.leaving !== "no" || draft.round) return
   const waiting = listMissingPeers(context)
@@ -210,7 +210,7 @@ function advanceRound(context: GossipProtocolStepContext, round: GossipJoinRound
     if (!peer) break
     waiting = rest
     if (!stillMissing.has(toEndpointKey(peer))) {
-      // Count the peer as joined without contacting it. It has become a gossip member, or is no longer among the peers to join.
+      // The peer is already a gossip member or has left the list of peers to join. Skip it, and count the join as successful.
       joined++
       continue
     }

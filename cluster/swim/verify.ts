@@ -17,7 +17,7 @@ import {
 
 type Target = Pick<GossipMemberRecord, "addr" | "port">
 
-/** The last part of a gossip ping's timeout, reserved for reading a received ack. Node.js runs timers before it reads sockets. */
+/** The time reserved at the end of a gossip ping's timeout to read a waiting ack, since Node.js runs timers before socket I/O. */
 const readMs = 5
 
 /**

@@ -7,9 +7,8 @@ import type { SplitBrainWitnessResponse, SplitBrainWitnessAddressClaim } from ".
 const splitAfterMs = 3000
 
 /**
- * Returns another node's claim that conflicts with this node's claim to an address, or undefined. Claims conflict if they
- * have overlapped for `splitAfterMs`. If this node has no claim, every other claim conflicts. If there are several, the
- * winning claim is returned.
+ * Returns the strongest conflicting claim of another node, or undefined. A claim is the witness's record that a node announces an
+ * address. A claim conflicts if it has coexisted with this node's claim for `splitAfterMs`, or if this node has no claim.
  */
 export function findConflictingAddressClaim({
   own,

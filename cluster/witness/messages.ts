@@ -1,8 +1,8 @@
 import type { ActorRef } from "../../supervision/reference.ts"
 
 /**
- * The split-brain witness: an external store in which each node records the addresses that it announces. It is reached over a
- * separate network. Each new claim increments the address's epoch, and expires unless renewed. Times use the store's clock.
+ * The split-brain witness: an external store, reached over a separate network, in which each node claims the addresses that it
+ * announces. A new claim increments the address's epoch counter. Claims expire unless renewed. Times use the store's clock.
  */
 export interface SplitBrainWitnessStore {
   /** The store's address for display, without the password. */
@@ -16,12 +16,12 @@ export interface SplitBrainWitnessStore {
   close(): void
 }
 
-/** The node on whose behalf addresses are claimed. */
+/** Identifies this node in the address claims that its speaker records in the split-brain witness, an external store. */
 export interface SplitBrainWitnessNodeIdentity {
   readonly node: string
   /** The MAC addresses that the node uses in its ARP and NDP announcements. */
   readonly macs: readonly string[]
-  /** An address claim expires if it is not renewed within this time. */
+  /** How long the witness keeps its record that this node announces an address, unless the record is renewed. */
   readonly ttlMs: number
 }
 
@@ -29,8 +29,8 @@ export interface SplitBrainWitnessNodeIdentity {
 export interface SplitBrainWitnessRequest {
   readonly ip: string
   /**
-   * `claim` records in the external store that this node announces the address, and `release` deletes that record. `watch` only
-   * reads other nodes' records. `epoch` is the sequence number that the store gave this node's existing record, if any.
+   * `claim` records in the split-brain witness that this node announces the address, and `release` deletes that record. `watch`
+   * only reads other nodes' records. `epoch` is the sequence number of this node's existing record, if any.
    */
   readonly operation:
     | { readonly kind: "claim"; readonly epoch?: number }
@@ -40,9 +40,9 @@ export interface SplitBrainWitnessRequest {
 
 /** The nodes that now claim an address, as returned by the external store that detects split brains (the witness). */
 export interface SplitBrainWitnessResponse {
-  /** The witness's record that this node announces the address. Set only in the response to a `claim` request. */
+  /** The requesting node's own claim to the address, as stored in the split-brain witness. Set only for a `claim` request. */
   readonly own?: SplitBrainWitnessAddressClaim
-  /** The unexpired claims of other nodes to the address. The witness store limits their number. */
+  /** The split-brain witness's unexpired records of other nodes that announce the address. Their number is limited. */
   readonly others: readonly SplitBrainWitnessAddressClaim[]
 }
 
@@ -57,7 +57,7 @@ export interface SplitBrainWitnessAddressClaim {
 
 /** Messages to the actor that detects split brains by recording this node's announced addresses in an external store. */
 export type SplitBrainWitnessCommand =
-  /** `claim` lists the addresses that this node announces. `watch` lists those that it gave up after a split brain. */
+  /** Sets the addresses that this node announces (`claim`), and those that it only monitors after a split brain (`watch`). */
   | {
       readonly kind: "announced"
       readonly macs: readonly string[]
@@ -78,17 +78,17 @@ export interface SplitBrainWitnessStatusReport {
   readonly up: boolean | undefined
   /** The number of addresses that this node records as its own in the external store that detects split brain. */
   readonly claims: number
-  /** The number of announced addresses that are not recorded in the witness store, because they exceed the limit per node. */
+  /** The number of announced addresses that the split-brain witness does not record, because they exceed the limit per node. */
   readonly unclaimed: number
   /**
-   * The lasting conflicts that the split-brain witness shows. In each, another node claims an address that this node announces,
-   * or gave up after an earlier conflict.
+   * The lasting conflicts found in the split-brain witness, an external store. In each, another node claims an address that this
+   * node either announces or has given up because of an earlier conflict.
    */
   readonly conflicts: readonly SplitBrainWitnessConflict[]
   readonly counts: SplitBrainWitnessCounts
 }
 
-/** A witness record showing that another node claims an address that this node announces, or gave up after a conflict. */
+/** Another node's claim in the split-brain witness to an address that this node announces or has given up after a conflict. */
 export interface SplitBrainWitnessConflict {
   readonly ip: string
   readonly node: string

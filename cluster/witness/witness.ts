@@ -39,12 +39,12 @@ type Announced = Omit<Extract<SplitBrainWitnessCommand, { readonly kind: "announ
 interface WitnessState {
   readonly config: SplitBrainWitnessConfig
   readonly announced: Announced
-  /** The epoch (generation number) of this node's claim to each address, as assigned by the witness store. */
+  /** By address, the sequence number (epoch) that the split-brain witness gave this node's claim to announce the address. */
   readonly epochs: ReadonlyMap<string, number>
-  /** Addresses whose claims must be released, because this node no longer announces them. */
+  /** The addresses that this node no longer announces. Its claims to them must still be deleted from the split-brain witness. */
   readonly released: ReadonlySet<string>
   readonly inFlight: { readonly exchange: number; readonly requests: readonly SplitBrainWitnessRequest[] } | undefined
-  /** True if the announced addresses changed during a request to the witness. Another request then follows immediately. */
+  /** True if the announced addresses changed during a request to the split-brain witness. Another request follows immediately. */
   readonly isDirty: boolean
   readonly exchanges: number
   readonly failuresInARow: number
@@ -96,15 +96,15 @@ export const splitBrainWitnessActor: Actor<SplitBrainWitnessConfig, WitnessState
 }
 
 /**
- * Updates the queue of claims to release at the split-brain witness. Adds the addresses that this node no longer announces, and
- * removes those that it announces again.
+ * Updates the queue of addresses whose claims this node must delete from the split-brain witness store. Adds the addresses that
+ * this node no longer announces, and removes those that it announces again.
  */
 function release(state: WitnessState): WitnessState {
   const { epochs, announced } = state
   const claimed = new Set(announced.claim)
   const released = new Set([...state.released].filter((ip) => !claimed.has(ip)))
   for (const ip of epochs.keys()) if (!claimed.has(ip)) released.add(ip)
-  // Limit the queue of claims to release. Dropping some is harmless, because claims expire after a few seconds anyway.
+  // Limit the queue of address claims to delete from the witness store. Skipped claims expire after a few seconds anyway.
   const bounded = new Set([...released].slice(-maxClaims))
   return { ...state, epochs: new Map([...epochs].filter(([ip]) => claimed.has(ip))), released: bounded }
 }
@@ -124,7 +124,7 @@ function buildRequests({ announced, epochs, released }: WitnessState): readonly 
   ]
 }
 
-/** Records this node's addresses in the external store. The request is postponed while another is pending or after a failure. */
+/** Records this node's addresses in the split-brain witness. Postpones that if a request is pending or the last one failed. */
 function exchange(state: WitnessState, context: Self): WitnessState {
   if (state.inFlight !== undefined || state.failuresInARow > 0) return { ...state, isDirty: true }
   return startExchange(state, context)
@@ -145,7 +145,7 @@ function startExchange(state: WitnessState, context: Self): WitnessState {
   return { ...state, exchanges: number, inFlight: { exchange: number, requests }, isDirty: false }
 }
 
-/** Fails the pending request to the witness store with a timeout. If none is pending, sends the next request. */
+/** Times out the pending request to the split-brain witness. If no request is pending, sends the next one. */
 function onTimer(state: WitnessState, context: Self): WitnessState {
   if (state.inFlight === undefined) return startExchange(state, context)
   return onFailure(state, `no answer within ${exchangeTimeoutMs} ms`, context)
@@ -161,7 +161,7 @@ function onResponses(state: WitnessState, answers: readonly SplitBrainWitnessRes
     const answer = answers[i]
     if (answer === undefined) continue
     const { own } = answer
-    // This node may have started or stopped announcing the address since the request. The next request tells the witness store.
+    // If this node started or stopped announcing the address while awaiting the reply, the next request updates the witness.
     if (operation.kind === "release") released.delete(ip)
     if (operation.kind === "claim" && own !== undefined) {
       if (claimed.has(ip)) epochs.set(ip, own.epoch)
@@ -200,8 +200,8 @@ const isKnown = (conflicts: readonly SplitBrainWitnessConflict[], ip: string): b
   conflicts.some((conflict) => conflict.ip === ip && conflict.ownEpoch !== undefined)
 
 /**
- * Handles a failed request to the witness store. This node keeps announcing its addresses. Known conflicts are kept until the
- * claims in the store would have expired.
+ * Handles a failed request to the split-brain witness. This node keeps announcing its addresses. It remembers the known conflicts
+ * until the other nodes' claims in the witness would have expired.
  */
 function onFailure(state: WitnessState, reason: string, context: Self): WitnessState {
   const { config } = state

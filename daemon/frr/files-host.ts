@@ -32,8 +32,8 @@ export interface FrrSidecarOptions {
 /** The BGP backend that configures FRR in a sidecar container of the speaker's Pod. */
 export interface FrrSidecarClient extends FrrBackendApi {
   /**
-   * Sets the raw FRR configuration from the `bgpextras` ConfigMap, which is appended to `frr.conf`. The file is not written
-   * before the first call, so that a restarted speaker does not remove that configuration from FRR.
+   * Sets the raw FRR configuration from the `bgpextras` ConfigMap, which is appended to `frr.conf`. `frr.conf` is not written
+   * until this function has been called, so that a restarted speaker does not remove the raw configuration from FRR.
    */
   readonly extras: (text: string) => void
   stop(): void
@@ -105,7 +105,7 @@ export function createFrrSidecarClient(options: FrrSidecarOptions): FrrSidecarCl
     pollStatus()
   }
 
-  /** Polls the reloader's status file. */
+  /** Polls the status file in which FRR's reloader sidecar reports the outcome of a reload. */
   function pollStatus(): void {
     cancelStatusPoll?.()
     const status = readFrrReloadStatus(files.status)

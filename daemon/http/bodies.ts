@@ -31,7 +31,7 @@ export class RequestBodyReader {
     this.#onRefused = onRefused
   }
 
-  /** Reads a request body. If the body is dropped or the client disconnects, closes the connection and returns undefined. */
+  /** Reads a request body. Closes the connection and returns undefined on a timeout, a disconnect or an exceeded memory limit. */
   read(request: IncomingMessage): Promise<BufferedHttpRequestBody | undefined> {
     return new Promise((resolve) => {
       const parts: Buffer[] = []

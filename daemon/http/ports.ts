@@ -15,7 +15,7 @@ export class HttpListenerSet {
     this.#log = log
   }
 
-  /** Opens a port in the background, and retries after failures. Calls `onOpened` each time the port has been opened. */
+  /** Starts listening on an HTTP port in the background, and retries after failures. Calls `onOpened` after each success. */
   keepOpen(
     name: string,
     open: () => Promise<Result<HttpServer, string>>,

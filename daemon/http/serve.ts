@@ -81,9 +81,9 @@ export type HttpListenAddress =
   | { readonly socket: string }
 
 interface HttpRequestBodyPolicy {
-  /** Maximum size of one body. */
+  /** The maximum size of one HTTP request body. */
   readonly limitBytes: number
-  /** Maximum total size of all bodies that are being received or handled. */
+  /** Maximum total size of all HTTP request bodies that are being received or handled. */
   readonly budgetBytes: number
   /** Returns a response to reject a request before its body is read. */
   readonly refuse?: (head: HttpRequestHead) => HttpHandlerResponse | undefined

@@ -57,7 +57,7 @@ export function exportBgpSessionMetrics(exporter: MetricsExporter, sessions: rea
     labels,
     sum(({ prefixesSent }) => prefixesSent),
   )
-  // Omit the message counters if no session has any. With the frr-k8s backend, frr-k8s exports them itself.
+  // Omit the BGP message metrics if no session counts its messages. With the frr-k8s backend, frr-k8s exports these metrics.
   const sumIfCounted = (value: (session: BgpSessionCounters) => number): MetricSamples =>
     sessions.some(({ messages }) => messages !== undefined) ? sum(value) : []
   exporter.counter(

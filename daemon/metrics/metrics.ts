@@ -11,7 +11,7 @@ export async function collectPrometheusMetrics(
   return (await import("./prometheus-text.ts")).renderMetricsText(collect)
 }
 
-/** Exports the Kubernetes Events by outcome. */
+/** Exports the metric `troupe_events_total`, which counts Kubernetes Events as written, suppressed, aggregated or lost. */
 export function exportKubernetesEventMetrics(exporter: MetricsExporter, counts: EventRecorderCounts): void {
   exporter.counter(
     "troupe_events_total",

@@ -18,8 +18,8 @@ import { TombstoneMap } from "./tombstone-map.ts"
 export type AllocationRequest = PoolAllocationRequest | { readonly kind: "release"; readonly key: ServiceKey }
 
 /**
- * A request that one pool assign addresses to a Service. On success, the Service releases its addresses in all other pools,
- * except `otherPool`.
+ * A request to assign addresses from `pool` to a Service. On success, the Service releases its addresses in all other pools. A
+ * dual-stack Service that uses two pools keeps its address in the second one, `otherPool`.
  */
 export type PoolAllocationRequest = PoolAssignOptions & {
   readonly pool: string
@@ -52,7 +52,7 @@ export function handlePoolAllocationRequest(
     : allocator.take(request.terms, request.families, request.keep, request)
 }
 
-/** Returns a Service's new assignment: the `addresses` that `pool` has just assigned, plus those that it keeps in `otherPool`. */
+/** Returns a Service's assignment after `pool` has assigned `addresses`. Of its old addresses, only those in `otherPool` stay. */
 export function applyPoolResultToServiceAssignment(
   before: MultiPoolAddressAssignment | undefined,
   { pool, terms, otherPool }: PoolAllocationRequest,
@@ -62,7 +62,7 @@ export function applyPoolResultToServiceAssignment(
   return { terms, byPool, addresses: [...byPool.values()].flat() }
 }
 
-/** Tracks the address assignments of all pools synchronously. The controller instead runs one actor for each pool. */
+/** Tracks the address assignments of all pools without actors, to simulate allocations outside the controller. */
 export class AllocationTable {
   #allocators: ReadonlyMap<string, PoolAllocator> = new Map()
   #pools: ReadonlyMap<string, Pool> = new Map()
@@ -95,8 +95,8 @@ export class AllocationTable {
   }
 
   /**
-   * Registers addresses that a Service already has. Registers none if one of them is in no pool. If a pool refuses, for example
-   * because of a conflict with another Service, its addresses are skipped.
+   * Tells the pools which addresses a Service already has. Does nothing if one of the addresses is in no pool. A pool may refuse
+   * an address, for example because of a conflict with another Service. The refusal is ignored.
    */
   adopt({ terms, addresses: all }: AddressAssignment): void {
     let otherPool = ""

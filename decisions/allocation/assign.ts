@@ -13,7 +13,7 @@ import { canTakeAddressesFromTwoPools, parseCurrentAddresses } from "./request.t
 /** An allocation decision as a generator. It yields each request for an address pool, and is resumed with the pool's response. */
 export type AddressAllocationCoroutine<T> = Generator<AllocationRequest, T, PoolAllocationResponse>
 
-/** Addresses that a Service was granted. `pool` is the pool's name, or two names separated by a comma. */
+/** The addresses granted to a Service. `pool` is their pool's name, or `a,b` if they come from two pools. */
 export interface GrantedAddresses {
   readonly addresses: readonly Ip[]
   readonly pool: string
@@ -49,7 +49,8 @@ export function* assignSpecificAddresses(
     ([{ name }, own]) => ({ kind: "assign", pool: name, terms, addresses: own }) as const,
   )
   const [first, second] = parts
-  // With two pools, ask the second in a dry run first, so that a refusal does not require undoing the first assignment.
+  // If the addresses come from two pools, start with a dry run of the second pool's assignment. If that pool refuses, there is
+  // no assignment in the first pool to undo.
   const requests =
     first === undefined || second === undefined
       ? parts
@@ -65,16 +66,16 @@ export function* assignSpecificAddresses(
   return ok({ addresses, pool: parts.map(({ pool }) => pool).join(",") })
 }
 
-/** Returns the reserved addresses that an exhausted pool offers as a last resort, as input for `assignReservedAddressesAsLastResort`. */
+/** Returns the fallback addresses in a `pool-exhausted` error. They are retained for other Services or used elsewhere. */
 export const listFallbackAddressChoices = (
   refusal: AddressAllocationError,
 ): readonly (readonly UnassignedPoolAddress[])[] =>
   refusal.kind === "pool-exhausted" && refusal.fallback !== undefined ? [refusal.fallback] : []
 
 /**
- * Assigns reserved addresses (retained for a Service or used elsewhere) when no free address is left. Each offer has one address
- * per IP family. Offers are ranked by their least suitable address (see `compareAddressesForAllocation`), and the best offer is
- * assigned. The Service also keeps the addresses in `keep`. Returns undefined if `offers` is empty.
+ * Assigns addresses that are retained for a Service or used elsewhere, as a last resort when no free address is left. Each of the
+ * `offers` has one address per IP family. The offer whose worst address ranks best in `compareAddressesForAllocation` is
+ * assigned, together with the addresses in `keep`. Returns undefined if `offers` is empty.
  */
 export function* assignReservedAddressesAsLastResort(
   context: AllocationContext,
@@ -96,8 +97,8 @@ export function* assignReservedAddressesAsLastResort(
 }
 
 /**
- * Assigns one address of each IP family from the named pools. The Service also keeps the addresses in `keep`. An address that is
- * retained for a Service or used elsewhere is assigned only if the pools have no free one.
+ * Assigns one address of each IP family from the named pools. The Service also keeps the addresses in `keep`. Free addresses come
+ * first. If there are none, it falls back to addresses that are retained for another Service or known to be used elsewhere.
  */
 export function* assignFromPool(
   context: AllocationContext,
@@ -138,8 +139,8 @@ export function* assignFromPool(
 }
 
 /**
- * Runs an allocation of new addresses, and makes the pools enforce their annotations `troupe.dev/exclude` and
- * `troupe.dev/probe-before-assign`. If an address must be probed first, the allocation stops instead of trying another pool.
+ * Runs the allocation `steps`, and applies the pool annotations `troupe.dev/exclude` and `troupe.dev/probe-before-assign` to new
+ * addresses. If an address still needs an ARP or NDP probe, returns the error `probe-pending` instead of trying another pool.
  */
 export function* withAddressConflictChecks<T>(
   { service, pools, hints }: AllocationContext,

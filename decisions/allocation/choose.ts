@@ -149,8 +149,8 @@ function* chooseFromAnyPool(context: AllocationContext, options: FamilyOptions):
   for (const tier of [pinned, open])
     for (const families of options)
       for (const { name: pool } of tier) {
-        // Skip a pool that can provide both IP families only with an address that is retained or used elsewhere. Taking a free
-        // address of one family would not avoid that address, because `addFamily` would add it for the other family.
+        // Do not retry a pool with one IP family if it has offered both families with a reserved address. `addFamily` would later
+        // add the second family, so the Service would get the reserved address anyway.
         if (!acceptable.includes(families) || offers.has(pool)) continue
         const response = yield { kind: "take", pool, terms, families, keep: [] }
         if (response.ok)
@@ -159,7 +159,7 @@ function* chooseFromAnyPool(context: AllocationContext, options: FamilyOptions):
         const [addresses] = listFallbackAddressChoices(response.error)
         if (addresses === undefined) continue
         offers.set(pool, { addresses, families })
-        // Prefer taking an address that is retained for another Service to giving a PreferDualStack Service only one IP family.
+        // For a PreferDualStack Service, take an address that is retained for another Service rather than drop an IP family.
         if (addresses.every(({ knownUse }) => knownUse === undefined))
           acceptable = options.slice(0, options.indexOf(families) + 1)
       }

@@ -20,9 +20,9 @@ export const addressAssignedConditionType = `${apiGroup}/AddressAssigned`
 
 const maxMessageLength = 4096
 
-type Rule = "RequestedAddresses" | "RequestedPool" | "PinnedPool" | "AutomaticPool" | "KeptAddress"
+type PoolSelectionReason = "RequestedAddresses" | "RequestedPool" | "PinnedPool" | "AutomaticPool" | "KeptAddress"
 
-const ruleText: Readonly<Record<Rule, string>> = {
+const ruleText: Readonly<Record<PoolSelectionReason, string>> = {
   RequestedAddresses: assignmentMethodDescriptions["requested-addresses"],
   RequestedPool: assignmentMethodDescriptions["requested-pool"],
   PinnedPool: assignmentMethodDescriptions.pinned,
@@ -34,7 +34,7 @@ const ruleText: Readonly<Record<Rule, string>> = {
  * Returns why the Service uses this pool, as the reason of its `AddressAssigned` condition. The result depends only on the
  * Service and the pool, so it does not change when the controller restarts.
  */
-export function findPoolSelectionReason(service: ServiceFacts, pool: Pool): Rule {
+export function findPoolSelectionReason(service: ServiceFacts, pool: Pool): PoolSelectionReason {
   if (getValidRequestedAddresses(service).length > 0) return "RequestedAddresses"
   if (getRequestedPools(service).includes(pool.name)) return "RequestedPool"
   if (!pool.autoAssign || checkPoolAccess(pool, service) !== undefined) return "KeptAddress"

@@ -73,7 +73,7 @@ export function* keepCurrentAddresses(context: AllocationContext): AddressAlloca
   return settle({ state: "assigned", ingress: current, pool, isWaitingForRelease: false })
 }
 
-/** Asks the pools to confirm the Service's current addresses. Returns the pool name, or undefined if the request is refused. */
+/** Tries to assign the Service's current addresses to it again. Returns the pool's name, or undefined if it cannot keep them. */
 function* readopt(
   context: AllocationContext,
   addresses: readonly Ip[],

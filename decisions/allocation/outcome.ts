@@ -29,8 +29,8 @@ export interface DesiredServiceAddresses {
   /** The desired `status.loadBalancer.ingress`. */
   readonly ingress: readonly string[]
   /**
-   * The pool's name, or two comma-separated names. If it is absent although `ingress` has addresses, the Service's addresses and
-   * pool annotation stay unchanged.
+   * The name of the addresses' pool, or `a,b` if they come from two pools. If `ingress` has addresses but this field is absent,
+   * the Service keeps its current addresses and pool annotation.
    */
   readonly pool?: string
   /** True if the Service must be requeued when another Service releases an address or port. */
@@ -57,17 +57,17 @@ export interface AllocationContext {
   readonly events: PendingServiceEvent[]
 }
 
-/** Adds an Event of type Warning, which is sent only if the decision changes the Service. */
+/** Adds an Event of type Warning, which is sent only if the address allocation changes the Service. */
 export function addWarningEvent(context: AllocationContext, reason: string, message: string): void {
   context.events.push({ type: "Warning", reason, message })
 }
 
-/** Adds an Event of type Normal, which is sent only if the decision changes the Service. */
+/** Adds an Event of type Normal, which is sent only if the address allocation changes the Service. */
 export function addNormalEvent(context: AllocationContext, reason: string, message: string): void {
   context.events.push({ type: "Normal", reason, message })
 }
 
-/** Notes in the allocation's explanation each of these addresses that has another known use, such as a node's address. */
+/** Adds an `address-in-use` reason for each address that is known to be used elsewhere, for example by a node. */
 export function addAddressInUseReasons({ hints, reasons }: AllocationContext, addresses: readonly Ip[]): void {
   for (const address of addresses) {
     const use = hints.knownUses?.get(address)

@@ -22,8 +22,8 @@ export const getIngressIps = ({ ingress }: ServiceFacts): readonly string[] =>
   ingress.map(({ ip }) => ip).filter((ip) => ip !== "")
 
 /**
- * Returns true if the cached Service (`facts`) does not include the controller's status write yet. Compares resource versions.
- * Until the API server accepts the write, also compares addresses, because an unrelated change can create a new version.
+ * Returns true if the cached Service (`facts`) predates the controller's status write: it has a resource version on which the
+ * write is based, or the write has not succeeded yet and the Service still has its old addresses.
  */
 export function isStatusWritePending(pendingWrite: PendingStatusWrite, facts: ServiceFacts): boolean {
   if (pendingWrite.uid !== facts.uid) return false
@@ -47,33 +47,33 @@ export function applyPendingStatusWrite(
   })
 }
 
-/** Returns true if this version of the Service is known to be older than the pending status write. */
+/** Returns true if the Service's `resourceVersion` is known to predate the controller's pending write to its status. */
 export const isOlderThanPendingStatusWrite = (
   pendingWrite: PendingStatusWrite | undefined,
   facts: ServiceFacts,
 ): boolean => pendingWrite?.basedOn.includes(facts.resourceVersion) === true
 
 /**
- * Returns the status to write to a Service after an allocation, or undefined if no write is needed. `facts` is the Service as the
- * watch last delivered it. `effective` is that Service with the controller's pending status write applied. `isStale` is true if
- * the watch has not delivered that write yet.
+ * Returns the status to write to a Service after an allocation, or undefined if no write is needed. `observed` is the Service as
+ * the watch last delivered it. `withPendingWrite` is that Service with the controller's pending status write applied.
+ * `isObservedStale` is true if the watch has not delivered that write yet.
  */
 export function buildDesiredServiceStatus(
-  facts: ServiceFacts,
-  effective: ServiceFacts,
+  observed: ServiceFacts,
+  withPendingWrite: ServiceFacts,
   outcome: AllocationDecision,
-  isStale: boolean,
+  isObservedStale: boolean,
 ): DesiredServiceStatus | undefined {
   const hasDecidedPool = Object.hasOwn(outcome.annotations, allocatedFromPoolAnnotation)
   const pool = hasDecidedPool
     ? outcome.annotations[allocatedFromPoolAnnotation]
-    : effective.annotations[allocatedFromPoolAnnotation]
+    : withPendingWrite.annotations[allocatedFromPoolAnnotation]
   const { ingress, condition, isWaitingForRelease } = outcome
   const isUnchanged =
-    pool === facts.annotations[allocatedFromPoolAnnotation] &&
-    isDeepStrictEqual(getIngressIps(facts), ingress) &&
-    !needsAddressAssignedConditionUpdate(facts, condition, isWaitingForRelease)
-  if (isUnchanged && !isStale) return undefined
+    pool === observed.annotations[allocatedFromPoolAnnotation] &&
+    isDeepStrictEqual(getIngressIps(observed), ingress) &&
+    !needsAddressAssignedConditionUpdate(observed, condition, isWaitingForRelease)
+  if (isUnchanged && !isObservedStale) return undefined
   return {
     ingress,
     annotations: { [allocatedFromPoolAnnotation]: pool },

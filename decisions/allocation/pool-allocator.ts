@@ -20,7 +20,7 @@ export interface AddressSharingConstraints {
   readonly ports: readonly string[]
   /** The value of the annotation `allow-shared-ip`. Services share an address only under the same non-empty key. */
   readonly sharing: string
-  /** The Pod selector if `externalTrafficPolicy` is Local, otherwise empty. Services that share an address must agree on it. */
+  /** The Service's Pod selector if `externalTrafficPolicy` is Local, else empty. Sharing an address requires equal values. */
   readonly backend: string
 }
 
@@ -86,7 +86,7 @@ export class PoolAllocator {
     return { assigned: { ...this.#assigned }, available: { ...this.#available } }
   }
 
-  /** Updates the reasons to avoid these addresses in new assignments. Services that already have such an address keep it. */
+  /** Records which addresses new assignments should avoid, and why. A Service that already has such an address keeps it. */
   reserve(changes: ReservationsByAddress): void {
     for (const [address, reservation] of changes) {
       if (Object.keys(reservation).length === 0) this.#reservations.delete(address)
@@ -114,8 +114,8 @@ export class PoolAllocator {
 
   /**
    * Assigns the lowest free address of each IP family, searching the pool's ranges in order. The Service also keeps the addresses
-   * in `keep`. If all unassigned addresses are reserved (retained for a Service or used elsewhere), returns an error whose
-   * `fallback` lists the most suitable reserved addresses.
+   * in `keep`. If only reserved addresses are left, such as those retained for a Service, returns an error whose `fallback` lists
+   * the best remaining address of each family, as ranked by `compareAddressesForAllocation`.
    */
   take(
     terms: AddressSharingConstraints,
@@ -216,7 +216,7 @@ export class PoolAllocator {
     if (this.#updateFreeSpace(address)) this.#available[getIpFamily(address)]++
   }
 
-  /** Updates the index of shareable addresses with the sharing key and Pod selector of the Service that got `address` last. */
+  /** Indexes `address` for sharing, under the sharing key and Pod selector of the Service that was assigned it last. */
   #reindex(
     address: Ip,
     used: AddressUsers,

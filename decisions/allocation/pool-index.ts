@@ -12,7 +12,7 @@ interface Range {
   readonly pool: Pool
 }
 
-/** Returns the sorted ranges of all pools. The result is cached, because a map of pools is immutable. */
+/** Returns the address ranges of all pools, sorted per IP family. The result is cached, because `pools` is immutable. */
 const getIndex = memoize((pools: Pools) => {
   const index: Record<IpFamily, Range[]> = { ipv4: [], ipv6: [] }
   for (const pool of pools.values())

@@ -33,7 +33,7 @@ export type AddressAllocationError =
       readonly pool: string
       readonly wanted: readonly IpFamily[]
       readonly free: readonly IpFamily[]
-      /** Last-resort addresses, one per wanted IP family. The pool avoids them, for example because they are used elsewhere. */
+      /** Addresses to assign as a last resort, one per wanted IP family. Each is retained for a Service or used elsewhere. */
       readonly fallback?: readonly UnassignedPoolAddress[]
     }
   | { readonly kind: "address-excluded"; readonly address: Ip; readonly pool: string }
@@ -119,7 +119,7 @@ export const assignmentMethodDescriptions: Readonly<Record<AddressAssignmentMeth
 /** The spelling of each family in messages, as in MetalLB. */
 export const ipFamilyNames: Readonly<Record<IpFamilyOrDualStack, string>> = { ipv4: "IPv4", ipv6: "IPv6", dual: "dual" }
 
-/** Describes a refusal, with MetalLB's text where it has one. */
+/** Describes why an address allocation failed. Uses MetalLB's message if MetalLB has one for that error. */
 export function describeAddressAllocationError(refusal: AddressAllocationError): string {
   switch (refusal.kind) {
     case "not-in-a-pool":
@@ -134,7 +134,7 @@ export function describeAddressAllocationError(refusal: AddressAllocationError):
       return `port ${refusal.port} is already in use on ${quoteStringLikeGo(refusal.address)}`
     case "pool-exhausted":
       if (refusal.fallback !== undefined)
-        return `the unassigned addresses of pool ${refusal.pool} are reserved for their previous Services or already in use on the network`
+        return `the unassigned addresses of pool ${refusal.pool} are retained for their previous Services or already in use on the network`
       return describeExhausted(refusal.pool, refusal.wanted, refusal.free)
     case "address-excluded":
       return `${refusal.address} is excluded by the annotation ${apiGroup}/exclude of pool ${refusal.pool}`
@@ -189,7 +189,7 @@ function describeExhausted(pool: string, wanted: readonly IpFamily[], free: read
   return `no available IPs in pool ${pool} for ${family} IPFamily`
 }
 
-/** Describes one step of a decision for `explain`, `plan` and `diagnose`. */
+/** Describes one step of an address allocation decision, for `troupe explain`, `troupe plan` and `troupe diagnose`. */
 export function describeAllocationReason(reason: AllocationReason): string {
   switch (reason.kind) {
     case "not-a-load-balancer":
@@ -225,7 +225,7 @@ export function describeAllocationReason(reason: AllocationReason): string {
     case "address-in-use":
       return `${reason.address} is also ${reason.use}`
     case "retention-overridden":
-      return `${reason.address} was reserved for its previous Service ${reason.service}, but is reassigned because no other address is free`
+      return `${reason.address} was retained for its previous Service ${reason.service}, but is reassigned because no other address is free`
     case "not-probed":
       return reason.cause === "timed-out"
         ? `${reason.address} was assigned without a conflict probe because no speaker returned a result in time`
@@ -247,8 +247,8 @@ function describeRestoreFailure(cause: string | AddressAllocationError): string 
 }
 
 /**
- * Describes the allocation details that the Service's condition omits: restored or retained addresses, addresses that are also
- * used elsewhere, and skipped conflict probes.
+ * Describes the allocation details that the Service's condition omits: whether the Service got its previous address back, and
+ * whether an address was retained for another Service, is also used elsewhere, or was not probed for conflicts.
  */
 export const describeAddressReuseAndConflicts = (reasons: readonly AllocationReason[]): readonly string[] =>
   reasons.flatMap((reason) => {

@@ -10,7 +10,7 @@ export const allocatedFromPoolAnnotation = "metallb.io/ip-allocated-from-pool"
 /** MetalLB's former annotation prefix, which is still accepted. */
 export const deprecatedAnnotationPrefix = "metallb.universe.tf"
 
-/** Reads a MetalLB annotation. The current prefix takes precedence over the deprecated one, even with an empty value. */
+/** Reads a MetalLB annotation. The prefix `metallb.io` wins over `metallb.universe.tf`, even if its value is empty. */
 const readAnnotation = ({ annotations }: ServiceFacts, name: string): string =>
   annotations[`metallb.io/${name}`] ?? annotations[`${deprecatedAnnotationPrefix}/${name}`] ?? ""
 
@@ -62,8 +62,8 @@ export function parseRequestedAddresses(service: ServiceFacts): Result<readonly 
 }
 
 /**
- * Returns true if a PreferDualStack Service with one address should get a second. Unlike MetalLB, requires two cluster
- * IPs and no requested address; otherwise the next reconcile would remove the address again.
+ * Returns true if a PreferDualStack Service with one address should get a second. Unlike in MetalLB, the Service must have two
+ * cluster IPs and must not request an address. Otherwise the next reconcile would remove the second address again.
  */
 export function canAddSecondIpFamily(service: ServiceFacts, addresses: readonly string[]): boolean {
   if (addresses.length !== 1 || service.clusterIPs.length !== 2 || !prefersDualStack(service)) return false

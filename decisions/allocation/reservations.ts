@@ -12,15 +12,15 @@ import { ServiceAddressRetentionTable } from "./retention-table.ts"
 
 type Pools = ReadonlyMap<string, Pool>
 
-/** The inputs of an allocation decision besides the Service and the pools. */
+/** What an allocation decision needs to know about a Service's former addresses and about address conflicts. */
 export interface AddressRetentionAndConflictInputs {
-  /** Addresses that a Service of this namespace and name had, in order of preference. */
+  /** The addresses that were last assigned to a Service with this namespace and name, in order of preference. */
   readonly retained?: readonly Ip[]
-  /** The addresses that the Service had, has or requests, but that something else uses, such as a node. */
+  /** Those of the Service's previous, current and requested addresses that are also used elsewhere, such as by a node. */
   readonly knownUses?: AddressesInUse
   /**
-   * Controls the ARP or NDP probe that checks a new address for conflicts. With `required`, the probe must run first if the pool
-   * enables it. With `timed-out`, it is skipped, because no speaker responded in time. Absent in a simulated allocation.
+   * Whether a new address must be probed for conflicts by ARP or NDP. `required`: it must, if the pool enables probes.
+   * `timed-out`: it need not, because no speaker responded in time. Absent in a simulated allocation.
    */
   readonly probing?: "required" | "timed-out"
 }
@@ -61,7 +61,7 @@ export class AddressReservationTracker {
     }
   }
 
-  /** For each Service that is not in `services`, forgets which IP addresses the Service uses or makes unusable. */
+  /** Forgets the addresses that `setKnownUses` recorded for Services that are not in `services`. */
   pruneKnownUses(services: ReadonlySet<ServiceKey>): void {
     for (const source of this.#usesBySource.keys())
       if (source !== "configuration" && !services.has(source)) this.setKnownUses(source, undefined)
@@ -82,7 +82,7 @@ export class AddressReservationTracker {
     return omitUndefined({ retained, knownUses: knownUses.size > 0 ? knownUses : undefined })
   }
 
-  /** Returns true if the Service has no address and requests none, and its previous address is not in any pool. */
+  /** Returns true if no pool contains the Service's previous address. Returns false if the Service has or requests an address. */
   isRetainedPoolMissing(service: ServiceFacts, pools: Pools): boolean {
     const [address] = this.retention.records.get(service.key)?.addresses ?? []
     if (address === undefined || service.ingress.length > 0) return false

@@ -15,17 +15,17 @@ import { findPoolContainingAddresses } from "./pool-index.ts"
 import { getAddressSharingConstraints } from "./request.ts"
 
 /**
- * How long an address from a deleted pool is remembered after its Service got a replacement. If pools are deleted one by one, a
- * Service briefly gets addresses from the remaining pools, but its original address should be restored later.
+ * How long a Service's original address is remembered after its pool was deleted and the Service got another address. When all
+ * pools are deleted one by one, Services briefly move to the remaining pools. They should later get their originals back.
  */
 const replacementGraceMs = 60_000
 
-/** The last addresses of each Service, by namespace and name. Times are Unix milliseconds. */
+/** Remembers the addresses most recently assigned to each Service, by namespace and name. Times are Unix milliseconds. */
 export class ServiceAddressRetentionTable {
   readonly retentionMs: number
-  /** A counter that is incremented whenever a record of a Service's addresses changes. */
+  /** A counter that is incremented whenever an address retention record in this table changes. */
   revision = 0
-  /** The number of address retention records that were dropped because of the size limit. */
+  /** How many records of Services' retained addresses were dropped because of the ConfigMap's size limit. */
   evictions = 0
   readonly #records = new Map<ServiceKey, AddressRetentionRecord>()
   readonly #byAddress = new Map<Ip, readonly RetainedAddressOwner[]>()
@@ -33,8 +33,8 @@ export class ServiceAddressRetentionTable {
   readonly #onChange: (address: Ip) => void
 
   /**
-   * Creates an empty table. With `retentionMs` 0 it stays empty. `onChange` is called when the retention of an address
-   * may have changed.
+   * Creates an empty table of each Service's last addresses. It stays empty if `retentionMs` is 0. `onChange` is called with an
+   * address when the Services that it is reserved for may have changed.
    */
   constructor(retentionMs: number, onChange: (address: Ip) => void) {
     this.retentionMs = retentionMs
@@ -45,7 +45,7 @@ export class ServiceAddressRetentionTable {
     return this.#records
   }
 
-  /** Released addresses. A shared address can be retained for several Services; the latest release comes first. */
+  /** Maps each released address to the Services for which it is retained. The Service that released it last comes first. */
   get byAddress(): ReadonlyMap<Ip, readonly RetainedAddressOwner[]> {
     return this.#byAddress
   }
@@ -75,9 +75,9 @@ export class ServiceAddressRetentionTable {
   }
 
   /**
-   * Merges in the changes that another controller made to the saved records of each Service's addresses. `base` is the earlier
-   * saved version, and `stored` is the current one. Services that currently hold addresses are skipped. The addresses in a merged
-   * record count as released until `update` is called for their Service.
+   * Merges in another controller's changes to the address retention records. `base` is the earlier saved version, and `stored` is
+   * the current one. Services that currently hold addresses are skipped. A merged record is marked as released, until `update`
+   * reports that its Service holds the addresses.
    */
   merge(base: AddressRetentionRecords, stored: AddressRetentionRecords, nowMs: number): void {
     for (const key of new Set([...base.keys(), ...stored.keys()])) {
@@ -110,7 +110,7 @@ export class ServiceAddressRetentionTable {
     }
   }
 
-  /** Stops retaining an address for the Services that had it before. */
+  /** Removes an address from the retention records of the Services that released it, so that it is no longer reserved. */
   #forget(address: Ip): void {
     for (const { service, releasedAtMs } of this.#byAddress.get(address) ?? []) {
       const addresses = this.#records.get(service)?.addresses.filter((ip) => ip !== address) ?? []

@@ -38,5 +38,5 @@ export class TombstoneMap<K, V extends object | string | true> {
   }
 }
 
-/** The minimum number of slots for compaction. Smaller maps are not compacted. */
+/** Deleted keys are purged only if the map has more than this many keys, including the deleted ones. */
 const minSlots = 64

@@ -51,8 +51,8 @@ interface AttributeValue {
 }
 
 /**
- * Decides whether this node advertises a Service by BGP, and with which routes. There is no election, and the state of
- * the sessions does not matter. The first rule that fails gives the reason.
+ * Decides whether this node advertises a Service by BGP, and with which routes. There is no election, and the state of the
+ * sessions does not matter. If the node does not advertise, the reason is the first requirement that is not met.
  */
 export function decideBgpAnnouncement(
   service: ServiceFacts,
@@ -164,8 +164,8 @@ function canOverlap(a: BGPAdvertisement, b: BGPAdvertisement, pool: Pool): boole
 }
 
 /**
- * Returns the first pair with conflicting LOCAL_PREF. Validation rejects pairs that always conflict; this finds those
- * that conflict only on a Service that both select.
+ * Returns the first pair of BGPAdvertisements with different LOCAL_PREF values. Validation rejects pairs that always conflict.
+ * This function finds pairs that conflict only for a Service that both select.
  */
 function findLocalPrefConflict(overlapping: readonly Pair[]): readonly [LocalPref, LocalPref] | undefined {
   const found = overlapping.find(([a, b]) => a.localPref !== b.localPref)

@@ -34,15 +34,18 @@ export type ElectionExclusionReason =
 
 /** The inputs of the election that chooses the node that answers ARP and NDP for a Service. */
 export interface Layer2ElectionContext {
-  /** The addresses that the elected node announces. The first one is the input of the election hash. */
+  /** The addresses that the elected node announces. The election hashes the first address with each node's name to rank nodes. */
   readonly ips: readonly [Ip, ...Ip[]]
-  /** All L2Advertisements that select the Service, on any node, so that all speakers find the same candidates. */
+  /** All L2Advertisements that select the Service, even those that exclude this node. All speakers thus use the same list. */
   readonly advertisements: readonly L2Advertisement[]
   /** The endpoints per node. Undefined unless `externalTrafficPolicy` is Local. */
   readonly local: LocalEndpointCounts | undefined
-  /** The election's preference for nodes with a ready local endpoint. Empty while any MetalLB speaker is running. */
+  /** Makes the election prefer nodes with a ready local endpoint. Empty while any MetalLB speaker runs, for compatibility. */
   readonly preferred: Pick<ElectionRankingCriteria, "local">
-  /** The node whose own IP is also a Service address. No other node can be elected. Undefined while any MetalLB speaker runs. */
+  /**
+   * The node whose own IP address is also an address of the Service. Only that node can win the layer 2 election. Undefined while
+   * any MetalLB speaker is running, because elections then use only MetalLB's rules.
+   */
   readonly owner: string | undefined
   readonly policies: ServiceLayer2ElectionPolicies | undefined
   readonly view: SpeakerClusterView
@@ -50,18 +53,18 @@ export interface Layer2ElectionContext {
 
 /** The inputs of the single layer 2 election that is held for all Services that share an address. */
 export interface SharedAddressElection {
-  /** The addresses of all Services that take part in this election. The first address is the input of the election hash. */
+  /** All addresses of the Services that share an address. The layer 2 election hashes the first one with each node's name. */
   readonly ips: readonly [Ip, ...Ip[]]
   /** The `namespace/name` of the first few Services that share the address, sorted. They are used only in messages. */
   readonly services: readonly ServiceKey[]
   readonly local: LocalEndpointCounts
 }
 
-/** Options of a layer 2 election: other Services that share the address, and a shortlist of the nodes to consider. */
+/** Options of a layer 2 election: the other Services that share the address, and a restriction to certain nodes. */
 export interface Layer2ElectionOptions {
   /** Set if the Service shares an address with other Services, so that one node is elected for all of them. */
   readonly shared?: SharedAddressElection | undefined
-  /** Restricts the election to these nodes. If undefined, all nodes are considered and listed in the reasons. */
+  /** Restricts the election to these nodes. If undefined, all nodes are considered, and the verdict's reasons cover them all. */
   readonly shortlist?: { readonly nodes: readonly string[] } | undefined
 }
 
@@ -101,8 +104,8 @@ export const selectL2AdvertisementsForService = (
 const sharingAnnotations = ["metallb.io/allow-shared-ip", "metallb.universe.tf/allow-shared-ip"]
 
 /**
- * If the Service has the annotation `allow-shared-ip`, returns an L2Advertisement that has `serviceSelectors`. MetalLB does not
- * announce a Service with that combination.
+ * MetalLB does not announce a Service that has the annotation `allow-shared-ip` if one of its L2Advertisements has
+ * `serviceSelectors`. Returns the first L2Advertisement that blocks the Service in this way, or undefined.
  */
 export const findAdvertisementBlockingSharedIp = (
   advertisements: readonly L2Advertisement[],
@@ -118,14 +121,14 @@ export const findAdvertisementBlockingSharedIp = (
  */
 export function listNodesInElection(
   view: SpeakerClusterView,
-  speakers: ReadonlySet<string> | "off",
+  gossipMembers: ReadonlySet<string> | "off",
   { shortlist }: Layer2ElectionOptions = {},
 ): readonly string[] {
   const names =
     shortlist?.nodes ??
-    [...new Set([...view.nodes.keys(), ...(speakers === "off" ? [] : speakers), view.nodeName])].sort()
+    [...new Set([...view.nodes.keys(), ...(gossipMembers === "off" ? [] : gossipMembers), view.nodeName])].sort()
   return names.filter(
-    (name) => view.nodes.has(name) || (speakers !== "off" && (speakers.has(name) || name === view.nodeName)),
+    (name) => view.nodes.has(name) || (gossipMembers !== "off" && (gossipMembers.has(name) || name === view.nodeName)),
   )
 }
 
@@ -140,7 +143,7 @@ export function findElectionExclusion(
   return findElectionExclusionAssumingAlive(node, context)
 }
 
-/** Returns the reason why a node would not be a candidate even if its speaker were alive, or undefined. */
+/** Returns why a node is excluded from a layer 2 election, or undefined. Does not check whether its speaker is alive. */
 export function findElectionExclusionAssumingAlive(
   node: string,
   context: Layer2ElectionContext,
@@ -192,7 +195,7 @@ export function findMetallbNodeExclusionReason(
   return local?.isRequired === true && !local.byNode.has(node) ? "no-local-endpoint" : undefined
 }
 
-/** Sums a node's preference weights over the advertisements that cover it. */
+/** Sums the weights that a node gets from `preferredNodeSelectors`, over all L2Advertisements that select the node. */
 export function computeNodePreferenceScore(node: string, advertisements: readonly L2Advertisement[]): number {
   return advertisements.reduce((sum, { nodes, scores }) => (nodes.has(node) ? sum + (scores.get(node) ?? 0) : sum), 0)
 }
@@ -223,7 +226,7 @@ export function describeElectionExclusion(reason: ElectionExclusionReason): stri
   }
 }
 
-/** Returns the L2Advertisements under which the election policy `subnet-aware` lets this node announce the addresses. */
+/** Drops the L2Advertisements with the election policy `subnet-aware` for which this node is not in the addresses' subnets. */
 export const filterAdvertisementsBySubnet = (
   advertisements: readonly L2Advertisement[],
   { ips, policies, view }: Layer2ElectionContext,

@@ -14,11 +14,11 @@ export interface SpeakerClusterView {
    * disabled, so every Node counts as alive. `unknown` means that gossip has not listed its members yet, so no election is held.
    */
   readonly speakers: ReadonlySet<string> | "off" | "unknown"
-  /** Nodes that have a gossip member or a speaker Pod, alive or not. If absent, any Node may have a speaker. */
+  /** The nodes with a speaker, alive or not, according to gossip or the speaker Pods. If absent, any Node may have a speaker. */
   readonly speakerNodes?: ReadonlySet<string>
   /** True if at least one running speaker is MetalLB's, not Troupe's. Layer 2 elections then use only MetalLB's rules. */
   readonly mixedRing?: boolean
-  /** By node, the links that its speaker reports as down. Absent if there are none, or while any MetalLB speaker is running. */
+  /** The links that each node reports as down, by node name. Absent if no link is down or if any MetalLB speaker is running. */
   readonly downLinks?: ReadonlyMap<string, DownInterfacesAndSubnets>
   /** Nodes that no BGPPeer selects. Absent if there are none, or if there is no BGPPeer. */
   readonly nodesWithoutPeer?: ReadonlySet<string>
@@ -30,12 +30,12 @@ export interface SpeakerClusterView {
   readonly ignoreExcludeLoadBalancer: boolean
   /** The nodes drained by `troupe drain`. Absent if there are none. */
   readonly drained?: ReadonlySet<string>
-  /** Nodes whose running speaker does not support node drains, such as MetalLB's. Absent if none, or if no node is drained. */
+  /** The nodes whose speaker ignores drains, as MetalLB's speaker does. Set only if there are any and a node is drained. */
   readonly withoutDrainSupport?: ReadonlySet<string>
   /** True while this speaker shuts down. */
   readonly leaving?: boolean
   /** True if fast fail-over is on. The speaker then also computes which nodes rank before this node in each election. */
   readonly hasFailoverRanks?: boolean
-  /** The inputs of election policies. Absent if no advertisement sets a policy, or without access to gossip. */
+  /** The inputs of layer 2 election policies. Absent if no L2Advertisement sets a policy, or if the view has no gossip data. */
   readonly election?: Layer2ElectionPolicyInputs
 }

@@ -3,7 +3,10 @@ import type { Ip } from "../../protocols/ip.ts"
 import { parsePrefix, prefixContains } from "../../protocols/prefix.ts"
 import type { SpeakerClusterView } from "./cluster-view.ts"
 
-/** Selects the down links that an L2Advertisement names or whose subnet overlaps a pool. Returns undefined if none does. */
+/**
+ * Of the interfaces that are down, selects the names that an L2Advertisement lists and the subnets that overlap a pool. Returns
+ * undefined if nothing is selected.
+ */
 export function selectDownLinksAffectingLayer2(
   down: { readonly interfaces: readonly string[]; readonly subnets: DownInterfacesAndSubnets["subnets"] },
   view: SpeakerClusterView,
@@ -20,8 +23,8 @@ export function selectDownLinksAffectingLayer2(
 }
 
 /**
- * Returns true if a node has lost its link to the network of `ip`. That is the case if all `interfaces` that its L2Advertisements
- * name are down, or if the interface whose subnet contains `ip` is down.
+ * Returns true if a node has lost its link to the network of `ip`. `interfaces` are those that the L2Advertisements allow. The
+ * link is lost if all of them are down, or if the one whose subnet contains `ip` is down.
  */
 export function isLinkDownForAddress(
   ip: Ip,

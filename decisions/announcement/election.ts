@@ -5,7 +5,7 @@ import type { LocalEndpointCounts } from "./endpoints.ts"
 /** A node that is a candidate in a layer 2 election, with the values by which it is ranked. */
 export interface RankedElectionCandidate {
   readonly node: string
-  /** The number of Services on the address with `externalTrafficPolicy: Local` and no endpoint on the node. Absent means 0. */
+  /** The number of Services with this address that have `externalTrafficPolicy: Local` but no endpoint on the node. Default 0. */
   readonly unserved?: number
   /** The number of Services with `externalTrafficPolicy: Local` that have only terminating endpoints on the node. Absent means 0. */
   readonly terminating?: number
@@ -22,7 +22,7 @@ export interface RankedElectionCandidate {
 /** Troupe's own criteria for ranking nodes in a layer 2 election. They outweigh MetalLB's preference score and hash. */
 export interface ElectionRankingCriteria {
   readonly local?: LocalEndpointCounts
-  /** By node, the sequence number of its claim to announce the address. The election policy `sticky` prefers the newest claim. */
+  /** The sequence number of each node's claim to the address, by node name. The election policy `sticky` prefers the highest. */
   readonly claims?: ReadonlyMap<string, number>
   readonly spread?: readonly string[]
 }
@@ -67,8 +67,8 @@ export function toRankedElectionCandidate(
 }
 
 /**
- * Sorts election candidates, best first. The criteria are, in order: local endpoints, the newest claim under the policy `sticky`,
- * the position under the policy `spread`, the highest preference score, and the lowest hash.
+ * Orders layer 2 election candidates, best first. It prefers, in this order: local endpoints, the newest claim to the address
+ * (policy `sticky`), the higher rank under the policy `spread`, the highest preference score, and the lowest hash.
  */
 export const compareElectionCandidates = (a: RankedElectionCandidate, b: RankedElectionCandidate): number =>
   (a.unserved ?? 0) - (b.unserved ?? 0) ||

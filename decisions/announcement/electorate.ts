@@ -11,8 +11,8 @@ export interface NodeEligibility {
 /**
  * Selects the nodes that can win a layer 2 election.
  *
- * MetalLB's speakers ignore drains. If a drained node ranks first, they still consider it the leader and do not announce. In that
- * case, only speakers that support drains are candidates. If there is no such speaker, the drained node keeps the address.
+ * MetalLB's speakers ignore drains, so they never take over from a drained node that ranks first. While a drained node ranks
+ * first, only speakers that support drains are candidates. If there is no such speaker, the drained node keeps the address.
  */
 export function selectElectionCandidates(
   eligibilities: readonly NodeEligibility[],
@@ -48,8 +48,8 @@ export function selectElectionCandidates(
 }
 
 /**
- * Returns true if MetalLB's speakers would still elect a node that Troupe excludes for this reason. A speaker shutdown is not
- * such a reason, because MetalLB notices it through gossip.
+ * Returns true if `reason` excludes a node from Troupe's layer 2 elections but not from MetalLB's. A speaker shutdown excludes
+ * the node from both, because MetalLB notices the shutdown through gossip.
  */
 const isIgnoredByMetallb = (reason: ElectionExclusionReason | undefined): reason is NodeIneligibleReason =>
   reason === "drain-taint" || reason === "drain-command" || reason === "out-of-service"

@@ -21,13 +21,13 @@ export const hasLocalTrafficPolicy = (service: ServiceFacts): boolean => service
 /** Returns true if the endpoint's `ready` condition is true or unset. */
 export const isEndpointReady = (endpoint: EndpointSliceEntry): boolean => endpoint.ready !== false
 
-/** Endpoint counts per node for those Services in a layer 2 election that have `externalTrafficPolicy: Local`. */
+/** How many Services with `externalTrafficPolicy: Local` each node can serve, among those that share one layer 2 election. */
 export interface LocalEndpointCounts {
-  /** The number of Services in the election that have `externalTrafficPolicy: Local`. */
+  /** The number of Services with `externalTrafficPolicy: Local` among those for which one announcing node is elected. */
   readonly services: number
   /** By node, the number of Services with a serving endpoint there, and with a ready one. Nodes with neither are omitted. */
   readonly byNode: ReadonlyMap<string, { readonly serving: number; readonly ready: number }>
-  /** True if all Services in the election have `externalTrafficPolicy: Local`, so a candidate must have an endpoint. */
+  /** True if a node needs a local endpoint to be elected, because all Services on the address have the traffic policy `Local`. */
   readonly isRequired: boolean
 }
 

@@ -24,12 +24,12 @@ export interface OwnLayer2FailoverRank {
   readonly interfaces: "all" | readonly string[]
   /** The nodes that rank before this node in the election, best first. Nodes without a speaker are omitted. */
   readonly ahead: readonly string[]
-  /** Set if this node ranks too low to be a standby (see `maxLiveSpeakersOutrankingStandby`). `ahead` is then incomplete. */
+  /** Set if too many live speakers outrank this node for it to be a fail-over standby. `ahead` is then incomplete. */
   readonly isDistant?: true
   /** The interfaces on which each higher-ranked node announces the Service, unless it uses all of them. Absent if empty. */
   readonly interfacesOf?: Readonly<Record<string, readonly string[]>>
   /**
-   * Additional nodes, if any, that rank above this node in the election of a speaker with outdated information. That speaker may
+   * The nodes that are not in `ahead`, but that a speaker with stale gossip data would rank above this node. Such a speaker may
    * not know that those nodes are drained, or that this node claims the address under the election policy `sticky`.
    */
   readonly aheadWithStaleGossip?: readonly string[]
@@ -43,8 +43,8 @@ export interface OwnLayer2FailoverRank {
 /** A node is a fail-over standby for an address only if at most this many live speakers outrank it. */
 export const maxLiveSpeakersOutrankingStandby = 4
 /**
- * The maximum number of dead speakers in `OwnLayer2FailoverRank.ahead`. Dead speakers are listed because one that is only cut off from
- * gossip may still announce.
+ * The maximum number of dead speakers that are listed as outranking this node in a layer 2 election. They matter because a
+ * speaker that gossip considers dead may only be cut off, and may still announce the address.
  */
 export const maxDeadSpeakersListedAsOutranking = 16
 
@@ -81,13 +81,13 @@ export function computeFailoverRank(
   const getScore = (node: string) => computeNodePreferenceScore(node, advertisements)
   const rank = (criteria: ElectionRankingCriteria, among = eligible): readonly string[] =>
     rankElectionCandidates(among, election.ip, getScore, { ...preferred, ...criteria }).map(({ node }) => node)
-  // The fail-over order also ranks nodes whose speaker is dead. If there are none, reuse the layer 2 election's ranking.
+  // Unlike the layer 2 election, the fail-over order includes dead speakers. If no speaker is dead, reuse the election's order.
   const elected = election.candidates.map(({ node }) => node)
   const canReuseElection = view.withoutDrainSupport === undefined && eligible.length === elected.length
   const order = canReuseElection ? elected : rank(precedence)
   const inElection = listAhead(order, me, speakers)
-  // Also rank the nodes as a speaker that is cut off from gossip would. That ranking ignores this node's claim to the address
-  // (election policy `sticky`), and uses only the most preferred node of the election policy `spread`.
+  // A speaker that is cut off from gossip may rank the nodes differently, so compute its ranking too. It ignores this node's
+  // `sticky` claim to the address, and uses only the first choice of the election policy `spread`.
   const withoutOwnClaim: ElectionRankingCriteria = omitUndefined({
     spread: spread?.slice(0, 1),
     claims: claims && new Map([...claims].filter(([node]) => node !== me)),

@@ -11,10 +11,10 @@ export type Layer2AnnouncementReason =
   | { readonly rule: "no-advertisement-covers-node"; readonly advertisements: readonly string[] }
   | { readonly rule: "members-unknown" }
   | { readonly rule: "candidate-excluded"; readonly node: string; readonly reason: ElectionExclusionReason }
-  /** The drained `node` keeps announcing the address, because the speakers on the nodes in `for` do not support drains. */
+  /** `node` is drained but keeps announcing the address, because some speakers lack drain support. `for` lists their nodes. */
   | { readonly rule: "drain-waits"; readonly node: string; readonly for: readonly string[] }
   | { readonly rule: "no-candidates" }
-  /** The Service shares an address with the other `services`, so one election covers them all. At most five are listed. */
+  /** The Service shares an address with other Services, so one election covers them all. `services` names up to five others. */
   | { readonly rule: "shared-address"; readonly services: readonly string[] }
   /**
    * The elected node has no local endpoint for this Service. This happens if Services share an address, and no candidate has

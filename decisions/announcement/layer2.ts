@@ -46,8 +46,8 @@ export type Layer2AnnouncementDecision =
   | { readonly kind: "undecided" }
 
 /**
- * Decides whether this node answers ARP and NDP for a Service. The first rule that fails gives the reason. The election
- * uses all advertisements that select the Service, so that all speakers compute the same candidates.
+ * Decides whether this node answers ARP and NDP for a Service. If it does not, the reason is the first requirement that is not
+ * met. The election uses all advertisements that select the Service, so that all speakers compute the same candidates.
  */
 export function decideLayer2Announcement(
   service: ServiceFacts,
@@ -149,7 +149,7 @@ export function findNodeToHandAddressTo(
   return isIneligibleReason(own.reason) && canIneligibleNodeStillAnnounce(own.reason) ? leader : undefined
 }
 
-/** Returns true if this node would be a candidate if it were not drained. */
+/** Returns true if this node is excluded from the layer 2 election by a drain, the out-of-service taint or a shutdown. */
 export function isExcludedOnlyByDrain(
   { reasons }: Verdict<Layer2AnnouncementDecision, Layer2AnnouncementReason>,
   nodeName: string,

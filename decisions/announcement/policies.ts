@@ -12,11 +12,14 @@ export type Layer2ElectionPolicyInputs =
   | {
       readonly kind: "on"
       readonly subnets: ReadonlyMap<string, NodeSubnets>
-      /** The sequence number of each claim under the election policy `sticky`, keyed by `hashIpAddress` and then by node. */
+      /**
+       * Under the election policy `sticky`, a node claims the addresses that it announces in order to keep them. This map holds
+       * the sequence number of each claim, keyed by `hashIpAddress` and then by node.
+       */
       readonly claims: ReadonlyMap<number, ReadonlyMap<string, number>>
       readonly spread: AddressSpreadPolicyAssignment
     }
-  /** Election policies are ignored, because a speaker does not support them or fast fail-over is off. */
+  /** Layer 2 elections ignore policies such as `sticky`, because a speaker does not support them or fast fail-over is off. */
   | { readonly kind: "off"; readonly reason: string }
 
 /** The subnets that a speaker publishes by gossip. `interface` is the `hashInterfaceName` of the interface's name. */
@@ -29,7 +32,7 @@ export interface NodeSubnets {
 /** How an election policy, such as `sticky` or `spread`, affected the election, or why it had no effect. */
 export type ElectionPolicyReason =
   | { readonly rule: "policies-off"; readonly policies: readonly Layer2ElectionPolicy[]; readonly reason: string }
-  /** The effect of the election policies is unknown: they need gossip data, which `troupe explain` and `troupe plan` lack. */
+  /** Policies such as `sticky` have an unknown effect: they need gossip data, which `troupe explain` and `troupe plan` lack. */
   | { readonly rule: "policies-unknown"; readonly policies: readonly Layer2ElectionPolicy[] }
   /** The election policy does not apply, because the listed L2Advertisements select the Service but do not set the policy. */
   | {
@@ -106,7 +109,7 @@ export function listPolicyReasonsForLayer2Leader(
   return [{ rule: "spread", ip, node, has: shares.get(node) ?? 0, of: orders.size }]
 }
 
-/** Returns the reason why `subnet-aware` excludes a node for an advertisement, or undefined. */
+/** Returns why an L2Advertisement's election policy `subnet-aware` excludes the node, or undefined if it does not. */
 export function findSubnetMismatch(
   { election, interfaces }: L2Advertisement,
   node: string,
@@ -116,7 +119,7 @@ export function findSubnetMismatch(
   if (policies === undefined || election?.includes("subnet-aware") !== true) return undefined
   const subnets = policies.facts.subnets.get(node)
   if (subnets === undefined) return { kind: "subnets-unknown" }
-  // The node published only some of its subnets. Keep the node as a candidate, because an omitted one may contain the address.
+  // The node's gossip metadata omits some of its subnets. One of them may contain the address, so the node can still be elected.
   if (subnets.isTruncated) return undefined
   const tags = interfaces === "all" ? undefined : new Set(interfaces.map(hashInterfaceName))
   const outside = ips.find(
@@ -127,12 +130,12 @@ export function findSubnetMismatch(
 
 /** Builds the inputs of the election policies from the metadata that all speakers publish by gossip. */
 export function buildElectionPolicyInputs(
-  metas: ReadonlyMap<string, NodeMeta>,
+  gossipMetadataByNode: ReadonlyMap<string, NodeMeta>,
   spread: AddressSpreadPolicyAssignment,
 ): Layer2ElectionPolicyInputs {
   const claims = new Map<number, Map<string, number>>()
   const subnets = new Map<string, NodeSubnets>()
-  for (const [node, meta] of metas) {
+  for (const [node, meta] of gossipMetadataByNode) {
     for (const { address, epoch } of meta.claims ?? []) {
       const epochs = claims.get(address) ?? new Map<string, number>()
       claims.set(address, epochs.set(node, Math.max(epoch, epochs.get(node) ?? 0)))
@@ -154,7 +157,7 @@ const rules: readonly string[] = [
   "kept",
   "spread",
 ] satisfies readonly ElectionPolicyReason["rule"][]
-/** Returns true if a reason for a layer 2 decision concerns an election policy, such as `sticky` or `spread`. */
+/** Returns true if `reason` describes how an election policy, such as `sticky` or `spread`, affected a layer 2 election. */
 export const isElectionPolicyReason = (reason: { readonly rule: string }): reason is ElectionPolicyReason =>
   rules.includes(reason.rule)
 

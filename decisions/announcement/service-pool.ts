@@ -3,7 +3,7 @@ import type { Pool, ConfigurationSnapshot } from "../../config/snapshot.ts"
 import { getIpFamily, type Ip } from "../../protocols/ip.ts"
 import { prefixContains } from "../../protocols/prefix.ts"
 
-/** The pool of a Service. For addresses from two pools it is their combination, named `a,b`. */
+/** The pool of a Service. If the Service has addresses from pools `a` and `b`, this is a merged pool named `a,b`. */
 export interface EffectiveServiceAddressPool extends Pool {
   /** The only address to announce by layer 2. Set if the Service has addresses from two pools and just one pool uses layer 2. */
   readonly layer2Ips?: readonly [Ip]

@@ -18,7 +18,7 @@ export type AnnouncementDecision =
       readonly pool: string
       /** The addresses of the Service, in the order of its status. */
       readonly ips: readonly Ip[]
-      /** The addresses that the layer 2 decision applies to. If the list is absent, it applies to all of `ips`. */
+      /** The addresses to announce by layer 2, if only one of the Service's two pools uses layer 2. The default is `ips`. */
       readonly layer2Ips?: readonly Ip[]
       readonly bgp: Verdict<BgpAnnouncementDecision, BgpAnnouncementReason>
       readonly layer2: Verdict<Layer2AnnouncementDecision, Layer2AnnouncementReason>
@@ -28,7 +28,7 @@ export type AnnouncementDecision =
   /** The Service belongs to another load balancer. */
   | { readonly kind: "ignored" }
 
-/** A reason why a Service is or is not announced that applies to both BGP and layer 2. */
+/** A reason, common to BGP and layer 2, why a Service is or is not announced. */
 export type CommonAnnouncementReason =
   | { readonly rule: "deleted" }
   | { readonly rule: "other-class"; readonly serviceClass?: string; readonly ownClass?: string }
@@ -46,7 +46,7 @@ export function decideServiceAnnouncement(
   service: ServiceFacts | undefined,
   endpoints: EndpointFacts | undefined,
   view: SpeakerClusterView,
-  scope: Layer2ElectionOptions = {},
+  electionOptions: Layer2ElectionOptions = {},
 ): ServiceAnnouncementVerdict {
   if (service === undefined) return stop("serviceDeleted", { rule: "deleted" })
   if (!hasLoadBalancerClass(service, view.loadBalancerClass)) {
@@ -77,7 +77,7 @@ export function decideServiceAnnouncement(
     l2Advertisements,
     endpoints,
     view,
-    scope,
+    electionOptions,
   )
   return {
     decision: omitUndefined({ kind: "considered", pool: name, ips, layer2Ips, bgp, layer2 }),
@@ -85,7 +85,7 @@ export function decideServiceAnnouncement(
   }
 }
 
-/** Returns the pool and the layer 2 addresses of a managed Service, if all its addresses are valid and in a pool. */
+/** Returns a managed Service's pool and the IPs to announce by layer 2. Undefined unless all its IPs are valid and in a pool. */
 export function findLayer2AddressesAndPool(
   service: ServiceFacts,
   { snapshot, loadBalancerClass }: SpeakerClusterView,
@@ -105,7 +105,7 @@ function stop(reason: WithdrawalReason, cause: CommonAnnouncementReason): Servic
   return { decision: { kind: "stopped", reason }, reasons: [cause] }
 }
 
-/** Describes a reason for an announcement decision that applies to both BGP and layer 2. */
+/** Describes one reason why a Service is or is not announced. Covers the reasons that BGP and layer 2 have in common. */
 export function describeCommonAnnouncementReason(reason: CommonAnnouncementReason): string {
   switch (reason.rule) {
     case "deleted":

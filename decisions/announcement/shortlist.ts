@@ -21,7 +21,7 @@ import { maxDeadSpeakersListedAsOutranking, maxLiveSpeakersOutrankingStandby } f
 export interface Layer2ElectionShortlist {
   /** The sorted names of the nodes that the layer 2 election must consider, including this speaker's own node. */
   readonly nodes: readonly string[]
-  /** The rank that a node must beat to join this list of the best election candidates. Absent if all candidates are listed. */
+  /** The election candidate that a node must outrank to join the shortlist. Absent if the shortlist has all candidates. */
   readonly cutoff?: RankedElectionCandidate
 }
 
@@ -33,7 +33,7 @@ export interface Layer2ElectionInput {
   readonly shared?: SharedAddressElection | undefined
 }
 
-/** In a cluster of up to this many nodes, elections consider all nodes, so that their explanations mention every node. */
+/** Up to this cluster size, a layer 2 election explains its result for every node, not only for the best-ranked ones. */
 const maxUnabridgedNodes = 8
 
 /**
@@ -66,7 +66,7 @@ export function buildLayer2ElectionShortlist(input: Layer2ElectionInput): Layer2
   return omitUndefined({ nodes: [...names].sort(), cutoff })
 }
 
-/** Returns true if `node` is now among the few best-ranked nodes that a Service's layer 2 election must consider. */
+/** Returns true if `node` now outranks the cutoff of a Service's election shortlist, and is eligible if alive and undrained. */
 export function belongsOnLayer2ElectionShortlist(
   node: string,
   { cutoff }: Layer2ElectionShortlist,
@@ -93,8 +93,8 @@ function buildContext({ service, endpoints, view, shared }: Layer2ElectionInput)
 }
 
 /**
- * Computes a node's sort key for a layer 2 election. It ignores the election policies `sticky` and `spread`, because the nodes
- * that they prefer are always added to the shortlist of candidates.
+ * Computes a node's sort key for preselecting the best candidates of a layer 2 election. The key ignores the election policies
+ * `sticky` and `spread`, because the nodes that those policies prefer are always preselected.
  */
 const rankNode = ({ ips, advertisements, preferred }: Layer2ElectionContext, node: string): RankedElectionCandidate =>
   toRankedElectionCandidate(node, ips[0], computeNodePreferenceScore(node, advertisements), preferred)

@@ -12,13 +12,13 @@ export interface AddressWithEligibleNodes {
 
 /** The assignment of addresses to nodes under the election policy `spread`, which balances the addresses per node. */
 export interface AddressSpreadPolicyAssignment {
-  /** The nodes that should announce each address, best first: the choice if all are up, the current choice, and a standby. */
+  /** Up to three nodes for each address, best first: its node when all nodes are up, its current node, and a standby. */
   readonly orders: ReadonlyMap<Ip, readonly string[]>
   /** The number of addresses that the election policy `spread` currently assigns to each node. */
   readonly shares: ReadonlyMap<string, number>
 }
 
-/** The assignment of addresses to nodes when no address uses the election policy `spread`. */
+/** An empty assignment of addresses to nodes. It applies while no address uses the election policy `spread`. */
 export const emptyAddressSpreadPolicyAssignment: AddressSpreadPolicyAssignment = {
   orders: new Map(),
   shares: new Map(),
@@ -27,9 +27,9 @@ export const emptyAddressSpreadPolicyAssignment: AddressSpreadPolicyAssignment =
 type Loads = Map<string, number>
 
 /**
- * Distributes addresses evenly over nodes. The result depends only on the entries and not on their order, so all
- * speakers agree. There are three rounds:
- * 1. Each address is placed on one of its configured nodes, dead or alive.
+ * Distributes addresses evenly over nodes. The result does not depend on the order of `entries`, so all speakers agree.
+ * There are three rounds:
+ * 1. Each address is placed on one of the nodes that the configuration allows for it, even if that node is down.
  * 2. Addresses on nodes that cannot announce now move to the remaining candidates.
  * 3. Each address gets a successor, in case its node fails.
  * A failure therefore moves only the failed node's addresses, and they return when it recovers. Among addresses with
@@ -108,8 +108,8 @@ function placeEvenly(
 }
 
 /**
- * Distributes `more` new addresses evenly over nodes whose current address counts are `loads`. The least loaded nodes are filled
- * up to `full` addresses each. The remaining `extra` addresses go to different nodes at that level.
+ * Computes how to distribute `more` new addresses evenly over nodes whose current address counts are `loads`. In the result,
+ * every node has at least `full` addresses, and `extra` of the nodes at that level get one more.
  */
 function computeEvenLoad(loads: readonly number[], more: number): { readonly full: number; readonly extra: number } {
   const sorted = loads.toSorted((a, b) => a - b)
@@ -131,11 +131,11 @@ function addLoad(loads: Loads, node: string): void {
   loads.set(node, (loads.get(node) ?? 0) + 1)
 }
 
-/** Caches the election hash of each pair of node and address, because hashing dominates the run time and pairs recur. */
+/** Caches the results of `getDistance` by node and address, because hashing dominates the run time and the same pairs recur. */
 const distances = new Map<string, number>()
 const maxDistances = 200_000
 
-/** Returns the first 48 bits of the election hash of a node and an address. A JavaScript number holds 48 bits exactly. */
+/** Returns the distance between a node and an address: the first 48 bits of their election hash, which fit a number exactly. */
 function getDistance(node: string, ip: Ip): number {
   const pair = `${node}#${ip}`
   const known = distances.get(pair)

@@ -13,7 +13,7 @@ export interface ServiceAnnouncement {
 }
 
 interface Layer2Announcement {
-  /** The addresses announced by layer 2. Absent if these are all addresses of the Service. */
+  /** The addresses that are announced by layer 2. Absent if every address of the Service is announced. */
   readonly ips?: readonly Ip[]
   readonly interfaces: "all" | readonly string[]
   /** True if this node was elected but cannot answer ARP or NDP, because it has none of the L2Advertisements' interfaces. */
@@ -53,14 +53,14 @@ export type AnnouncementChangeEvent =
     }
 
 interface AnnouncementAndChanges {
-  /** How this node announces the Service after the change. It is the previous object if nothing has changed. */
+  /** How this node announces the Service after the change. If nothing has changed, this is the same object as `before`. */
   readonly after: ServiceAnnouncement | undefined
   readonly steps: readonly AnnouncementChangeEvent[]
 }
 
 /**
- * Applies an announcement decision to the previous announcement, BGP first. Returns the new announcement and the changes to
- * report. Unlike in MetalLB, nothing is reported if the announcement is unchanged.
+ * Applies the decision whether to announce a Service, first for BGP and then for layer 2. Returns the Service's new announcement
+ * and the changes to report. Unlike in MetalLB, nothing is reported if the announcement is unchanged.
  */
 export function applyAnnouncementDecision(
   before: ServiceAnnouncement | undefined,

@@ -17,9 +17,9 @@ import {
 export interface ClusterViewChange {
   /** The names of the nodes whose state changed, not including this speaker's node. */
   readonly nodes: readonly string[]
-  /** The changed nodes that may now rank higher in layer 2 elections, for example because their speaker came back. */
+  /** The nodes that may rank higher in layer 2 elections than before, for example because their speaker came back. */
   readonly promoted: readonly string[]
-  /** The hashes (`hashIpAddress`) of the addresses whose preferred nodes changed under the election policy `sticky` or `spread`. */
+  /** The hashes (`hashIpAddress`) of the addresses whose `sticky` claims or `spread` node assignment changed. */
   readonly addressTags: ReadonlySet<number>
 }
 
@@ -45,8 +45,8 @@ export function compareClusterViews(
     const [old, now] = [readBefore(node), readAfter(node)]
     const hasSameFacts = old.facts === now.facts
     if (hasSameFacts && old.isAlive === now.isAlive && old.ineligibleReason === now.ineligibleReason) continue
-    // Re-evaluate all Services if this node changed, if many nodes changed, or if any node reports a link as down. Such a node is
-    // excluded from an election only while another node's link is up, so a change to one node can affect the others.
+    // Re-evaluate all Services if this node changed, if many nodes changed, or if any node has a link down. In the last case, one
+    // node can affect the others: a node with a link down is excluded from an election only while another node's link is up.
     if (isOwn || after.downLinks !== undefined || nodes.push(node) > maxChangedNodes) return "all"
     if (!hasSameFacts || !old.isAlive || old.ineligibleReason !== undefined) promoted.push(node)
   }
@@ -55,8 +55,8 @@ export function compareClusterViews(
 }
 
 /**
- * Returns true if a change in the cluster requires a new announcement decision for a Service. `ips` (its addresses) and
- * `shortlist` (the best-ranked nodes in its layer 2 election) come from the last decision. `input` has the new state.
+ * Returns true if a change in the cluster requires a new announcement decision for a Service. The previous decision supplies the
+ * Service's `ips` and the `shortlist` of the best-ranked nodes in its layer 2 election. `input` is the state after the change.
  */
 export function isServiceAffectedByClusterChange(
   { nodes, promoted, addressTags }: ClusterViewChange,

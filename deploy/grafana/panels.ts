@@ -23,7 +23,7 @@ export interface GrafanaPanelSpec {
   readonly redFrom?: number
   /** The threshold below which the panel's number is shown in red. */
   readonly redBelow?: number
-  /** The texts that the panel shows instead of the numbers 0, 1 and so on. */
+  /** The labels that the Grafana panel shows in place of metric values: the first for 0, the second for 1, and so on. */
   readonly valueNames?: readonly string[]
   /** The width of a single-number panel (`shows: "now"`), in Grafana's grid of 24 columns. The default is 8. */
   readonly width?: number

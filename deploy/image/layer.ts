@@ -48,7 +48,7 @@ export async function buildLayerTar(files: readonly ImageLayerFile[]): Promise<B
   }
   pack.finalize()
   const archive = await buffer(pack)
-  // Replace each placeholder with the file's Linux capabilities. The tar library would have corrupted these bytes as UTF-8 text.
+  // Write the binary file capabilities over their placeholders. The tar library would have corrupted them by encoding as UTF-8.
   for (const [placeholder, bytes] of capabilities) bytes.copy(archive, archive.indexOf(placeholder))
   return archive
 }

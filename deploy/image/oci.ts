@@ -84,7 +84,7 @@ export async function writeOciArchive(
   return index.digest
 }
 
-/** Compresses a layer. The result is cached, because compressing Node takes ten seconds. */
+/** Compresses a container image layer. The result is cached, because compressing the Node.js binary takes ten seconds. */
 function compressLayer(tar: Uint8Array): Uint8Array {
   const cacheFile = path.join(
     ensureImageCacheDirectory("layers"),

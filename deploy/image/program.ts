@@ -19,8 +19,8 @@ const mainFile = `/${bundleDirectory}/main.mjs`
 export const imageLicensesFilePath = "usr/share/doc/troupe/copyright"
 
 /**
- * The Node.js command line. The flag shrinks V8's young heap, which saves 6 MB in a speaker. A shebang line takes only one flag,
- * and NODE_OPTIONS is ignored (see README.md, "Rights").
+ * The Node.js command for shebang lines, which allow only one flag. This flag shrinks V8's young heap, which saves 6 MB in a
+ * speaker. NODE_OPTIONS cannot be used instead, because Node.js ignores it when its binary has file capabilities.
  */
 const node = ["/bin/node", "--max-semi-space-size=1"] as const
 /** The image's entry point, for Pods without a `command`. */

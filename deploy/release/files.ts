@@ -61,8 +61,8 @@ export function renderManifests(project: string, repository = placeholderImageRe
 }
 
 /**
- * Builds the package for `npm install --global FILE`. It is bundled, because Node does not run TypeScript under
- * node_modules. npm installs koffi and Node for the user's platform.
+ * Builds the CLI package for `npm install --global FILE`. The code is bundled, because Node does not run TypeScript under
+ * node_modules. Node and the FFI library koffi are platform-specific, so npm installs them as dependencies.
  */
 export async function buildCliNpmPackage(project: string): Promise<Buffer> {
   const { name, version, description, license, engines, bin, dependencies, optionalDependencies } =

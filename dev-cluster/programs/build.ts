@@ -13,7 +13,8 @@ const readModuleVersion = (module: string): string => new RegExp(`^\\s*${module}
 export const kubernetesVersion = readModuleVersion("k8s.io/kubernetes")
 const minor = kubernetesVersion.split(".")[1] ?? ""
 
-// Set the version variables with linker flags, as upstream builds do. `helm template` assumes this Kubernetes version.
+// The Go variables that linker flags set to the Kubernetes and Helm versions, as in upstream builds. `helm template` renders
+// charts for the Kubernetes version that is set here.
 const stamped = {
   "k8s.io/component-base/version.gitVersion": kubernetesVersion,
   "k8s.io/component-base/version.gitMajor": "1",

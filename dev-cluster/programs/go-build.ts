@@ -58,7 +58,7 @@ export function createGoBinaryBuilder(module: GoModule): GoBinaryBuilder {
     return isRecentEnough ? undefined : `needs Go ${major}.${minor}, found ${version.stdout.trim()}`
   }
 
-  /** Returns the directory of the binaries, and builds them if necessary. An atomic rename makes concurrent builds safe. */
+  /** Builds the Go module's binaries if needed, and returns their directory. An atomic rename makes concurrent builds safe. */
   async function directory(): Promise<string> {
     const cached = getCachePath()
     if (existsSync(cached)) return cached

@@ -161,7 +161,7 @@ function explainReason(
       return last.refusal.kind === "none-available"
         ? explainNoPool(input, reasons)
         : explainRefusal(input, last.refusal)
-    // A failed allocation never ends with one of these reasons, so they need no explanation.
+    // The remaining kinds are never the last reason of a failed allocation, so there is no failure to explain.
     case "not-a-load-balancer":
     case "family-changed":
     case "kept":
@@ -285,7 +285,7 @@ function explainRefusal(input: DiagnosisInput, refusal: AddressAllocationError):
   }
 }
 
-/** Explains exhausted pools. Distinguishes a full pool from one that has no range of a required IP family. */
+/** Explains why the pools have no address for the Service: they are full, or they have no range of a required IP family. */
 function explainExhaustedPools(
   { installNamespace, pools, service }: DiagnosisInput,
   refusals: readonly Extract<AddressAllocationError, { kind: "pool-exhausted" }>[],

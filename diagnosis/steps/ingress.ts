@@ -212,7 +212,10 @@ function explainPortFailure(input: DiagnosisInput, path: Path, probe: Probe): Di
   return { ...uncertain, cause: "node-drops-traffic", candidates: [firewall, proxy, network] }
 }
 
-/** Checks whether a port probe failed because of how the announcing node's interfaces are connected to the layer 2 network. */
+/**
+ * Checks two causes of a failed port probe: the announcing node answers on several interfaces and only some of them work, or the
+ * address is outside the nodes' subnets.
+ */
 function findSegmentProblem(
   input: DiagnosisInput,
   { name: node, probes }: Path,

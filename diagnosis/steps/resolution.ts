@@ -75,12 +75,13 @@ function checkLayer2(
           )
     return [check, ...subnetChecks]
   }
-  // Group the attempts by segment. If the address's subnet is unknown, assume that interfaces of the same name share a segment.
+  // Group the ARP and NDP probes by network segment. If the address's subnet is unknown, assume that interfaces of the same name
+  // share a segment.
   const segments = Map.groupBy(resolutions, (attempt) => (hasSubnet ? "" : attempt.interface))
   const checks = [...segments].flatMap(([name, segment]) => {
     const answered = segment.filter(isAnswered)
-    // If at least one node got a reply, ignore failures on nodes that cannot even resolve the announcing node's own IP address.
-    // Those nodes have a problem with their own link.
+    // If any node resolved the Service address by ARP or NDP, ignore failures on nodes that cannot even resolve the announcing
+    // node's own IP address. Those nodes have a problem with their own link.
     const lost = segment.filter(
       (attempt) => !isAnswered(attempt) && (answered.length === 0 || attempt.forNodeAddress?.replies.length),
     )
@@ -100,8 +101,8 @@ function checkLayer2(
 }
 
 /**
- * Checks a layer 2 address that is outside the nodes' subnets. Such an address works only if other hosts on the segment use its
- * subnet. A recent ARP or NDP request from a client proves that.
+ * Checks a Service address that is announced by layer 2 but lies outside the nodes' subnets. It is reachable only if other hosts
+ * on the segment treat it as on-link. A recent ARP or NDP request for the address shows that a host does.
  */
 function checkForeignSubnet(input: DiagnosisInput, node: string, address: string): readonly ServiceDiagnosticCheck[] {
   const { layer2, bgp } = input.announced
@@ -152,7 +153,7 @@ function checkBgpOnly(input: DiagnosisInput, resolution: NeighborResolutionAttem
           { text: `Add an L2Advertisement for pool ${pool}, or use a range outside ${subnet}` },
           { text: "If all clients are behind the router, pass a client's address with --from" },
         ],
-        // If the pool does have an L2Advertisement, explain instead why no node announces by layer 2.
+        // If the pool has an L2Advertisement, override the explanation above with the reason why no node announces by layer 2.
         ...(input.pool?.l2Advertisements.length
           ? explainNoLayer2Announcement(input, [...input.announced.verdicts.values()])
           : {}),

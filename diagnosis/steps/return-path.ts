@@ -74,7 +74,7 @@ function selectIngressLinks(
 const findRoute = ({ sources }: IngressInterface, client: string): ReturnRouteForPrefix | undefined =>
   sources.find(({ prefix }) => findSubnet(client, [prefix]) !== undefined)
 
-/** Returns true if a strict reverse path filter on that interface drops packets from `source`. */
+/** Returns true if strict reverse path filtering (`rp_filter`) on the node's interface drops packets from `source`. */
 export const isDroppedByRpFilter = (
   input: DiagnosisInput,
   node: string,
@@ -124,8 +124,8 @@ function checkClient(
 }
 
 /**
- * Checks the return path to clients behind a router when `--from` is not given. Strict `rp_filter` is reported as a problem only
- * if the kernel has actually dropped packets.
+ * Checks the return path to clients behind a router, if the user names no client with `troupe diagnose --from`. Strict
+ * `rp_filter` is reported as a problem only if the kernel has actually dropped packets.
  */
 function checkRoutedClients(
   input: DiagnosisInput,

@@ -35,8 +35,8 @@ export function groupDiagnosticProbesByBgpRouter(
   const all = listRouterProbers(plan).flatMap((from) =>
     (getDiagnosticProbeObservation(input, from, "routers") ?? []).map((probe) => ({ ...probe, from })),
   )
-  // Returns the BGP peers whose sessions carry the address's IP family. If there are none, returns all peers, so that probes
-  // through them reveal that the route is missing.
+  // Returns the BGP peers whose sessions carry the address's IP family. If there are none, returns all peers, so that the
+  // diagnosis still reports the missing route.
   function selectPeers(address: string): readonly string[] {
     const family = address.includes(":") ? "ipv6" : "ipv4"
     const eligible = peers.filter((peer) =>
@@ -73,7 +73,7 @@ export function checkRoutesOnRouters(
       ({ unreachable }) => unreachable !== undefined && !filtered.includes(unreachable.reason),
     )
     if (rejected !== undefined) return buildFailedCheck({ address }, explainMissingRoute(rejected))
-    // Silence does not prove that the route is missing. `checkServicePortsReachable` reports unanswered TCP probes.
+    // An unanswered probe does not prove that the router lacks the route. `checkServicePortsReachable` reports such TCP probes.
     return buildUntestableFromClusterResult(
       { address },
       `the route on ${peer}`,

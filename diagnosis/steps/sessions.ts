@@ -15,7 +15,7 @@ import { listServiceAddresses, pluralize, describeUnreachableAddresses } from ".
 type SessionFinding = BgpSessionDownCause &
   Partial<Pick<DiagnosisFinding, "evidence" | "candidates" | "fix" | "commands">>
 
-/** Explains why none of the BGP sessions for the Service's routes is established. Examines only the session `firstSession`. */
+/** Builds the finding for a Service whose BGP sessions are all down. The cause is derived from `firstSession` alone. */
 export function explainBgpSessionsDown(input: DiagnosisInput, firstSession: NodeBgpSession): DiagnosisFinding {
   const { sessions = [], nowMs, installNamespace, announced } = input
   const probed = getDiagnosticProbeObservation(input, firstSession.node, "sessions")?.sessions.find(

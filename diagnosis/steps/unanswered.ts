@@ -105,7 +105,7 @@ function explainWrongSegment(
   }
 }
 
-/** Builds a diagnosis from the `reason` of the Service's Reachable condition. Without a probe, the cause is only `probable`. */
+/** Builds a diagnosis from the `reason` of a Service's Reachable status condition. The cause is unverified, so `probable`. */
 export function explainUnreachableCondition(
   input: DiagnosisInput,
   leader: string,

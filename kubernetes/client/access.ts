@@ -160,7 +160,7 @@ export function createTokenAuthorizer({
   return { check, counts: () => ({ ...counts, entries: cache.size }) }
 }
 
-// `reason` is the API server's message. It shows, for example, that RBAC does not allow creating TokenReviews.
+// The result includes the API server's message, which may show that RBAC does not allow creating TokenReviews.
 const toUnavailableResult = (description: string, { message }: ApiFailure): TokenAuthorizationResult => ({
   kind: "unavailable",
   text: `${description} failed`,

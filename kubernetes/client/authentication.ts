@@ -11,7 +11,7 @@ export function describeAuthenticationFailure(config: KubeConfig, thrown: unknow
     const plugin = `"${command}" of user "${user?.name}"`
     if (code === "ENOENT") return `the credential plugin ${plugin} is not installed`
     if (code === "EACCES") return `the credential plugin ${plugin} is not executable`
-    // The parser's message is left out, because it would quote the plugin's output, including the token.
+    // Omit the JSON parser's error message, because it would quote the credential plugin's output, including the token.
     if (thrown instanceof SyntaxError || thrown instanceof TypeError)
       return `the credential plugin ${plugin} printed no ExecCredential`
     return `the credential plugin ${plugin} failed: ${getFirstLine(message) || "no error output"}`

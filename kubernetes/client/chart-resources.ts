@@ -18,7 +18,7 @@ import { type ApiClientClock, formatTimestamp } from "./time.ts"
 export interface HelmResourceReconcilerOptions {
   readonly cluster: ApiServerClient
   readonly namespace: string
-  /** The name of the chart's Secret. Its key `resources.json` lists `{kind, name, labels, annotations, spec}`. */
+  /** The name of the Secret in which the Helm chart lists the configuration resources to create, under `resources.json`. */
   readonly secretName: string
   /** Returns true while this controller is the leader. Only the leader writes resources. */
   readonly isLeader: () => boolean
@@ -36,8 +36,8 @@ interface Resource {
 type Resources = ReadonlyMap<string, Resource>
 
 /**
- * The annotation that marks an object as created from Helm values. Its value is `<Secret name>/<object name>`, so a copy that a
- * user saves under another name is not mistaken for a generated object.
+ * The annotation that marks an object as generated from the Helm values in the chart's Secret. Its value is
+ * `<Secret name>/<object name>`. In a user's renamed copy the name no longer matches, so the copy does not count as generated.
  */
 const generatedAnnotation = `chart.${apiGroup}/generated-as`
 const resyncMs = 20_000
@@ -55,8 +55,8 @@ export class HelmResourceReconciler {
   readonly #secret: Informer<JsonObject>
   readonly #reconciler: Reconciler
   /**
-   * For each resource from the Helm values, two resourceVersions as of its last write: its own, and that of the Secret that
-   * defines it. The resource is written again only if one of these versions changes.
+   * For each resource from the Helm values, the resourceVersions of the chart's Secret and of the resource after the last write.
+   * The resource is written again only if one of the two versions changes.
    */
   readonly #writtenVersions = new Map<string, string>()
   #lastReport = ""

@@ -140,8 +140,8 @@ export function createKubernetesClusterApi(
   const startServiceTopic = () => {
     const serviceInformer = addInformer<CachedService>(serviceCollection, (object, previous) => {
       const isLoadBalancer = getObjectAt(object, "spec")["type"] === "LoadBalancer"
-      // A speaker caches only LoadBalancer Services. A Service that changes to another type stays cached, so that the change is
-      // not mistaken for a deletion.
+      // A speaker adds only LoadBalancer Services to its cache. It keeps a cached Service whose type changes later, so that the
+      // change is not mistaken for a deletion.
       if (isSpeaker && !isLoadBalancer && previous === undefined) return undefined
       const facts = toServiceFacts(object)
       const isWritten =
@@ -183,7 +183,7 @@ export function createKubernetesClusterApi(
   })
   const getNamespaceInformer = once(() => addInformer(namespaceCollection, toNamespaceFacts))
   const getSecretInformer = once(() => {
-    // Only speakers watch Secrets, and only they need the ConfigMap `bgpextras`, so both watches start here.
+    // Start the watch of the ConfigMap `bgpextras` together with the Secret watch, because only speakers need either of them.
     watchBgpExtrasConfigMap(context, readExtras)
     return addInformer(secretCollection(namespace), createPasswordSecretParser())
   })

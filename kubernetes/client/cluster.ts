@@ -34,7 +34,7 @@ export interface ApiServerClient {
 export interface ApiRequest {
   readonly verb: ApiVerb
   readonly path: string
-  /** The plural resource name for the request counters, such as `services` or `services/status`. */
+  /** The plural resource name, such as `services` or `services/status`. API requests are counted by this name. */
   readonly resource: string
   readonly query?: Readonly<Record<string, string | number | boolean | undefined>>
   /** The request body, which is sent as JSON. BigInts are serialized as JSON numbers. */
@@ -135,7 +135,7 @@ function toHttpRequest(server: string, request: ApiRequest, signal: AbortSignal)
   }
 }
 
-/** Returns the response body, decompressed if necessary. Connection errors reach the reader through this stream. */
+/** Returns the response body as a stream, decompressed if necessary. The stream also emits the connection's errors. */
 const decompress = ({ headers, body }: HttpResponse): Readable =>
   headers["content-encoding"] === "gzip"
     ? pipeline(body, createGunzip({ chunkSize: 64 * 1024 }), () => undefined)

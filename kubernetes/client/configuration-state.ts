@@ -15,8 +15,8 @@ import {
 } from "./writer.ts"
 
 /**
- * The condition type and field manager that each component uses in a ConfigurationState. The names are MetalLB's, so that both
- * MetalLB and Troupe can update the object. The `frr` entry exists only in Troupe.
+ * The condition type and field manager for each writer of a ConfigurationState. The controller and the speaker use MetalLB's
+ * names, so that both MetalLB and Troupe can update the object. Only Troupe writes a condition for FRR.
  */
 const reporters = {
   controller: { type: "poolReconcilerValid", fieldManager: "poolReconciler" },
@@ -29,7 +29,7 @@ const messageLimit = 32_768
 
 interface DesiredState {
   readonly labels: Readonly<Record<string, string>>
-  /** The condition that each component wants in the ConfigurationState. The object is created even if this map is empty. */
+  /** The desired condition of each reporter: controller, speaker or FRR. The ConfigurationState is created even without any. */
   readonly reports: ReadonlyMap<Reporter, { readonly condition: ConfigurationCondition; readonly reported: string }>
 }
 
@@ -119,7 +119,7 @@ export function createConfigurationStateWriter(context: KubernetesObjectWriterDe
       const reports = { condition, reported: formatTimestamp(time.wallMs()) }
       setDesired(component, nodeName, new Map([[source ?? component, reports]]))
     },
-    /** Ensures that the controller's ConfigurationState exists, without setting a condition in it. */
+    /** Ensures that the ConfigurationState object of a webhook-only controller exists. Such a controller reports no condition. */
     keepWithoutReport(): void {
       setDesired("controller", "", new Map())
     },

@@ -5,8 +5,8 @@ import { toReconcileResult, type ReconcileResult } from "./reconciler.ts"
 
 const resource = "endpointslices"
 /**
- * Selects only the EndpointSlices that Kubernetes' EndpointSlice controller manages. If Troupe writes a wrong value to one, that
- * controller corrects it.
+ * Selects only the EndpointSlices that Kubernetes' EndpointSlice controller manages. They are safe to edit, because that
+ * controller corrects any readiness that Troupe sets by mistake.
  */
 const labelSelector = "endpointslice.kubernetes.io/managed-by=endpointslice-controller.k8s.io"
 const maxParallelWrites = 16
@@ -14,13 +14,13 @@ const maxParallelWrites = 16
 interface EndpointUpdate {
   readonly pods: readonly JsonObject[]
   readonly isReady: boolean
-  /** Returns true if the endpoints of the Service (`namespace/name`) follow the readiness of their Pods. */
+  /** Returns true if the Service (`namespace/name`) is known and does not set `publishNotReadyAddresses`. */
   readonly followsReadiness: (service: string) => boolean
 }
 
 /**
- * Sets `ready` and `serving` on the endpoints of these Pods. kube-controller-manager makes the same change, but takes 15 to 20 s
- * if its own leader ran on the failed node.
+ * Sets `ready` and `serving` on the endpoints of `update.pods`. After a node fails, kube-controller-manager makes the same
+ * change, but takes 15 to 20 s if its own leader ran on that node.
  */
 export async function setEndpointReadiness(
   cluster: ApiServerClient,

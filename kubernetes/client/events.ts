@@ -143,7 +143,7 @@ export function createEventRecorder(cluster: ApiServerClient, time: ApiClientClo
       waiting--
       counts[(await write(work)) ? "written" : "lost"]++
     }
-    // Mark the queue as idle with no `await` after the loop. Otherwise an Event that is queued in between would not be sent.
+    // Do not `await` between the loop and this line. An Event that is queued during such a pause would not be sent.
     lane.sending = undefined
   }
 

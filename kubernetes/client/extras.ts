@@ -18,7 +18,7 @@ export function watchBgpExtrasConfigMap(
     changed(key, text) {
       if (onText !== undefined) {
         if (informer.isListed) onText(text ?? "")
-        // MetalLB logs a similar message, because raw FRR configuration can break every BGP session.
+        // Caution the user, as MetalLB does, because raw FRR configuration can break every BGP session.
         if (text)
           log.info(`ConfigMap ${key} is appended to the FRR configuration; use raw FRR configuration at your own risk`)
         return

@@ -14,7 +14,7 @@ export type ApiFailure =
       readonly retryAfterMs?: number
     }
 
-/** Creates the failure of a request that got no usable response. */
+/** Returns the `ApiFailure` for a request that got no usable response from the API server. */
 export const toUnreachableFailure = (message: string): ApiFailure => ({ kind: "unreachable", message })
 
 /** Returns true if the API server responded with 404. */

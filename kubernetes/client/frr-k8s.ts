@@ -29,8 +29,8 @@ const maxDebounceMs = 3_000
 const crdRetryMs = 90_000
 
 /**
- * Reconciles this node's FRRConfiguration, and reports the status from frr-k8s. The status is watched only once the
- * FRRConfiguration exists. `context.namespace` is the namespace from which frr-k8s reads FRRConfigurations.
+ * Reconciles this node's FRRConfiguration. Once that object exists, also watches and reports the node and session states that
+ * frr-k8s publishes. `context.namespace` is the namespace from which frr-k8s reads FRRConfigurations.
  */
 export function createFrrK8sBackend(
   nodeName: string,
@@ -50,7 +50,7 @@ export function createFrrK8sBackend(
   let watching: { readonly sessions: Informer<SessionState>; readonly nodes: Informer<NodeState> } | undefined
   /** The API server's reason for rejecting this node's FRRConfiguration. */
   let refusal: string | undefined
-  /** The latest error from frr-k8s, and the names of the FRRConfigurations that then conflicted with this node's. */
+  /** The latest frr-k8s error, and the FRRConfigurations that conflicted with this node's FRRConfiguration at that time. */
   let conflicts: { readonly problem: string; readonly names: readonly string[] } | undefined
   let lastPublished: FrrStatus | undefined
 
@@ -122,8 +122,8 @@ export function createFrrK8sBackend(
   function publish(): void {
     const node = watching?.nodes.values.get(nodeName)
     const problem = refusal ?? node?.problem
-    // Find the conflicting FRRConfigurations before reporting frr-k8s's error. Otherwise the error would cause two Kubernetes
-    // Events: one without their names and one with them.
+    // Look up the names of the conflicting FRRConfigurations before reporting frr-k8s's error. Otherwise the error would cause
+    // two Kubernetes Events: one without the names and one with them.
     if (refusal === undefined && problem !== undefined && conflicts?.problem !== problem)
       return void findConflicts(problem)
     const others = refusal === undefined ? (conflicts?.names ?? []) : []
@@ -138,7 +138,7 @@ export function createFrrK8sBackend(
     for (const listener of listeners) listener(status)
   }
 
-  /** Finds the FRRConfigurations that conflict with ours, because the error from frr-k8s does not name them. */
+  /** Finds the FRRConfigurations that conflict with this speaker's. frr-k8s reports a conflict without naming them. */
   async function findConflicts(problem: string): Promise<void> {
     conflicts = { problem, names: [] }
     const listed = await cluster.request({ verb: "list", path, resource })

@@ -37,7 +37,7 @@ export function createConnectionPool(time: ApiClientClock): ConnectionPool {
 
   function getTransport(url: string, tls: ClientTlsOptions): Transport {
     if (transport !== undefined && isDeepStrictEqual(transport.tls, tls)) return transport
-    // Pending requests complete on the old connections.
+    // Changed TLS options need new connections. Requests that are in flight complete on the old connections.
     transport?.shared?.retire()
     const options = { keepAlive: true, timeout: idleMs }
     transport = url.startsWith("http:")

@@ -13,7 +13,7 @@ import { forwardPort } from "./port-forward.ts"
 import type { ApiClientClock } from "./time.ts"
 import { findProxyInEnvironment } from "./proxy.ts"
 
-/** Loads a login from kubeconfig files, merged as kubectl does. `contextName` overrides the current context. */
+/** Loads the API server's URL and credentials from kubeconfig files, merged as kubectl does. `contextName` selects a context. */
 export function loadAccessFromKubeconfig(
   files: readonly string[],
   contextName: string | undefined,

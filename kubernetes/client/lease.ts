@@ -78,8 +78,8 @@ class Election {
   #isLeader = false
   #deadlineMs = 0
   /**
-   * Resolves when the `stopped` handler has finished. Undefined if that handler has not been called since this process last
-   * became the leader.
+   * Set when this process stops leading and calls the `stopped` handler. Resolves when that handler has finished. Cleared when
+   * this process becomes the leader again.
    */
   #draining: Promise<void> | undefined
   #isDrained = false
@@ -110,7 +110,7 @@ class Election {
     return this.#isLeader && this.#time.monotonicMs() < this.#deadlineMs
   }
 
-  /** Returns the last observed holder, or an empty string. */
+  /** Returns the identity of the Lease's holder as last observed, or an empty string if there is none. */
   getHolder(): string {
     return this.#observed?.record.holder ?? ""
   }

@@ -20,7 +20,7 @@ export interface ApiServerClientOptions {
 // The timeout for loading credentials. It is long, because a plugin may wait for a login in a browser.
 const credentialTimeoutMs = 120_000
 
-/** Finds the API server and loads its credentials, without connecting. The error names the file, context or plugin. */
+/** Finds the API server and loads credentials, without connecting. An error names the file, context or plugin at fault. */
 export async function loadApiServerClient(
   options: ApiServerClientOptions = {},
 ): Promise<Result<ApiServerClient, string>> {

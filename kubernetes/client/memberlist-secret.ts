@@ -10,7 +10,7 @@ import { computeBackoffMs, sleep, systemClock, type ApiClientClock } from "./tim
 export interface MemberlistSecretOptions {
   readonly namespace: string
   readonly name: string
-  /** The controller's Deployment, which owns the Secret. */
+  /** The name of the controller's Deployment, which becomes the owner of the memberlist Secret. */
   readonly deployment: string
 }
 

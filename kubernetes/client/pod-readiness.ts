@@ -13,8 +13,8 @@ export const deadNodeConditionReason = "TroupeNodeIsDead"
 
 const maxParallelWrites = 16
 /**
- * How long to wait after updating the Pods of LoadBalancer Services before updating all other Pods. The delay lets kube-proxy
- * process the endpoint changes of LoadBalancer Services first.
+ * On a dead node, the Pods behind LoadBalancer Services are marked not ready this much earlier than the other Pods. kube-proxy
+ * then processes the endpoint changes of LoadBalancer Services first.
  */
 const headStartMs = 250
 
@@ -28,8 +28,8 @@ export interface ServiceFactsForPodReadiness {
 type Change = (pod: JsonObject) => JsonObject | undefined
 
 /**
- * Removes the Pods of a dead node from the endpoints of Services, and restores them. It sets their `Ready` condition to False, as
- * Kubernetes' node controller does later. No object is deleted, evicted or tainted.
+ * Creates a writer that takes a dead node's Pods out of Service endpoints until the node recovers. The writer sets their `Ready`
+ * condition to False, as Kubernetes' node controller does later. No object is deleted, evicted or tainted.
  */
 export function createPodReadinessWriter(
   cluster: ApiServerClient,
@@ -47,8 +47,8 @@ export function createPodReadinessWriter(
     const listed = await cluster.request({ verb: "list", path: "/api/v1/pods", resource: "pods", query, signal })
     if (!listed.ok) return toReconcileResult(listed.error)
     const pods = getListItems(listed.value)
-    // Update the Pods of LoadBalancer Services first. kube-proxy applies the first endpoint change at once, but delays further
-    // changes by a second.
+    // Change the readiness of the Pods behind LoadBalancer Services first. kube-proxy applies the first endpoint change at once,
+    // but delays further changes by a second.
     const known = [...services().values()].map(({ facts }) => facts)
     const { urgent = [], others = [] } = Object.groupBy(pods, (pod) =>
       isBehindLoadBalancer(pod, known) ? "urgent" : "others",
@@ -58,15 +58,15 @@ export function createPodReadinessWriter(
     if (early.kind !== "done") return early
     const isReady = desired === "restored"
     const earlySlices = await writeEndpoints(urgent, isReady, signal)
-    // Let kube-proxy process the LoadBalancer Services' endpoint changes before marking the node's other Pods not ready. Wait
-    // even if this controller wrote nothing, because another controller replica may have just made the same changes.
+    // Give kube-proxy time to apply the endpoint changes of LoadBalancer Services before the node's other Pods become not ready.
+    // Wait even if nothing was written here, because another controller replica may have just made those changes.
     if (desired === "not-ready" && urgent.length > 0) await sleep(time, headStartMs, signal)
     if (desiredByNode.get(node) !== desired) return early
     const late = await writeAll(others, change, signal)
     if (late.kind !== "done") return late
     const lateSlices = await writeEndpoints(others, isReady, signal)
-    // Do not retry a permanent error, such as a missing permission. The retry delay would also hold up the next change to the
-    // Pods' readiness.
+    // Do not retry after a permanent error, such as a missing permission. The back-off would also delay the next update of the
+    // readiness of this node's Pods.
     const failure = [earlySlices, lateSlices].find(({ kind }) => kind !== "done")
     if (failure?.kind === "failed" && failure.isPermanent)
       log.warn("cannot update EndpointSlices", { node, reason: failure.reason })

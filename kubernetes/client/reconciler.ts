@@ -10,8 +10,8 @@ import type { ApiClientLogger } from "./log.ts"
 import { computeBackoffMs, type ApiClientClock } from "./time.ts"
 
 /**
- * A deduplicating work queue with workers, as in controller-runtime. Failed keys are retried with exponential back-off.
- * So are keys that another writer keeps reverting.
+ * A deduplicating work queue with workers, as in controller-runtime. A key is retried with exponential back-off if its reconcile
+ * fails, or if another client keeps overwriting its object.
  */
 export interface Reconciler {
   /**
@@ -86,7 +86,7 @@ export function startReconciler({ description, workers, reconcile, log, time }: 
   const delayed = new Map<string, { readonly atMs: number; readonly cancel: () => void }>()
   const active = new Set<string>()
   const dirty = new Set<string>()
-  /** The work queue keys whose desired state has changed since their object was last written. */
+  /** The keys of the objects whose desired state has changed since they were last written to the API server. */
   const changedKeys = new Set<string>()
   const backOffs = new Map<string, BackOffState>()
   const running = new Set<Promise<void>>()
@@ -120,7 +120,7 @@ export function startReconciler({ description, workers, reconcile, log, time }: 
   function requeueAfter(key: string, delayMs: number): void {
     const atMs = time.monotonicMs() + delayMs
     const before = delayed.get(key)
-    // If the key is already scheduled, keep the earlier time.
+    // Do nothing if the key is already queued, or is scheduled to be requeued no later than `atMs`.
     if (ready.has(key) || (before !== undefined && before.atMs <= atMs)) return
     before?.cancel()
     const cancel = time.after(delayMs, () => {
@@ -246,7 +246,7 @@ function toWorkResult(result: ReconcileResult): ReconcileOutcomeLabel {
   return result.requeueAfterMs === undefined ? "success" : "requeue_after"
 }
 
-/** Converts a failed request to a reconcile result. */
+/** Converts a failed API request to a `ReconcileResult`, which determines whether and when the reconcile is retried. */
 export function toReconcileResult(error: ApiFailure): ReconcileResult {
   if (error.kind === "unreachable") return { kind: "failed", reason: error.message, isPermanent: false }
   // On 404, the object was deleted or its CRD is missing. The informer logs a missing CRD.

@@ -125,8 +125,8 @@ export class Reflector<T> {
       }
       case "missing":
         on.connected()
-        // The CRD is not installed. If no list request has ever succeeded, tell the listener that the list is complete and empty.
-        // Otherwise the CRD was deleted, and the watch has already reported the deletion of each object.
+        // The CRD is not installed, so report an empty initial list if no list request has succeeded yet. If the CRD was deleted
+        // after a successful list, the watch has already reported the deletion of each object.
         if (this.#listedMs === undefined) on.listed()
         on.missing()
         this.#resourceVersion = undefined
@@ -235,8 +235,8 @@ export class Reflector<T> {
     else if (error.status === 403) {
       // For some resources, MetalLB's RBAC roles allow `list` but not `watch`.
       if (!this.#mayWatch) return { kind: "unwatchable", reason: error.message }
-      // This watch was allowed before. A restarting API server denies every request until it has loaded the RBAC roles, so list
-      // again to find out whether the denial is temporary.
+      // The API server has denied a watch that it allowed before. It denies every request after a restart until it has loaded the
+      // RBAC roles, so list the objects again to find out whether the denial is temporary.
       this.#mayWatch = false
       this.#resourceVersion = undefined
     }

@@ -3,7 +3,7 @@ import type { ServiceKey } from "../../config/facts.ts"
 import { type JsonObject, asArray, getObjectAt, asStringMap, asString, asStringArray, asObjectArray } from "./json.ts"
 import { replacePodOwnerReference, type OwnerReference, getUid, getResourceVersion } from "./metadata.ts"
 
-/** Selects between ServiceL2Status (`layer2`) and ServiceBGPStatus (`bgp`). */
+/** The kind of a status object: `layer2` for ServiceL2Status, and `bgp` for ServiceBGPStatus. */
 
 export type AnnouncementStatusKind = DesiredServiceStatuses["kind"]
 
@@ -18,7 +18,7 @@ export interface AnnouncementStatusObject {
   readonly name: string
   readonly uid: string
   readonly resourceVersion: string
-  /** The node's name. Like `service`, it comes from the object's labels and not from its status. */
+  /** The node's name. Like `service`, it comes from the ServiceL2Status's or ServiceBGPStatus's labels, not its status. */
   readonly node: string
   readonly service: ServiceKey
   readonly ownerReferences: readonly unknown[]
@@ -53,7 +53,7 @@ export function planAnnouncementStatusWrites(
 ): AnnouncementStatusWritePlan {
   const { kind, nodeName, list } = desired
   const own = objects.filter(({ node }) => node === nodeName).sort((a, b) => (a.name < b.name ? -1 : 1))
-  // The node name and the Service name in a status object are immutable. An object that has the wrong names cannot be reused.
+  // Keep an existing status object only if its node and Service names are correct or still empty, because they are immutable.
   const best =
     own.find(({ status }) => matches(status, desired)) ?? own.find(({ status }) => mayBecome(status, desired))
   const keep = list === undefined ? undefined : best

@@ -71,7 +71,7 @@ export function createAnnouncementStatusWriter(
     return omitUndefined({ kind: "done", hasWritten, requeueAfterMs: written.has(service) ? watchLagMs : undefined })
   }
 
-  /** Rereads the Service's status objects that this speaker wrote, if the informer still lacks the write after `watchLagMs`. */
+  /** Fetches each status object that this speaker wrote for the Service and that no watch has delivered within `watchLagMs`. */
   async function refreshWritten(service: ServiceKey, signal: AbortSignal): Promise<Result<void, ApiFailure>> {
     for (const { name, readMs } of written.get(service)?.values() ?? []) {
       if (time.monotonicMs() - readMs < watchLagMs) continue
@@ -84,8 +84,8 @@ export function createAnnouncementStatusWriter(
   }
 
   /**
-   * Returns the status objects of a Service. It uses the informer's cache, plus the writes and deletions by this speaker that the
-   * cache does not show yet.
+   * Returns the ServiceL2Status or ServiceBGPStatus objects of a Service. It uses the informer's cache, plus the writes and
+   * deletions by this speaker that the cache does not show yet.
    */
   function getKnownObjects(service: ServiceKey): readonly AnnouncementStatusObject[] {
     const objects = new Map([...(objectsByService.get(service) ?? []), ...(written.get(service) ?? [])])
@@ -174,7 +174,7 @@ export function createAnnouncementStatusWriter(
   }
 
   function start(nodeName: string): Informer<AnnouncementStatusObject> {
-    // In layer 2 mode, watch the objects of all nodes, because the announcing node also deletes stale objects of other nodes.
+    // Watch the ServiceL2Status objects of all nodes, because the announcing node also deletes other nodes' stale ones.
     const labelSelector = kind === "bgp" ? `${announcementStatusLabelKeys.node}=${nodeName}` : undefined
     const started = startInformer(omitUndefined({ ...collection, labelSelector }), (object) => {
       if (asString(getObjectAt(object, "metadata")["deletionTimestamp"]) !== "") return undefined

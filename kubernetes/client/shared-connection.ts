@@ -5,7 +5,7 @@ import { dialTls } from "./dial.ts"
 import type { HttpResponse, HttpRequest, ClientTlsOptions } from "./exchange.ts"
 import { sleep, type ApiClientClock } from "./time.ts"
 
-/** A health check waits this long for the PING acknowledgement, plus twice the last round-trip time. */
+/** How long a connection check waits for the API server to acknowledge an HTTP/2 PING, plus twice the last round-trip time. */
 const healthTimeoutMs = 200
 const pingEveryMs = 10_000
 /** After this many unanswered HTTP/2 PINGs, new requests use a new connection to the API server. */
@@ -71,7 +71,7 @@ export class SharedHttp2Connection {
   async #check(session: Session): Promise<void> {
     const { bytesRead } = session.socket
     const acknowledged = session.probe()
-    // Any received data shows that the server is alive, because a long response can delay the PING acknowledgement.
+    // A long response can delay the PING acknowledgement, so treat any received data as a sign that the server is alive.
     const isAlive = () => acknowledged.aborted || session.socket.bytesRead !== bytesRead
     await sleep(this.#time, healthTimeoutMs + 2 * session.roundTripMs, acknowledged)
     // Let pending I/O run first. If this process was paused, the PING acknowledgement may have arrived but not been read yet.
@@ -84,7 +84,7 @@ export class SharedHttp2Connection {
         this.retire()
         this.#current = Promise.resolve(this.#open(socket))
       },
-      // The new connection failed too. Keep the old one, which may recover. The next health check tries again.
+      // Reconnecting to the API server failed. Keep the old connection, which may recover. The next health check tries again.
       () => undefined,
     )
     await this.#failover
@@ -158,7 +158,7 @@ class Session {
     this.http = session
     this.#time = time
     session.once("connect", () => session.setLocalWindowSize(connectionWindowBytes))
-    // Each pending request gets this error too.
+    // Ignore session errors here, because each pending request receives the same error.
     session.on("error", () => undefined)
   }
 
@@ -230,7 +230,7 @@ function wasNotProcessed(error: unknown): boolean {
   return code === notProcessed || code === "ERR_HTTP2_GOAWAY_SESSION" || code === "ERR_HTTP2_INVALID_SESSION"
 }
 
-/** Returns true if a request failed because its unresponsive connection was replaced by a working one. */
+/** Returns true if a request failed because its connection to the API server stopped responding and was replaced. */
 export const isConnectionReplacedError = (error: unknown): boolean =>
   (error as NodeJS.ErrnoException).code === "FAILOVER"
 

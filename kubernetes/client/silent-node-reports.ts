@@ -21,7 +21,7 @@ function buildSpec({ nodeName, silentForMs, answered, wallMs }: SilentNodeReport
   }
 }
 
-/** Parses a SilentNodeReport. Returns undefined if it violates the schema. */
+/** Parses a SilentNodeReport, in which a speaker lists unresponsive nodes. Returns undefined if it violates the schema. */
 export function parseSilentNodeReport(object: JsonObject): ReceivedSilentNodeReport | undefined {
   const spec = validateSchema(silentNodeReportSpecSchema, object["spec"], "spec")
   if (!spec.ok) return undefined

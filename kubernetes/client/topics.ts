@@ -122,7 +122,10 @@ export function createEndpointsChangeFeed(
 // within milliseconds.
 const burstMs = 25
 
-/** Creates a feed that sends the complete state after each burst of changes, once every informer has listed its collection. */
+/**
+ * Creates a `ClusterChangeFeed` that notifies its listeners of the informers' complete state after each burst of changes. It
+ * sends nothing until every informer has listed its collection.
+ */
 export function createDebouncedFullStateFeed(
   informers: readonly Informer<unknown>[],
   toNotification: () => WatchHandlerInvocation,
@@ -157,7 +160,7 @@ export function createDebouncedFullStateFeed(
       },
       connection: () => notifyConnectionChange(topic),
     })
-  // Other subscribers use the same informers, so the informers may already have listed their collections.
+  // The informers are shared and may already have finished their initial lists. In that case, take the current state now.
   if (areAllListed()) latest = toNotification()
   return topic
 }

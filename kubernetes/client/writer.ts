@@ -31,13 +31,13 @@ export type ApiObjectResult = Result<JsonObject, ApiFailure>
 /** Sends a request as part of one reconcile, and returns the object in the response. */
 export type ApiRequestSender = (request: Omit<ApiRequest, "signal">) => Promise<ApiObjectResult>
 
-/** A Kubernetes object whose owner reference points to this Pod. Its `spec` is written only when the object is created. */
+/** A Kubernetes object that is owned by the Pod in which this process runs. `spec` is written only when the object is created. */
 interface OwnedObject {
   readonly collection: ApiResourceCollection
   readonly name: string
   readonly labels: Readonly<Record<string, string>>
   readonly spec?: JsonObject
-  /** Brings the status of the existing object up to date. */
+  /** Updates the status of the Pod-owned object. `object` is its current content in the API server. */
   readonly writeStatus: (object: JsonObject, send: ApiRequestSender) => Promise<ApiObjectResult>
 }
 

@@ -15,7 +15,7 @@ const silent = objectSchema(
   ["node", "forMilliseconds"],
 )
 
-/** The schema of a SilentNodeReport's `spec`. The kind has no status, so a speaker can write its report with one request. */
+/** The `spec` of a SilentNodeReport, a speaker's list of unresponsive nodes. It has no status, so one request writes it. */
 export const silentNodeReportSpecSchema = objectSchema(
   {},
   {

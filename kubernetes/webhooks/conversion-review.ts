@@ -8,7 +8,7 @@ const convertible = ["metallb.io/v1beta1", "metallb.io/v1beta2"]
 
 export interface ConversionReviewResult {
   readonly response: JsonObject
-  /** The reason why the conversion failed. The response contains it too. */
+  /** The reason why the objects could not be converted to the requested API version. `response` contains the same text. */
   readonly failure?: string
 }
 

@@ -16,7 +16,7 @@ const maxPages = 200
 
 /**
  * Lists the existing configuration from the API server, because a cache may miss recent writes. Skips objects that
- * violate the schema. The error is MetalLB's message.
+ * violate the schema. If a list request fails, returns the same error message as MetalLB.
  */
 export async function listExistingConfiguration(
   cluster: ApiServerClient,

@@ -32,7 +32,7 @@ const deprecated = "disable mp is deprecated and has no effect since it's the de
 
 type ListNames = readonly [ResourceListNameForValidation, ...ResourceListNameForValidation[]]
 
-/** For each kind, the resource lists that the webhook needs to validate an object. The kind's own list comes first. */
+/** For each kind, the resources that the webhook must list to validate an object of that kind. The kind itself comes first. */
 const listsByKind: Readonly<Record<Exclude<ConfigurationKind, "BFDProfile">, ListNames>> = {
   IPAddressPool: ["pools"],
   L2Advertisement: ["l2Advertisements", "pools"],

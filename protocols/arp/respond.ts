@@ -8,7 +8,7 @@ import { type ArpDecodeError, buildArpFrame, decodeArp, arpOperations } from "./
 type ArpDropReason =
   | { readonly reason: "malformed"; readonly error: ArpDecodeError | TruncatedInputError }
   | { readonly reason: "ether-type"; readonly actual: number }
-  /** The packet is a reply or has an unknown operation. */
+  /** The ARP packet is not a request. It is a reply, or has an unknown operation code. */
   | { readonly reason: "arp-reply"; readonly operation: number }
   /** The frame's source is this interface's own MAC, so the frame was looped back or spoofed. */
   | { readonly reason: "own-frame" }
@@ -16,7 +16,7 @@ type ArpDropReason =
   | { readonly reason: "group-sender"; readonly senderMac: Uint8Array }
   /** The frame is addressed to another host, and was received in promiscuous mode. */
   | { readonly reason: "ethernet-destination"; readonly destination: Uint8Array }
-  /** This node announces no Service with the requested address. */
+  /** The ARP request asks for an address that this node does not announce. */
   | { readonly reason: "announce-ip"; readonly target: Ip }
   /** This node announces the requested address, but only on other interfaces. */
   | { readonly reason: "not-match-interface"; readonly target: Ip }

@@ -44,7 +44,7 @@ export type BfdFsmEffect =
   | { readonly kind: "cancel-timer"; readonly timer: BfdTimerName }
   | { readonly kind: "state-changed"; readonly from: BfdSessionState; readonly to: BfdSessionState }
 
-type Step = readonly [BfdSession, readonly BfdFsmEffect[]]
+type BfdFsmStepResult = readonly [BfdSession, readonly BfdFsmEffect[]]
 
 /** State transitions by local state (row) and remote state (column), from RFC 5880 §6.8.6. An empty cell keeps the state. */
 const table: { readonly [S in BfdSessionState]: { readonly [P in BfdSessionState]?: BfdSessionState } } = {
@@ -76,7 +76,7 @@ export const createBfdSession = (settings: BfdSettings, localDiscriminator: numb
  * Applies an event to the BFD state machine. Returns the updated session and the actions that the caller must perform. `random`
  * is a random unsigned 32-bit integer, used for timer jitter.
  */
-export function step(session: BfdSession, event: BfdFsmEvent, random: number): Step {
+export function step(session: BfdSession, event: BfdFsmEvent, random: number): BfdFsmStepResult {
   switch (event.kind) {
     case "enable":
       return session.state === "admin-down"
@@ -101,7 +101,7 @@ export function step(session: BfdSession, event: BfdFsmEvent, random: number): S
   }
 }
 
-function onTimer(session: BfdSession, timer: BfdTimerName, random: number): Step {
+function onTimer(session: BfdSession, timer: BfdTimerName, random: number): BfdFsmStepResult {
   switch (timer) {
     case "transmit":
       return transmit({ ...session, pacedUs: 0 }, random)
@@ -121,7 +121,7 @@ function onTimer(session: BfdSession, timer: BfdTimerName, random: number): Step
 }
 
 /** Processes a Control packet that has been matched to this session (RFC 5880 §6.8.6). */
-function onPacket(before: BfdSession, packet: BfdPacket, random: number): Step {
+function onPacket(before: BfdSession, packet: BfdPacket, random: number): BfdFsmStepResult {
   const session = endPollSequence({ ...before, remote: toRemoteState(packet) }, packet.final)
   // RFC 5880 §6.8.6: "If bfd.SessionState is AdminDown, discard the packet."
   if (session.state === "admin-down") return pace(session, random)
@@ -159,7 +159,12 @@ function endPollSequence(session: BfdSession, final: boolean): BfdSession {
 }
 
 /** Changes the state and sends a Control packet at once (RFC 5880 §6.8.7). */
-function changeState(session: BfdSession, to: BfdSessionState, diagnosticCode: number, random: number): Step {
+function changeState(
+  session: BfdSession,
+  to: BfdSessionState,
+  diagnosticCode: number,
+  random: number,
+): BfdFsmStepResult {
   const { state: from, settings } = session
   const changed = { ...session, state: to, diagnostic: diagnosticCode }
   const next =
@@ -169,9 +174,9 @@ function changeState(session: BfdSession, to: BfdSessionState, diagnosticCode: n
   return chain([next, [{ kind: "state-changed", from, to }]], (now) => transmit(now, random), adjustEcho)
 }
 
-function changeSettings(before: BfdSession, settings: BfdSettings, random: number): Step {
+function changeSettings(before: BfdSession, settings: BfdSettings, random: number): BfdFsmStepResult {
   const desired = before.state === "up" ? settings.desiredMinTxUs : getBfdSlowTxIntervalUs(settings)
-  // Reset `hasReturned` when echo mode is off. Once it is on again, lost Echo packets count only after the first has returned.
+  // Reset `hasReturned` when echo mode is off. When it is on again, loss detection starts only once an Echo packet returns.
   const echo = settings.echoIntervalUs === undefined ? { ...before.echo, hasReturned: false } : before.echo
   const session = advertise({ ...before, settings, echo }, desired, settings.requiredMinRxUs)
   if (hasSameParameters(before, session) && before.settings.passive === settings.passive) return adjustEcho(session)
@@ -202,7 +207,7 @@ function advertise(session: BfdSession, desiredMinTxUs: number, requiredMinRxUs:
 }
 
 /** Sends a packet and schedules the next, unless periodic transmission is forbidden. */
-function transmit(session: BfdSession, random: number): Step {
+function transmit(session: BfdSession, random: number): BfdFsmStepResult {
   if (!canTransmit(session)) return pace(session, random)
   const paced = startPacing(session, random)
   return [paced[0], [send(session, session.poll === "none" ? undefined : "poll"), ...paced[1]]]
@@ -219,19 +224,19 @@ function canTransmit({ settings, state, remote, poll }: BfdSession): boolean {
  * Starts, restarts or cancels the timer for periodic Control packets. A shorter transmit interval takes effect immediately. A
  * longer one takes effect after the next packet.
  */
-function pace(session: BfdSession, random: number): Step {
+function pace(session: BfdSession, random: number): BfdFsmStepResult {
   if (!canTransmit(session)) return [{ ...session, pacedUs: 0 }, session.pacedUs === 0 ? [] : [cancel("transmit")]]
   const isDue = session.pacedUs === 0 || computeTransmitIntervalUs(session) < session.pacedUs
   return isDue ? startPacing(session, random) : [session, []]
 }
 
-function startPacing(session: BfdSession, random: number): Step {
+function startPacing(session: BfdSession, random: number): BfdFsmStepResult {
   const pacedUs = computeTransmitIntervalUs(session)
   const afterMs = computeJitteredBfdIntervalMs(pacedUs, session.settings.detectMultiplier, random)
   return [{ ...session, pacedUs }, [{ kind: "set-timer", timer: "transmit", afterMs }]]
 }
 
-function restartDetectionTimer(session: BfdSession): Step {
+function restartDetectionTimer(session: BfdSession): BfdFsmStepResult {
   const timeUs = computeDetectionTimeUs(session)
   return [session, timeUs === undefined ? [] : [{ kind: "set-timer", timer: "detect", afterMs: timeUs / 1000 }]]
 }
@@ -261,7 +266,7 @@ function send(session: BfdSession, bit: "poll" | "final" | undefined): BfdFsmEff
 }
 
 /** Starts or stops the Echo function (RFC 5880 §6.8.9). */
-function adjustEcho(session: BfdSession): Step {
+function adjustEcho(session: BfdSession): BfdFsmStepResult {
   const isActive = computeEchoIntervalUs(session) !== undefined
   if (isActive === session.echo.isActive) return [session, []]
   const next = { ...session, echo: { ...session.echo, isActive } }
@@ -269,7 +274,7 @@ function adjustEcho(session: BfdSession): Step {
   return chain(sendEcho(next), (now) => [now, now.echo.hasReturned ? watchEchoes(now) : []])
 }
 
-function sendEcho(session: BfdSession): Step {
+function sendEcho(session: BfdSession): BfdFsmStepResult {
   const intervalUs = computeEchoIntervalUs(session)
   if (intervalUs === undefined) return [session, []]
   const sequence = (session.echo.sequence + 1) >>> 0
@@ -282,7 +287,7 @@ function sendEcho(session: BfdSession): Step {
   ]
 }
 
-function onEchoReturned(session: BfdSession, sequence: number): Step {
+function onEchoReturned(session: BfdSession, sequence: number): BfdFsmStepResult {
   const age = (session.echo.sequence - sequence) >>> 0
   if (!session.echo.isActive || age >= echoWindow) return [session, []]
   const next = { ...session, echo: { ...session.echo, hasReturned: true } }
@@ -301,7 +306,10 @@ export const computeBfdAdminDownDurationMs = (session: BfdSession): number =>
 
 const cancel = (timer: BfdTimerName): BfdFsmEffect => ({ kind: "cancel-timer", timer })
 
-function chain(first: Step, ...rest: readonly ((session: BfdSession) => Step)[]): Step {
+function chain(
+  first: BfdFsmStepResult,
+  ...rest: readonly ((session: BfdSession) => BfdFsmStepResult)[]
+): BfdFsmStepResult {
   let [session, effects] = first
   for (const next of rest) {
     const [after, more] = next(session)

@@ -41,7 +41,7 @@ export interface NegotiatedBgpParameters {
 interface NegotiatedGracefulRestart {
   /** The Restart Time that we advertised. */
   readonly seconds: number
-  /** True if the peer also keeps the routes after a NOTIFICATION other than Hard Reset (RFC 8538). */
+  /** True if graceful restart also applies when the session ends with a NOTIFICATION other than Hard Reset (RFC 8538). */
   readonly notifications: boolean
 }
 

@@ -93,7 +93,7 @@ export function parseCanonicalIpv4Prefix(text: string): Prefix | undefined {
   return { address: text.slice(0, slashAt) as Ip, length, family: "ipv4", text }
 }
 
-/** The placeholder for an octet or prefix length while the parser has not read its first digit. */
+/** Means that `parseCanonicalIpv4Prefix` has not yet read a digit of the current octet or prefix length. */
 const none = -1
 
 /** Decodes a sequence of prefixes, and clears their host bits (RFC 4271 §4.3). */

@@ -24,7 +24,7 @@ export interface OfferedBgpCapabilities {
   readonly extendedNextHop?: boolean
   /** Offers route refresh, both plain (RFC 2918) and enhanced (RFC 7313). */
   readonly routeRefresh?: boolean
-  /** Offers messages of up to 65535 octets (RFC 8654). */
+  /** If true, our OPEN offers the Extended Message capability, which allows messages of up to 65535 octets (RFC 8654). */
   readonly extendedMessage?: boolean
   readonly gracefulRestart?: OfferedGracefulRestart
 }

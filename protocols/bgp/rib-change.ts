@@ -5,7 +5,7 @@ interface Group {
 interface Change<G extends Group> {
   /** The route groups that have gained prefixes. Each group lists only its new prefixes. */
   readonly added: readonly G[]
-  /** The prefixes that were removed from a route group. Such a prefix may have moved to another group. */
+  /** The prefixes that no longer have their previous path attributes. Such a prefix may be in `added` with new attributes. */
   readonly removed: ReadonlySet<string>
 }
 
@@ -46,7 +46,7 @@ function diffSortedPrefixes(
   let last = ""
   for (const prefix of after) {
     let old = before[at]
-    // Verify that `after` is sorted only at prefixes that differ from those in `before`, which is known to be sorted.
+    // `before` is known to be sorted, so the order of `after` needs checking only where the two lists differ.
     if (prefix !== old) {
       if (prefix <= last) return undefined
       while (old !== undefined && old < prefix) {

@@ -49,7 +49,7 @@ export interface AdjRibIn {
   readonly routes: Map<string, ImportedBgpRoute>
   /** The number of rejected routes by reason. The counts may include earlier sessions with the same peer. */
   readonly rejected: RejectedRouteCounts
-  /** True if routes were dropped at the prefix limit, so that the table may be incomplete. */
+  /** True if the peer exceeded its maximum number of prefixes. Routes were then rejected, so the Adj-RIB-In may be incomplete. */
   isOverLimit: boolean
 }
 

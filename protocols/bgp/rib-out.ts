@@ -96,8 +96,8 @@ export interface OutgoingBgpUpdate {
 }
 
 /**
- * Computes the announcements and withdrawals that lead from the routes already `sent` to the desired `groups`. With a
- * `baseline` snapshot, only the changes since that snapshot are examined.
+ * Computes the BGP announcements and withdrawals that turn the routes already sent (`sent`) into the desired routes (`groups`).
+ * If `baseline`, an earlier snapshot of the desired routes, is given, only the changes since then are examined where possible.
  */
 export function diffAdjRibOut(
   groups: readonly OutgoingRouteGroup[],
@@ -115,7 +115,7 @@ function diffFromBaseline(
   sent: SentAttributeKeysByPrefix,
   context: BgpUpdateEncodingParameters,
 ): AdjRibOutDiff | undefined {
-  // If the number of prefixes has fallen by more than half, comparing all routes is cheaper than processing each change.
+  // If the number of prefixes to advertise has more than halved, a full Adj-RIB-Out diff is cheaper than an incremental one.
   if (2 * countPrefixes(groups) < wanted) return undefined
   const change = diffRouteGroups(before, groups, toAttributeKey)
   if (change === undefined) return undefined
@@ -123,7 +123,7 @@ function diffFromBaseline(
   for (const prefix of change.removed) touch(prefix)
   for (const { prefixes } of change.added) {
     for (const prefix of prefixes) {
-      // The prefix is in two route groups. Only the full comparison can merge their communities, so fall back to it.
+      // The prefix is in two route groups. Fall back to `diffAllRoutes`, because only that function merges their communities.
       if (sent.has(prefix) && !change.removed.has(prefix)) return undefined
       touch(prefix)
     }
@@ -143,7 +143,7 @@ function diffAllRoutes(
   context: BgpUpdateEncodingParameters,
 ): AdjRibOutDiff {
   const wanted = indexWantedRoutes(groups)
-  const byKeyed = new Map<Keyed, Map<IpFamily, Group | Omission>>()
+  const byKeyed = new Map<KeyedPathAttributes, Map<IpFamily, Group | Omission>>()
   /** Prefixes that are not advertised. */
   const omitted = new Map<string, Omission>()
   let kept = 0
@@ -183,8 +183,8 @@ interface Omission {
 }
 
 function getOrCreateGroup(
-  groups: Map<Keyed, Map<IpFamily, Group | Omission>>,
-  keyed: Keyed,
+  groups: Map<KeyedPathAttributes, Map<IpFamily, Group | Omission>>,
+  keyed: KeyedPathAttributes,
   { family }: Prefix,
   context: BgpUpdateEncodingParameters,
 ): Group | Omission {
@@ -225,7 +225,7 @@ export function* buildBgpUpdates(
 }
 
 /** Route attributes with a string key that identifies them. Equal attributes have equal keys. */
-interface Keyed extends OutAttributes {
+interface KeyedPathAttributes extends OutAttributes {
   readonly key: string
 }
 
@@ -233,7 +233,7 @@ interface Keyed extends OutAttributes {
 interface Wanted {
   readonly size: number
   has(prefix: string): boolean
-  forEach(use: (prefix: string, keyed: Keyed) => void): void
+  forEach(use: (prefix: string, keyed: KeyedPathAttributes) => void): void
 }
 
 function indexWantedRoutes(groups: readonly OutgoingRouteGroup[]): Wanted {
@@ -247,7 +247,7 @@ function indexWantedRoutes(groups: readonly OutgoingRouteGroup[]): Wanted {
   }
 }
 
-/** A faster variant of `indexWantedRoutes` for a single route group with sorted prefixes. It builds no map of the prefixes. */
+/** Indexes sorted prefixes that all have the same path attributes. Unlike `indexWantedRoutes`, it saves building a map. */
 function indexSingleGroup({ prefixes, ...attributes }: OutgoingRouteGroup): Wanted {
   const group = internAttributes(attributes, new Map())
   let all: ReadonlySet<string> | undefined
@@ -268,9 +268,11 @@ const countPrefixes = (groups: readonly OutgoingRouteGroup[]): number =>
  * Maps each prefix to its path attributes. A prefix that is in several groups gets the communities of all of them, and the
  * other attributes of the first group.
  */
-export function indexAttributesByPrefix(groups: readonly OutgoingRouteGroup[]): ReadonlyMap<string, Keyed> {
-  const byPrefix = new Map<string, Keyed>()
-  const byKey = new Map<string, Keyed>()
+export function indexAttributesByPrefix(
+  groups: readonly OutgoingRouteGroup[],
+): ReadonlyMap<string, KeyedPathAttributes> {
+  const byPrefix = new Map<string, KeyedPathAttributes>()
+  const byKey = new Map<string, KeyedPathAttributes>()
   for (const { prefixes, ...attributes } of groups) {
     const group = internAttributes(attributes, byKey)
     for (const prefix of prefixes) {
@@ -282,14 +284,18 @@ export function indexAttributesByPrefix(groups: readonly OutgoingRouteGroup[]): 
 }
 
 /** Returns one shared object for all path attributes that are equal. `byKey` caches these objects. */
-function internAttributes(attributes: OutAttributes, byKey: Map<string, Keyed>): Keyed {
+function internAttributes(attributes: OutAttributes, byKey: Map<string, KeyedPathAttributes>): KeyedPathAttributes {
   const key = toAttributeKey(attributes)
   let known = byKey.get(key)
   if (known === undefined) byKey.set(key, (known = { ...attributes, key }))
   return known
 }
 
-const mergeCommunities = (first: Keyed, { communities }: Keyed, byKey: Map<string, Keyed>): Keyed =>
+const mergeCommunities = (
+  first: KeyedPathAttributes,
+  { communities }: KeyedPathAttributes,
+  byKey: Map<string, KeyedPathAttributes>,
+): KeyedPathAttributes =>
   internAttributes({ ...first, communities: [...new Set([...first.communities, ...communities])] }, byKey)
 
 function toAttributeKey({ localPref, communities, med, prepend }: OutAttributes): string {
@@ -301,7 +307,11 @@ function toAttributeKey({ localPref, communities, med, prepend }: OutAttributes)
  * Creates an empty route group for routes with these path attributes. If such routes cannot be advertised, returns the reason
  * instead.
  */
-function createGroup(route: Keyed, family: IpFamily, context: BgpUpdateEncodingParameters): Group | Omission {
+function createGroup(
+  route: KeyedPathAttributes,
+  family: IpFamily,
+  context: BgpUpdateEncodingParameters,
+): Group | Omission {
   const hop = context.nextHops[family]
   if (hop.kind === "unwanted") return {}
   if (hop.kind === "unreachable") return { reason: hop.reason }

@@ -29,5 +29,5 @@ export function groupSentAndPendingRoutes(
   return [...byKey.values()]
 }
 
-/** A placeholder stored as a sent route's attributes after a ROUTE-REFRESH. It matches no real ones, so the route is resent. */
+/** Replaces a route's attributes in the Adj-RIB-Out after a ROUTE-REFRESH, so that the route looks changed and is sent again. */
 export const bgpRouteResendMarker = "?"

@@ -85,8 +85,8 @@ export interface BgpSession {
 export type BgpFsmEvent =
   | { readonly kind: "start" }
   /**
-   * Stops the session until the next `start`. Without a NOTIFICATION, a peer with graceful restart keeps our routes
-   * (RFC 4724 §4.2).
+   * Stops the session until the next `start`. If `notification` is absent, none is sent, and a peer with graceful restart keeps
+   * our routes (RFC 4724 §4.2).
    */
   | { readonly kind: "stop"; readonly notification?: BgpNotification }
   | { readonly kind: "retry-timer" }

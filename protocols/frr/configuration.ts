@@ -40,11 +40,11 @@ export interface FrrNeighborConfig {
   readonly hasBothFamilies: boolean
   /** The BGPPeer's `disableMP`. It has no effect in FRR, but frr-k8s still has the field. */
   readonly disableMP: boolean
-  /** The routes to advertise, limited to the neighbor's address families. Each prefix is in one group. */
+  /** The routes to advertise in the neighbor's address families, grouped by path attributes. Each prefix appears only once. */
   readonly routes: readonly FrrRouteGroup[]
 }
 
-/** Routes with the same attributes. */
+/** A group of prefixes that FRR advertises with the same BGP path attributes. */
 export interface FrrRouteGroup {
   /** The LOCAL_PREF of the routes. 0 selects FRR's default. */
   readonly localPref: number

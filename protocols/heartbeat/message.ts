@@ -10,7 +10,7 @@ export const nodeFailureCauses = [
   "not-on-segment",
   "released",
 ] as const
-/** How strongly a heartbeat's sender claims the right to announce a Service IP. The index in this list is the wire value. */
+/** The levels of a heartbeat sender's claim to a Service IP, weakest first. The index in this list is the wire value. */
 export const serviceIpClaimStrengths = ["none", "released", "second", "disputed", "first"] as const
 
 /** The reason why a node is considered down. */
@@ -28,16 +28,14 @@ export interface Heartbeat {
   readonly mac: string
   /** The recipient's node name. Empty in the broadcast kinds of heartbeat, `hello` and `alert`. */
   readonly to: string
-  /** A random ID that lets the pinging node ignore acks from before a restart. An ack copies it and `sentMs` from the ping. */
+  /** A random ID that lets the pinging node ignore acks from before a restart. Acks echo the ping's `session` and `sentMs`. */
   readonly session: number
   readonly sentMs: number
   /** How many times the sender has declared the recipient down. It wraps from 255 to 1, and is set only in an `ack` heartbeat. */
   readonly downCount: number
   /** The nodes that do not answer the sender's heartbeats. A reply (`ack`) lists only nodes that the request (`ping`) listed. */
   readonly suspects: readonly HeartbeatSuspectedNode[]
-  /**
-   * Service addresses, each with whether the sender announces it. An ack lists the same addresses as the ping that it answers.
-   */
+  /** Tells for each listed Service address whether the sender announces it. An ack lists the same addresses as its ping. */
   readonly addresses: readonly HeartbeatServiceIpClaim[]
   /** Set in an ack. A Service address that the sender announces, so that the recipient can test it with ARP or NDP. */
   readonly sample: Ip | undefined
@@ -62,9 +60,9 @@ export interface HeartbeatServiceIpClaim {
    * How strongly the sender claims the address.
    * - `none`: The sender does not announce the address.
    * - `released`: The sender has just stopped announcing it.
-   * - `second`: The sender announces it, but considers the recipient the better owner.
-   * - `disputed`: The sender announces it and considers itself the better owner, but the recipient may disagree.
-   * - `first`: The sender announces it and is certain that it is the better owner.
+   * - `second`: The sender announces it, but ranks the heartbeat's recipient above itself in the election.
+   * - `disputed`: The sender announces it and ranks itself above the recipient, but the recipient may disagree.
+   * - `first`: The sender announces it and is certain that it ranks above the recipient.
    */
   readonly precedence: (typeof serviceIpClaimStrengths)[number]
 }

@@ -1,9 +1,9 @@
 /**
- * A decoding error. The reader implements the part of the old msgpack specification (without `str8`, `bin` and `ext`) that
- * memberlist uses: structs of integers, booleans, strings and bytes. It accepts the same forms as memberlist's Go codec.
+ * The reason why bytes cannot be decoded as msgpack. The accepted forms are those of memberlist's Go codec: structs of integers,
+ * booleans, strings and bytes, in the old msgpack specification without `str8`, `bin` and `ext`.
  */
 export type MsgpackError =
-  /** The input ended early. `need` is its minimum length in bytes. */
+  /** The input is truncated. It has `actual` bytes, but at least `need` bytes are required. */
   | { readonly kind: "truncated"; readonly need: number; readonly actual: number }
   | { readonly kind: "wrong-type"; readonly field: string; readonly byte: number }
   | { readonly kind: "out-of-range"; readonly field: string; readonly value: number }
@@ -123,7 +123,7 @@ export class MsgpackReader {
     return this.fail({ kind: "out-of-range", field, value }) ?? 0
   }
 
-  /** Reads a boolean. Like Go, it also accepts nil, 0 and 1. */
+  /** Reads a msgpack boolean. As in memberlist's Go codec, nil and 0 also mean false, and 1 also means true. */
   boolean(field: string): boolean {
     const head = this.byte()
     if (head === 0xc3 || head === 0x01) return true

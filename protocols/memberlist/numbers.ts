@@ -38,7 +38,7 @@ export const memberlistMessageLimits = {
   packetBytes: 65_536,
   /** The maximum total size in bytes of the messages in one gossip datagram, after decompression. */
   packetInflatedBytes: 1 << 20,
-  /** Maximum number of messages in a packet, including nested and invalid ones. A packet of 1400 bytes holds about 40. */
+  /** The maximum number of messages in one gossip datagram, including nested and invalid ones. 1400 bytes hold about 40. */
   packetMessages: 1024,
   /** The maximum depth to which compound and compressed gossip messages may be nested. Normal senders use two levels. */
   packetDepth: 6,

@@ -103,7 +103,7 @@ const errorReplies: Partial<Record<GossipStreamDecodeError["kind"], string>> = {
  * again whenever more data arrives, so tiny chunks could waste CPU time. Normal senders need a factor of at most two.
  */
 const maxReparseFactor = 4
-/** The constant part of the parsing limit, which is this many bytes plus `maxReparseFactor` times the bytes received. */
+/** The number of bytes that may be parsed on a gossip TCP stream in addition to what `maxReparseFactor` allows. */
 const reparseAllowanceBytes = 64 << 10
 /** The room for the label and encryption headers, in bytes. It is added to the size limit of a gossip message over TCP. */
 const headerBytes = 1024
@@ -135,7 +135,7 @@ export class GossipStreamDecoder {
     return this.#length > 0
   }
 
-  /** The size in bytes of the buffer that holds the incomplete message. */
+  /** The size in bytes of the buffer that holds the partly received gossip message. */
   get heldBytes(): number {
     return this.#buffer.length
   }
@@ -190,7 +190,7 @@ export class GossipStreamDecoder {
     if (keys.length > 0 && !acceptsPlaintext) return err({ kind: "not-encrypted" })
     const message = this.#inflate(body)
     if (message.ok || message.error.kind !== "truncated") return message
-    // Wait until the buffer holds the label header and the minimum length of the message.
+    // The message is incomplete. Decode again once the buffer holds memberlist's label header plus the bytes known to be needed.
     this.#need = header.value + message.error.need
     return undefined
   }

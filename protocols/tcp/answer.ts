@@ -90,7 +90,7 @@ function decodePacket(bytes: Uint8Array): Result<Packet, PortProbeDecodeError> {
 
 const readIp = (bytes: Uint8Array, at: number, length: 4 | 16): Ip => ipFromBytes(bytes.subarray(at, at + length)) as Ip
 
-/** The descriptions of ICMP errors that other modules compare against. */
+/** The descriptions of those ICMP errors that other modules recognize by their text. */
 export const icmpErrorTexts = {
   noRoute: "no route to the network",
   portClosed: "the port is closed",

@@ -33,7 +33,7 @@ export interface SimulatedFaultControl {
   shape(conditions: Partial<SimulatedDelayAndLoss>): void
   /** Sets additional packet loss in one direction, from 0 to 1. */
   setLoss(from: string, to: string, share: number): void
-  /** Powers a host off without notifying its peers. `Simulator.environment` boots it again. */
+  /** Powers a host off without notifying its peers. To boot the host again, call `NetworkSimulator.environment`. */
   kill(host: string): void
   /** Kills only the process. The kernel refuses connections and still answers ARP for the host's addresses. */
   killProcess(host: string): void
@@ -96,7 +96,7 @@ export class SimulatedNetworkTopology {
     return host
   }
 
-  /** Returns the source address of a socket that is bound to `bound`, or undefined if the host has no such address. */
+  /** Returns a socket's source address: `bound`, or a host address if `bound` is a wildcard. Undefined if the host has none. */
   selectSource(host: SimulatedHost, bound: string, to?: string): string | undefined {
     if (bound !== "0.0.0.0" && bound !== "::") return host.addresses.includes(bound) ? bound : undefined
     const isIpv6 = isIPv6(to ?? bound)

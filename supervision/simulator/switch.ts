@@ -39,7 +39,7 @@ export class SimulatedSwitch {
     return replyMac === undefined ? "forward" : { replyMac }
   }
 
-  /** Returns the MAC with which the switch answers requests for the address, or undefined if it floods them. */
+  /** Returns the MAC that the switch puts in its own ARP or NDP reply for `ip`, or undefined if it floods the request. */
   findReplyMac(ip: string): string | undefined {
     const learned = this.options.answers === undefined ? undefined : this.#table.get(ip)
     return learned !== undefined && this.options.answers === "proxy" ? proxyMac : learned

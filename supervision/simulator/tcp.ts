@@ -161,7 +161,7 @@ class Side implements TcpConnection {
     if (this.#isOpen) this.#pump()
   }
 
-  /** Sends all queued segments in order, with one batch in flight at a time. */
+  /** Sends the queued TCP segments to the simulated peer in order. Only one batch is in flight at a time. */
   #pump(failingSinceMs?: number): void {
     const { peer } = this
     if (this.#isSending || this.#out.length === 0 || peer === undefined) return

@@ -121,7 +121,7 @@ interface CachedPools {
 /** Caches the most recently built view models of each cluster's IPAddressPools. */
 const pools = new WeakMap<KubernetesObjectMap, CachedPools>()
 
-/** Returns the cached pool models if the inputs in `from` are unchanged. Otherwise calls `fill` and caches its result. */
+/** Returns the IPAddressPools' view models from the cache. Rebuilds them with `fill` if an input in `from` has changed. */
 function getPoolModels(
   objects: KubernetesObjectMap,
   from: CachedPools["from"],
@@ -175,8 +175,8 @@ function buildNodeModels(
 }
 
 /**
- * The age at which a speaker's report of unreachable nodes is ignored. Speakers renew it at least every 15 s. After a minute, the
- * Node's own status shows the failure.
+ * The maximum age of a speaker's report of unreachable nodes. Speakers renew their reports at least every 15 s. Older reports are
+ * not needed, because a Node's status shows a failure after a minute.
  */
 const freshMs = 60_000
 
@@ -191,7 +191,7 @@ function findSilentNodes(reports: readonly JsonObject[], atMs: number): Readonly
   const silent = new Set(
     freshReports.flatMap(({ silentForMs, answered }) => (answered.length > 0 ? [...silentForMs.keys()] : [])),
   )
-  // Ignore reports from nodes that are unreachable themselves, because those reports are out of date.
+  // Ignore the report of a node that other speakers now report as unreachable, because that report is out of date.
   const liveReports = freshReports.filter(({ nodeName, answered }) => answered.length > 0 && !silent.has(nodeName))
   return new Set(liveReports.flatMap(({ silentForMs }) => [...silentForMs.keys()]))
 }
@@ -250,7 +250,7 @@ interface ServiceContext {
   readonly hasStatuses: boolean
   /** The BGP sessions that are down, as keys from `getSessionKey`. */
   readonly down: ReadonlySet<string>
-  /** The cache key of Service view models. It encodes the data behind `mayRun`, `hasStatuses` and `down`. */
+  /** The speaker states, down BGP sessions and unreadable kinds as JSON. A change invalidates cached Service view models. */
   readonly text: string
 }
 

@@ -4,7 +4,7 @@ import { omitUndefined } from "../../common/omit-undefined.ts"
 import { formatList, pluralize } from "../../diagnosis/text.ts"
 import type { TimelineEvent } from "./view-model.ts"
 
-/** The time within which history entries of the same type are combined into one event. */
+/** History entries of the same type that occur within this time are shown as one event in the timeline. */
 const groupWithinMs = 2_000
 const maxDetails = 50
 
@@ -54,7 +54,7 @@ function toEvent(group: Group): TimelineEvent {
   const [first] = group
   const isSingle = group.length === 1
   return omitUndefined({
-    // Use the time of the group's last entry, so that selecting the event shows the cluster after all of its changes.
+    // A timeline event may group history entries. Use the last one's time, so that selecting the event shows all their changes.
     atMs: (group.at(-1) ?? first).atMs,
     severity:
       first.type === "taken-over" ? "warn" : good.has(first.type) ? "good" : bad.has(first.type) ? "bad" : "plain",

@@ -52,7 +52,7 @@ export function watchClusterObjects(
   return {
     objects,
     readErrors() {
-      // Ignore errors for ServiceCIDRs. Only the preview of manifests uses them, and they do not exist before Kubernetes 1.33.
+      // Ignore errors for ServiceCIDRs. They only help to infer IP families, and do not exist before Kubernetes 1.33.
       const needed = feeds.filter(({ collection }) => collection.kind !== "ServiceCIDR")
       const lost = needed.flatMap(({ feed, collection }) =>
         listReadErrors(feed).map((error) => [collection.kind, error] as const),

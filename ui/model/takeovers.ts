@@ -34,7 +34,7 @@ export class Layer2FailoverTracker {
         this.#set(entry.ips, { node: entry.to })
   }
 
-  /** Forgets the recorded fail-overs of these addresses, because their ServiceL2Status is now up to date. */
+  /** Handles an updated ServiceL2Status. The UI then takes the announcing node of `ips` from that object again. */
   onStatusWritten(ips: readonly string[]): void {
     for (const ip of ips) this.#answering.delete(ip)
   }

@@ -47,7 +47,7 @@ export interface ViewModelUpdate {
   readonly model: Partial<Omit<ClusterViewModel, "services">>
   /** The Services that were added or changed since the previous version. */
   readonly services: readonly ServiceViewModel[]
-  /** The `namespace/name` of each Service that was removed since the previous version. */
+  /** The `namespace/name` of each Service that was removed since the previous version of the view model. */
   readonly removed: readonly string[]
 }
 

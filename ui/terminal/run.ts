@@ -31,7 +31,7 @@ export interface LabTerminalUiExtension {
 /** The action of a keyboard shortcut, with the label that the footer shows for it. */
 export interface KeyboardShortcut {
   readonly label: string
-  /** Performs the action, and returns a message for the user. */
+  /** Runs when the user presses the shortcut's key. Returns a message to show to the user. */
   readonly act: () => Promise<string>
 }
 

@@ -81,11 +81,11 @@ export function startViewModelPublisher(build: () => ClusterViewModel): ViewMode
   }
 }
 
-/** A view model, split into maps so that two versions can be compared entry by entry. */
+/** The dashboard's view model, split into maps so that two versions can be compared entry by entry. */
 interface Snapshot {
   readonly atMs: number
   readonly services: ReadonlyMap<string, ServiceViewModel>
-  /** The fields of the view model other than its Services, by name. */
+  /** The top-level fields of the `ClusterViewModel`, except `atMs` and `services`, by field name. */
   readonly parts: ReadonlyMap<string, unknown>
 }
 
@@ -108,7 +108,7 @@ const listEverything = ({ atMs, services, parts }: Snapshot): Changes => ({
 /** Compares two view models. Returns undefined if only the time has changed. */
 function diffSnapshots(before: Snapshot | undefined, now: Snapshot): Changes | undefined {
   if (before === undefined) return listEverything(now)
-  // This is fast, because `build-view-model.ts` reuses the objects of unchanged Services.
+  // The deep comparison is fast, because `build-view-model.ts` reuses the objects of unchanged Services.
   const services = [...now.services.values()].filter(
     (service) => !isDeepStrictEqual(service, before.services.get(service.key)),
   )

@@ -33,8 +33,8 @@ const replyTimeoutMs = 400
 const results = new WeakMap<DiagnosticProbeContext, Promise<ProbeResult<readonly NeighborResolutionObservation[]>>>()
 
 /**
- * Finds the hosts that answer ARP or NDP for the Service's addresses. If an address works, this takes one request per segment.
- * The result is cached for each `DiagnosticProbeContext`, so that `probePortsViaLayer2` does not repeat the requests.
+ * Finds the hosts that answer ARP or NDP for the Service's addresses. Sends more than one request per address and interface only
+ * if the first goes unanswered. The result is cached per `DiagnosticProbeContext`, so that `probePortsViaLayer2` can reuse it.
  */
 export function probeAddressResolution(
   context: DiagnosticProbeContext,
@@ -92,11 +92,11 @@ async function probeLink(
   const first = await collect(address, await resolver.request(address, undefined, true), proxyDelayMs)
   const isInSubnet = findOwnAddressInSameSubnet(link, address) !== undefined
   const common = { address, interface: link.name, ownMac: formatMac(link.mac), isInSubnet }
-  // Ignore late replies from the announcing node, because they may answer an unrelated ARP or NDP request from this node.
+  // Ignore slow ARP or NDP replies from the announcing node. They may answer a request that is not part of this probe.
   const replies = first.replies.filter(({ mac, afterMs }) => afterMs < promptMs || !leader?.macs.includes(mac))
   if (replies.length > 0 || leader === undefined) return { ...common, byBroadcast: first }
 
-  // Retry without a sender IP address. This node's ordinary ARP requests all have one, so any reply belongs to this probe.
+  // Retry without a sender IP address. Replies to it cannot be confused with replies to this node's ordinary ARP requests.
   const second = await request(address)
   if (second.replies.length > 0) return { ...common, byBroadcast: { requestsSent: 2, replies: second.replies } }
   const nodeAddress = findAnnouncingNodeIpOnLink(link, getIpFamily(address), leader)

@@ -41,7 +41,7 @@ function connect(
       resolve({ ...outcome, afterMs: roundMs(clock.monotonicMs() - fromMs) })
       connection.destroy()
     }
-    // In the probe thread, the timers of the actor environment are more accurate than those of Node.js.
+    // Use `timers`, because in the thread that runs diagnostic probes they are more accurate than the timers of Node.js.
     const cancel = timers.after(attemptTimeoutMs, () => end({ outcome: "silent" }))
     const connection = network.connectTcp(
       { address, port, timeoutMs: 10 * attemptTimeoutMs },

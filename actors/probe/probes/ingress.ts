@@ -84,8 +84,8 @@ async function probeThrough(
 /**
  * Probes the Service's ports. If a port does not answer, sends a gratuitous ARP for the source address and probes again.
  *
- * The probed node may be unable to resolve this node's MAC. It can use the Service address as the sender of its ARP request, and
- * this node's kernel drops the request if the same address is configured here.
+ * The gratuitous ARP tells the probed node this node's MAC. That node's own ARP request can fail: it may have the Service address
+ * as its sender, and this node's kernel drops such a request if the Service address is also configured here.
  */
 export const probePortsWithRetry: typeof probePorts = async (link, target, context) => {
   const { source } = target
@@ -97,7 +97,7 @@ export const probePortsWithRetry: typeof probePorts = async (link, target, conte
   if (opened.ok) await opened.value.request(source, undefined, true).finally(() => opened.value.close())
   const retried = await probePorts(link, target, context)
   if (!("observation" in retried)) return retried
-  // Use the second result only for ports that gave no response the first time. Keep an ICMP error from the first attempt, because
+  // Use the retry's result only for ports that gave no response the first time. Keep an ICMP error from the first attempt, as
   // hosts rate-limit these errors and may not send another.
   return toProbeSuccess(
     probed.observation.map((first, i) => (first.outcome === "silent" ? (retried.observation[i] ?? first) : first)),

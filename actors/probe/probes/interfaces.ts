@@ -21,7 +21,7 @@ const maxInterfaces = 32
 const maxAddresses = 32
 const maxNeighbors = 1_000
 
-/** Reads the settings and neighbor entries of the interfaces that may carry the Service's traffic. */
+/** Reads the sysctls and the ARP and NDP table entries of the interfaces that may carry the Service's traffic. */
 export function probeInterfaces({
   host,
   links,
@@ -54,7 +54,7 @@ export function probeInterfaces({
   const names = new Map(reported.map(({ index, name }) => [index, name]))
   const entries = neighbors.value.flatMap(({ address, interfaceIndex, mac, state }): ObservedNeighborCacheEntry[] => {
     const name = names.get(interfaceIndex)
-    // NOARP entries are multicast and loopback addresses.
+    // Skip neighbor cache entries in the state NOARP. They are for multicast and loopback addresses.
     return name === undefined || state === "noarp" ? [] : [{ address, interface: name, mac: formatMac(mac), state }]
   })
   return toProbeSuccess({ interfaces, neighbors: entries.slice(0, maxNeighbors) })

@@ -25,7 +25,7 @@ const maxSources = 100
 const watchedMs = 500
 const dropCounter = "IPReversePathFilter"
 
-/** Asks the kernel whether packets from each routed prefix pass the reverse path filter of each ingress interface. */
+/** Asks the kernel whether packets from each prefix in the routing table pass each ingress interface's reverse path filter. */
 export async function probeReturnPath({
   environment,
   host,
@@ -38,7 +38,7 @@ export async function probeReturnPath({
   const routes = host.listRoutes(maxRoutes)
   if (!routes.ok) return toProbeFailureFromErrno(routes.error)
   const names = new Map(links.map(({ index, name }) => [index, name]))
-  // Do not use this node's own addresses as example clients. With kube-proxy in IPVS mode, they include all Service addresses.
+  // The reverse path test must not use this node's own addresses as sources. In IPVS mode, they include all Service addresses.
   const ownAddresses = new Set(links.flatMap((link) => link.addresses.map(({ address }) => address)))
   const arriving: IngressInterface[] = []
   for (const link of links.filter((link) => isIngressLink(link, subject)).slice(0, maxInterfaces)) {
@@ -81,7 +81,7 @@ function listSourceRoutes(
   const sources = prefixes.flatMap((prefix): ReturnRouteForPrefix[] => {
     const example = pickAddressInPrefix(prefix, prefixes, own)
     const accepted = example === undefined ? undefined : checkReversePath(example)
-    // Skip prefixes without a valid client address.
+    // Skip the prefix if it contains no address that a client could have, or if that address cannot be checked.
     if (accepted?.ok !== true) return []
     const route = known.get(prefix.text)
     const returnInterface = route && names.get(route.interfaceIndex)

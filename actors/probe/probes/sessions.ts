@@ -21,7 +21,7 @@ import { resolveNextHopMac, findNextHopToBgpPeer, type NextHopToBgpPeer, selectS
 import { findProbeIpsMatchingNoBgpNeighbor, type SourceAndDestinationIps } from "../alternate-source.ts"
 
 const maxSessions = 16
-/** A port on which routers do not listen. */
+/** A TCP port that should be closed on any BGP peer. It is probed for comparison with the BGP port. */
 const closedPort = 1790
 
 /** Reports each BGP session, and probes the peers of those that are down. */

@@ -25,7 +25,7 @@ export function explainMissingInterface(input: DiagnosisInput): Omit<DiagnosisFi
   }
 }
 
-/** Explains why no node announces the Service by layer 2. Returns undefined if the decisions give no reason. */
+/** Explains why no node announces the Service by layer 2. Returns undefined if the nodes' `verdicts` show no cause. */
 export function explainNoLayer2Announcement(
   input: DiagnosisInput,
   verdicts: readonly ServiceAnnouncementVerdict[],

@@ -51,8 +51,8 @@ export function toServiceFacts(service: JsonObject): ServiceFacts {
 }
 
 /**
- * The field managers that may own a Service's load balancer status without indicating a competing load balancer. `controller` is
- * the name that MetalLB's controller uses.
+ * The field manager names of Troupe and of MetalLB (`controller`). Any other manager of a Service's load balancer status
+ * indicates a competing load balancer.
  */
 const ownManagers = new Set(["troupe", "controller"])
 

@@ -48,7 +48,7 @@ live("a route lookup distinguishes on-link, via a gateway, unreachable and a for
   t.true(six.ok && six.value.gateway === undefined)
   t.true((await reach("fe80::1", "eth0")).ok)
   const none = await reach("2001:db8:1::1")
-  t.regex(none.ok ? "" : none.error.message, /^looking up the route to 2001:db8:1::1: /)
+  t.regex(none.ok ? "" : none.error.message, /^cannot look up the route to 2001:db8:1::1: /)
   const own = await reach("192.0.2.10")
   t.is(own.ok ? "" : own.error.message, "192.0.2.10 is an address of this host")
   t.false((await reach("192.0.2.7", "eth7")).ok)
@@ -120,7 +120,7 @@ live("an invalid route fails without affecting the others", async (t) => {
     to("198.51.100.0/24", "192.0.2.1"),
     to("300.0.0.0/8", "192.0.2.1"),
   )
-  t.regex(bad?.ok === false ? bad.error.message : "", /^setting route 198\.51\.100\.0\/24 in table 1001: /)
+  t.regex(bad?.ok === false ? bad.error.message : "", /^cannot set route 198\.51\.100\.0\/24 in table 1001: /)
   t.true(good?.ok)
   t.is(nonsense?.ok === false ? nonsense.error.code : "", "EINVAL")
   t.is((await ours()).routes.length, 1)

@@ -129,7 +129,7 @@ test("setting a password on a closed listener fails", async (t) => {
 test("listening on a port in use fails", async (t) => {
   const { port } = await listener(t, "127.0.0.1")
   const second = await listenTcpWithOptions({ address: "127.0.0.1", port })
-  t.is(second.ok ? "" : second.error.message, `binding to 127.0.0.1 port ${port}: address already in use`)
+  t.is(second.ok ? "" : second.error.message, `cannot bind to 127.0.0.1 port ${port}: address already in use`)
 })
 
 const to = { address: "127.0.0.1", port: 179 }

@@ -69,11 +69,11 @@ test("errors name the operation that failed", (t) => {
     const opened = port.open({ ...at, ttl: 255 }, none)
     return opened.ok ? "opened" : `${opened.error.code} ${opened.error.message}`
   }
-  t.regex(errorOf({ address: "127.0.0.1", port: taken }), /^EADDRINUSE binding to 127\.0\.0\.1 port/)
-  t.regex(errorOf({ address: "localhost", port: 0 }), /^EINVAL binding to localhost/)
+  t.regex(errorOf({ address: "127.0.0.1", port: taken }), /^EADDRINUSE cannot bind to 127\.0\.0\.1 port/)
+  t.regex(errorOf({ address: "localhost", port: 0 }), /^EINVAL cannot bind to localhost/)
   t.regex(errorOf({ address: "127.0.0.1", port: 65_536 }), /^EINVAL/)
   t.regex(errorOf({ address: "192.0.2.77", port: 0 }), /^EADDRNOTAVAIL/)
-  t.regex(errorOf({ address: "127.0.0.1", port: 0, interface: "none0" }), /binding to interface none0/)
+  t.regex(errorOf({ address: "127.0.0.1", port: 0, interface: "none0" }), /cannot bind to interface none0/)
   t.false(socket.send(new Uint8Array(1), { address: "::1", port: 9 }).ok, "another family")
   t.false(socket.send(new Uint8Array(4096), { address: "127.0.0.1", port: 9 }).ok, "too long")
   socket.close()

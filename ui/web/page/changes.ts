@@ -16,7 +16,7 @@ const mergeWithinMs = 10_000
 const maxChanges = 200
 const maxDetails = 50
 
-/** Adds new changes to the known ones, newest first. Related changes, such as those of one fail-over, are merged. */
+/** Adds cluster changes to the dashboard's list, newest first. Related changes, such as those of one fail-over, form one item. */
 export function mergeDetectedClusterChanges(
   known: readonly DetectedClusterChange[],
   added: readonly DetectedClusterChange[],
@@ -37,7 +37,7 @@ export function mergeDetectedClusterChanges(
   return merged.slice(0, maxChanges)
 }
 
-/** Describes the differences between two view models, newest first. */
+/** Lists the changes to Services, nodes and BGP sessions between two versions of the dashboard's view model. */
 export function diffViewModels(before: ClusterViewModel, after: ClusterViewModel): readonly DetectedClusterChange[] {
   const { atMs } = after
   const changes: DetectedClusterChange[] = []
@@ -82,7 +82,7 @@ function* diffService(
       text: `${ips} moved from ${from} to ${to}`,
       ...(reason !== undefined && { reason }),
     }
-  // List a Service's new problem among the dashboard's changes only if no node answers ARP or NDP for the Service.
+  // Report a Service's new problem only if no node answers ARP or NDP for the Service.
   if (problem !== undefined && problem !== old?.problem && to === "")
     yield { severity: "bad", group: `Services: ${problem}`, text: `${key}: ${problem}` }
 }

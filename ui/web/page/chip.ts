@@ -20,13 +20,13 @@ interface AddressesProps {
   readonly services: readonly ServiceViewModel[]
   readonly focus: ClusterMapDisplayOptions
   readonly protocol: "layer 2" | "BGP"
-  /** The name of the node or router whose addresses are shown. */
+  /** The name of the node or router whose Service addresses this component lists. */
   readonly owner: string
 }
 
 const maxChips = 100
 
-/** Shows the addresses of a node or router. Those of highlighted Services are always visible. */
+/** Shows the Service addresses of a node or router. A collapsed list shows only the addresses of highlighted Services. */
 export function AddressChips({ services, focus, protocol, owner }: AddressesProps) {
   const [isExpanded, setExpanded] = useState(false)
   const isHighlighted = (key: string) => key === focus.selected || focus.highlighted?.has(key) === true

@@ -18,8 +18,8 @@ interface MapProps extends Omit<ClusterMapDisplayOptions, "isCompact"> {
 /** Maximum number of nodes that are shown as cards. Larger clusters get small tiles. */
 const maxCards = 36
 /**
- * The limits of the detailed map. With more nodes or Services, cards show counts instead of addresses, and sessions are
- * not drawn as lines.
+ * The largest cluster that the dashboard's map shows in full detail. With more nodes or Services, each node shows a count instead
+ * of its addresses, and BGP sessions are not drawn as lines.
  */
 const maxDetailed = { nodes: 4, services: 12 }
 

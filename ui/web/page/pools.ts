@@ -38,7 +38,7 @@ function Pool({ pool: { name, autoAssign, ranges, usage, notes }, owners, fullIn
   `
 }
 
-/** Ranges are initially collapsed if the cluster has more assigned addresses than this. */
+/** The dashboard initially collapses the pools' address ranges if the cluster has more assigned addresses than this. */
 const maxOpenAddresses = 24
 const maxCells = 256
 /** The size up to which a range is shown with all its addresses. Larger ranges show only their assigned addresses. */

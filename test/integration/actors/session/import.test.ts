@@ -346,7 +346,7 @@ test("a route with an unreachable next hop is reported, and installed once the n
   const speaker = startOnNode(t)
   speaker.want(peer("r1", links[0], 64513))
   await until("named", () => speaker.report()?.kernel?.unreachable === 1)
-  t.regex(speaker.report()?.kernel?.error ?? "", /^looking up the route to 10\.77\.0\.1: /)
+  t.regex(speaker.report()?.kernel?.error ?? "", /^cannot look up the route to 10\.77\.0\.1: /)
   t.is(table(), "")
   ip("-n", node, "route", "replace", "10.77.0.0/16", "via", "100.64.2.2")
   await until(

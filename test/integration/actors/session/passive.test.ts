@@ -157,7 +157,7 @@ test("a port in use is reported, and bound as soon as it is free", async (t) => 
   const port = typeof address === "object" && address !== null ? address.port : 0
   const speaker = start()
   speaker.want(passive("router", "100.127.0.1", port))
-  const want = `binding to 0.0.0.0 port ${port}: address already in use (EADDRINUSE)`
+  const want = `cannot bind to 0.0.0.0 port ${port}: address already in use (EADDRINUSE)`
   await until(
     "the report",
     () => speaker.session("router")?.lastError === want,
