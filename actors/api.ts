@@ -1,6 +1,6 @@
 import type {
   ClusterApi,
-  ReceivedServiceProblemReport,
+  ServiceReportWithRenewTime,
   ReceivedSilentNodeReport,
   KubernetesResourcesToWatch,
 } from "../config/cluster-api.ts"
@@ -26,7 +26,7 @@ export type KubernetesWatchMessage =
   | { readonly kind: "node"; readonly name: string; readonly node: NodeFacts | undefined }
   | { readonly kind: "configuration"; readonly facts: ConfigurationFacts }
   | { readonly kind: "speaker-pods"; readonly pods: readonly SpeakerPodFacts[] }
-  | { readonly kind: "service-reports"; readonly reports: readonly ReceivedServiceProblemReport[] }
+  | { readonly kind: "service-reports"; readonly reports: readonly ServiceReportWithRenewTime[] }
   | { readonly kind: "silent-nodes"; readonly reports: readonly ReceivedSilentNodeReport[] }
   | { readonly kind: "synced"; readonly services: ReadonlySet<ServiceKey>; readonly nodes: ReadonlySet<string> }
   | { readonly kind: "connection"; readonly connected: boolean; readonly reason: string }

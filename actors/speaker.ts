@@ -15,7 +15,7 @@ import type { DrainStatus, ShutdownHandOverPlan } from "./announcer/drain-messag
 import type { ReactionToSplitBrain } from "./announcer/yield-to-witness.ts"
 import type {
   AddressHandOverReply,
-  Layer2AddressRole,
+  LocalNodeRoleForLayer2Address,
   Layer2Command,
   GlobalLayer2Settings,
   Layer2AddressTableUpdate,
@@ -25,7 +25,7 @@ import { kubernetesWatchActor } from "./api.ts"
 import type { BfdCommand } from "./bfd/messages.ts"
 import type {
   BgpOrBfdThreadName,
-  BgpAndBfdThreadsNeededMessage,
+  BgpAndBfdUsageMessage,
   BgpPeerManagerCommand,
   BgpPeeringStatus,
 } from "./peers/messages.ts"
@@ -33,7 +33,7 @@ import { bgpPeerManagerActor } from "./peers/peers.ts"
 import {
   unreachableNodeReporterActor,
   type UnreachableNodeReporterMessage,
-  type NodeLivenessProbeTcpPorts,
+  type TcpPortsForNodeLivenessProbes,
 } from "./node-watch/node-watch.ts"
 import type { DiagnosticProbeThreadRequest, RunDiagnosticProbesCommand } from "./probe/messages.ts"
 import { diagnosticProbeActor } from "./probe/probe.ts"
@@ -70,7 +70,7 @@ export interface SpeakerConfig
   /** The optional external store that reveals when two nodes announce one address (split brain), and how this node reacts. */
   readonly witness?: { readonly store: SplitBrainWitnessStore; readonly onSplit: ReactionToSplitBrain }
   /** The TCP ports on which this speaker checks that other nodes are alive. Requires gossip. Absent if nodes are not checked. */
-  readonly nodeWatch?: NodeLivenessProbeTcpPorts
+  readonly nodeWatch?: TcpPortsForNodeLivenessProbes
   /** The label selector of the speaker Pods. This speaker contacts those Pods to join the gossip cluster. */
   readonly memberlistLabels?: string
 }
@@ -97,7 +97,7 @@ type Message =
   | SpeakerMessage
   | { readonly kind: "thread-started"; readonly thread: "gossip" | "layer2" | "witness" }
   | { readonly kind: "bgp-thread-started"; readonly thread: BgpOrBfdThreadName }
-  | BgpAndBfdThreadsNeededMessage
+  | BgpAndBfdUsageMessage
   /** The BGP or BFD thread has been unused for `unneededMs`. */
   | { readonly kind: "unneeded"; readonly thread: BgpOrBfdThreadName }
   | { readonly kind: "announcer-started" | "peers-started" | "api-started" }
@@ -123,7 +123,7 @@ interface SpeakerState {
   /** The last accepted configuration, for a restarted announcer. */
   readonly lastValid: ConfigurationSnapshot | undefined
   /** A copy of the table of Service addresses and this node's layer 2 role for each. It is sent to a restarted announcer. */
-  readonly lastTable: DesiredStateReplica<GlobalLayer2Settings, Ip, Layer2AddressRole>
+  readonly lastTable: DesiredStateReplica<GlobalLayer2Settings, Ip, LocalNodeRoleForLayer2Address>
   /** A copy of the desired BGP peers and routes. When the `peers` actor restarts, it is sent this copy. */
   readonly lastPeers: DesiredStateReplica<DesiredPeersWithoutRoutes, string, AdvertisedRoutesForPrefix>
   /** The gossip encryption keys from the latest key rotation, if any. They are sent again when the gossip thread restarts. */
@@ -361,7 +361,7 @@ const unneededMs = 60_000
 /** Starts and stops the BGP and BFD threads on demand, because each thread uses about 14 MB of memory. */
 function onThreadDemand(
   state: SpeakerState,
-  { hasPeers, usesBfd }: BgpAndBfdThreadsNeededMessage,
+  { hasPeers, usesBfd }: BgpAndBfdUsageMessage,
   context: ActorContext<Message>,
 ): SpeakerState {
   let next = state

@@ -2,14 +2,14 @@ import { UserError } from "../common/user-error.ts"
 import {
   type AddressRetentionRecords,
   formatAddressRetentionRecords,
-  maxRetentionConfigMapBytes,
+  maxAddressRetentionConfigMapBytes,
   parseAddressRetentionRecords,
   addressRetentionConfigMapName,
 } from "../config/address-records.ts"
 import type { ConfigMapStore } from "../config/config-map-store.ts"
 import type { ServiceKey } from "../config/facts.ts"
 import { hasSameAddresses } from "../decisions/allocation/families.ts"
-import { parseCurrentAddresses } from "../decisions/allocation/request.ts"
+import { parseServiceStatusAddresses } from "../decisions/allocation/request.ts"
 import type { ApiServerClient } from "../kubernetes/client/cluster.ts"
 import { serviceCollection } from "../kubernetes/client/collections.ts"
 import { openConfigMapStore } from "../kubernetes/client/config-map-store.ts"
@@ -41,7 +41,7 @@ export async function exportAssignedAndRetainedIps(
  * records that conflict with a current address assignment, and returns a message for each of them.
  * @throws {UserError} if retention is off, the records are too large, or the cluster cannot be read or written.
  */
-export async function importIpsAsRetainedForServices(
+export async function importAddressRetentionRecords(
   cluster: ApiServerClient,
   namespace: string,
   imported: AddressRetentionRecords,
@@ -62,9 +62,9 @@ export async function importIpsAsRetainedForServices(
       if (!assigned.has(key) && addresses.some((ip) => claimed.has(ip))) records.delete(key)
     for (const [key, { addresses }] of accepted) records.set(key, { addresses, releasedAtMs: nowMs })
     const assignments = formatAddressRetentionRecords(records)
-    if (assignments.length > maxRetentionConfigMapBytes)
+    if (assignments.length > maxAddressRetentionConfigMapBytes)
       throw new UserError(
-        `Nothing was imported because the address retention records would exceed ${maxRetentionConfigMapBytes} bytes.`,
+        `Nothing was imported because the address retention records would exceed ${maxAddressRetentionConfigMapBytes} bytes.`,
       )
     const written = await store.apply({ ...stored?.data, assignments }, stored?.resourceVersion)
     if (written.ok) return [...conflicts.values()]
@@ -104,7 +104,7 @@ async function listAssignments(cluster: ApiServerClient): Promise<ReadonlyMap<Se
   if ("failure" in result) throw new UserError(`Cannot list Services: ${result.failure}`)
   const all = result.objects
     .map(toServiceFacts)
-    .map((service) => [service.key, parseCurrentAddresses(service)] as const)
+    .map((service) => [service.key, parseServiceStatusAddresses(service)] as const)
   // Troupe assigns at most two addresses, so a Service with more belongs to another load balancer.
   return new Map(all.filter(([, { length }]) => length === 1 || length === 2))
 }

@@ -1,19 +1,19 @@
-import type { FetchedDaemonHistory, HistoryEntryWithSource } from "../actors/history/merge.ts"
+import type { DaemonHistoryWithRequestTimes, HistoryEntryWithSourceDaemon } from "../actors/history/merge.ts"
 import type { DebugHistoryResponse } from "../actors/history/messages.ts"
 import { UserError } from "../common/user-error.ts"
-import { fetchHistory, type HistoryFetchOptions } from "./connect/debug-client.ts"
+import { fetchHistory, type DaemonEventHistoryQuery } from "./connect/debug-client.ts"
 import type { Daemon } from "./connect/daemons.ts"
 import { doesHistoryEntryMentionAny } from "../actors/history/entry.ts"
 
 /** One daemon's history, with the times of request and response. */
-export interface DaemonHistoryResponse extends FetchedDaemonHistory {
+export interface FetchedHistoryWithDaemon extends DaemonHistoryWithRequestTimes {
   readonly daemon: Daemon
   readonly history: DebugHistoryResponse
 }
 
 /** The event histories fetched from controllers and speakers, and an error for each daemon that did not respond. */
 export interface DaemonHistoryFetchResults {
-  readonly responses: readonly DaemonHistoryResponse[]
+  readonly responses: readonly FetchedHistoryWithDaemon[]
   /** One error for each daemon that did not respond. */
   readonly silent: readonly string[]
 }
@@ -26,9 +26,9 @@ const maxNamesInUrl = 40
 /** Fetches the entries for `troupe history` from each daemon. Also returns an error message for each daemon that fails. */
 export async function fetchDaemonHistories(
   daemons: readonly Daemon[],
-  query: HistoryFetchOptions,
+  query: DaemonEventHistoryQuery,
 ): Promise<DaemonHistoryFetchResults> {
-  const responses: DaemonHistoryResponse[] = []
+  const responses: FetchedHistoryWithDaemon[] = []
   const silent: string[] = []
   for (let from = 0; from < daemons.length; from += batchSize) {
     const batch = daemons.slice(from, from + batchSize)
@@ -42,8 +42,8 @@ export async function fetchDaemonHistories(
 /** Reads one daemon's history. Returns an error message if that fails. */
 export async function tryFetchHistory(
   daemon: Daemon,
-  query: HistoryFetchOptions,
-): Promise<DaemonHistoryResponse | string> {
+  query: DaemonEventHistoryQuery,
+): Promise<FetchedHistoryWithDaemon | string> {
   try {
     if (query.subjects.length <= maxNamesInUrl) return { daemon, ...(await fetchHistory(daemon.at, query)) }
     const all = await fetchHistory(daemon.at, { ...query, subjects: [] })
@@ -59,7 +59,10 @@ export async function tryFetchHistory(
  * Returns the search terms for the daemons' event history: `name` and, if it names a Service, that Service's IP addresses. The
  * addresses are needed because layer 2 history entries do not name the Service.
  */
-export function listHistorySearchTerms(name: string, entries: readonly HistoryEntryWithSource[]): readonly string[] {
+export function listNameAndServiceIpsInHistory(
+  name: string,
+  entries: readonly HistoryEntryWithSourceDaemon[],
+): readonly string[] {
   const ips = entries.flatMap((entry) =>
     "service" in entry && isService(entry.service, name) && "ips" in entry ? entry.ips : [],
   )
@@ -69,8 +72,8 @@ export function listHistorySearchTerms(name: string, entries: readonly HistoryEn
 /** Keeps the history entries that are about the Service `name` or about no Service. Drops the entries of other Services. */
 export const filterHistoryByService = (
   name: string,
-  entries: readonly HistoryEntryWithSource[],
-): readonly HistoryEntryWithSource[] =>
+  entries: readonly HistoryEntryWithSourceDaemon[],
+): readonly HistoryEntryWithSourceDaemon[] =>
   entries.filter((entry) => !("service" in entry) || isService(entry.service, name))
 
 const isService = (key: string, name: string): boolean => key === name || key.endsWith(`/${name}`)

@@ -10,7 +10,7 @@ import { applyStrategicMergePatch } from "./patch/strategic.ts"
 import {
   toObjectStorageKey,
   type ValidatingObjectStore,
-  type ApiRequestResourceAndOptions,
+  type ApiResourceRequestContext,
   type ObjectWriteResult,
 } from "./resources.ts"
 import { buildAllowAllAuthReview } from "./reviews.ts"
@@ -20,7 +20,7 @@ import {
   invalidOptionsError,
   methodNotAllowedError,
   unsupportedMediaTypeError,
-  buildStatusDetails,
+  buildApiStatusDetails,
 } from "./status.ts"
 import type { RevisionedObjectStore } from "./store.ts"
 import { applyScaleSubresource, toScaleSubresource, issueDummyServiceAccountToken } from "./subresources.ts"
@@ -28,7 +28,7 @@ import { type TableIncludeObjectPolicy, toPartialObjectMetadata, buildTableRespo
 
 export interface ApiResourceRequest {
   readonly method: string
-  readonly target: ApiRequestResourceAndOptions
+  readonly target: ApiResourceRequestContext
   readonly query: URLSearchParams
   readonly mediaType: string
   readonly body: Buffer
@@ -193,7 +193,7 @@ export class ApiResourceHandlers {
     const isDryRun = target.isDryRun || options.isDryRun
     const { object, isRemoved } = this.#resources.delete({ ...target, isDryRun }, options)
     if (!isRemoved || kind.rules.shouldReturnDeletedObject === true) return this.#respond(call, 200, object)
-    const details = buildStatusDetails(kind, target.name, { uid: object.metadata.uid })
+    const details = buildApiStatusDetails(kind, target.name, { uid: object.metadata.uid })
     return { code: 200, body: { kind: "Status", apiVersion: "v1", metadata: {}, status: "Success", details } }
   }
 

@@ -34,7 +34,7 @@ export interface ApiHttpListenerOptions {
   readonly maxWatches: number
 }
 
-export interface ApiHttpListenerCounts {
+export interface ApiHttpListenerStatistics {
   requests: number
   internalErrors: number
   slowWatchersClosed: number
@@ -43,7 +43,7 @@ export interface ApiHttpListenerCounts {
 /** An HTTP listener of the embedded API server. It handles routing, encodings, errors and watch streams. */
 export class ApiHttpListener {
   readonly server: Server
-  readonly counts: ApiHttpListenerCounts = { requests: 0, internalErrors: 0, slowWatchersClosed: 0 }
+  readonly counts: ApiHttpListenerStatistics = { requests: 0, internalErrors: 0, slowWatchersClosed: 0 }
   readonly #options: ApiHttpListenerOptions
   readonly #watches = new Set<() => void>()
 

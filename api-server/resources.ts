@@ -38,7 +38,7 @@ import {
 import type { RevisionedObjectStore } from "./store.ts"
 
 /** The resource, namespace, name and subresource that an API request addresses. */
-export interface ApiRequestResourceAndOptions {
+export interface ApiResourceRequestContext {
   readonly kind: ServedResourceKind
   readonly namespace: string
   readonly name: string
@@ -72,13 +72,13 @@ export class ValidatingObjectStore {
     this.deletion = new CascadingObjectDeleter(store, nowMs)
   }
 
-  get(target: ApiRequestResourceAndOptions): KubeObject {
+  get(target: ApiResourceRequestContext): KubeObject {
     const object = this.#store.get(toObjectStorageKey(target))
     if (object === undefined) throw notFoundError(target.kind, target.name)
     return toServedVersion(target.kind, object)
   }
 
-  create(target: ApiRequestResourceAndOptions, body: unknown): KubeObject {
+  create(target: ApiResourceRequestContext, body: unknown): KubeObject {
     const { kind } = target
     const decoded = decodeRequestObject(kind, body)
     const { object, unknown } = pruneAndDefaultObject(kind, decoded)
@@ -90,7 +90,7 @@ export class ValidatingObjectStore {
 
   /** Replaces or patches an object. `change` gets a copy of the current object in the request's version. */
   update(
-    target: ApiRequestResourceAndOptions,
+    target: ApiResourceRequestContext,
     change: ObjectUpdateFunction,
     options: { readonly isReplace: boolean },
   ): ObjectWriteResult {
@@ -111,7 +111,7 @@ export class ValidatingObjectStore {
   }
 
   /** Performs a server-side apply: creates the object, or merges it by field ownership. */
-  apply(target: ApiRequestResourceAndOptions, body: unknown, shouldForce: boolean): ObjectWriteResult {
+  apply(target: ApiResourceRequestContext, body: unknown, shouldForce: boolean): ObjectWriteResult {
     const { kind } = target
     if (target.manager === "") {
       throw invalidOptionsError("PatchOptions", [requiredFieldError("fieldManager", "is required for apply patch")])
@@ -148,18 +148,14 @@ export class ValidatingObjectStore {
   }
 
   delete(
-    target: ApiRequestResourceAndOptions,
+    target: ApiResourceRequestContext,
     options: DeleteOptions,
   ): { readonly object: KubeObject; readonly isRemoved: boolean } {
     const result = this.deletion.delete(target.kind, toObjectStorageKey(target), options, target.isDryRun)
     return { ...result, object: toServedVersion(target.kind, result.object) }
   }
 
-  #insert(
-    target: ApiRequestResourceAndOptions,
-    object: KubeObject,
-    managed: readonly ManagedFieldsEntry[],
-  ): KubeObject {
+  #insert(target: ApiResourceRequestContext, object: KubeObject, managed: readonly ManagedFieldsEntry[]): KubeObject {
     const { kind } = target
     const { metadata } = object
     if (metadata.resourceVersion !== undefined) {
@@ -190,7 +186,7 @@ export class ValidatingObjectStore {
     return toServedVersion(kind, target.isDryRun ? ready : this.#store.put(key, ready))
   }
 
-  #replace(target: ApiRequestResourceAndOptions, stored: KubeObject, old: KubeObject, object: KubeObject): KubeObject {
+  #replace(target: ApiResourceRequestContext, stored: KubeObject, old: KubeObject, object: KubeObject): KubeObject {
     const { kind, name } = target
     const ready = toStorageVersion(kind, object, (working) => {
       const before = kind.isCustom ? old : stored
@@ -213,7 +209,7 @@ export class ValidatingObjectStore {
     return toServedVersion(kind, this.#store.put(toObjectStorageKey(target), ready))
   }
 
-  #checkIdentity(target: ApiRequestResourceAndOptions, object: KubeObject, old: KubeObject, isReplace: boolean): void {
+  #checkIdentity(target: ApiResourceRequestContext, object: KubeObject, old: KubeObject, isReplace: boolean): void {
     const { kind, name } = target
     const { metadata } = object
     if (metadata.name === undefined && isReplace) {
@@ -235,7 +231,7 @@ export class ValidatingObjectStore {
       throw conflictError(kind, name, objectModifiedMessage)
   }
 
-  #matchUrl(target: ApiRequestResourceAndOptions, object: KubeObject): void {
+  #matchUrl(target: ApiResourceRequestContext, object: KubeObject): void {
     const { metadata } = object
     if (metadata.name !== undefined && metadata.name !== target.name) {
       throw badRequestError(
@@ -246,7 +242,7 @@ export class ValidatingObjectStore {
     this.#matchNamespace(target, object)
   }
 
-  #matchNamespace(target: ApiRequestResourceAndOptions, object: KubeObject): void {
+  #matchNamespace(target: ApiResourceRequestContext, object: KubeObject): void {
     const { metadata } = object
     if (!target.kind.isNamespaced) return
     if (metadata.namespace !== undefined && metadata.namespace !== target.namespace) {
@@ -255,7 +251,7 @@ export class ValidatingObjectStore {
     metadata.namespace = target.namespace
   }
 
-  #checkNamespace(target: ApiRequestResourceAndOptions, object: KubeObject): void {
+  #checkNamespace(target: ApiResourceRequestContext, object: KubeObject): void {
     const { kind, namespace } = target
     this.#matchNamespace(target, object)
     if (!kind.isNamespaced) return
@@ -279,7 +275,7 @@ export class ValidatingObjectStore {
 
   /** Handles unknown fields according to the request's `fieldValidation`. */
   #reportUnknownFields(
-    target: ApiRequestResourceAndOptions,
+    target: ApiResourceRequestContext,
     unknown: readonly string[],
     patched: KubeObject | undefined,
   ): void {
@@ -295,7 +291,7 @@ export class ValidatingObjectStore {
     throw undecodableBodyError(kind, text)
   }
 
-  #describeWrite(target: ApiRequestResourceAndOptions): ManagedFieldsWriteContext {
+  #describeWrite(target: ApiResourceRequestContext): ManagedFieldsWriteContext {
     const { kind, subresource } = target
     const other = kind.isCustom ? ["spec", "metadata"] : ["spec"]
     return {
@@ -309,7 +305,7 @@ export class ValidatingObjectStore {
   }
 
   /** Generates a name, and retries a few times if it is taken. */
-  #generateFreeName(target: ApiRequestResourceAndOptions, base: string): string {
+  #generateFreeName(target: ApiResourceRequestContext, base: string): string {
     let name = appendRandomNameSuffix(base)
     for (let i = 0; i < 7 && this.#store.get(toObjectStorageKey({ ...target, name })) !== undefined; i++)
       name = appendRandomNameSuffix(base)
@@ -323,7 +319,7 @@ function createEmptyObject(kind: ServedResourceKind): KubeObject {
 
 /** Returns the key of a request's object. The namespace of a cluster-scoped kind is ignored. */
 export function toObjectStorageKey(
-  target: Pick<ApiRequestResourceAndOptions, "kind" | "namespace" | "name">,
+  target: Pick<ApiResourceRequestContext, "kind" | "namespace" | "name">,
 ): ObjectStorageKey {
   const { kind, namespace, name } = target
   return { storageKey: kind.storageKey, namespace: kind.isNamespaced ? namespace : "", name }

@@ -12,7 +12,7 @@ import { validateCrd } from "./kinds/definition-validation.ts"
 import { cloneJson, type JsonObject, type KubeObject } from "./object.ts"
 import { ResourceKindRegistry } from "./registry.ts"
 import { toServedVersion } from "./forms.ts"
-import { toObjectStorageKey, ValidatingObjectStore, type ApiRequestResourceAndOptions } from "./resources.ts"
+import { toObjectStorageKey, ValidatingObjectStore, type ApiResourceRequestContext } from "./resources.ts"
 import { ApiError } from "./status.ts"
 import { RevisionedObjectStore } from "./store.ts"
 
@@ -234,13 +234,13 @@ function createDirectClient(
     name: string,
     namespace: string,
     subresource = "",
-  ): ApiRequestResourceAndOptions => {
+  ): ApiResourceRequestContext => {
     const kind = registry.findByKind(apiVersion, kindName)
     if (kind === undefined) throw new Error(`no resource ${kindName} of ${apiVersion} is served`)
     const manager = "kube-apiserver"
     return { kind, namespace, name, subresource, manager, isDryRun: false, fieldValidation: "Warn", warnings: [] }
   }
-  const getObjectTarget = (object: JsonObject, subresource = ""): ApiRequestResourceAndOptions => {
+  const getObjectTarget = (object: JsonObject, subresource = ""): ApiResourceRequestContext => {
     const { apiVersion, kind, metadata } = object as KubeObject
     return toTarget(apiVersion, kind, metadata.name ?? "", metadata.namespace ?? "", subresource)
   }

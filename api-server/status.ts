@@ -37,8 +37,11 @@ function formatResourceName(kind: ServedResourceKind): string {
 }
 
 /** Builds the `details` of a Status about one object. */
-export const buildStatusDetails = (kind: ServedResourceKind, name: string, extraFields: JsonObject = {}): JsonObject =>
-  omitUndefined({ name, group: kind.group || undefined, kind: kind.resource, ...extraFields })
+export const buildApiStatusDetails = (
+  kind: ServedResourceKind,
+  name: string,
+  extraFields: JsonObject = {},
+): JsonObject => omitUndefined({ name, group: kind.group || undefined, kind: kind.resource, ...extraFields })
 
 /** Builds an API error with status 400. */
 export function badRequestError(message: string): ApiError {
@@ -55,17 +58,17 @@ export function undecodableBodyError(
 
 export function notFoundError(kind: ServedResourceKind, name: string): ApiError {
   const message = `${formatResourceName(kind)} "${name}" not found`
-  return new ApiError(404, "NotFound", message, buildStatusDetails(kind, name))
+  return new ApiError(404, "NotFound", message, buildApiStatusDetails(kind, name))
 }
 
 export function alreadyExistsError(kind: ServedResourceKind, name: string): ApiError {
   const message = `${formatResourceName(kind)} "${name}" already exists`
-  return new ApiError(409, "AlreadyExists", message, buildStatusDetails(kind, name))
+  return new ApiError(409, "AlreadyExists", message, buildApiStatusDetails(kind, name))
 }
 
 export function conflictError(kind: ServedResourceKind, name: string, reason: string): ApiError {
   const message = `Operation cannot be fulfilled on ${formatResourceName(kind)} "${name}": ${reason}`
-  return new ApiError(409, "Conflict", message, buildStatusDetails(kind, name))
+  return new ApiError(409, "Conflict", message, buildApiStatusDetails(kind, name))
 }
 
 export const objectModifiedMessage =
@@ -78,7 +81,7 @@ export function forbiddenError(
   causes?: readonly StatusCause[],
 ): ApiError {
   const message = `${formatResourceName(kind)} "${name}" is forbidden: ${reason}`
-  return new ApiError(403, "Forbidden", message, buildStatusDetails(kind, name, { causes }))
+  return new ApiError(403, "Forbidden", message, buildApiStatusDetails(kind, name, { causes }))
 }
 
 /** Creates the 422 Invalid error for an object. `identifyBy` selects whether it names the kind or the plural resource. */

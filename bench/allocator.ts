@@ -12,7 +12,7 @@
 import { AllocationTable } from "../decisions/allocation/allocation-table.ts"
 import { decideAllocation } from "../decisions/allocation/decide.ts"
 import { type AddressSharingConstraints, PoolAllocator } from "../decisions/allocation/pool-allocator.ts"
-import type { Pool } from "../config/snapshot.ts"
+import type { ValidatedAddressPool } from "../config/snapshot.ts"
 import { startController } from "../test/support/allocator/running.ts"
 import { poolsOf } from "../test/support/pools.ts"
 import { holding, service } from "../test/support/service.ts"
@@ -79,7 +79,7 @@ const manyPools = (blockOf: (i: number) => string): Record<string, readonly stri
   Object.fromEntries(Array.from({ length: poolCount }, (_, i) => [poolName(i), [blockOf(i)]]))
 
 /** An allocation table of 1,000 pools with 256 addresses each. */
-function buildTable(pools: ReadonlyMap<string, Pool>, heldIn: (i: number) => number): AllocationTable {
+function buildTable(pools: ReadonlyMap<string, ValidatedAddressPool>, heldIn: (i: number) => number): AllocationTable {
   const allocator = new AllocationTable(pools)
   for (let i = 0; i < poolCount; i++)
     for (let k = heldIn(i); k > 0; k--)

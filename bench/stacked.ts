@@ -7,7 +7,7 @@
 // kube-controller-manager and Troupe's controller. Each run prints the roles that the node really had, and the controllers' log.
 import { setTimeout } from "node:timers/promises"
 import type { DevCluster } from "../dev-cluster/cluster.ts"
-import { routeClientToApiServer, runShellOnHost, debianPackagesForOnNodeControlPlane } from "../dev-cluster/stacked.ts"
+import { routeClientToApiServer, runShellOnHost, debianPackagesForStackedControlPlane } from "../dev-cluster/stacked.ts"
 import { createDemoService, installTroupe } from "../dev-cluster/troupe.ts"
 import { waitForArpReply } from "../lab/actions.ts"
 import type { LabHost } from "../lab/layout.ts"
@@ -117,7 +117,7 @@ async function measureAll(cluster: DevCluster): Promise<void> {
     }
 }
 
-const needs = { ...debianPackagesForOnNodeControlPlane, etcdctl: "etcd-client" }
+const needs = { ...debianPackagesForStackedControlPlane, etcdctl: "etcd-client" }
 const isDone = await onClusters({ names: ["stacked"], stacked: true, needs }, (all) => Promise.all(all.map(measureAll)))
 results.print()
 process.exit(isDone ? 0 : 1)

@@ -69,7 +69,7 @@ export const addServiceFilterOptions = (command: TroupeCommand): TroupeCommand =
  * Makes a cluster-wide command accept and ignore -n and -A, as kubectl does for cluster-scoped resources. If -n differs from
  * --troupe-namespace, the command warns or fails, as `onOtherNamespace` specifies.
  */
-export const addNoOpNamespaceFlags = (
+export const addKubectlCompatNamespaceFlags = (
   command: TroupeCommand,
   onOtherNamespace: "warn" | "refuse" = "warn",
 ): TroupeCommand =>
@@ -97,7 +97,7 @@ export const createLoadBalancerClassOption = (): Option =>
 const outputs = ["text", "wide", "json", "yaml"] as const
 
 /** An output format. `wide` is `text` with more details, if the command has any. */
-export type OutputFormat = (typeof outputs)[number]
+export type CliOutputFormat = (typeof outputs)[number]
 
 /** Returns the option -o, whose default is `text`. */
 export const createOutputOption = (): Option =>

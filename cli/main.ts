@@ -2,7 +2,7 @@ import { UsageError, UserError } from "../common/user-error.ts"
 import { listShellCompletions } from "./complete.ts"
 import { exitCode } from "../common/exit-code.ts"
 import { printError, exitOnStdoutError, print } from "../common/output.ts"
-import { createTroupeProgram } from "./program.ts"
+import { createCliCommandTree } from "./program.ts"
 import { normalizeKubectlStyleArguments, type TroupeCommand } from "./command.ts"
 
 const completionTimeoutMs = 5_000
@@ -17,7 +17,7 @@ async function main(args: readonly string[]): Promise<number> {
 
   exitOnStdoutError()
   let code: number = exitCode.ok
-  const program = createTroupeProgram((result) => {
+  const program = createCliCommandTree((result) => {
     code = result
   })
   // The scripts of `troupe completion` call this.

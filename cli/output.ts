@@ -1,9 +1,9 @@
 import { stringify } from "yaml"
 import { escapeControlCharacters } from "../common/plain-text.ts"
-import type { OutputFormat } from "./connect-options.ts"
+import type { CliOutputFormat } from "./connect-options.ts"
 
 /** Returns true if the output format is JSON or YAML. */
-export const isStructuredOutput = (output: OutputFormat): output is "json" | "yaml" =>
+export const isStructuredOutput = (output: CliOutputFormat): output is "json" | "yaml" =>
   output === "json" || output === "yaml"
 
 /** Prints a value as JSON or YAML, with the same fields in both. */

@@ -19,7 +19,7 @@ import { addStatusCommands } from "./commands/status-options.ts"
 import { addTopCommand } from "./commands/top-options.ts"
 
 /** Builds the command tree. Each command passes its exit code to `exit`. */
-export function createTroupeProgram(exit: (code: number) => void): TroupeCommand {
+export function createCliCommandTree(exit: (code: number) => void): TroupeCommand {
   const program = new TroupeCommand("troupe")
     .description("LoadBalancer Services for bare-metal Kubernetes, by ARP/NDP or BGP")
     .version(pkg.version, "-V, --version", "Show the version")

@@ -3,7 +3,7 @@ import { parseDurationMs } from "../common/duration.ts"
 import { UserError } from "../common/user-error.ts"
 
 /** The flags --wait and --timeout. */
-export interface WaitFlagOptions {
+export interface WaitAndTimeoutCliOptions {
   readonly wait?: boolean
   readonly timeout: string
 }
@@ -14,7 +14,7 @@ const pollMs = 500
  * Parses --timeout into milliseconds.
  * @throws {UserError} if it is invalid or negative.
  */
-export function parseTimeoutMs({ timeout }: Pick<WaitFlagOptions, "timeout">): number {
+export function parseTimeoutMs({ timeout }: Pick<WaitAndTimeoutCliOptions, "timeout">): number {
   const timeoutMs = parseDurationMs(timeout)
   if (timeoutMs === undefined || timeoutMs < 0)
     throw new UserError(`--timeout ${timeout}: expected a duration such as 30s or 1m`)
@@ -30,7 +30,7 @@ export function createAbortSignalForShutdown(): AbortSignal {
 
 /** Runs `check` once or, with --wait, until it succeeds or the time is up. Returns the last result. */
 export async function repeatCheckUntilOk<T>(
-  waitOptions: WaitFlagOptions,
+  waitOptions: WaitAndTimeoutCliOptions,
   check: () => Promise<T>,
   isOk: (answer: T) => boolean,
 ): Promise<T> {

@@ -1,5 +1,5 @@
 import { type Ip, parseIp } from "../protocols/ip.ts"
-import { encryptionOverheadBytes, deriveMetallbGossipKeys } from "../protocols/memberlist/encryption.ts"
+import { gossipEncryptionOverheadBytes, deriveMetallbGossipKeys } from "../protocols/memberlist/encryption.ts"
 import { err, ok, type Result } from "../common/result.ts"
 import { type GossipProfileName, type GossipProtocolSettings, resolveGossipProtocolSettings } from "./swim/settings.ts"
 import type { GossipEndpoint } from "./swim/state.ts"
@@ -70,7 +70,7 @@ export function resolveGossipConfig(config: GossipConfig): Result<ResolvedGossip
   const error = validateSettings(settings)
   if (error) return err(`the gossip setting ${error}`)
   const encrypts = keys.length > 0 && settings.gossipVerifyOutgoing
-  const overheadBytes = (encrypts ? encryptionOverheadBytes : 0) + (label.length > 0 ? 2 + label.length : 0)
+  const overheadBytes = (encrypts ? gossipEncryptionOverheadBytes : 0) + (label.length > 0 ? 2 + label.length : 0)
   return ok({
     name,
     bind: { address: bind, port: bindPort },

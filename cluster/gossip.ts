@@ -25,7 +25,7 @@ import { KnownGossipMemberAddresses } from "./known-ring.ts"
 import type {
   GossipCommand,
   GossipCounters,
-  GossipKeys,
+  GossipEncryptionKeysMessage,
   GossipMemberList,
   GossipMemberPingRequest,
 } from "./messages.ts"
@@ -62,7 +62,7 @@ interface GossipState {
   /** How many datagrams have arrived, and how many have been handled. Changed in place. */
   readonly datagrams: { received: number; read: number }
   readonly secrets: readonly Uint8Array[]
-  readonly keySubscriber: ActorRef<GossipKeys> | undefined
+  readonly keySubscriber: ActorRef<GossipEncryptionKeysMessage> | undefined
   readonly subscriber: ActorRef<GossipMemberList> | undefined
   /** When the member list was last published. */
   readonly publishedMs: number

@@ -17,16 +17,16 @@ export type GossipCommand =
   /** Replaces the gossip encryption keys, including those that were derived from `secretKey`. */
   | { readonly kind: "keyring"; readonly keyring: GossipKeyring }
   | GossipMemberPingRequest
-  | GossipKeySubscription
+  | GossipEncryptionKeysSubscription
   | { readonly kind: "counters"; readonly replyTo: ActorRef<GossipCounters> }
 
 /** Asks the gossip actor to send its secrets, now and after each change. Replaces the previous subscriber. */
-export interface GossipKeySubscription {
+export interface GossipEncryptionKeysSubscription {
   readonly kind: "subscribe-keys"
-  readonly subscriber: ActorRef<GossipKeys>
+  readonly subscriber: ActorRef<GossipEncryptionKeysMessage>
 }
-/** The gossip secrets that the gossip actor sends to its subscriber, in reply to `GossipKeySubscription`. */
-export interface GossipKeys {
+/** The gossip secrets that the gossip actor sends to its subscriber, in reply to `GossipEncryptionKeysSubscription`. */
+export interface GossipEncryptionKeysMessage {
   readonly kind: "keys"
   /** The raw secrets that gossip accepts. Empty if gossip is not encrypted. */
   readonly keys: readonly Uint8Array[]

@@ -98,7 +98,7 @@ function decodeNodeMetaSections(bytes: Uint8Array): Sections | undefined {
   return sections
 }
 
-function decodeDownLinks(bytes: Uint8Array): DownInterfacesAndSubnets | undefined {
+function decodeDownLinks(bytes: Uint8Array): DownInterfacesAndUnreachableSubnets | undefined {
   const [length = 0] = bytes
   const subnets = decodeSubnets(bytes.subarray(1 + 2 * length))?.list
   const interfaces = Array.from({ length }, (_, i) => ((bytes[1 + 2 * i] ?? 0) << 8) | (bytes[2 + 2 * i] ?? 0))
@@ -201,11 +201,11 @@ export interface NodeMeta {
   /** True if the node does not take part in layer 2 failure detection. */
   readonly isLivenessOff?: true
   /** The node's links that are down. Absent if all links that affect an election are up. */
-  readonly downLinks?: DownInterfacesAndSubnets
+  readonly downLinks?: DownInterfacesAndUnreachableSubnets
 }
 
 /** The links of a node that are administratively down or have no carrier. */
-export interface DownInterfacesAndSubnets {
+export interface DownInterfacesAndUnreachableSubnets {
   /**
    * The interfaces that are down and are listed in an L2Advertisement. Each is given as the hash of its name
    * (`hashInterfaceName`).

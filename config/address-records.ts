@@ -6,7 +6,7 @@ import type { ServiceKey } from "./facts.ts"
 export const addressRetentionConfigMapName = "troupe-address-retention"
 
 /** The size limit for the text of all address retention records. A ConfigMap holds at most 1 MiB. */
-export const maxRetentionConfigMapBytes = 900_000
+export const maxAddressRetentionConfigMapBytes = 900_000
 
 /** A record of the addresses that are assigned to a Service, or were last assigned to it. */
 export interface AddressRetentionRecord {

@@ -8,7 +8,7 @@ import {
   matchesAnySelector,
   findDuplicateSelector,
   validateLabelSelector,
-  matchesAnySelectorOrIsEmpty,
+  hasNoSelectorsOrMatchesAny,
 } from "./selector.ts"
 
 /** The selectors that L2Advertisement and BGPAdvertisement share. */
@@ -50,7 +50,7 @@ export function selectAdvertisementNodes(
     const error = describeInvalidSelector(selector)
     if (error !== undefined) addError("nodeSelectors", `${error}\nfailed to parse node selector for ${name}`)
   }
-  return new Set(nodes.filter(({ labels }) => matchesAnySelectorOrIsEmpty(selectors, labels)).map((node) => node.name))
+  return new Set(nodes.filter(({ labels }) => hasNoSelectorsOrMatchesAny(selectors, labels)).map((node) => node.name))
 }
 
 /** Returns an advertisement's `serviceSelectors` in canonical order, and adds an error for each invalid selector. */

@@ -15,7 +15,7 @@ import {
   resolveCommunity,
 } from "./communities.ts"
 import { readIntegerAnnotation } from "./annotations.ts"
-import type { BGPAdvertisementSpec, NodeFacts, ResourceFacts } from "./facts.ts"
+import type { BGPAdvertisementSpec, NodeFacts, CustomResourceFacts } from "./facts.ts"
 import {
   type ValidationErrorCallback,
   createValidationErrorCollector,
@@ -25,7 +25,7 @@ import { quoteStringLikeGo } from "./go-text.ts"
 import type { ParsedPool } from "./pools.ts"
 import type { BGPAdvertisement } from "./snapshot.ts"
 
-type BGPFacts = ResourceFacts<BGPAdvertisementSpec>
+type BGPFacts = CustomResourceFacts<BGPAdvertisementSpec>
 
 /** Returns the valid BGPAdvertisements by pool name. Adds the validation errors of invalid ones to `errors`. */
 export function parseBgpAdvertisements(

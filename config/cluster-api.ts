@@ -78,7 +78,7 @@ export interface ClusterWatchHandlers {
   /** Called with all configuration resources, such as IPAddressPools and BGPPeers, and all Nodes and Namespaces. */
   configuration?(facts: ConfigurationFacts): void
   /** Receives the ServiceReports of all speakers. */
-  serviceReports?(reports: readonly ReceivedServiceProblemReport[]): void
+  serviceReports?(reports: readonly ServiceReportWithRenewTime[]): void
   /** Receives the SilentNodeReports of all speakers. */
   silentNodes?(reports: readonly ReceivedSilentNodeReport[]): void
   /** Called with the complete list of speaker Pods. */
@@ -211,7 +211,7 @@ export const serviceProblemReasons = [
 export type ServiceProblemReason = (typeof serviceProblemReasons)[number]
 
 /** One speaker's report of Service problems, as the controller receives it. */
-export interface ReceivedServiceProblemReport extends ServiceReport {
+export interface ServiceReportWithRenewTime extends ServiceReport {
   /** The ServiceReport's `renewTime` timestamp. A changed value shows that the speaker has written the report again. */
   readonly renewed: string
 }

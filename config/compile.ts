@@ -4,16 +4,20 @@ import { err, ok, type Result } from "../common/result.ts"
 import { parseBfdProfiles } from "./bfd-profiles.ts"
 import { parseBgpAdvertisements } from "./bgp-advertisements.ts"
 import { parseCommunityAliases } from "./communities.ts"
-import type { BFDProfileSpec, ConfigurationFacts, LabelSelector, ResourceFacts } from "./facts.ts"
+import type { BFDProfileSpec, ConfigurationFacts, LabelSelector, CustomResourceFacts } from "./facts.ts"
 import type { ValidationError, ConfigurationKind } from "./validation-error.ts"
 import { parseL2Advertisements } from "./l2-advertisements.ts"
 import { toFrrPeerSettings } from "./frr-mode.ts"
 import { type BgpMode, validateForBgpMode } from "./modes.ts"
-import { validateBfdEchoMode, validateBgpPeerReferences, type BgpPeerReferenceTargets } from "./peer-references.ts"
+import {
+  validateBfdEchoMode,
+  validateBgpPeerReferences,
+  type AvailableSecretsAndBfdProfiles,
+} from "./peer-references.ts"
 import { parseBgpPeers } from "./peers.ts"
 import { parseIpAddressPools } from "./pools.ts"
 import { validateSchemaTypes } from "./resources/check.ts"
-import type { TypedSchema } from "./resources/schema.ts"
+import type { TypedOpenApiSchema } from "./resources/schema.ts"
 import { specSchemasByKind } from "./resources/specs.ts"
 import { matchesAnySelector, validateLabelSelector } from "./selector.ts"
 import type { ConfigurationSnapshot } from "./snapshot.ts"
@@ -41,7 +45,7 @@ export function compileConfiguration(
   const errors: ValidationError[] = []
   const labels = facts.nodes.find(({ name }) => name === nodeName)?.labels
   const selectForNode = <S extends { readonly nodeSelectors?: readonly LabelSelector[] }>(
-    all: readonly ResourceFacts<S>[],
+    all: readonly CustomResourceFacts<S>[],
   ) => (nodeName === undefined ? all : all.filter(({ spec }) => appliesToNode(spec.nodeSelectors ?? [], labels)))
   const sorted: ConfigurationFacts = {
     ...facts,
@@ -104,11 +108,11 @@ const appliesToNode = (
  */
 function filterWellTyped<Spec>(
   kind: ConfigurationKind,
-  all: readonly ResourceFacts<Spec>[],
+  all: readonly CustomResourceFacts<Spec>[],
   errors: ValidationError[],
-): readonly ResourceFacts<Spec>[] {
+): readonly CustomResourceFacts<Spec>[] {
   return sortByName(all).flatMap((resource) => {
-    const spec = validateSchemaTypes(specSchemasByKind[kind] as TypedSchema<Spec>, resource.spec ?? {}, "spec")
+    const spec = validateSchemaTypes(specSchemasByKind[kind] as TypedOpenApiSchema<Spec>, resource.spec ?? {}, "spec")
     if (spec.ok) return [{ ...resource, spec: spec.value }]
     for (const { path, rule } of spec.error)
       errors.push({
@@ -130,7 +134,7 @@ function readPeersAndReferences(
 ) {
   const found: ValidationError[] = []
   const read = parseBgpPeers(peers, namespace, found, profiles, passwordSecrets)
-  const targets: BgpPeerReferenceTargets = omitUndefined({
+  const targets: AvailableSecretsAndBfdProfiles = omitUndefined({
     namespace,
     secrets: passwordSecrets,
     profiles: bfdProfiles && new Set(bfdProfiles.map(({ name }) => name)),

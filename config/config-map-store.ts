@@ -4,7 +4,7 @@ import type { Result } from "../common/result.ts"
 export type ConfigMapData = Readonly<Record<string, string>>
 
 /** The content of a ConfigMap at one resource version. */
-export interface VersionedConfigMapData {
+export interface ConfigMapDataWithResourceVersion {
   readonly resourceVersion: string
   readonly data: ConfigMapData
 }
@@ -12,7 +12,7 @@ export interface VersionedConfigMapData {
 /** Access to one ConfigMap in Troupe's namespace. Errors are the API server's messages. No method rejects. */
 export interface ConfigMapStore {
   /** Reads the current content. The value is undefined if the ConfigMap does not exist. */
-  read(): Promise<Result<VersionedConfigMapData | undefined, string>>
+  read(): Promise<Result<ConfigMapDataWithResourceVersion | undefined, string>>
   /**
    * Sets these keys, creating the ConfigMap if necessary, and returns the new resource version. With `resourceVersion`,
    * fails with the error `conflict` if the ConfigMap has changed since.
@@ -21,5 +21,5 @@ export interface ConfigMapStore {
   /** Sets these keys in the existing ConfigMap and leaves all others unchanged. */
   patch(data: ConfigMapData): Promise<Result<string, string>>
   /** Calls `onChange` with the current content and after each change; with undefined after a deletion. */
-  watch(onChange: (stored: VersionedConfigMapData | undefined) => void): { stop(): Promise<void> }
+  watch(onChange: (stored: ConfigMapDataWithResourceVersion | undefined) => void): { stop(): Promise<void> }
 }

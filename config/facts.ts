@@ -102,7 +102,7 @@ export interface SpeakerPodFacts {
 }
 
 /** A custom resource that has passed only the schema validation of its CRD. */
-export interface ResourceFacts<Spec = Readonly<Record<string, unknown>>> {
+export interface CustomResourceFacts<Spec = Readonly<Record<string, unknown>>> {
   readonly name: string
   readonly labels: Readonly<Record<string, string>>
   /** The object's annotations that have Troupe's prefix. Absent if there are none. */
@@ -126,7 +126,7 @@ export type CommunitySpec = SchemaValueType<typeof communitySchema>
 export type BFDProfileSpec = SchemaValueType<typeof bfdProfileSchema>
 
 /** A Secret in Troupe's namespace. Its content is read only if `type` is `kubernetes.io/basic-auth`. */
-export interface SecretFacts {
+export interface KubernetesSecretFacts {
   readonly name: string
   readonly type: string
   /** The value of the Secret's key `password`, which may be empty. Absent if there is no such key. */
@@ -135,14 +135,14 @@ export interface SecretFacts {
 
 /** The input of `compileConfiguration`. The lists can be in any order. */
 export interface ConfigurationFacts {
-  readonly pools: readonly ResourceFacts<IPAddressPoolSpec>[]
-  readonly l2Advertisements: readonly ResourceFacts<L2AdvertisementSpec>[]
-  readonly bgpAdvertisements: readonly ResourceFacts<BGPAdvertisementSpec>[]
-  readonly peers: readonly ResourceFacts<BGPPeerSpec>[]
-  readonly communities: readonly ResourceFacts<CommunitySpec>[]
-  readonly bfdProfiles?: readonly ResourceFacts<BFDProfileSpec>[]
+  readonly pools: readonly CustomResourceFacts<IPAddressPoolSpec>[]
+  readonly l2Advertisements: readonly CustomResourceFacts<L2AdvertisementSpec>[]
+  readonly bgpAdvertisements: readonly CustomResourceFacts<BGPAdvertisementSpec>[]
+  readonly peers: readonly CustomResourceFacts<BGPPeerSpec>[]
+  readonly communities: readonly CustomResourceFacts<CommunitySpec>[]
+  readonly bfdProfiles?: readonly CustomResourceFacts<BFDProfileSpec>[]
   /** All Secrets of the installation's namespace. Absent if they are not watched. */
-  readonly passwordSecrets?: readonly SecretFacts[]
+  readonly passwordSecrets?: readonly KubernetesSecretFacts[]
   readonly nodes: readonly NodeFacts[]
   readonly namespaces: readonly NamespaceFacts[]
 }

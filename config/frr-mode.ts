@@ -3,12 +3,12 @@ import { omitUndefined } from "../common/omit-undefined.ts"
 import { troupeAnnotationsByKind } from "./annotations.ts"
 import { parseDurationMs } from "../common/duration.ts"
 import { parseIp } from "../protocols/ip.ts"
-import type { BFDProfileSpec, BGPPeerSpec, ConfigurationFacts, NodeFacts, ResourceFacts } from "./facts.ts"
+import type { BFDProfileSpec, BGPPeerSpec, ConfigurationFacts, NodeFacts, CustomResourceFacts } from "./facts.ts"
 import type { ValidationError } from "./validation-error.ts"
-import { matchesAnySelectorOrIsEmpty } from "./selector.ts"
+import { hasNoSelectorsOrMatchesAny } from "./selector.ts"
 import type { FrrPeerSettings } from "./snapshot.ts"
 
-type PeerFacts = ResourceFacts<BGPPeerSpec>
+type PeerFacts = CustomResourceFacts<BGPPeerSpec>
 
 /** A validation rule that compares two BGPPeers, because one FRR instance must be able to run both. */
 interface PairRule {
@@ -79,7 +79,7 @@ export function* findDuplicateBgpPeers({ peers, nodes }: ConfigurationFacts): It
 /** Returns true if the node selectors of both BGPPeers match a common node, or if no nodes are known. */
 function haveCommonNode(p: PeerFacts, q: PeerFacts, nodes: readonly NodeFacts[]): boolean {
   const isSelected = ({ labels }: NodeFacts) =>
-    [p, q].every(({ spec }) => matchesAnySelectorOrIsEmpty(spec.nodeSelectors ?? [], labels))
+    [p, q].every(({ spec }) => hasNoSelectorsOrMatchesAny(spec.nodeSelectors ?? [], labels))
   return nodes.length === 0 || nodes.some(isSelected)
 }
 

@@ -7,7 +7,7 @@ import {
   selectAdvertisementPools,
 } from "./advertisements.ts"
 import { readLayer2ElectionPolicies } from "./election-policy.ts"
-import type { L2AdvertisementSpec, NodeFacts, ResourceFacts } from "./facts.ts"
+import type { L2AdvertisementSpec, NodeFacts, CustomResourceFacts } from "./facts.ts"
 import {
   type ValidationErrorCallback,
   createValidationErrorCollector,
@@ -20,7 +20,7 @@ import type { L2Advertisement } from "./snapshot.ts"
 import { getIpFamily, type Ip, ipToNumber } from "../protocols/ip.ts"
 import { getPrefixBounds } from "../protocols/ip-range.ts"
 
-type L2Facts = ResourceFacts<L2AdvertisementSpec>
+type L2Facts = CustomResourceFacts<L2AdvertisementSpec>
 
 /** Returns the valid L2Advertisements by pool name. Adds the validation errors of invalid ones to `errors`. */
 export function parseL2Advertisements(

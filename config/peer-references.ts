@@ -1,17 +1,17 @@
 import { apiGroup } from "../common/api-group.ts"
 import { omitUndefined } from "../common/omit-undefined.ts"
-import type { BFDProfileSpec, BGPPeerSpec, ResourceFacts, SecretFacts } from "./facts.ts"
-import type { Pool } from "./snapshot.ts"
+import type { BFDProfileSpec, BGPPeerSpec, CustomResourceFacts, KubernetesSecretFacts } from "./facts.ts"
+import type { ValidatedAddressPool } from "./snapshot.ts"
 import type { ValidationError } from "./validation-error.ts"
 import { quoteStringLikeGo } from "./go-text.ts"
 
-type PeerFacts = ResourceFacts<BGPPeerSpec>
+type PeerFacts = CustomResourceFacts<BGPPeerSpec>
 
 /** The objects that a BGPPeer can refer to. */
-export interface BgpPeerReferenceTargets {
+export interface AvailableSecretsAndBfdProfiles {
   readonly namespace: string
   /** The Secrets of the namespace. If the list is absent, references to Secrets are not checked. */
-  readonly secrets?: readonly SecretFacts[]
+  readonly secrets?: readonly KubernetesSecretFacts[]
   /** The names of the BFD profiles. If the set is absent, references to them are not checked. */
   readonly profiles?: ReadonlySet<string>
 }
@@ -20,7 +20,7 @@ export interface BgpPeerReferenceTargets {
 type SecretError = Pick<ValidationError, "text" | "isTransient">
 
 /** Validates a peer's references to Secrets and to its BFD profile. MetalLB checks these last. */
-export function validateBgpPeerReferences(peer: PeerFacts, targets: BgpPeerReferenceTargets): ValidationError[] {
+export function validateBgpPeerReferences(peer: PeerFacts, targets: AvailableSecretsAndBfdProfiles): ValidationError[] {
   const object = { kind: "BGPPeer", name: peer.name } as const
   const errors: ValidationError[] = []
   const secret = validatePasswordSecret(peer, targets)
@@ -44,7 +44,7 @@ export function validateBgpPeerReferences(peer: PeerFacts, targets: BgpPeerRefer
 /** Validates the Secret with the TCP-AO key. */
 function validateKeySecret(
   { annotations }: PeerFacts,
-  { namespace, secrets }: BgpPeerReferenceTargets,
+  { namespace, secrets }: AvailableSecretsAndBfdProfiles,
 ): SecretError | undefined {
   const secretName = annotations?.[`${apiGroup}/tcp-ao-secret`] ?? ""
   if (secretName === "" || secrets === undefined) return undefined
@@ -60,7 +60,7 @@ function validateKeySecret(
 
 function validatePasswordSecret(
   { name, spec }: PeerFacts,
-  { namespace, secrets }: BgpPeerReferenceTargets,
+  { namespace, secrets }: AvailableSecretsAndBfdProfiles,
 ): SecretError | undefined {
   const secretName = spec.passwordSecret?.name ?? ""
   // Skip the check if `password` is set too, because a separate error reports that combination.
@@ -80,7 +80,7 @@ function validatePasswordSecret(
 
 /** Rejects BFD echo mode for BGP peers to which a pool with IPv6 addresses is advertised, as MetalLB does. */
 export function validateBfdEchoMode(
-  pools: Iterable<Pool>,
+  pools: Iterable<ValidatedAddressPool>,
   peers: readonly PeerFacts[],
   profiles: ReadonlyMap<string, BFDProfileSpec>,
 ): ValidationError[] {

@@ -3,7 +3,7 @@ import { parseIp } from "../protocols/ip.ts"
 import { getPrefixBounds, rangeToPrefixes } from "../protocols/ip-range.ts"
 import { parsePrefix, type Prefix } from "../protocols/prefix.ts"
 import { err, ok, type Result } from "../common/result.ts"
-import type { IPAddressPoolSpec, LabelSelector, NamespaceFacts, ResourceFacts } from "./facts.ts"
+import type { IPAddressPoolSpec, LabelSelector, NamespaceFacts, CustomResourceFacts } from "./facts.ts"
 import {
   type ValidationErrorCallback,
   createValidationErrorCollector,
@@ -11,19 +11,19 @@ import {
 } from "./validation-error.ts"
 import { quoteStringLikeGo, formatLabelSelectorLikeGo } from "./go-text.ts"
 import { findDuplicate, matchesAnySelector, findDuplicateSelector, validateLabelSelector } from "./selector.ts"
-import type { Pool, PoolServiceAllocation } from "./snapshot.ts"
+import type { ValidatedAddressPool, PoolServiceAllocationPolicy } from "./snapshot.ts"
 import { apiGroup } from "../common/api-group.ts"
 
 /**
  * A parsed IPAddressPool, not yet linked to its advertisements. `entries` holds the CIDR blocks of each item in
  * `spec.addresses`.
  */
-export interface ParsedPool extends Omit<Pool, "l2Advertisements" | "bgpAdvertisements"> {
+export interface ParsedPool extends Omit<ValidatedAddressPool, "l2Advertisements" | "bgpAdvertisements"> {
   readonly labels: Readonly<Record<string, string>>
   readonly entries: readonly { readonly text: string; readonly blocks: readonly Prefix[] }[]
 }
 
-type PoolFacts = ResourceFacts<IPAddressPoolSpec>
+type PoolFacts = CustomResourceFacts<IPAddressPoolSpec>
 
 /** Returns the valid IPAddressPools in name order. Adds the validation errors of invalid ones to `errors`. */
 export function parseIpAddressPools(
@@ -129,7 +129,7 @@ function readAllocation(
   spec: IPAddressPoolSpec["serviceAllocation"],
   namespaces: readonly NamespaceFacts[],
   addError: ValidationErrorCallback,
-): PoolServiceAllocation | undefined {
+): PoolServiceAllocationPolicy | undefined {
   if (spec === undefined) return undefined
   const { namespaces: named = [], namespaceSelectors = [], serviceSelectors = [] } = spec
   const toFieldPath = (name: string) => `serviceAllocation.${name}`

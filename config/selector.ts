@@ -136,5 +136,5 @@ const compareKeys = ([a]: readonly [string, unknown], [b]: readonly [string, unk
   a < b ? -1 : a > b ? 1 : 0
 
 /** Returns true if any selector matches, or if the list is empty. */
-export const matchesAnySelectorOrIsEmpty = (selectors: readonly LabelSelector[], labels: Labels): boolean =>
+export const hasNoSelectorsOrMatchesAny = (selectors: readonly LabelSelector[], labels: Labels): boolean =>
   selectors.length === 0 || matchesAnySelector(selectors, labels)

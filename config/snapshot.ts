@@ -7,13 +7,13 @@ import type { SecretText } from "./secret-text.ts"
 /** A validated, immutable configuration. */
 export interface ConfigurationSnapshot {
   /** The pools by name, in name order. */
-  readonly pools: ReadonlyMap<string, Pool>
+  readonly pools: ReadonlyMap<string, ValidatedAddressPool>
   /** The BGP peers, in name order. */
   readonly peers: readonly ValidatedBgpPeer[]
 }
 
 /** A validated IPAddressPool with the advertisements that select it. */
-export interface Pool {
+export interface ValidatedAddressPool {
   readonly name: string
   /** The pool's addresses as CIDR blocks, in declaration order. A range is split into blocks in ascending order. */
   readonly blocks: readonly Prefix[]
@@ -24,14 +24,14 @@ export interface Pool {
   /** Set if a speaker must probe each address before it is assigned, as `troupe.dev/probe-before-assign` requests. */
   readonly probeBeforeAssign?: true
   /** The `serviceAllocation`. If absent, every Service can use the pool. */
-  readonly allocation?: PoolServiceAllocation
+  readonly allocation?: PoolServiceAllocationPolicy
   /** The L2Advertisements that select the pool, in name order. */
   readonly l2Advertisements: readonly L2Advertisement[]
   readonly bgpAdvertisements: readonly BGPAdvertisement[]
 }
 
 /** A pool's resolved `serviceAllocation`. */
-export interface PoolServiceAllocation {
+export interface PoolServiceAllocationPolicy {
   readonly priority: number
   /** The namespaces that are listed by name or matched by `namespaceSelectors`. */
   readonly namespaces: ReadonlySet<string>

@@ -1,5 +1,5 @@
 import { packetCaptureSupervisorActor } from "../actors/capture/capture.ts"
-import type { FrameCaptureCommand, CapturedFrames } from "../actors/capture/messages.ts"
+import type { CapturedFramesRequest, CapturedFrames } from "../actors/capture/messages.ts"
 import { createFileDescriptorTable } from "../io/descriptors.ts"
 import { parseIp } from "../protocols/ip.ts"
 import type { ActorRef } from "../supervision/reference.ts"
@@ -44,13 +44,13 @@ export function createPacketCaptureHandler(
     const address = parseIp(query.get("address") ?? "")
     if (!/^[\w-]{1,40}$/.test(id)) return textResponse("the parameter `id` must have 1 to 40 letters and digits", 400)
     if (address === undefined) return textResponse("the parameter `address` must be an IP address", 400)
-    const createRequest = (replyTo: ActorRef<CapturedFrames>): FrameCaptureCommand => ({
+    const createRequest = (replyTo: ActorRef<CapturedFrames>): CapturedFramesRequest => ({
       kind: "capture",
       id,
       address,
       replyTo,
     })
-    const reply = await system.ask<FrameCaptureCommand, CapturedFrames>(actor, createRequest, replyTimeoutMs)
+    const reply = await system.ask<CapturedFramesRequest, CapturedFrames>(actor, createRequest, replyTimeoutMs)
     return reply.ok ? jsonResponse(reply.value) : textResponse("the request for captured packets timed out", 503)
   }
 }

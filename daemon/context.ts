@@ -2,7 +2,7 @@ import fs from "node:fs"
 import pkg from "../package.json" with { type: "json" }
 import type { Log } from "../supervision/actor.ts"
 import { UserError } from "../common/user-error.ts"
-import { type CommandLineFlag, type FlagValues, formatFlagHelp, parseFlags } from "./flags/parse.ts"
+import { type CommandLineFlag, type ParsedCommandLineFlags, formatFlagHelp, parseFlags } from "./flags/parse.ts"
 import { type TlsSettings, parseTlsSettings } from "./flags/tls.ts"
 import { isLogLevel, createJsonLogger, type LogLevel } from "./logging.ts"
 import { setFatalErrorLogger } from "./fatal.ts"
@@ -15,7 +15,7 @@ import type { ActorEnvironment } from "../supervision/environment.ts"
 
 /** The parsed flags, the logger and the HTTP ports. The controller and the speaker both set these up first. */
 export interface DaemonContext {
-  readonly flags: FlagValues
+  readonly flags: ParsedCommandLineFlags
   readonly log: Log
   readonly logLevel: LogLevel
   /** TLS settings of the metrics and webhook ports. */
@@ -100,7 +100,7 @@ function openHealthPort(
   }
 }
 
-function readTlsSettings(flags: FlagValues, log: Log): TlsSettings {
+function readTlsSettings(flags: ParsedCommandLineFlags, log: Log): TlsSettings {
   const names = ["tls-cipher-suites", "tls-curve-preferences", "tls-min-version"] as const
   const settings = parseTlsSettings(flags.text(names[0]), flags.text(names[1]), flags.text(names[2]))
   if (!settings.ok) throw new UserError(`failed to parse TLS configuration: ${settings.error}`)

@@ -17,7 +17,7 @@ import { omitUndefined } from "../common/omit-undefined.ts"
 import { UserError } from "../common/user-error.ts"
 import type { DaemonContext } from "./context.ts"
 import {
-  type LeaderOnlyControllerMetrics,
+  type ControllerLeaderMetrics,
   exportControllerK8sClientMetrics,
   exportAllocatorMetrics,
   listControllerQueueMetrics,
@@ -132,7 +132,7 @@ export async function runController(context: DaemonContext): Promise<number> {
   const requestMetrics = <Reply>(replyTo: ActorRef<Reply>) => ({ kind: "metrics", replyTo }) as const
   const readAllocatorMetrics = async () =>
     isAllocator ? queryActor(system, allocator, requestMetrics<AllocatorMetrics>) : undefined
-  const readLeaderMetrics = async (): Promise<LeaderOnlyControllerMetrics | undefined> => {
+  const readLeaderMetrics = async (): Promise<ControllerLeaderMetrics | undefined> => {
     const allocatorMetrics = await readAllocatorMetrics()
     const writerMetrics =
       allocatorMetrics && (await queryActor(system, writer, requestMetrics<ServiceStatusWriterMetrics>))

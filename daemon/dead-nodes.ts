@@ -2,14 +2,16 @@ import type { DeadNodeDetectorConfig } from "../actors/dead-nodes/dead-nodes.ts"
 import type { DeadNodeDetectionStatus } from "../actors/dead-nodes/messages.ts"
 import { parseDurationMs } from "../common/duration.ts"
 import { UserError } from "../common/user-error.ts"
-import type { FlagValues } from "./flags/parse.ts"
+import type { ParsedCommandLineFlags } from "./flags/parse.ts"
 import { type MetricsExporter, toUnlabeledMetricSample } from "./metrics/exporter.ts"
 
 /**
  * Parses the `--dead-node-*` flags.
  * @throws {UserError} if one is invalid.
  */
-export function parseDeadNodeDetectionFlags(flags: FlagValues): Pick<DeadNodeDetectorConfig, "shouldFence" | "limits"> {
+export function parseDeadNodeDetectionFlags(
+  flags: ParsedCommandLineFlags,
+): Pick<DeadNodeDetectorConfig, "shouldFence" | "limits"> {
   const mode = flags.text("dead-node-endpoints")
   if (mode !== "report" && mode !== "fence")
     throw new UserError(`--dead-node-endpoints must be report or fence, got ${JSON.stringify(mode)}`)

@@ -1,12 +1,17 @@
 import os from "node:os"
-import { maxAverageHistoryEntryChars } from "../actors/history/entry-list.ts"
+import { historyBudgetPerEntryChars } from "../actors/history/entry-list.ts"
 import {
-  type HistoryConfig,
+  type EventHistoryConfig,
   historyActor,
   historyActorMailboxLimits,
   historyActorRef,
 } from "../actors/history/history.ts"
-import type { HistoryCommand, EventHistoryMetrics, HistoryPage, HistoryQuery } from "../actors/history/messages.ts"
+import type {
+  HistoryActorCommand,
+  EventHistoryMetrics,
+  DaemonHistoryPage,
+  DaemonHistoryQuery,
+} from "../actors/history/messages.ts"
 import { omitUndefined } from "../common/omit-undefined.ts"
 import { parsePrefix } from "../protocols/prefix.ts"
 import pkg from "../package.json" with { type: "json" }
@@ -27,7 +32,7 @@ const stoppingWithinMs = 200
 /** The daemon's access to its history, the record of past events that `troupe history` shows. */
 export interface DaemonEventHistory {
   /** The history actor. Absent if the history is disabled. */
-  readonly ref?: ActorRef<HistoryCommand>
+  readonly ref?: ActorRef<HistoryActorCommand>
   readonly handler: HttpHandler
   readonly exportMetrics: (exporter: MetricsExporter) => Promise<void>
   /** Records the crash of an actor. */
@@ -67,8 +72,8 @@ export function startEventHistory(
   const files =
     directory === ""
       ? undefined
-      : new HistoryFileWriter(`${directory}/${component}.jsonl`, maxEntries * maxAverageHistoryEntryChars, log)
-  const config = omitUndefined<HistoryConfig>({ maxEntries, files })
+      : new HistoryFileWriter(`${directory}/${component}.jsonl`, maxEntries * historyBudgetPerEntryChars, log)
+  const config = omitUndefined<EventHistoryConfig>({ maxEntries, files })
   system.spawn({ id: "history", actor: historyActor, config, mailbox: historyActorMailboxLimits })
   // The history actor does not record the process start itself, because it would do so again each time it restarts.
   const started = { atMs: Date.now(), type: "started", version: pkg.version } as const
@@ -78,7 +83,12 @@ export function startEventHistory(
     const parsed = parseQuery(parameters, name)
     if (typeof parsed === "string") return textResponse(parsed, 400)
     const { waitMs, ...query } = parsed
-    const createRequest = (replyTo: ActorRef<HistoryPage>): HistoryCommand => ({ kind: "read", query, waitMs, replyTo })
+    const createRequest = (replyTo: ActorRef<DaemonHistoryPage>): HistoryActorCommand => ({
+      kind: "read",
+      query,
+      waitMs,
+      replyTo,
+    })
     const page = await queryActor(system, historyActorRef, createRequest, waitMs + actorReplyTimeoutMs)
     if (page === undefined) return textResponse("timed out reading the event history", 503)
     const { lines, ...rest } = page
@@ -91,7 +101,10 @@ export function startEventHistory(
     ref: historyActorRef,
     handler: ({ path, query }) => (path === "/debug/history" ? respond(query) : undefined),
     async exportMetrics(exporter) {
-      const createRequest = (replyTo: ActorRef<EventHistoryMetrics>): HistoryCommand => ({ kind: "metrics", replyTo })
+      const createRequest = (replyTo: ActorRef<EventHistoryMetrics>): HistoryActorCommand => ({
+        kind: "metrics",
+        replyTo,
+      })
       const counts = await queryActor(system, historyActorRef, createRequest)
       if (counts !== undefined) exportEventHistoryMetrics(exporter, counts)
     },
@@ -100,7 +113,7 @@ export function startEventHistory(
       system.send(historyActorRef, { kind: "entry", entry })
     },
     async recordShutdown() {
-      const createRequest = (replyTo: ActorRef<"written">): HistoryCommand => ({
+      const createRequest = (replyTo: ActorRef<"written">): HistoryActorCommand => ({
         kind: "stopping",
         atMs: Date.now(),
         replyTo,
@@ -126,7 +139,7 @@ function listSubnets(): readonly string[] {
  * Parses the URL parameters of a history request, or returns an error. If the subjects include this node's name (`self`), the
  * subject filter is dropped, because every entry concerns this node.
  */
-function parseQuery(query: URLSearchParams, self: string): (HistoryQuery & { readonly waitMs: number }) | string {
+function parseQuery(query: URLSearchParams, self: string): (DaemonHistoryQuery & { readonly waitMs: number }) | string {
   const [since, after, wait] = ["since", "after", "wait"].map((name) => query.get(name) ?? undefined)
   if (since !== undefined && !/^\d{1,15}$/.test(since))
     return "the parameter `since` must be a time in Unix milliseconds"

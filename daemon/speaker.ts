@@ -1,4 +1,4 @@
-import { minArpNdpRateLimit } from "../actors/layer2/node-resources.ts"
+import { minArpNdpRateLimitPerSecond } from "../actors/layer2/node-resources.ts"
 import { compileInterfaceNamePattern, type InterfaceNamePatternField } from "../actors/layer2/selection.ts"
 import type { DrainStatus } from "../actors/announcer/drain-messages.ts"
 import type { SpeakerMetrics, SpeakerStatus, SpeakerStatusQuery } from "../actors/announcer/messages.ts"
@@ -19,14 +19,14 @@ import { createActorRef, startActorSystem } from "../supervision/system.ts"
 import type { FrrBackendApi } from "../config/frr-host.ts"
 import { systemClock } from "../kubernetes/client/time.ts"
 import { UserError } from "../common/user-error.ts"
-import type { FlagValues } from "./flags/parse.ts"
+import type { ParsedCommandLineFlags } from "./flags/parse.ts"
 import type { DiagnosticProbeThreadConfig } from "./threads/probe.ts"
 import type { BfdThreadConfig } from "./threads/bfd.ts"
 import type { BgpThreadConfig } from "./threads/bgp.ts"
 import type { GossipThreadConfig } from "./threads/gossip.ts"
 import type { Layer2ThreadConfig } from "./threads/layer2.ts"
 import { createFrrReadinessCheck } from "./frr/readiness.ts"
-import { createRealTimePriorityLossCounter, readRealTimePriorityLossCount } from "./threads/real-time.ts"
+import { createThreadPriorityDemotionCounter, readThreadPriorityDemotionCount } from "./threads/real-time.ts"
 import { getThreadModuleUrl } from "./threads/thread.ts"
 import type { LogLevel } from "./logging.ts"
 import type { DaemonContext } from "./context.ts"
@@ -48,7 +48,7 @@ import { exportWorkQueueMetrics, toWorkQueueMetrics } from "./metrics/work.ts"
 import { addressConflictProbeActor } from "../actors/address-probe/address-probe.ts"
 import { addressConflictProbeConfigMapName } from "../config/address-probes.ts"
 import { openConfigMapStore } from "../kubernetes/client/config-map-store.ts"
-import type { AddressProbeThreadConfig } from "./threads/address-probe.ts"
+import type { AddressConflictDetectorThreadConfig } from "./threads/address-probe.ts"
 import { addressConflictDetectorActor } from "../actors/address-probe/conflict-detector.ts"
 import { exportThreadPriorityMetrics, exportGossipMetrics } from "./metrics/components.ts"
 import { queryActor } from "./query-actor.ts"
@@ -62,7 +62,7 @@ const apiHealthCheckMs = 2_000
 const probedWithinMs = 29_000
 
 /** Counts how often each time-critical thread has lost its real-time priority. */
-const stepDowns = { layer2: createRealTimePriorityLossCounter(), bfd: createRealTimePriorityLossCounter() }
+const stepDowns = { layer2: createThreadPriorityDemotionCounter(), bfd: createThreadPriorityDemotionCounter() }
 
 /**
  * Runs the speaker until it stops, and returns the exit code.
@@ -193,7 +193,7 @@ export async function runSpeaker(context: DaemonContext): Promise<number> {
           }
           exportThreadPriorityMetrics(
             to,
-            Object.entries(stepDowns).map(([thread, counter]) => [[thread], readRealTimePriorityLossCount(counter)]),
+            Object.entries(stepDowns).map(([thread, counter]) => [[thread], readThreadPriorityDemotionCount(counter)]),
           )
           const writes = api.writeCounts()
           exportWorkQueueMetrics(to, [
@@ -250,7 +250,7 @@ const kubeletPort = 10_250
  * Returns the TCP ports that this speaker probes to check that other nodes are alive. The usual one is the health port, which
  * listens only on loopback. The node's kernel refuses the connection, which proves that the node is up and wakes no program.
  */
-const getProbePorts = (flags: FlagValues, gossipPort = 7946) => ({
+const getProbePorts = (flags: ParsedCommandLineFlags, gossipPort = 7946) => ({
   routine: flags.number("health-probe-port") || 17_472,
   others: [gossipPort, kubeletPort],
 })
@@ -266,7 +266,7 @@ const createThreadEntry = (name: Parameters<typeof getThreadModuleUrl>[0], confi
 const configureDetectorThread = (logLevel: LogLevel) =>
   createThreadEntry(
     "address-probe",
-    omitUndefined<AddressProbeThreadConfig>({
+    omitUndefined<AddressConflictDetectorThreadConfig>({
       logLevel,
       descriptors: createFileDescriptorTable(),
       excludeInterfaces: readExcludedInterfaces(),
@@ -285,14 +285,14 @@ function configureBgpThreads(
 }
 
 function configureThreads(
-  flags: FlagValues,
+  flags: ParsedCommandLineFlags,
   logLevel: LogLevel,
 ): Omit<SpeakerConfig["threads"], "gossip" | "bgp" | "bfd"> {
   const excludeInterfaces = readExcludedInterfaces()
   const packetLimit = flags.number("layer2-max-packets-per-second")
-  if (packetLimit !== 0 && packetLimit < minArpNdpRateLimit)
+  if (packetLimit !== 0 && packetLimit < minArpNdpRateLimitPerSecond)
     throw new UserError(
-      `--layer2-max-packets-per-second must be 0 or at least ${minArpNdpRateLimit}, not ${packetLimit}`,
+      `--layer2-max-packets-per-second must be 0 or at least ${minArpNdpRateLimitPerSecond}, not ${packetLimit}`,
     )
   const layer2: Layer2ThreadConfig = omitUndefined({
     logLevel,
@@ -313,7 +313,7 @@ function configureThreads(
 }
 
 /** Reads and validates a flag that holds a regular expression for interface names. An empty value matches no interface. */
-function readInterfacePattern(flags: FlagValues, flag: string, field: InterfaceNamePatternField): string {
+function readInterfacePattern(flags: ParsedCommandLineFlags, flag: string, field: InterfaceNamePatternField): string {
   const pattern = flags.text(flag)
   const compiled = compileInterfaceNamePattern(field, pattern)
   if (!compiled.ok) throw new UserError(`${flag}: ${compiled.error.message}`)
@@ -321,7 +321,11 @@ function readInterfacePattern(flags: FlagValues, flag: string, field: InterfaceN
 }
 
 /** Builds the gossip thread's configuration from the flags. Returns undefined if gossip is disabled. */
-function configureGossip(flags: FlagValues, nodeName: string, logLevel: LogLevel): GossipThreadConfig | undefined {
+function configureGossip(
+  flags: ParsedCommandLineFlags,
+  nodeName: string,
+  logLevel: LogLevel,
+): GossipThreadConfig | undefined {
   const bindAddress = flags.text("ml-bindaddr")
   if (bindAddress === "" || flags.text("ml-labels") === "") return undefined
   const port = flags.text("ml-bindport")

@@ -4,13 +4,13 @@ import { printError } from "../common/output.ts"
 import { type DaemonContext, initializeDaemon, type DaemonDefinition } from "./context.ts"
 import { awaitDaemonAndLogFatalError } from "./fatal.ts"
 
-export interface DaemonProgram extends DaemonDefinition {
+export interface RunnableDaemonDefinition extends DaemonDefinition {
   /** Runs until shutdown, and returns the exit code. */
   readonly run: (context: DaemonContext) => Promise<number>
 }
 
 /** Runs the controller or the speaker, and then exits the process. The health port opens before most code is loaded. */
-export async function startDaemon(program: DaemonProgram, args: readonly string[]): Promise<never> {
+export async function startDaemon(program: RunnableDaemonDefinition, args: readonly string[]): Promise<never> {
   try {
     // Exit without waiting for open handles to close, because the Pod's termination grace period is short.
     process.exit(await awaitDaemonAndLogFatalError(runDaemon(program, args)))
@@ -21,7 +21,7 @@ export async function startDaemon(program: DaemonProgram, args: readonly string[
   }
 }
 
-async function runDaemon({ run, ...daemon }: DaemonProgram, args: readonly string[]): Promise<number> {
+async function runDaemon({ run, ...daemon }: RunnableDaemonDefinition, args: readonly string[]): Promise<number> {
   const context = initializeDaemon(daemon, args)
   if (context === undefined) return exitCode.ok
   const { ports, log, flags } = context

@@ -5,7 +5,7 @@ import type { ApiServerClient } from "../kubernetes/client/cluster.ts"
 import { createWebhookHandler } from "../kubernetes/webhooks/handler.ts"
 import type { Log } from "../supervision/actor.ts"
 import { UserError } from "../common/user-error.ts"
-import type { FlagValues } from "./flags/parse.ts"
+import type { ParsedCommandLineFlags } from "./flags/parse.ts"
 import type { DaemonContext } from "./context.ts"
 import { watchCertificateFiles } from "./http/certificate-files.ts"
 import type { MetricsExporter } from "./metrics/exporter.ts"
@@ -21,7 +21,7 @@ export type WebhookMode = "enabled" | "disabled" | "onlywebhook"
  * Parses `--webhook-mode`.
  * @throws {UserError} if it is invalid.
  */
-export function readWebhookMode(flags: FlagValues): WebhookMode {
+export function readWebhookMode(flags: ParsedCommandLineFlags): WebhookMode {
   const mode = flags.text("webhook-mode")
   if (mode !== "enabled" && mode !== "disabled" && mode !== "onlywebhook") {
     throw new UserError(`invalid webhookmode value ${JSON.stringify(mode)}: must be enabled, disabled or onlywebhook`)
@@ -101,7 +101,7 @@ export function startWebhooks(
 
 function startRotation(
   cluster: ApiServerClient,
-  flags: FlagValues,
+  flags: ParsedCommandLineFlags,
   namespace: string,
   use: (pair: CertificateWithKey) => void,
   log: Log,

@@ -1,11 +1,11 @@
-import type { UnresponsiveNodeFindings } from "../cluster/node-watch/watch.ts"
+import type { NodeLivenessProbeSummary } from "../cluster/node-watch/watch.ts"
 import type { Verdict } from "./verdict.ts"
 
 /** Everything that the controller considers when it decides whether to declare a node dead. */
 export interface DeadNodeEvidence {
   readonly node: string
   /** The speakers' current reports of responsive and unresponsive nodes, by the name of the reporting node. */
-  readonly reports: ReadonlyMap<string, UnresponsiveNodeFindings>
+  readonly reports: ReadonlyMap<string, NodeLivenessProbeSummary>
   /** The speakers whose first report of `node` as unresponsive was delayed, and is not yet confirmed by a later report. */
   readonly late: ReadonlySet<string>
   readonly nodes: ReadonlyMap<string, KubernetesNodeStatus>
@@ -36,7 +36,7 @@ export interface DeadNodeDeclarationLimits {
 }
 
 /** One reason why the controller does or does not declare a node dead. */
-export type DeadNodeReason =
+export type DeadNodeVerdictReason =
   | { readonly rule: "silent"; readonly to: readonly string[]; readonly forMs: number }
   | { readonly rule: "answers"; readonly to: string }
   | { readonly rule: "answers-controller" }
@@ -53,7 +53,7 @@ export type DeadNodeReason =
   | { readonly rule: "too-many-dead"; readonly dead: readonly string[]; readonly max: number }
 
 /** Whether a node is dead, with the reasons. The last reason is the deciding one. */
-export type DeadNodeVerdict = Verdict<"dead" | "not-dead", DeadNodeReason>
+export type DeadNodeVerdict = Verdict<"dead" | "not-dead", DeadNodeVerdictReason>
 
 /**
  * How long the controller waits after reconnecting to the API server before it declares a node dead. This gives the speakers'
@@ -67,7 +67,10 @@ const minConnectedMs = 10_000
  */
 export function decideWhetherNodeIsDead(evidence: DeadNodeEvidence): DeadNodeVerdict {
   const { node, nodes, dead, limits } = evidence
-  const decideNotDead = (...reasons: readonly DeadNodeReason[]): DeadNodeVerdict => ({ decision: "not-dead", reasons })
+  const decideNotDead = (...reasons: readonly DeadNodeVerdictReason[]): DeadNodeVerdict => ({
+    decision: "not-dead",
+    reasons,
+  })
   const known = nodes.get(node)
   if (known === undefined || known.isNotReady) return decideNotDead({ rule: "node-not-ready" })
   if (evidence.isLeaseRenewed) return decideNotDead({ rule: "lease-renewed" })
@@ -82,7 +85,7 @@ export function decideWhetherNodeIsDead(evidence: DeadNodeEvidence): DeadNodeVer
     return forMs === undefined ? [] : [{ to, forMs }]
   })
   const forMs = Math.min(...silences.map(({ forMs }) => forMs))
-  const silent: DeadNodeReason = { rule: "silent", to: silences.map(({ to }) => to).toSorted(), forMs }
+  const silent: DeadNodeVerdictReason = { rule: "silent", to: silences.map(({ to }) => to).toSorted(), forMs }
   // Keep the verdict `dead` until the node shows a sign of life, or Kubernetes takes over by marking it as not ready. A lack of
   // reports about the node is no sign of life, because reports can expire while speakers restart.
   if (dead.has(node)) return { decision: "dead", reasons: silences.length > 0 ? [silent] : [] }
@@ -108,7 +111,7 @@ export function decideWhetherNodeIsDead(evidence: DeadNodeEvidence): DeadNodeVer
 }
 
 /** Describes why a node is or is not declared dead, for logs, Events and `troupe explain node`. */
-export function describeDeadNodeReason(reason: DeadNodeReason): string {
+export function describeDeadNodeVerdictReason(reason: DeadNodeVerdictReason): string {
   switch (reason.rule) {
     case "silent":
       return `the node has not answered the speakers on ${reason.to.join(", ")} for ${(reason.forMs / 1000).toFixed(1)} s`

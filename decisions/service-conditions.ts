@@ -3,7 +3,7 @@ import type { ServiceProblemReason, DetectedServiceProblem } from "../config/clu
 import type { ServiceCondition } from "../config/facts.ts"
 
 /** Defines a Service condition that the controller sets when speakers report certain problems. */
-export interface ServiceConditionDefinition {
+export interface ServiceProblemToConditionMapping {
   readonly type: string
   readonly reasons: readonly ServiceProblemReason[]
   /**
@@ -20,7 +20,7 @@ export interface ServiceConditionDefinition {
 }
 
 /** The condition that two nodes announce the same address of a Service. */
-export const splitBrainCondition: ServiceConditionDefinition = {
+export const serviceSplitBrainCondition: ServiceProblemToConditionMapping = {
   type: `${apiGroup}/SplitBrain`,
   reasons: ["GossipSplit", "BothAnnounce"],
   status: "True",
@@ -32,7 +32,7 @@ export const splitBrainCondition: ServiceConditionDefinition = {
 }
 
 /** The Service condition `Reachable`, which says whether other nodes or routers can reach the Service's addresses. */
-export const reachableCondition: ServiceConditionDefinition = {
+export const serviceReachableCondition: ServiceProblemToConditionMapping = {
   type: `${apiGroup}/Reachable`,
   reasons: ["NoReply", "NoSession"],
   detailedReasons: ["RequestsLost", "RepliesLost", "NotAnswering"],
@@ -56,7 +56,7 @@ export interface SpeakerProblemReport extends Pick<DetectedServiceProblem, "reas
 
 /** Computes a Service condition from the speakers' problem reports. Returns undefined if no update is needed. */
 export function decideServiceCondition(
-  { status, resolved, reasons, detailedReasons = [] }: ServiceConditionDefinition,
+  { status, resolved, reasons, detailedReasons = [] }: ServiceProblemToConditionMapping,
   currentCondition: ServiceCondition | undefined,
   findings: readonly SpeakerProblemReport[],
 ): ServiceCondition | undefined {

@@ -1,6 +1,6 @@
 import { isMap, isScalar, isSeq, parseDocument, type YAMLMap } from "yaml"
 import { omitUndefined } from "../common/omit-undefined.ts"
-import type { TypedSchema as CrdSchema } from "../config/resources/schema.ts"
+import type { TypedOpenApiSchema as CrdSchema } from "../config/resources/schema.ts"
 import { specSchemasByKind } from "../config/resources/specs.ts"
 
 type Schema = Readonly<Record<string, unknown>>

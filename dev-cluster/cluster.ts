@@ -9,7 +9,7 @@ import { awaitUnlessAborted, pollUntil } from "../lab/wait.ts"
 import { getDevClusterBinaryPath, areDevClusterBinariesBuilt } from "./programs/build.ts"
 import { type ClusterAdminClient, createClusterAdminClient, didCommandSucceed } from "./administrator.ts"
 import { kubeProxyRoleBinding, startControlPlane } from "./control-plane.ts"
-import { startNetworkNamespaceProxy } from "./proxy.ts"
+import { startTcpProxyIntoNetworkNamespace } from "./proxy.ts"
 import { writeImageArchives } from "./images.ts"
 import { type DevClusterLayout, createDevClusterLayout, type DevClusterNode } from "./layout.ts"
 import { buildClusterNetwork } from "./network.ts"
@@ -76,7 +76,7 @@ export async function startDevCluster(options: DevClusterOptions = {}): Promise<
       exited: (name, exitStatus) => onProgress(`${name} exited (${exitStatus}) and is being restarted`),
     })
     undo.push(() => processes.stopAll())
-    const proxy = await startNetworkNamespaceProxy(layout.controlPlane.namespace)
+    const proxy = await startTcpProxyIntoNetworkNamespace(layout.controlPlane.namespace)
     undo.push(() => proxy.close())
     const controlPlane = await startControlPlane(layout, processes, proxy.port, stacked)
     proxy.open(controlPlane.server)

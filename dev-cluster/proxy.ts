@@ -4,7 +4,7 @@ import { fileURLToPath } from "node:url"
 import { forkInNetworkNamespace, killAndWait } from "./process.ts"
 
 /** A TCP proxy from 127.0.0.1 into a network namespace. A child process in the namespace serves the listening socket. */
-export interface NetworkNamespaceProxy {
+export interface TcpProxyIntoNetworkNamespace {
   /** The listening port on 127.0.0.1. */
   readonly port: number
   /** Starts forwarding the proxy's TCP connections to the given host and port inside the network namespace. */
@@ -12,7 +12,7 @@ export interface NetworkNamespaceProxy {
   close(): Promise<void>
 }
 
-export async function startNetworkNamespaceProxy(namespace: string): Promise<NetworkNamespaceProxy> {
+export async function startTcpProxyIntoNetworkNamespace(namespace: string): Promise<TcpProxyIntoNetworkNamespace> {
   const server = createServer()
   await new Promise<void>((resolve, reject) => {
     server.on("error", reject)

@@ -9,7 +9,7 @@ import type { DevClusterLayout } from "./layout.ts"
 export const apiServerPort = 6443
 
 /** The extra programs, with their Debian packages, that a control plane on the nodes (stacked topology) needs. */
-export const debianPackagesForOnNodeControlPlane = { conntrack: "conntrack", openssl: "openssl" }
+export const debianPackagesForStackedControlPlane = { conntrack: "conntrack", openssl: "openssl" }
 
 /**
  * Runs a shell script in a host's network namespace, and returns its output.

@@ -1,13 +1,13 @@
 import type { DiagnosisFinding, ServiceDiagnosticCheck, DiagnosticCheckTarget } from "./diagnosis.ts"
 import type { DiagnosisInput } from "./input.ts"
-import type { DiagnosticProbeObservationsByName, ProbeResult, DiagnosticProbeName } from "./observations.ts"
+import type { ObservationsByDiagnosticProbeName, ProbeResult, DiagnosticProbeName } from "./observations.ts"
 
 /** Returns the result of one diagnostic probe on a node, or an error that says why the result is missing. */
 function getProbeResult<Name extends DiagnosticProbeName>(
   { network }: DiagnosisInput,
   node: string,
   probeName: Name,
-): ProbeResult<DiagnosticProbeObservationsByName[Name]> {
+): ProbeResult<ObservationsByDiagnosticProbeName[Name]> {
   const toFailure = (message: string) => ({ error: { reason: "failed", message } }) as const
   if (network.kind === "skipped") return toFailure(network.reason)
   const observed = network.observations.find(
@@ -17,11 +17,11 @@ function getProbeResult<Name extends DiagnosticProbeName>(
 }
 
 /** Returns the data that a diagnostic probe collected on a node, or undefined if the probe could not run. */
-export function getDiagnosticProbeObservation<Name extends DiagnosticProbeName>(
+export function getDataCollectedByDiagnosticProbe<Name extends DiagnosticProbeName>(
   input: DiagnosisInput,
   node: string,
   probeName: Name,
-): DiagnosticProbeObservationsByName[Name] | undefined {
+): ObservationsByDiagnosticProbeName[Name] | undefined {
   const answer = getProbeResult(input, node, probeName)
   return "observation" in answer ? answer.observation : undefined
 }
@@ -72,7 +72,7 @@ export const buildUntestableFromClusterResult = (
 })
 
 /** Builds a check with the result `unknown`, for a probe that `node` did not complete. */
-export function buildMissingProbeResultCheck(
+export function buildCheckForIncompleteProbe(
   input: DiagnosisInput,
   node: string,
   probeName: DiagnosticProbeName,

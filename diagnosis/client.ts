@@ -1,7 +1,7 @@
 import { formatElapsedTime } from "../common/elapsed.ts"
 import type { DiagnosisInput } from "./input.ts"
-import type { ObservedArpNdpRequester } from "./observations.ts"
-import { getDiagnosticProbeObservation } from "./checks.ts"
+import type { ArpNdpRequestSender } from "./observations.ts"
+import { getDataCollectedByDiagnosticProbe } from "./checks.ts"
 
 /** The client whose return path is checked. */
 export interface ClientForReturnPathCheck {
@@ -14,8 +14,8 @@ export interface ClientForReturnPathCheck {
 const maxAgeMs = 10 * 60_000
 
 /** Lists the hosts outside the cluster that recently sent ARP or NDP requests for the Service, the latest first. */
-export const listRecentArpNdpClients = (input: DiagnosisInput): readonly ObservedArpNdpRequester[] =>
-  (getDiagnosticProbeObservation(input, input.announced.layer2?.node ?? "", "clients") ?? []).filter(
+export const listRecentArpNdpClients = (input: DiagnosisInput): readonly ArpNdpRequestSender[] =>
+  (getDataCollectedByDiagnosticProbe(input, input.announced.layer2?.node ?? "", "clients") ?? []).filter(
     ({ lastAgoMs }) => lastAgoMs < maxAgeMs,
   )
 
@@ -26,7 +26,7 @@ export const listRecentArpNdpClients = (input: DiagnosisInput): readonly Observe
 export function selectClientForReturnPathCheck(input: DiagnosisInput): ClientForReturnPathCheck | undefined {
   if (input.client !== undefined) return { address: input.client, origin: "" }
   const arriving =
-    getDiagnosticProbeObservation(input, input.announced.layer2?.node ?? "", "returnPath")?.arriving ?? []
+    getDataCollectedByDiagnosticProbe(input, input.announced.layer2?.node ?? "", "returnPath")?.arriving ?? []
   const routers = new Set(arriving.flatMap(({ sources }) => sources.map(({ gateway }) => gateway)))
   const last = listRecentArpNdpClients(input).find(({ client }) => !client.includes(":") && !routers.has(client))
   return last && { address: last.client, origin: ` (it sent an ARP request ${formatElapsedTime(last.lastAgoMs)} ago)` }

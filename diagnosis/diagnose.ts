@@ -13,12 +13,12 @@ import { formatServiceFailureSummary } from "./summary-line.ts"
 import { checkAnnouncementFlapping } from "./flapping.ts"
 import type { DiagnosisInput } from "./input.ts"
 import { planDiagnosisProbes, type DiagnosisProbePlan } from "./plan.ts"
-import { isDiagnosticProbeInapplicable, getDiagnosticProbeObservation, buildInconclusiveCheck } from "./checks.ts"
+import { isDiagnosticProbeInapplicable, getDataCollectedByDiagnosticProbe, buildInconclusiveCheck } from "./checks.ts"
 import { checkAddressAssignment } from "./steps/address.ts"
 import { checkServiceAnnounced } from "./steps/announced.ts"
 import { checkEndpoints } from "./steps/endpoints.ts"
-import { checkNeighborResolution, checkReachableCondition } from "./steps/resolution.ts"
-import { checkServicePortsReachable, checkSourceRanges } from "./steps/ingress.ts"
+import { checkNeighborResolution, checkServiceReachableCondition } from "./steps/resolution.ts"
+import { checkServicePortsReachable, checkLoadBalancerSourceRanges } from "./steps/ingress.ts"
 import { checkReturnPath } from "./steps/return-path.ts"
 import { checkRoutesOnRouters } from "./steps/routes.ts"
 import { summarizeDiagnosticChecks, type DiagnosticCheckSummary } from "./summary.ts"
@@ -90,9 +90,9 @@ function runChecks(input: DiagnosisInput, plan: DiagnosisProbePlan): readonly St
   if (hasFailed()) return checks
   add("announced", [...checkServiceAnnounced(input, plan), ...checkAnnouncementFlapping(input)])
   if (hasFailed()) return checks
-  add("ingress", checkSourceRanges(input))
+  add("ingress", checkLoadBalancerSourceRanges(input))
   if (input.network.kind === "skipped") {
-    add("found", checkReachableCondition(input))
+    add("found", checkServiceReachableCondition(input))
     const skipped = buildInconclusiveCheck({}, `the network was not probed (${input.network.reason})`)
     for (const step of ["found", "ingress", "endpoints", "return-path"] as const) add(step, [skipped])
     return checks
@@ -114,7 +114,7 @@ const hasAllAnswers = (input: DiagnosisInput, { probeNames }: DiagnosisProbePlan
   [...probeNames].every(([node, names]) =>
     names.every(
       (name) =>
-        getDiagnosticProbeObservation(input, node, name) !== undefined ||
+        getDataCollectedByDiagnosticProbe(input, node, name) !== undefined ||
         isDiagnosticProbeInapplicable(input, node, name),
     ),
   )

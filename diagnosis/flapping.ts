@@ -6,7 +6,7 @@ import { buildFailedCheck } from "./checks.ts"
 import { listServiceAddresses, formatList, pluralize } from "./text.ts"
 
 /** The period in which a Service's past disruptions are counted to detect flapping. */
-export const flappingWindowMs = 5 * 60_000
+export const serviceFlapDetectionWindowMs = 5 * 60_000
 /** Number of disruptions that count as flapping. A normal fail-over or rollout causes one or two. */
 const minRepeats = 3
 /**
@@ -23,7 +23,9 @@ interface Series extends ServiceDisruption {
 }
 
 function groupIntoSeries({ disruptions }: DiagnosisInput): readonly Series[] {
-  const recent = disruptions.filter(({ agoMs }) => agoMs < flappingWindowMs).toSorted((a, b) => a.agoMs - b.agoMs)
+  const recent = disruptions
+    .filter(({ agoMs }) => agoMs < serviceFlapDetectionWindowMs)
+    .toSorted((a, b) => a.agoMs - b.agoMs)
   return [...Map.groupBy(recent, ({ kind, by, reason }) => `${kind} ${by} ${reason}`).values()].flatMap((all) => {
     const [last, earlier] = [all[0], all[minRepeats - 1]]
     if (last === undefined) return []

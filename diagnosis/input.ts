@@ -1,7 +1,7 @@
 import type { AllocationVerdict } from "../decisions/allocation/outcome.ts"
 import type { ServiceAnnouncementVerdict } from "../decisions/announcement/service.ts"
 import type { EndpointSliceEntry, NodeFacts, ServiceFacts } from "../config/facts.ts"
-import type { Pool } from "../config/snapshot.ts"
+import type { ValidatedAddressPool } from "../config/snapshot.ts"
 import type { IpFamily, Ip } from "../protocols/ip.ts"
 import type { NodeDiagnosticProbeResults, ServicePort, ObservedBgpSession } from "./observations.ts"
 
@@ -15,14 +15,14 @@ export interface DiagnosisInput {
   readonly allocation: AllocationPreview
   readonly announced: ServiceAnnouncingNodes
   /** The pool of the Service's addresses, if any. */
-  readonly pool?: Pool
+  readonly pool?: ValidatedAddressPool
   /** The BGP sessions of the announcing nodes. Absent if their state is unknown. */
   readonly sessions?: readonly NodeBgpSession[]
   /** Validation errors of the current configuration. Empty if it is valid. */
   readonly configurationErrors: readonly string[]
   readonly controller: "runs" | "does-not-run" | "not-known"
   readonly nodes: ReadonlyMap<string, NodeFacts>
-  readonly pools: readonly Pool[]
+  readonly pools: readonly ValidatedAddressPool[]
   /** The Service's `spec.loadBalancerSourceRanges`. */
   readonly sourceRanges: readonly string[]
   /** The ports of the Service for which an EndpointSlice has endpoints. */

@@ -13,7 +13,7 @@ export interface NodeDiagnosticProbeResults {
   readonly atMs: number
   readonly durationMs: number
   /** The result of each requested probe, by probe name. */
-  readonly answers: { readonly [Name in DiagnosticProbeName]?: ProbeResult<DiagnosticProbeObservationsByName[Name]> }
+  readonly answers: { readonly [Name in DiagnosticProbeName]?: ProbeResult<ObservationsByDiagnosticProbeName[Name]> }
 }
 
 /** Options for the network tests that `troupe diagnose` asks a speaker to run. Nodes are given by name, not by address. */
@@ -34,14 +34,14 @@ export interface ServicePort {
 }
 
 /** The name of a probe that a speaker can run. */
-export type DiagnosticProbeName = keyof DiagnosticProbeObservationsByName
+export type DiagnosticProbeName = keyof ObservationsByDiagnosticProbeName
 
 /** The data that a diagnostic probe collected, or the error that prevented it from running. */
-export type ProbeResult<Observation> = { readonly observation: Observation } | { readonly error: ProbeError }
+export type ProbeResult<Observation> = { readonly observation: Observation } | { readonly error: DiagnosticProbeError }
 
 /** The error that kept a diagnostic probe from producing a result. */
-export interface ProbeError {
-  readonly reason: ProbeErrorReason
+export interface DiagnosticProbeError {
+  readonly reason: DiagnosticProbeErrorReason
   /** A description for users, without a final period. */
   readonly message: string
 }
@@ -51,10 +51,16 @@ export interface ProbeError {
  * is missing. `not-permitted`: the kernel denied access. `failed`: an internal error or timeout. `no-route`,
  * `no-neighbor`: there is no route to the target, or the next hop does not answer ARP or NDP.
  */
-export type ProbeErrorReason = "not-applicable" | "not-known" | "not-permitted" | "failed" | "no-route" | "no-neighbor"
+export type DiagnosticProbeErrorReason =
+  | "not-applicable"
+  | "not-known"
+  | "not-permitted"
+  | "failed"
+  | "no-route"
+  | "no-neighbor"
 
 /** Maps the name of each diagnostic probe to the type of the data that it collects. */
-export interface DiagnosticProbeObservationsByName {
+export interface ObservationsByDiagnosticProbeName {
   /** The settings and neighbor cache entries of the interfaces that may carry the Service's traffic. */
   readonly interfaces: ObservedInterfacesAndNeighbors
   /** The hosts that answer ARP or NDP for the Service's addresses. */
@@ -62,13 +68,13 @@ export interface DiagnosticProbeObservationsByName {
   /** The ARP and NDP request counters of the announcing node. */
   readonly receivedRequests: readonly NeighborRequestCounters[]
   /** The hosts that recently resolved the Service's addresses. Only the announcing node records them. */
-  readonly clients: readonly ObservedArpNdpRequester[]
+  readonly clients: readonly ArpNdpRequestSender[]
   /** The results of probing the Service's ports through each MAC address that answers ARP or NDP for the Service. */
   readonly ingress: readonly PortProbeResult[]
   /** The results of probing the Service's ports directly on one node that announces the Service by BGP. */
   readonly nextHop: readonly PortProbeResult[]
   /** The results of probing the Service's ports through each BGP peer. */
-  readonly routers: readonly RouterPortProbeResult[]
+  readonly routers: readonly PortProbeViaRouterResult[]
   /** For each client prefix, how this node routes replies and whether `rp_filter` accepts the client's packets. */
   readonly returnPath: ClientReturnPathObservation
   /** Whether the Service's endpoints accept connections from this node. */
@@ -142,11 +148,11 @@ export interface NeighborResolutionObservation {
 export interface NeighborRequestsAndReplies {
   readonly requestsSent: number
   /** The replies, in order of arrival. */
-  readonly replies: readonly ObservedNeighborReply[]
+  readonly replies: readonly ObservedArpNdpReply[]
 }
 
 /** An ARP reply or a Neighbor Advertisement. */
-export interface ObservedNeighborReply {
+export interface ObservedArpNdpReply {
   readonly mac: string
   /** The node that has this MAC, if gossip knows it. */
   readonly node?: string
@@ -175,7 +181,7 @@ interface ReceivedNeighborProbeCounters {
 }
 
 /** A host that sent an ARP or NDP request for a Service address. It may be a router. */
-export interface ObservedArpNdpRequester {
+export interface ArpNdpRequestSender {
   /** The Service address. */
   readonly address: string
   readonly client: string
@@ -211,7 +217,7 @@ export interface PortProbeResult extends Omit<ConnectionProbeResult, "outcome">,
 }
 
 /** A port probe that was sent through a router that has a BGP session with this node. */
-export interface RouterPortProbeResult extends PortProbeResult {
+export interface PortProbeViaRouterResult extends PortProbeResult {
   /** The name of the BGPPeer. */
   readonly peer: string
   readonly router: string
@@ -220,7 +226,7 @@ export interface RouterPortProbeResult extends PortProbeResult {
 /** A node's routes back to clients and its `rp_filter` drops, as reported by the `returnPath` probe. */
 export interface ClientReturnPathObservation {
   /** One entry for each interface on which the Service's traffic can arrive. */
-  readonly arriving: readonly IngressInterface[]
+  readonly arriving: readonly InboundInterfaceWithReturnRoutes[]
   /** Packets that this node dropped because of `rp_filter`, since it started (TcpExtIPReversePathFilter). */
   readonly reversePathDrops: number
   /** The number of packets that `rp_filter` dropped while `troupe diagnose` was checking the return path. */
@@ -228,17 +234,17 @@ export interface ClientReturnPathObservation {
 }
 
 /** An interface on which client traffic can arrive, with the return route for each source prefix. */
-export interface IngressInterface {
+export interface InboundInterfaceWithReturnRoutes {
   readonly interface: string
   readonly rpFilter: number
   /** The routes that replies to clients take, by IPv4 client prefix. The longest prefix is first, so the first match applies. */
-  readonly sources: readonly ReturnRouteForPrefix[]
+  readonly sources: readonly ReturnRouteToClientPrefix[]
   /** The number of prefixes left out of `sources` by its size limit, plus one if the node's route list hit its own limit. */
   readonly omittedSources: number
 }
 
 /** How a node treats packets from one source prefix, and how it routes the replies. */
-export interface ReturnRouteForPrefix {
+export interface ReturnRouteToClientPrefix {
   /** A range of possible client addresses, such as `203.0.113.0/30` or `0.0.0.0/0`. It is taken from this node's routes. */
   readonly prefix: string
   /** True if packets from this prefix pass the reverse path filter of the interface. */

@@ -1,4 +1,4 @@
-import { ceaseSubcode, bgpErrorCode, bgpNotificationCodeNames, openErrorSubcode } from "../protocols/bgp/iana.ts"
+import { ceaseSubcode, bgpErrorCode, bgpNotificationCodeNames, bgpOpenErrorSubcode } from "../protocols/bgp/iana.ts"
 import type { DiagnosisCause } from "./diagnosis.ts"
 import type { ServiceFailureSummary } from "./summary-line.ts"
 import { describeUnreachableAddresses } from "./text.ts"
@@ -59,7 +59,7 @@ export function classifyBgpNotification({
   const hasSubcode = (code: number, ...subcodes: readonly number[]): boolean =>
     subcodes.some((subcode) => lastError.includes(getSubcodeName(code, subcode)))
   const { open, cease, holdTimer } = bgpErrorCode
-  if (hasSubcode(open, openErrorSubcode.badPeerAs))
+  if (hasSubcode(open, bgpOpenErrorSubcode.badPeerAs))
     return { cause: "bgp-wrong-as", reason: "the AS numbers of the BGPPeer and the router do not match" }
   if (hasSubcode(cease, ceaseSubcode.administrativeShutdown, ceaseSubcode.administrativeReset))
     return { cause: "bgp-shut-down-by-router", reason: "the router has shut down the session" }
@@ -68,11 +68,11 @@ export function classifyBgpNotification({
   if (
     hasSubcode(
       open,
-      openErrorSubcode.badIdentifier,
-      openErrorSubcode.unacceptableHoldTime,
-      openErrorSubcode.unsupportedCapability,
+      bgpOpenErrorSubcode.badIdentifier,
+      bgpOpenErrorSubcode.unacceptableHoldTime,
+      bgpOpenErrorSubcode.unsupportedCapability,
     ) ||
-    hasSubcode(open, openErrorSubcode.unsupportedVersion, openErrorSubcode.unsupportedParameter)
+    hasSubcode(open, bgpOpenErrorSubcode.unsupportedVersion, bgpOpenErrorSubcode.unsupportedParameter)
   )
     return { cause: "bgp-not-agreed", reason: "the router or the speaker rejected the other's OPEN message" }
   if (lastError.includes(bgpNotificationCodeNames[holdTimer]?.name ?? "-"))

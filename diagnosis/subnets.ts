@@ -2,7 +2,7 @@ import { parseIp } from "../protocols/ip.ts"
 import { parsePrefix, type Prefix, prefixContains } from "../protocols/prefix.ts"
 import type { DiagnosisInput } from "./input.ts"
 import type { ObservedInterface } from "./observations.ts"
-import { getDiagnosticProbeObservation } from "./checks.ts"
+import { getDataCollectedByDiagnosticProbe } from "./checks.ts"
 
 /** Returns the first subnet in `cidrs` that contains the address. */
 export function findSubnet(address: string, cidrs: readonly string[]): Prefix | undefined {
@@ -15,7 +15,7 @@ export const isSameIpFamily = (a: string, b: string): boolean => a.includes(":")
 
 /** Returns the interfaces that a node reported. The list is empty if it did not report any. */
 export const listNodeInterfaces = (input: DiagnosisInput, node: string): readonly ObservedInterface[] =>
-  getDiagnosticProbeObservation(input, node, "interfaces")?.interfaces ?? []
+  getDataCollectedByDiagnosticProbe(input, node, "interfaces")?.interfaces ?? []
 
 /** Returns the node's interfaces in the subnet of the address. Ignores /32 and /128 addresses, as on `kube-ipvs0`. */
 export const findInterfacesInSubnet = (

@@ -7,7 +7,7 @@ export interface ServiceFailureSummary {
 }
 
 /** Describes ARP or NDP replies that get lost. `isCertain` is true if the announcing node has confirmed that it sent them. */
-export const summarizeLostArpNdpReplies = (
+export const summarizeArpNdpRepliesLostInTransit = (
   address: string,
   leader: string,
   isCertain: boolean,
@@ -17,7 +17,7 @@ export const summarizeLostArpNdpReplies = (
 })
 
 /** Describes ARP or NDP requests that do not reach the announcing node. */
-export const summarizeLostArpNdpRequests = (address: string, leader: string): ServiceFailureSummary => ({
+export const summarizeArpNdpRequestsLostInTransit = (address: string, leader: string): ServiceFailureSummary => ({
   effect: `does not answer at ${address}`,
   reason: `the ${getNeighborProtocol(address)} requests to ${leader} are lost in transit`,
 })

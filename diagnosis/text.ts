@@ -1,5 +1,5 @@
 import type { DiagnosisInput } from "./input.ts"
-import type { EffectiveServiceAddressPool } from "../decisions/announcement/service-pool.ts"
+import type { SingleOrCombinedAddressPool } from "../decisions/announcement/service-pool.ts"
 
 /** Joins names as `a, b and c`. A long list ends with "and N more". */
 export function formatList(names: readonly string[], maxNames = 4): string {
@@ -17,7 +17,7 @@ export const listServiceAddresses = ({ service }: Pick<DiagnosisInput, "service"
  * addresses from two pools, and the pool of `address` is advertised only by the other protocol.
  */
 export function doesAddressUseProtocol(
-  { pool }: { readonly pool?: EffectiveServiceAddressPool },
+  { pool }: { readonly pool?: SingleOrCombinedAddressPool },
   address: string,
   protocol: "layer2" | "bgp",
 ): boolean {

@@ -3,7 +3,7 @@ import type { HostNetworkReader } from "../common/host-network.ts"
 import { errno, addressFamily, netlinkMessageType } from "./linux.ts"
 import { listKernelNeighbors } from "./neighbors.ts"
 import { queryNetlink, dumpNetlink, enableNetlinkStrictChecking, withNetlinkSocket } from "./netlink-socket.ts"
-import { encodeInboundPacketRouteLookup, decodeNetlinkUnicastRoute, encodeRouteDumpRequest } from "./netlink-routes.ts"
+import { encodeNetlinkInboundRouteLookup, decodeNetlinkUnicastRoute, encodeRouteDumpRequest } from "./netlink-routes.ts"
 import { type SyscallResult, toSyscallFailureWithoutErrnoName } from "./outcome.ts"
 import { createKernelRoutingApi } from "./routing.ts"
 import { readKernelTcpCounters } from "./tcp-counters.ts"
@@ -58,7 +58,7 @@ const readSysctl = (interfaceName: string, name: string): number =>
  */
 function accepts(from: string, to: string, interfaceIndex: number): SyscallResult<boolean> {
   const operation = `cannot check the reverse path to ${from}`
-  const request = encodeInboundPacketRouteLookup(from, to, interfaceIndex)
+  const request = encodeNetlinkInboundRouteLookup(from, to, interfaceIndex)
   if (request === undefined) return toSyscallFailureWithoutErrnoName(operation, errno.invalid)
   const response = withNetlinkSocket((fd) => queryNetlink(fd, request, netlinkMessageType.newRoute, operation))
   if (response.ok) return { ok: true, value: true }

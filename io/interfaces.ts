@@ -1,6 +1,6 @@
 import { setOrDelete, takeAllFromSet } from "../common/collections.ts"
 import type { FileDescriptorTable } from "./descriptors.ts"
-import { addressFamily, netlinkRouteProtocol, netlinkMessageType, socketType } from "./linux.ts"
+import { addressFamily, rtnetlinkSocketProtocol, netlinkMessageType, socketType } from "./linux.ts"
 import {
   decodeNetlinkAddress,
   decodeNetlinkLink,
@@ -30,7 +30,7 @@ export function listInterfaces(
     descriptors,
     addressFamily.netlink,
     socketType.raw | socketType.closeOnExec,
-    netlinkRouteProtocol,
+    rtnetlinkSocketProtocol,
   )
   if (!opened.ok) return opened
   const fd = opened.value

@@ -3,7 +3,7 @@ import { encodeSocketAddress } from "./ip-address.ts"
 import {
   errno,
   addressFamily,
-  ipv6Option,
+  ipv6SocketOption,
   socketLevel,
   socketMessageFlag,
   socketProtocol,
@@ -53,10 +53,16 @@ export function withIcmpv6Socket(
     const bound = setTcpOptions(fd, { device }, "::")
     if (!bound.ok) return bound
     // A hop limit of 255 proves that the message comes from this link (RFC 4861 §6.1).
-    const hops = setIntegerSocketOption(fd, socketLevel.ipv6, ipv6Option.multicastHops, 255, "the hop limit of ICMPv6")
+    const hops = setIntegerSocketOption(
+      fd,
+      socketLevel.ipv6,
+      ipv6SocketOption.multicastHops,
+      255,
+      "the hop limit of ICMPv6",
+    )
     if (!hops.ok) return hops
     // This host must not receive its own Router Advertisements.
-    const loop = setIntegerSocketOption(fd, socketLevel.ipv6, ipv6Option.multicastLoop, 0, "IPV6_MULTICAST_LOOP")
+    const loop = setIntegerSocketOption(fd, socketLevel.ipv6, ipv6SocketOption.multicastLoop, 0, "IPV6_MULTICAST_LOOP")
     if (!loop.ok) return loop
     return use({
       bindTo(address) {

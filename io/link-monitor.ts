@@ -4,7 +4,7 @@ import {
   addressFamily,
   socketMessageFlag,
   netlinkGroup,
-  netlinkRouteProtocol,
+  rtnetlinkSocketProtocol,
   netlinkMessageType,
   socketType,
 } from "./linux.ts"
@@ -37,7 +37,7 @@ const groups = netlinkGroup.link | netlinkGroup.ipv4Address | netlinkGroup.ipv6A
 /** Subscribes to link and address events of this network namespace. */
 export function watchInterfaceChanges(loop: PollLoop, handlers: LinkEventHandlers): SyscallResult<CancelFunction> {
   const type = socketType.raw | socketType.nonBlocking | socketType.closeOnExec
-  const opened = openSocket(loop.descriptors, addressFamily.netlink, type, netlinkRouteProtocol)
+  const opened = openSocket(loop.descriptors, addressFamily.netlink, type, rtnetlinkSocketProtocol)
   if (!opened.ok) return opened
   const fd = opened.value
   const bound = bindNetlink(fd, groups)

@@ -11,8 +11,8 @@ export const socketOption = {
 } as const
 export const packetSocketOption = { addMembership: 1, dropMembership: 2 } as const
 export const packetMembershipType = { multicast: 0, promiscuous: 1, "all-multicast": 2 } as const
-export const ipOption = { typeOfService: 1, ttl: 2, packetInfo: 8, receiveTtl: 12, minimumTtl: 21 } as const
-export const ipv6Option = {
+export const ipv4SocketOption = { typeOfService: 1, ttl: 2, packetInfo: 8, receiveTtl: 12, minimumTtl: 21 } as const
+export const ipv6SocketOption = {
   unicastHops: 16,
   multicastHops: 18,
   multicastLoop: 19,
@@ -26,7 +26,7 @@ export const ipv6Option = {
   trafficClass: 67,
   minimumHopCount: 73,
 } as const
-export const tcpOption = { md5Signature: 14, addAuthenticationKey: 38, removeAuthenticationKey: 39 } as const
+export const tcpSocketOption = { md5Signature: 14, addAuthenticationKey: 38, removeAuthenticationKey: 39 } as const
 export const socketMessageFlag = { doNotWait: 0x40, noSignal: 0x4000 } as const
 export const socketProtocol = { icmpv6: 58 } as const
 /** The EtherTypes to which packet sockets bind. `all` (ETH_P_ALL) also matches outgoing frames. */
@@ -34,7 +34,7 @@ export const etherType = { all: 0x0003, ipv4: 0x0800, arp: 0x0806, ipv6: 0x86dd,
 export const schedulingPolicy = { ordinary: 0, roundRobin: 2 } as const
 /** The resource number of RLIMIT_RTTIME, which limits the CPU time of a real-time thread. See getrlimit(2). */
 export const rlimitRtTime = 15
-export const pollEvent = { in: 1 } as const
+export const pollEventFlag = { in: 1 } as const
 
 /** Negated error numbers, as the functions of `system-calls.ts` return them. */
 export const errno = {
@@ -52,7 +52,7 @@ export const errno = {
   noProtocolOption: -92,
 } as const
 
-export const netlinkRouteProtocol = 0
+export const rtnetlinkSocketProtocol = 0
 export const netlinkOption = { strictCheck: 12 } as const
 export const netlinkGroup = { link: 1, ipv4Address: 0x10, ipv6Address: 0x100 } as const
 export const netlinkFlag = {
@@ -102,9 +102,9 @@ export const routingRuleAttribute = {
   protocol: 21,
 } as const
 export const routingRuleAction = { toTable: 1 } as const
-export const neighborAttribute = { destination: 1, linkLayerAddress: 2, cacheInfo: 3 } as const
-export const neighborFlag = { router: 0x80 } as const
-export const neighborState = {
+export const netlinkNeighborAttribute = { destination: 1, linkLayerAddress: 2, cacheInfo: 3 } as const
+export const netlinkNeighborFlag = { router: 0x80 } as const
+export const netlinkNeighborState = {
   incomplete: 1,
   reachable: 2,
   stale: 4,

@@ -1,7 +1,7 @@
 import {
   errno,
   addressFamily,
-  ipv6Option,
+  ipv6SocketOption,
   socketLevel,
   packetMembershipType,
   packetSocketOption,
@@ -52,7 +52,7 @@ export class MulticastMemberships {
     const udpFd = this.#joined.get(key)
     if (!this.#joined.delete(key)) return
     this.#setLinkLayer(packetSocketOption.dropMembership, mac)
-    if (udpFd !== undefined) this.#setGroup(udpFd, ipv6Option.leaveGroup, mac)
+    if (udpFd !== undefined) this.#setGroup(udpFd, ipv6SocketOption.leaveGroup, mac)
   }
 
   /** Closes the UDP sockets that hold IPv6 multicast memberships. The packet socket stays open and keeps its groups. */
@@ -66,7 +66,7 @@ export class MulticastMemberships {
   #listen(mac: Uint8Array): SyscallResult<number | undefined> {
     if (!isSolicitedNode(mac)) return { ok: true, value: undefined }
     for (const fd of this.#udpFds) {
-      const result = this.#setGroup(fd, ipv6Option.joinGroup, mac)
+      const result = this.#setGroup(fd, ipv6SocketOption.joinGroup, mac)
       if (result >= 0) return { ok: true, value: fd }
       if (result !== errno.noMemory) return toSyscallFailure("cannot join an IPv6 multicast group", result)
     }
@@ -77,7 +77,7 @@ export class MulticastMemberships {
       0,
     )
     if (!opened.ok) return opened
-    const result = this.#setGroup(opened.value, ipv6Option.joinGroup, mac)
+    const result = this.#setGroup(opened.value, ipv6SocketOption.joinGroup, mac)
     if (result < 0) {
       this.#loop.descriptors.close(opened.value)
       return toSyscallFailure("cannot join an IPv6 multicast group", result)

@@ -1,9 +1,9 @@
 import { formatIpAddressBytes } from "./ip-address.ts"
 import {
   addressFamily,
-  neighborAttribute,
-  neighborFlag,
-  neighborState,
+  netlinkNeighborAttribute,
+  netlinkNeighborFlag,
+  netlinkNeighborState,
   netlinkFlag,
   netlinkMessageType,
 } from "./linux.ts"
@@ -17,7 +17,7 @@ export interface KernelNeighbor {
   readonly interfaceIndex: number
   /** The neighbor's MAC: six bytes, or empty if the entry is unresolved or the link has no MAC addresses. */
   readonly mac: Uint8Array
-  readonly state: keyof typeof neighborState
+  readonly state: keyof typeof netlinkNeighborState
   readonly isRouter: boolean
   /** The time since the entry was last confirmed, in clock ticks. */
   readonly age: number
@@ -45,21 +45,21 @@ export function listKernelNeighbors(
 function decodeNeighbor(body: DataView): KernelNeighbor | undefined {
   if (body.byteLength < neighborLength) return undefined
   const attributes = decodeNetlinkAttributes(body, neighborLength)
-  const destination = attributes.get(neighborAttribute.destination)
+  const destination = attributes.get(netlinkNeighborAttribute.destination)
   if (destination?.length !== 4 && destination?.length !== 16) return undefined
   const flags = body.getUint16(8, true)
-  const state = states.find((name) => (flags & neighborState[name]) !== 0)
-  const mac = attributes.get(neighborAttribute.linkLayerAddress)
-  const info = attributes.get(neighborAttribute.cacheInfo)
+  const state = states.find((name) => (flags & netlinkNeighborState[name]) !== 0)
+  const mac = attributes.get(netlinkNeighborAttribute.linkLayerAddress)
+  const info = attributes.get(netlinkNeighborAttribute.cacheInfo)
   return {
     address: formatIpAddressBytes(destination),
     interfaceIndex: body.getInt32(4, true),
     mac: mac?.length === 6 ? mac.slice() : new Uint8Array(0),
     // NUD_NONE: resolution has not started.
     state: state ?? "incomplete",
-    isRouter: (body.getUint8(10) & neighborFlag.router) !== 0,
+    isRouter: (body.getUint8(10) & netlinkNeighborFlag.router) !== 0,
     age: info === undefined || info.length < 4 ? 0 : Buffer.from(info).readUInt32LE(0),
   }
 }
 
-const states = Object.keys(neighborState) as (keyof typeof neighborState)[]
+const states = Object.keys(netlinkNeighborState) as (keyof typeof netlinkNeighborState)[]

@@ -130,7 +130,7 @@ export function encodeNetlinkRouteLookup(address: string, interfaceIndex: number
 }
 
 /** Encodes a route lookup for an incoming packet. Returns undefined unless both addresses are valid and of one family. */
-export function encodeInboundPacketRouteLookup(
+export function encodeNetlinkInboundRouteLookup(
   from: string,
   to: string,
   interfaceIndex: number,

@@ -5,7 +5,7 @@ import {
   socketMessageFlag,
   netlinkFlag,
   netlinkOption,
-  netlinkRouteProtocol,
+  rtnetlinkSocketProtocol,
   netlinkMessageType,
   socketType,
 } from "./linux.ts"
@@ -21,7 +21,7 @@ const attempts = 5
 
 /** Opens an rtnetlink socket, calls `use` synchronously, and closes the socket. */
 export function withNetlinkSocket<T>(use: (fd: number) => SyscallResult<T>): SyscallResult<T> {
-  const fd = socket(addressFamily.netlink, socketType.raw | socketType.closeOnExec, netlinkRouteProtocol)
+  const fd = socket(addressFamily.netlink, socketType.raw | socketType.closeOnExec, rtnetlinkSocketProtocol)
   if (fd < 0) return toSyscallFailureWithoutErrnoName("cannot open a netlink socket", fd)
   try {
     const bound = bindNetlink(fd, 0)

@@ -14,10 +14,10 @@ export const syscallSuccess: SyscallResult<void> = { ok: true, value: undefined 
 
 /** Converts a negative errno to a failed result. The message ends with the errno name. */
 export function toSyscallFailure(operation: string, result: number): SyscallFailure {
-  return err(toSystemError(operation, result))
+  return err(convertErrnoToNetworkError(operation, result))
 }
 
-export function toSystemError(operation: string, result: number): NetworkError {
+export function convertErrnoToNetworkError(operation: string, result: number): NetworkError {
   const code = getSystemErrorName(result)
   return { code, message: `${operation}: ${getSystemErrorMessage(result)} (${code})` }
 }

@@ -11,7 +11,13 @@ import {
   socketType,
 } from "./linux.ts"
 import { MulticastMemberships, encodePacketMembershipRequest } from "./memberships.ts"
-import { syscallSuccess, toSyscallFailure, type SyscallFailure, type SyscallResult, toSystemError } from "./outcome.ts"
+import {
+  syscallSuccess,
+  toSyscallFailure,
+  type SyscallFailure,
+  type SyscallResult,
+  convertErrnoToNetworkError,
+} from "./outcome.ts"
 import { buildBpfFilterProgram } from "./packet-filters.ts"
 import type { PollLoop } from "./poll-loop.ts"
 import { openSocket } from "./socket.ts"
@@ -91,7 +97,7 @@ export class AfPacketSocket {
   onInterfaceRemoved(): void {
     if (!this.#isOpen) return
     this.close()
-    this.#handlers.error(toSystemError(`interface ${this.interfaceIndex}`, errno.noDevice))
+    this.#handlers.error(convertErrnoToNetworkError(`interface ${this.interfaceIndex}`, errno.noDevice))
   }
 
   /** Reads pending frames. Also called for POLLERR, because only a read clears the error. */
@@ -100,16 +106,13 @@ export class AfPacketSocket {
       const length = receiveFromSocket(this.#fd, this.#in, maxFrameBytes, socketMessageFlag.doNotWait)
       if (length === errno.again) break
       if (length >= 0) this.#handlers.frame(this.#in.subarray(0, length))
-      else if (length !== errno.intr) this.#handlers.error(toSystemError("cannot receive frames", length))
+      else if (length !== errno.intr) this.#handlers.error(convertErrnoToNetworkError("cannot receive frames", length))
     }
     this.#handlers.allRead?.()
   }
 }
 
-/**
- * Opens a packet socket, which receives nothing until its filter is attached. Needs CAP_NET_RAW. `onClosed` is called
- * once.
- */
+/** Opens a packet socket, which receives nothing until its filter is attached. Needs CAP_NET_RAW. `onClosed` is called once. */
 export function openPacketSocket(
   loop: PollLoop,
   filter: PacketFilter | PacketCaptureFilter,

@@ -1,7 +1,7 @@
 import type { CancelFunction } from "../common/host-network.ts"
 import { FileDescriptorTable, createFileDescriptorTable, closeLeakedFileDescriptors } from "./descriptors.ts"
-import { errno, pollEvent } from "./linux.ts"
-import { toSystemError } from "./outcome.ts"
+import { errno, pollEventFlag } from "./linux.ts"
+import { convertErrnoToNetworkError } from "./outcome.ts"
 import { EpollSet } from "./poll-set.ts"
 import { getEventLoopFileDescriptor, poll } from "./system-calls.ts"
 
@@ -125,7 +125,8 @@ export class PollLoop {
     const entries = this.#entries
     const events = this.#events
     const ready = poll(this.#pollEntries, entries.length + 1, this.#timeout, null)
-    if (ready < 0 && ready !== errno.intr) throw new Error(toSystemError("cannot wait for packets", ready).message)
+    if (ready < 0 && ready !== errno.intr)
+      throw new Error(convertErrnoToNetworkError("cannot wait for packets", ready).message)
     const wasWoken = events[entryShorts - 1] !== 0
     if (ready > 0) {
       for (let i = 0; i < entries.length; i++) {
@@ -173,7 +174,7 @@ export class PollLoop {
     const entries = new DataView(new ArrayBuffer(fds.length * entryLength))
     for (const [i, fd] of fds.entries()) {
       entries.setInt32(i * entryLength, fd, true)
-      entries.setInt16(i * entryLength + 4, pollEvent.in, true)
+      entries.setInt16(i * entryLength + 4, pollEventFlag.in, true)
     }
     this.#pollEntries = new Uint8Array(entries.buffer)
     this.#events = new Int16Array(entries.buffer)

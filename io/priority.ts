@@ -3,7 +3,7 @@ import type { CancelFunction } from "../common/host-network.ts"
 import { rlimitRtTime, schedulingPolicy } from "./linux.ts"
 import { syscallSuccess, toSyscallFailure, type SyscallResult } from "./outcome.ts"
 import type { PollLoop } from "./poll-loop.ts"
-import { setResourceLimit, setScheduler } from "./system-calls.ts"
+import { setResourceLimit, setThreadSchedulingPolicy } from "./system-calls.ts"
 
 /** The share of a core that the thread may use in one second. If it uses more, it loses real-time priority. */
 const maxCpuShare = 0.1
@@ -70,7 +70,7 @@ export class RealTimePriorityController {
       if (limited < 0) return toSyscallFailure("cannot set the CPU time limit for real-time threads", limited)
     }
     const [policy, priority] = isRealTime ? [schedulingPolicy.roundRobin, 1] : [schedulingPolicy.ordinary, 0]
-    const result = setScheduler(0, policy, Uint8Array.of(priority, 0, 0, 0))
+    const result = setThreadSchedulingPolicy(0, policy, Uint8Array.of(priority, 0, 0, 0))
     if (result < 0) return toSyscallFailure("cannot set the scheduling priority of this thread", result)
     this.#isRealTime = isRealTime
     return syscallSuccess

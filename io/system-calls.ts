@@ -48,7 +48,7 @@ export const receiveMessage = bindFunction<[fd: number, message: Uint8Array, fla
 export const getInterfaceIndexByName = bindFunction<[name: string]>("unsigned int if_nametoindex(const char *name)")
 export const closeFileDescriptor = bindFunction<[fd: number]>("int close(int fd)")
 /** sched_setscheduler(2). Thread 0 is the calling thread. */
-export const setScheduler = bindFunction<[thread: number, policy: number, parameters: Uint8Array]>(
+export const setThreadSchedulingPolicy = bindFunction<[thread: number, policy: number, parameters: Uint8Array]>(
   "int sched_setscheduler(int thread, int policy, const void *parameters)",
 )
 /** capget(2). A pid of 0 in `header` selects the calling thread. */

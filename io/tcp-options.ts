@@ -1,6 +1,6 @@
 import { omitUndefined } from "../common/omit-undefined.ts"
 import { encodeSocketAddress } from "./ip-address.ts"
-import { errno, ipOption, ipv6Option, socketLevel, socketOption, tcpOption } from "./linux.ts"
+import { errno, ipv4SocketOption, ipv6SocketOption, socketLevel, socketOption, tcpSocketOption } from "./linux.ts"
 import { syscallSuccess, type SyscallResult, toSyscallFailureWithoutErrnoName, type SyscallFailure } from "./outcome.ts"
 import { bind, setsockopt } from "./system-calls.ts"
 
@@ -32,8 +32,8 @@ export function setTcpOptions(
 ): SyscallResult<void> {
   const isIpv6 = peer.includes(":")
   const [atLevel, hops, minimum] = isIpv6
-    ? [socketLevel.ipv6, ipv6Option.unicastHops, ipv6Option.minimumHopCount]
-    : [socketLevel.ip, ipOption.ttl, ipOption.minimumTtl]
+    ? [socketLevel.ipv6, ipv6SocketOption.unicastHops, ipv6SocketOption.minimumHopCount]
+    : [socketLevel.ip, ipv4SocketOption.ttl, ipv4SocketOption.minimumTtl]
   const steps: readonly (() => SyscallResult<void>)[] = [
     () => (device === undefined ? syscallSuccess : bindToDevice(fd, device)),
     () => (ttl === undefined ? syscallSuccess : setIntegerSocketOption(fd, atLevel, hops, ttl, "the outgoing TTL")),
@@ -93,7 +93,7 @@ export function bindSocket(fd: number, address: string, port: number): SyscallRe
 function setTcpMd5Key(fd: number, peer: string, password: string): SyscallResult<void> {
   const signature = encodeTcpMd5Key(peer, password)
   if (signature === undefined) return toKeyLengthFailure("a TCP MD5 password")
-  const result = setsockopt(fd, socketLevel.tcp, tcpOption.md5Signature, signature, signature.length)
+  const result = setsockopt(fd, socketLevel.tcp, tcpSocketOption.md5Signature, signature, signature.length)
   signature.fill(0)
   if (result !== errno.noProtocolOption)
     return result < 0 ? toSyscallFailureWithoutErrnoName("cannot set a TCP MD5 password", result) : syscallSuccess
@@ -135,7 +135,7 @@ function removeAuthenticationKey(fd: number, peer: string, key: TcpAoKey): Sysca
   const request = encodeTcpAoKeyRemoval(peer, key)
   const description = "cannot remove a TCP-AO key"
   if (request === undefined) return toSyscallFailureWithoutErrnoName(description, errno.invalid)
-  const result = setsockopt(fd, socketLevel.tcp, tcpOption.removeAuthenticationKey, request, request.length)
+  const result = setsockopt(fd, socketLevel.tcp, tcpSocketOption.removeAuthenticationKey, request, request.length)
   return result < 0 && result !== errno.noEntry ? toSyscallFailureWithoutErrnoName(description, result) : syscallSuccess
 }
 
@@ -148,7 +148,7 @@ function addAuthenticationKey(
 ): SyscallResult<void> {
   const request = encodeTcpAoKey(peer, key, use)
   if (request === undefined) return toKeyLengthFailure("a TCP-AO key")
-  const result = setsockopt(fd, socketLevel.tcp, tcpOption.addAuthenticationKey, request, request.length)
+  const result = setsockopt(fd, socketLevel.tcp, tcpSocketOption.addAuthenticationKey, request, request.length)
   request.fill(0)
   if (result !== errno.noProtocolOption)
     return result < 0 ? toSyscallFailureWithoutErrnoName("cannot set a TCP-AO key", result) : syscallSuccess

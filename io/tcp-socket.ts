@@ -1,6 +1,6 @@
 import net from "node:net"
 import { findRouterLinkLocalAddress } from "./link-routers.ts"
-import { errno, addressFamily, ipv6Option, socketLevel, socketOption, socketType } from "./linux.ts"
+import { errno, addressFamily, ipv6SocketOption, socketLevel, socketOption, socketType } from "./linux.ts"
 import { syscallSuccess, type SyscallResult, toSyscallFailureWithoutErrnoName } from "./outcome.ts"
 import { closeFileDescriptor, getInterfaceIndexByName, listen, socket } from "./system-calls.ts"
 import { explainTcpConnectTimeout, readKernelTcpCounters } from "./tcp-counters.ts"
@@ -102,7 +102,7 @@ function isTcpAoSupported(): boolean {
 }
 
 /** A listening TCP socket that supports a TCP MD5 or TCP-AO key and TTL security for each peer. */
-export interface TcpListenerWithPeerKeys {
+export interface TcpListenerWithPeerAuthentication {
   readonly port: number
   readonly server: net.Server
   /** Sets the TCP MD5 or TCP-AO key for future connections from `peer`. An empty object removes the key. */
@@ -118,7 +118,7 @@ interface ListenAt extends Pick<TcpOptions, "device" | "ttl" | "minimumTtl"> {
 }
 
 /** Opens a listening TCP socket. An accepted connection inherits its options, and the TCP MD5 or TCP-AO key set for the peer. */
-export function listenTcpWithOptions(options: ListenAt): Promise<SyscallResult<TcpListenerWithPeerKeys>> {
+export function listenTcpWithOptions(options: ListenAt): Promise<SyscallResult<TcpListenerWithPeerAuthentication>> {
   const opened = openStream(options.address)
   if (!opened.ok) return Promise.resolve(opened)
   const fd = opened.value
@@ -137,7 +137,7 @@ export function listenTcpWithOptions(options: ListenAt): Promise<SyscallResult<T
       const local = server.address()
       const port = local === null || typeof local === "string" ? options.port : local.port
       const setPeerKey = createTcpAuthKeySetter(fd)
-      const setKey: TcpListenerWithPeerKeys["setKey"] = (peer, key) =>
+      const setKey: TcpListenerWithPeerAuthentication["setKey"] = (peer, key) =>
         isOpen
           ? setPeerKey(peer, key)
           : toSyscallFailureWithoutErrnoName("cannot set the TCP authentication key of a peer", errno.badDescriptor)
@@ -163,7 +163,7 @@ function startListening(fd: number, options: ListenAt): SyscallResult<void> {
   const reusable = setIntegerSocketOption(fd, socketLevel.socket, socketOption.reuseAddress, 1, "SO_REUSEADDR")
   const single =
     reusable.ok && options.onlyIpv6 === true
-      ? setIntegerSocketOption(fd, socketLevel.ipv6, ipv6Option.only, 1, "IPv6 alone")
+      ? setIntegerSocketOption(fd, socketLevel.ipv6, ipv6SocketOption.only, 1, "IPv6 alone")
       : reusable
   const ready = single.ok ? setTcpOptions(fd, options, options.address) : single
   const bound = ready.ok ? bindSocket(fd, options.address, options.port) : ready

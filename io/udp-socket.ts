@@ -9,14 +9,20 @@ import { encodeSocketAddress, formatIpAddressBytes } from "./ip-address.ts"
 import {
   errno,
   addressFamily,
-  ipOption,
-  ipv6Option,
+  ipv4SocketOption,
+  ipv6SocketOption,
   socketLevel,
   socketMessageFlag,
   socketOption,
   socketType,
 } from "./linux.ts"
-import { syscallSuccess, toSyscallFailure, type SyscallFailure, type SyscallResult, toSystemError } from "./outcome.ts"
+import {
+  syscallSuccess,
+  toSyscallFailure,
+  type SyscallFailure,
+  type SyscallResult,
+  convertErrnoToNetworkError,
+} from "./outcome.ts"
 import type { PollLoop } from "./poll-loop.ts"
 import { openSocket } from "./socket.ts"
 import { getBufferMemoryAddress, bind, receiveMessage, setsockopt, sendToSocketAddress } from "./system-calls.ts"
@@ -101,7 +107,8 @@ export class UdpSocket {
           this.#incoming.getSource(),
           this.#incoming.getMetadata(),
         )
-      else if (length !== errno.intr) this.#handlers.error(toSystemError("cannot receive datagrams", length))
+      else if (length !== errno.intr)
+        this.#handlers.error(convertErrnoToNetworkError("cannot receive datagrams", length))
     }
   }
 }
@@ -136,17 +143,17 @@ function setOptions(fd: number, version: Version, ttl: number): SyscallFailure |
   const own =
     version === 4
       ? ([
-          [socketLevel.ip, ipOption.typeOfService, internetworkControl],
-          [socketLevel.ip, ipOption.ttl, ttl],
-          [socketLevel.ip, ipOption.receiveTtl, 1],
-          [socketLevel.ip, ipOption.packetInfo, 1],
+          [socketLevel.ip, ipv4SocketOption.typeOfService, internetworkControl],
+          [socketLevel.ip, ipv4SocketOption.ttl, ttl],
+          [socketLevel.ip, ipv4SocketOption.receiveTtl, 1],
+          [socketLevel.ip, ipv4SocketOption.packetInfo, 1],
         ] as const)
       : ([
-          [socketLevel.ipv6, ipv6Option.only, 1],
-          [socketLevel.ipv6, ipv6Option.trafficClass, internetworkControl],
-          [socketLevel.ipv6, ipv6Option.unicastHops, ttl],
-          [socketLevel.ipv6, ipv6Option.receiveHopLimit, 1],
-          [socketLevel.ipv6, ipv6Option.receivePacketInfo, 1],
+          [socketLevel.ipv6, ipv6SocketOption.only, 1],
+          [socketLevel.ipv6, ipv6SocketOption.trafficClass, internetworkControl],
+          [socketLevel.ipv6, ipv6SocketOption.unicastHops, ttl],
+          [socketLevel.ipv6, ipv6SocketOption.receiveHopLimit, 1],
+          [socketLevel.ipv6, ipv6SocketOption.receivePacketInfo, 1],
         ] as const)
   // Set IP_TOS first, because it overwrites SO_PRIORITY.
   for (const [level, option, value] of [...own, ...common]) {
@@ -241,8 +248,11 @@ class ReceiveBuffer {
   }
 }
 
-const ttlOption = { 4: `${socketLevel.ip} ${ipOption.ttl}`, 6: `${socketLevel.ipv6} ${ipv6Option.hopLimit}` } as const
+const ttlOption = {
+  4: `${socketLevel.ip} ${ipv4SocketOption.ttl}`,
+  6: `${socketLevel.ipv6} ${ipv6SocketOption.hopLimit}`,
+} as const
 const infoOption = {
-  4: `${socketLevel.ip} ${ipOption.packetInfo}`,
-  6: `${socketLevel.ipv6} ${ipv6Option.packetInfo}`,
+  4: `${socketLevel.ip} ${ipv4SocketOption.packetInfo}`,
+  6: `${socketLevel.ipv6} ${ipv6SocketOption.packetInfo}`,
 } as const

@@ -4,7 +4,7 @@ import type { LabFaultToggle } from "../ui/model/view-model.ts"
 import { waitForArpReply } from "./actions.ts"
 import type { Lab } from "./lab.ts"
 import { labInstallNamespace } from "./objects.ts"
-import { isOnLabSegment, getServiceIps } from "./observe.ts"
+import { isInLabNodeSubnet, getServiceIps } from "./observe.ts"
 
 /** Time limit for a fail-over. */
 const failoverTimeoutMs = 15_000
@@ -41,7 +41,7 @@ export function createFaultInjector(lab: Lab): FaultInjector {
     return services
       .filter(({ metadata }) => held.includes(metadata.name))
       .flatMap(getServiceIps)
-      .find(isOnLabSegment)
+      .find(isInLabNodeSubnet)
   }
 
   return {

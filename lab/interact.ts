@@ -1,12 +1,12 @@
 import { setTimeout } from "node:timers/promises"
 import { fetchActorTree, killActor } from "../admin/connect/debug-client.ts"
 import type { ActorTreeNode } from "../supervision/introspection.ts"
-import { type KeyboardShortcut, type LabTerminalUiExtension, runTerminalUi } from "../ui/terminal/run.ts"
+import { type KeyboardShortcut, type LabAdditionsToTerminalUi, runTerminalUi } from "../ui/terminal/run.ts"
 import * as actions from "./actions.ts"
 import type { Lab } from "./lab.ts"
 import { getLabDebugSocketPath } from "../admin/connect/local-labs.ts"
 import { buildLabServiceManifest, labInstallNamespace } from "./objects.ts"
-import { type LabReachabilityAndRoutes, readLabReachabilityAndRoutes } from "./observe.ts"
+import { type LabServiceReachabilityAndRoutes, readLabServiceReachabilityAndRoutes } from "./observe.ts"
 import { listSuggestedLabCommands } from "./view.ts"
 
 /**
@@ -15,7 +15,7 @@ import { listSuggestedLabCommands } from "./view.ts"
  */
 export async function runInteractiveLab(
   lab: Lab,
-  screen: Pick<LabTerminalUiExtension, "banner" | "listen">,
+  screen: Pick<LabAdditionsToTerminalUi, "banner" | "listen">,
   stopped: AbortSignal,
 ): Promise<number> {
   await actions.applyLabMetalLbResources(lab)
@@ -23,7 +23,7 @@ export async function runInteractiveLab(
   if (lab.hasRouter) await lab.kube.apply(buildLabServiceManifest("shop", "routed", true))
   if (process.stdout.isTTY && process.stdin.isTTY) {
     const options = { lab: lab.layout.name, troupeNamespace: labInstallNamespace }
-    const observeLab = async () => toScreenContent(lab, await readLabReachabilityAndRoutes(lab))
+    const observeLab = async () => toScreenContent(lab, await readLabServiceReachabilityAndRoutes(lab))
     await runTerminalUi(options, stopped, {
       observe: observeLab,
       keys: defineKeys(lab, []),
@@ -36,7 +36,7 @@ export async function runInteractiveLab(
 }
 
 /** Converts the lab client's HTTP results and the router's BGP routes to the form that the terminal UI shows. */
-function toScreenContent(lab: Lab, { services, routes }: LabReachabilityAndRoutes) {
+function toScreenContent(lab: Lab, { services, routes }: LabServiceReachabilityAndRoutes) {
   const answers = services.flatMap(({ ip, answer = "no answer", ok }) =>
     ip === undefined ? [] : [[ip, { text: answer, ok }] as const],
   )
@@ -53,7 +53,7 @@ async function printChanges(lab: Lab, stopped: AbortSignal): Promise<void> {
   for (const line of listSuggestedLabCommands(lab)) console.log(line)
   let previous = ""
   while (!stopped.aborted) {
-    const observed = await readLabReachabilityAndRoutes(lab).catch(() => undefined)
+    const observed = await readLabServiceReachabilityAndRoutes(lab).catch(() => undefined)
     if (observed !== undefined) {
       const services = observed.services.map(
         ({ name, ip, arp, answer, ok }) => `${name} ${ip ?? "pending"} ${arp ?? ""} ${ok ? answer : "no answer"}`,

@@ -3,7 +3,7 @@ import type { Lab } from "./lab.ts"
 import { type LabRouterBgpRoute, readLabRouterBgpRoutes } from "./router.ts"
 
 /** The observed state of a lab: the result of an HTTP request to each Service address, and the routes of the lab's router. */
-export interface LabReachabilityAndRoutes {
+export interface LabServiceReachabilityAndRoutes {
   readonly services: readonly ServiceReachability[]
   readonly routes: readonly LabRouterBgpRoute[]
 }
@@ -20,7 +20,7 @@ interface ServiceReachability {
 }
 
 /** Sends an HTTP request from the lab's client to every Service address, and reads the BGP routes of the lab's router. */
-export async function readLabReachabilityAndRoutes(lab: Lab): Promise<LabReachabilityAndRoutes> {
+export async function readLabServiceReachabilityAndRoutes(lab: Lab): Promise<LabServiceReachabilityAndRoutes> {
   const [services, routes] = await Promise.all([
     lab.kube.list("/api/v1/services"),
     lab.hasRouter ? readLabRouterBgpRoutes(lab.layout) : [],
@@ -44,7 +44,7 @@ async function observeService(
 ): Promise<ServiceReachability> {
   const { name, namespace } = service.metadata
   const fetched = ip === undefined ? undefined : await lab.network.client.request(ip, 1)
-  const mac = isOnLabSegment(ip) ? await lab.network.client.getLearnedMac(ip) : undefined
+  const mac = isInLabNodeSubnet(ip) ? await lab.network.client.getLearnedMac(ip) : undefined
   return {
     name: namespace === "default" ? name : `${namespace}/${name}`,
     ip,
@@ -55,7 +55,7 @@ async function observeService(
 }
 
 /** Returns true if `ip` is in the IPv4 or IPv6 subnet that the lab's nodes share. */
-export const isOnLabSegment = (ip: string | undefined): ip is string =>
+export const isInLabNodeSubnet = (ip: string | undefined): ip is string =>
   ip?.startsWith("192.0.2.") === true || ip?.startsWith("2001:db8:1::") === true
 
 /** Returns the ingress addresses in a Service's status. */

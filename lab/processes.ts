@@ -17,11 +17,11 @@ export interface SupervisedProgram {
 /** A program that runs inside the lab's own process. */
 interface InlineProgram {
   readonly name: string
-  readonly start: (logFile: string) => RunningProgram
+  readonly start: (logFile: string) => LabProgramHandle
 }
 
 /** A handle to a program that the lab has started. A restart of the program creates a new handle. */
-export interface RunningProgram {
+export interface LabProgramHandle {
   readonly pid?: number | undefined
   /** Resolves when the program has ended, with its exit code or the name of the signal that killed it. */
   readonly ended: Promise<string>
@@ -49,7 +49,7 @@ export interface ProcessSupervisor {
 
 interface Entry {
   readonly program: SupervisedProgram | InlineProgram
-  child: RunningProgram | undefined
+  child: LabProgramHandle | undefined
   shouldRun: boolean
   restarts: number
   startedMs: number
@@ -129,7 +129,7 @@ export function createProcessSupervisor(
   }
 }
 
-function spawnProgram({ namespace, command, args }: SupervisedProgram, logFile: string): RunningProgram {
+function spawnProgram({ namespace, command, args }: SupervisedProgram, logFile: string): LabProgramHandle {
   const log = fs.openSync(logFile, "a")
   const [file, words] =
     namespace === undefined ? [command, args] : ["ip", ["netns", "exec", namespace, command, ...args]]

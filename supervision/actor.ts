@@ -53,7 +53,7 @@ export interface MailboxLimits {
 }
 
 /** Describes an actor that runs in its own worker thread. If the thread crashes, exits or hangs, the actor counts as crashed. */
-export interface ThreadActorSpec<Message, ParentMessage = never> {
+export interface WorkerThreadActorSpec<Message, ParentMessage = never> {
   readonly id: string
   readonly entry: ThreadEntryPoint<Message>
   readonly restart?: ActorRestartPolicy
@@ -109,7 +109,7 @@ export interface ActorContext<Message> {
    */
   spawn<C, S, M>(child: ChildActorSpec<C, S, M, Message>): ActorRef<M>
   /** Starts a child in a worker thread of its own. */
-  spawnThread<M>(thread: ThreadActorSpec<M, Message>): ActorRef<M>
+  spawnThread<M>(thread: WorkerThreadActorSpec<M, Message>): ActorRef<M>
   /** Stops a child permanently. Without an argument, stops this actor after the current message. */
   stop(child?: ActorRef<never>): void
   /** Delivers one message when the target exits, or immediately if it does not exist. */

@@ -7,7 +7,7 @@ import { formatThrownError } from "./describe.ts"
 import type { ChildSupervisor } from "./family.ts"
 import type { ActorTreeNode } from "./introspection.ts"
 import type { ActorRuntime } from "./kernel.ts"
-import { type ActorRuntimeNotification, Mailbox, cancelledActorMessageMarker } from "./mailbox.ts"
+import { type ActorTimerOrLifecycleNotification, Mailbox, cancelledActorMessageMarker } from "./mailbox.ts"
 import type { ActorRef } from "./reference.ts"
 import type { RunnableTask } from "./run-queue.ts"
 import { snapshotActor } from "./tree-node.ts"
@@ -92,7 +92,7 @@ export class ActorInstance extends NactActor implements RunnableTask {
     this.#schedule()
   }
 
-  post(letter: ActorRuntimeNotification): void {
+  post(letter: ActorTimerOrLifecycleNotification): void {
     if (this.isEnding) return
     this.mailbox.post(letter)
     this.#schedule()

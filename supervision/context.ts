@@ -1,5 +1,12 @@
 import type { CancelFunction } from "../common/host-network.ts"
-import type { ChildActorSpec, ActorContext, ActorExit, Log, ThreadActorSpec, ActorRequestResult } from "./actor.ts"
+import type {
+  ChildActorSpec,
+  ActorContext,
+  ActorExit,
+  Log,
+  WorkerThreadActorSpec,
+  ActorRequestResult,
+} from "./actor.ts"
 import type { ActorInstance } from "./cell.ts"
 import { NamedActorTimers } from "./named-timers.ts"
 import type { ActorRef } from "./reference.ts"
@@ -56,7 +63,7 @@ export class ActorContextImplementation implements ActorContext<unknown> {
     return this.#cell.kernel.spawn(this.#cell, child)
   }
 
-  spawnThread<M>(thread: ThreadActorSpec<M, unknown>): ActorRef<M> {
+  spawnThread<M>(thread: WorkerThreadActorSpec<M, unknown>): ActorRef<M> {
     return this.#cell.kernel.spawnThread(this.#cell, thread)
   }
 

@@ -1,18 +1,21 @@
 import type { ActorSystemCounters } from "./introspection.ts"
 
 /** The actor and message counters of one thread. */
-export interface ThreadActorCounters {
+export interface PerThreadActorCounters {
   readonly counters: ActorSystemCounters
   readonly deadLetters: Readonly<Partial<Record<UndeliveredMessageReason, number>>>
 }
 
-export const emptyThreadActorCounters: ThreadActorCounters = {
+export const zeroPerThreadActorCounters: PerThreadActorCounters = {
   counters: { deadLetters: 0, restarts: 0, actors: 0, messages: 0 },
   deadLetters: {},
 }
 
 /** Sums two threads' counts of actors, messages, restarts and dead letters. The dead letter total is recomputed. */
-export function sumThreadActorCounters(a: ThreadActorCounters, b: ThreadActorCounters): ThreadActorCounters {
+export function sumPerThreadActorCounters(
+  a: PerThreadActorCounters,
+  b: PerThreadActorCounters,
+): PerThreadActorCounters {
   const deadLetters = { ...a.deadLetters }
   for (const [reason, count] of Object.entries(b.deadLetters) as [UndeliveredMessageReason, number][])
     deadLetters[reason] = (deadLetters[reason] ?? 0) + count

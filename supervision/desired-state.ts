@@ -41,7 +41,7 @@ export interface DesiredStateSavedForActorRestart<Header, Key, Value> {
 }
 
 /** How often the owner of a desired state sends its version number to the recipients, so that they notice a lost update. */
-export const desiredStateSyncCheckIntervalMs = 10_000
+export const desiredStateVersionSendIntervalMs = 10_000
 
 /**
  * A versioned key-value map that one actor owns and replicates to other actors with incremental updates. The `header` holds

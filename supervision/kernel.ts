@@ -2,13 +2,13 @@ import type { System as NactSystem } from "nact/lib/actor.js"
 import { find as findNact } from "nact/lib/system-map.js"
 import { start as startNact } from "nact/lib/system.js"
 import type { CancelFunction } from "../common/host-network.ts"
-import type { ChildActorSpec, ActorExit, Log, ThreadActorSpec, ActorRequestResult } from "./actor.ts"
+import type { ChildActorSpec, ActorExit, Log, WorkerThreadActorSpec, ActorRequestResult } from "./actor.ts"
 import { ActorInstance, type ChildActorSpecWithDefaults } from "./cell.ts"
 import {
   type UndeliveredMessageReason,
-  emptyThreadActorCounters,
-  sumThreadActorCounters,
-  type ThreadActorCounters,
+  zeroPerThreadActorCounters,
+  sumPerThreadActorCounters,
+  type PerThreadActorCounters,
 } from "./counters.ts"
 import { ChildSupervisor } from "./family.ts"
 import { NactLibraryAdapter } from "./nact-adapter.ts"
@@ -67,8 +67,8 @@ export class ActorRuntime {
   /** The channel to the parent thread, and the path of this thread's top-level actor. Undefined in the main thread. */
   uplink: { readonly link: InterThreadChannel; readonly rootPath: string } | undefined
   /** The latest counters from each child thread, keyed by the `uid` of the actor that runs in that thread. */
-  readonly threadCounters = new Map<number, ThreadActorCounters>()
-  #retired: ThreadActorCounters = emptyThreadActorCounters
+  readonly threadCounters = new Map<number, PerThreadActorCounters>()
+  #retired: PerThreadActorCounters = zeroPerThreadActorCounters
   readonly crashed: ActorRuntimeOptions["crashed"]
   readonly #sink: ((letter: UndeliveredActorMessage) => void) | undefined
   readonly #cells = new Map<string, ActorInstance>()
@@ -130,7 +130,7 @@ export class ActorRuntime {
     return { thread: this.thread, path: cell.location, uid: 0 }
   }
 
-  spawnThread<M>(parent: ActorInstance, thread: ThreadActorSpec<M, unknown>): ActorRef<M> {
+  spawnThread<M>(parent: ActorInstance, thread: WorkerThreadActorSpec<M, unknown>): ActorRef<M> {
     const { id, entry, restart = "permanent", shutdownMs = defaultShutdownTimeoutMs, started } = thread
     const common = { id, config: entry.config, restart, shutdownMs, started }
     if (entry.kind === "inline")
@@ -224,11 +224,11 @@ export class ActorRuntime {
   }
 
   /** Returns the counters of this thread plus those last reported by current and former child threads. */
-  sumCounters(): ThreadActorCounters {
+  sumCounters(): PerThreadActorCounters {
     const threads = [...this.threadCounters.values(), this.#retired]
     const counters = { deadLetters: 0, restarts: this.restarts, actors: this.#actors, messages: this.messages }
     const own = { counters, deadLetters: Object.fromEntries(this.deadLetters) }
-    return [...threads, own].reduce(sumThreadActorCounters, emptyThreadActorCounters)
+    return [...threads, own].reduce(sumPerThreadActorCounters, zeroPerThreadActorCounters)
   }
 
   /** Adds the counters of a thread that has exited to the totals. Its actor count is left out, because those actors are gone. */
@@ -236,7 +236,7 @@ export class ActorRuntime {
     const last = this.threadCounters.get(uid)
     if (last === undefined) return
     this.threadCounters.delete(uid)
-    this.#retired = sumThreadActorCounters(this.#retired, { ...last, counters: { ...last.counters, actors: 0 } })
+    this.#retired = sumPerThreadActorCounters(this.#retired, { ...last, counters: { ...last.counters, actors: 0 } })
   }
 
   /** Calls `onEnded` when the root supervisor and all other actors have exited. */

@@ -8,14 +8,14 @@ export const defaultMailboxLimits: MailboxLimits = { capacity: 10_000, overflow:
  * built on delivery, so a timer that was cancelled in the meantime delivers nothing. Notifications do not count against the
  * mailbox's capacity.
  */
-export interface ActorRuntimeNotification {
+export interface ActorTimerOrLifecycleNotification {
   /** Builds the message for the actor. Returns undefined if the actor has since cancelled the timer or stopped watching. */
   open(): { readonly message: unknown } | undefined
 }
 
 class Sealed {
-  readonly letter: ActorRuntimeNotification
-  constructor(letter: ActorRuntimeNotification) {
+  readonly letter: ActorTimerOrLifecycleNotification
+  constructor(letter: ActorTimerOrLifecycleNotification) {
     this.letter = letter
   }
 }
@@ -53,7 +53,7 @@ export class Mailbox {
     return this.#dropOldestMessage(lane)
   }
 
-  post(letter: ActorRuntimeNotification): void {
+  post(letter: ActorTimerOrLifecycleNotification): void {
     this.#systemMessages++
     this.#ordinary.push(new Sealed(letter))
   }

@@ -1,13 +1,13 @@
 import { Worker } from "node:worker_threads"
 import type { CancelFunction } from "../common/host-network.ts"
 import { omitUndefined } from "../common/omit-undefined.ts"
-import type { ActorExit, ActorRestartPolicy, ThreadActorSpec } from "./actor.ts"
+import type { ActorExit, ActorRestartPolicy, WorkerThreadActorSpec } from "./actor.ts"
 import { ActorInstance, isPromise, type ChildActorSpecWithDefaults } from "./cell.ts"
 import { formatThrownError } from "./describe.ts"
 import type { ActorTreeNode } from "./introspection.ts"
 import type { ActorRuntime } from "./kernel.ts"
 import type { ActorRef } from "./reference.ts"
-import { type ThreadControlMessage, ThreadChannelEndpoint, type InterThreadMessage } from "./thread-port.ts"
+import { type ThreadControlMessage, WorkerThreadChannelEndpoint, type InterThreadMessage } from "./thread-port.ts"
 
 /** The data that a new worker thread receives from its parent, as Node's `workerData`. */
 export interface WorkerThreadStartupData {
@@ -26,7 +26,7 @@ export interface WorkerThreadSpec {
   readonly config: unknown
   readonly restart: ActorRestartPolicy
   readonly shutdownMs: number
-  readonly liveness: NonNullable<ThreadActorSpec<never>["liveness"]>
+  readonly liveness: NonNullable<WorkerThreadActorSpec<never>["liveness"]>
   readonly started: ChildActorSpecWithDefaults["started"]
 }
 
@@ -105,7 +105,7 @@ class ThreadCell extends ActorInstance {
 
 /** Manages one worker thread from its creation to its exit. */
 class ThreadHost {
-  link: ThreadChannelEndpoint | undefined
+  link: WorkerThreadChannelEndpoint | undefined
   readonly #kernel: ActorRuntime
   readonly #thread: WorkerThreadSpec
   #worker: Worker | undefined
@@ -157,7 +157,7 @@ class ThreadHost {
     // Turn off Node's file descriptor tracking. Node would warn when code in `io/` closes a descriptor that Node did not open.
     const worker = new Worker(new URL(url), { name: id, workerData: startData, trackUnmanagedFds: false })
     this.#worker = worker
-    const link = new ThreadChannelEndpoint({
+    const link = new WorkerThreadChannelEndpoint({
       kernel: this.#kernel,
       post: (batch) => worker.postMessage(batch, []),
       control: (message) => this.#onControl(message),

@@ -1,6 +1,6 @@
 import type { CancelFunction } from "../common/host-network.ts"
 import type { ActorExit } from "./actor.ts"
-import type { ThreadActorCounters } from "./counters.ts"
+import type { PerThreadActorCounters } from "./counters.ts"
 import type { ActorTreeNode } from "./introspection.ts"
 import type { ActorRuntime, InterThreadChannel } from "./kernel.ts"
 import type { ActorRef } from "./reference.ts"
@@ -32,11 +32,11 @@ export type ThreadControlMessage =
   | { readonly kind: "hello" }
   | { readonly kind: "ready" }
   | { readonly kind: "ping" }
-  | { readonly kind: "pong"; readonly counted: ThreadActorCounters }
+  | { readonly kind: "pong"; readonly counted: PerThreadActorCounters }
   | { readonly kind: "stop" }
-  | { readonly kind: "ended"; readonly exit: ActorExit; readonly counted: ThreadActorCounters }
+  | { readonly kind: "ended"; readonly exit: ActorExit; readonly counted: PerThreadActorCounters }
 
-export interface ThreadChannelOptions {
+export interface WorkerThreadChannelOptions {
   readonly kernel: ActorRuntime
   post(batch: readonly InterThreadMessage[]): void
   control(message: ThreadControlMessage): void
@@ -47,8 +47,8 @@ export interface ThreadChannelOptions {
  * One end of the message channel between a worker thread and its parent. Messages are collected while actors run, and are then
  * sent as one batch.
  */
-export class ThreadChannelEndpoint implements InterThreadChannel {
-  readonly #options: ThreadChannelOptions
+export class WorkerThreadChannelEndpoint implements InterThreadChannel {
+  readonly #options: WorkerThreadChannelOptions
   readonly #watches = new Map<number, (exit: ActorExit) => void>()
   readonly #watchedByPeer = new Map<number, CancelFunction>()
   readonly #requests = new Map<number, (value: unknown) => void>()
@@ -58,7 +58,7 @@ export class ThreadChannelEndpoint implements InterThreadChannel {
   #id = 0
   #exit: ActorExit | undefined
 
-  constructor(options: ThreadChannelOptions) {
+  constructor(options: WorkerThreadChannelOptions) {
     this.#options = options
   }
 

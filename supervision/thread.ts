@@ -4,7 +4,7 @@ import { ActorInstance, type ChildActorSpecWithDefaults } from "./cell.ts"
 import { ChildSupervisor } from "./family.ts"
 import { ActorRuntime } from "./kernel.ts"
 import type { WorkerThreadStartupData } from "./thread-host.ts"
-import { type ThreadControlMessage, ThreadChannelEndpoint, type InterThreadMessage } from "./thread-port.ts"
+import { type ThreadControlMessage, WorkerThreadChannelEndpoint, type InterThreadMessage } from "./thread-port.ts"
 import type { ActorEnvironment } from "./environment.ts"
 
 export interface WorkerThreadOptions<Config> {
@@ -45,7 +45,7 @@ export function runActorInThisThread<Config, State, Message>(
     shutdownMs,
     create: (kernel, parent, spec) => kernel.register(new ActorInstance(kernel, parent, spec, path, uid)),
   }
-  const link = new ThreadChannelEndpoint({
+  const link = new WorkerThreadChannelEndpoint({
     kernel,
     post: (batch) => port.postMessage(batch),
     snapshot: () => root.snapshotTree(0, undefined),

@@ -1,13 +1,13 @@
 import type { ConfigurationCondition } from "../../config/cluster-api.ts"
 import type { ValidationError } from "../../config/validation-error.ts"
 import type { ServiceFacts, ServiceKey } from "../../config/facts.ts"
-import type { Pool } from "../../config/snapshot.ts"
+import type { ValidatedAddressPool } from "../../config/snapshot.ts"
 import { type WorkQueueMetricsRecorder, createWorkQueueMetricsRecorder } from "../../common/work-meter.ts"
 import type { ActorRef } from "../../supervision/reference.ts"
-import type { HistoryCommand } from "../history/messages.ts"
+import type { HistoryActorCommand } from "../history/messages.ts"
 import { getIngressIps } from "../../decisions/allocation/pending-write.ts"
 import type {
-  ActiveAddressPoolsAndActors,
+  AddressPoolActorDirectory,
   PoolActorMessage,
   ServiceReconcileRequest,
   ServiceReconcileResult,
@@ -19,13 +19,13 @@ import type { ConfigMapStore } from "../../config/config-map-store.ts"
 import { ServiceReconcileQueue } from "../../decisions/allocation/reconcile-queue.ts"
 import { AddressReservationTracker } from "../../decisions/allocation/reservations.ts"
 import { AddressConflictProbeCoordinator } from "./probe-coordinator.ts"
-import type { RetainedAddressPersister } from "./retention-sync.ts"
+import type { AddressRetentionConfigMapSyncer } from "./retention-sync.ts"
 
 /** The settings of the address allocator, and references to the actors that it sends messages to. */
 export interface AllocatorConfig {
   readonly writer: ActorRef<ServiceStatusWriterMessage>
   /** The actor that records decisions for `troupe history`. Absent if the history is off. */
-  readonly history?: ActorRef<HistoryCommand>
+  readonly history?: ActorRef<HistoryActorCommand>
   /** The `loadBalancerClass` of the Services to manage. Empty selects Services without a class. */
   readonly loadBalancerClass: string
   readonly namespace: string
@@ -39,7 +39,7 @@ export interface AllocatorConfig {
 }
 
 interface PoolActorEntry {
-  readonly pool: Pool
+  readonly pool: ValidatedAddressPool
   readonly ref: ActorRef<PoolActorMessage>
   /** The running instance of the pool actor. Undefined until its first start. */
   incarnation: ActorRef<PoolActorMessage> | undefined
@@ -70,7 +70,7 @@ interface RunningReconcile {
 export interface AllocatorState {
   readonly config: AllocatorConfig
   readonly pools: Map<string, PoolActorEntry>
-  directory: ActiveAddressPoolsAndActors
+  directory: AddressPoolActorDirectory
   /** True once every pool actor has started. */
   arePoolsUp: boolean
   /** Names of pools whose status must be updated. */
@@ -81,7 +81,7 @@ export interface AllocatorState {
   /** True once all Kubernetes watches have delivered their initial list of objects. */
   isSynced: boolean
   /** The active pools. Undefined until a configuration is valid. */
-  snapshot: ReadonlyMap<string, Pool> | undefined
+  snapshot: ReadonlyMap<string, ValidatedAddressPool> | undefined
   /** Errors in the latest configuration. If there are any, the last valid configuration stays active. */
   errors: readonly ValidationError[]
   reported: ConfigurationCondition | undefined
@@ -99,7 +99,7 @@ export interface AllocatorState {
    * Persists retained addresses, which stay reserved for their former Services, in a ConfigMap. Undefined until the watches
    * have synced, or if address retention is off.
    */
-  retentionSync: RetainedAddressPersister | undefined
+  retentionSync: AddressRetentionConfigMapSyncer | undefined
   readonly probes: AddressConflictProbeCoordinator | undefined
   /**
    * The Services whose allocation is postponed because no pool contains their previous address yet. Services wait only for a

@@ -21,7 +21,7 @@ import {
   onServiceReconciled,
   exemptAddressesFromConflictProbe,
 } from "./reconcile.ts"
-import { RetainedAddressPersister } from "./retention-sync.ts"
+import { AddressRetentionConfigMapSyncer } from "./retention-sync.ts"
 import { findServiceAddressesNotFromPools } from "../../decisions/allocation/addresses-in-use.ts"
 import type { ConfigMapData } from "../../config/config-map-store.ts"
 
@@ -144,7 +144,7 @@ function onSynced(state: AllocatorState, existing: ReadonlySet<ServiceKey>, cont
     .some(({ facts }) => facts.conditions?.[addressAssignedConditionType] !== undefined)
   state.retentionSync =
     config.retention &&
-    new RetainedAddressPersister(reservations.retention, config.retention.store, hasRunBefore, context)
+    new AddressRetentionConfigMapSyncer(reservations.retention, config.retention.store, hasRunBefore, context)
   startAllocatorResync(state, "everything")
 }
 

@@ -5,7 +5,7 @@ import type {
 } from "../../config/cluster-api.ts"
 import type { ServiceFacts, ServiceKey } from "../../config/facts.ts"
 import type { ValidationError } from "../../config/validation-error.ts"
-import type { Pool } from "../../config/snapshot.ts"
+import type { ValidatedAddressPool } from "../../config/snapshot.ts"
 import type { WorkQueueCounts } from "../../common/work-meter.ts"
 import type { ReservationsByAddress } from "../../decisions/allocation/address-candidate.ts"
 import type { Ip } from "../../protocols/ip.ts"
@@ -16,14 +16,14 @@ import type {
   PoolAllocationRequest,
   MultiPoolAddressAssignment,
 } from "../../decisions/allocation/allocation-table.ts"
-import type { PendingStatusWrite, DesiredServiceStatus } from "../../decisions/allocation/pending-write.ts"
+import type { PendingServiceStatusWrite, DesiredServiceStatus } from "../../decisions/allocation/pending-write.ts"
 import type { AllocationVerdict, AllocationDecision } from "../../decisions/allocation/outcome.ts"
 import type {
   AddressAssignment,
   PoolAddressCounts,
   AddressSharingConstraints,
 } from "../../decisions/allocation/pool-allocator.ts"
-import type { AddressRetentionAndConflictInputs } from "../../decisions/allocation/reservations.ts"
+import type { AddressAllocationHints } from "../../decisions/allocation/reservations.ts"
 import type { ConfigMapData } from "../../config/config-map-store.ts"
 import type { ActorContext } from "../../supervision/actor.ts"
 
@@ -65,16 +65,16 @@ export interface ServiceReconcileRequest {
   /** `adopt` only registers the Service's existing addresses with the pools. `converge` may also assign or release addresses. */
   readonly mode: "adopt" | "converge"
   readonly service: ServiceFacts
-  readonly pools: ActiveAddressPoolsAndActors
-  readonly hints: AddressRetentionAndConflictInputs
+  readonly pools: AddressPoolActorDirectory
+  readonly hints: AddressAllocationHints
   /** True for the Service's first reconcile, when no pool has allocated an address to it yet. */
   readonly isFirst: boolean
   readonly replyTo: ActorRef<ServiceReconcileResult>
 }
 
 /** A snapshot of the active address pools and their actors. It is replaced when a pool changes or runs out of addresses. */
-export interface ActiveAddressPoolsAndActors {
-  readonly definitions: ReadonlyMap<string, Pool>
+export interface AddressPoolActorDirectory {
+  readonly definitions: ReadonlyMap<string, ValidatedAddressPool>
   readonly refs: ReadonlyMap<string, ActorRef<PoolActorMessage>>
   /** Pools that were full at the last request and have released no address since. */
   readonly exhausted: ReadonlySet<string>
@@ -101,7 +101,7 @@ export type ServiceStatusWriterMessage =
   | {
       readonly kind: "pending-write"
       readonly key: ServiceKey
-      readonly replyTo: ActorRef<PendingStatusWrite | undefined>
+      readonly replyTo: ActorRef<PendingServiceStatusWrite | undefined>
     }
   | { readonly kind: "event"; readonly event: KubernetesServiceEvent }
   | { readonly kind: "pool-status"; readonly status: IpAddressPoolStatusCounters }

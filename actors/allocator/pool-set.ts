@@ -2,7 +2,7 @@ import { isDeepStrictEqual } from "node:util"
 import type { ConfigurationCondition } from "../../config/cluster-api.ts"
 import { compileConfiguration, omitSpeakerOnlyConfiguration } from "../../config/compile.ts"
 import type { ConfigurationFacts } from "../../config/facts.ts"
-import type { Pool } from "../../config/snapshot.ts"
+import type { ValidatedAddressPool } from "../../config/snapshot.ts"
 import type { AllocatorState } from "./allocator-state.ts"
 import type { AllocatorContext } from "./messages.ts"
 import { poolActor } from "./pool.ts"
@@ -79,7 +79,7 @@ function reportConfiguration(
  */
 function updatePoolActors(
   state: AllocatorState,
-  wanted: ReadonlyMap<string, Pool>,
+  wanted: ReadonlyMap<string, ValidatedAddressPool>,
   context: AllocatorContext,
 ): ReadonlySet<string> {
   const changed = new Set<string>()

@@ -1,5 +1,5 @@
 import { isDeepStrictEqual } from "node:util"
-import type { Pool } from "../../config/snapshot.ts"
+import type { ValidatedAddressPool } from "../../config/snapshot.ts"
 import type { Actor, ActorContext } from "../../supervision/actor.ts"
 import type { ActorRef } from "../../supervision/reference.ts"
 import { handlePoolAllocationRequest } from "../../decisions/allocation/allocation-table.ts"
@@ -7,7 +7,7 @@ import type { AllocatorInternalMessage, PoolActorMessage } from "./messages.ts"
 import { PoolAllocator, type PoolAddressCounts } from "../../decisions/allocation/pool-allocator.ts"
 
 export interface PoolActorConfig {
-  readonly pool: Pool
+  readonly pool: ValidatedAddressPool
   readonly allocator: ActorRef<AllocatorInternalMessage>
 }
 

@@ -14,7 +14,7 @@ import type {
   AllocatorContext,
 } from "./messages.ts"
 import type { AllocationVerdict } from "../../decisions/allocation/outcome.ts"
-import type { AddressRetentionAndConflictInputs } from "../../decisions/allocation/reservations.ts"
+import type { AddressAllocationHints } from "../../decisions/allocation/reservations.ts"
 import { findAddressAwaitingConflictProbe } from "../../decisions/allocation/reasons.ts"
 import { parseIp } from "../../protocols/ip.ts"
 
@@ -119,7 +119,7 @@ function prepareDecision(
   state: AllocatorState,
   entry: AllocatorServiceRecord,
   context: AllocatorContext,
-): AddressRetentionAndConflictInputs {
+): AddressAllocationHints {
   const { reservations, probes } = state
   const { facts } = entry
   state.deciding.begin(facts.key)

@@ -4,7 +4,7 @@ import {
   parseAddressRetentionRecords,
   addressRetentionConfigMapName,
 } from "../../config/address-records.ts"
-import type { ConfigMapStore, VersionedConfigMapData } from "../../config/config-map-store.ts"
+import type { ConfigMapStore, ConfigMapDataWithResourceVersion } from "../../config/config-map-store.ts"
 import type { ServiceAddressRetentionTable } from "../../decisions/allocation/retention-table.ts"
 import type { AllocatorContext } from "./messages.ts"
 
@@ -25,7 +25,7 @@ const fields = { op: "addressRetention", configMap: addressRetentionConfigMapNam
  * batched and conditional on the resource version. Changes by other writers are merged. Allocation continues if a request
  * fails.
  */
-export class RetainedAddressPersister {
+export class AddressRetentionConfigMapSyncer {
   /** True once the ConfigMap with each Service's last addresses has been read, or reading it has failed repeatedly. */
   isLoaded = false
   /** How often a request for the address retention ConfigMap failed, or the ConfigMap was found missing or damaged. */
@@ -34,7 +34,7 @@ export class RetainedAddressPersister {
   readonly #store: ConfigMapStore
   readonly #context: AllocatorContext
   readonly #watch: { stop(): Promise<void> }
-  #stored: VersionedConfigMapData | undefined
+  #stored: ConfigMapDataWithResourceVersion | undefined
   #isExpected: boolean
   #isStale = true
   #canWrite = false
@@ -125,7 +125,7 @@ export class RetainedAddressPersister {
     this.isLoaded ||= result.ok || this.#failures >= maxInitialReads
   }
 
-  #merge(stored: VersionedConfigMapData | undefined, nowMs: number): void {
+  #merge(stored: ConfigMapDataWithResourceVersion | undefined, nowMs: number): void {
     const text = stored?.data["assignments"]
     const { records, invalidLines } = parseAddressRetentionRecords(text ?? "")
     const isIntact = text !== undefined && invalidLines.length === 0

@@ -4,11 +4,11 @@ import type { ServiceFacts, ServiceKey } from "../../config/facts.ts"
 import { parseIp, type Ip } from "../../protocols/ip.ts"
 import type { Actor, ActorContext } from "../../supervision/actor.ts"
 import type { ActorRef } from "../../supervision/reference.ts"
-import type { AllocationInputs, RecordedPoolRequestAndResponse, HistoryCommand } from "../history/messages.ts"
+import type { AllocationInputs, RecordedPoolRequestAndResponse, HistoryActorCommand } from "../history/messages.ts"
 import {
   type AllocationRequest,
   type PoolAllocationResponse,
-  applyPoolResultToServiceAssignment,
+  mergeNewAddressesIntoAssignment,
   type MultiPoolAddressAssignment,
 } from "../../decisions/allocation/allocation-table.ts"
 import { reconcileServiceAddressAllocation, hasReleasedAddressOrPort } from "../../decisions/allocation/decide.ts"
@@ -16,16 +16,16 @@ import { findCachedPoolExhaustedResponse } from "./exhausted.ts"
 import { getIpFamilyOrDualStack } from "../../decisions/allocation/families.ts"
 import { buildAllocationLogLines } from "./log-lines.ts"
 import {
-  type PendingStatusWrite,
+  type PendingServiceStatusWrite,
   getIngressIps,
-  isStatusWritePending,
-  isOlderThanPendingStatusWrite,
+  isServiceStatusWritePending,
+  isServiceOlderThanPendingStatusWrite,
   buildDesiredServiceStatus,
-  applyPendingStatusWrite,
+  applyPendingServiceStatusWrite,
 } from "../../decisions/allocation/pending-write.ts"
 import type {
   AllocatorInternalMessage,
-  ActiveAddressPoolsAndActors,
+  AddressPoolActorDirectory,
   PoolActorMessage,
   PoolActorReply,
   ServiceReconcileRequest,
@@ -45,7 +45,7 @@ export interface ServiceAllocationConfig {
   readonly allocator: ActorRef<AllocatorInternalMessage>
   readonly writer: ActorRef<ServiceStatusWriterMessage>
   /** The actor that records decisions for `troupe history`. Absent if the history is off. */
-  readonly history?: ActorRef<HistoryCommand>
+  readonly history?: ActorRef<HistoryActorCommand>
 }
 
 interface ServiceState extends ServiceAllocationConfig {
@@ -75,7 +75,7 @@ export const serviceAllocationActor: Actor<ServiceAllocationConfig, ServiceState
     const observed = {
       facts: request.service,
       pendingWrite,
-      effective: pendingWrite ? applyPendingStatusWrite(request.service, pendingWrite) : request.service,
+      effective: pendingWrite ? applyPendingServiceStatusWrite(request.service, pendingWrite) : request.service,
     }
     const run = request.mode === "adopt" ? adopt : decideAndApply
     const [next, result] = await run(state, observed, request, context)
@@ -89,9 +89,9 @@ async function fetchPendingWrite(
   state: ServiceState,
   facts: ServiceFacts,
   context: Self,
-): Promise<PendingStatusWrite | undefined> {
+): Promise<PendingServiceStatusWrite | undefined> {
   const { key, writer } = state
-  const reply = await context.ask<ServiceStatusWriterMessage, PendingStatusWrite | undefined>(
+  const reply = await context.ask<ServiceStatusWriterMessage, PendingServiceStatusWrite | undefined>(
     writer,
     (replyTo) => ({ kind: "pending-write", key, replyTo }),
     requestTimeoutMs,
@@ -102,14 +102,14 @@ async function fetchPendingWrite(
       `cannot check for a pending status update of Service ${key} because the status writer actor did not reply`,
     )
   const pendingWrite = reply.value
-  if (pendingWrite === undefined || isStatusWritePending(pendingWrite, facts)) return pendingWrite
+  if (pendingWrite === undefined || isServiceStatusWritePending(pendingWrite, facts)) return pendingWrite
   context.send(writer, { kind: "settled", key })
   return undefined
 }
 
 interface ObservedService {
   readonly facts: ServiceFacts
-  readonly pendingWrite: PendingStatusWrite | undefined
+  readonly pendingWrite: PendingServiceStatusWrite | undefined
   /** The Service as it will be once the pending status update, if any, has been applied. */
   readonly effective: ServiceFacts
 }
@@ -204,7 +204,7 @@ async function decideAndApply(
 const findCachedResponse = (
   { isCertain, assignment }: ServiceState,
   request: AllocationRequest,
-  { exhausted }: ActiveAddressPoolsAndActors,
+  { exhausted }: AddressPoolActorDirectory,
 ) =>
   request.kind !== "release" && isCertain && !assignment?.byPool.has(request.pool)
     ? findCachedPoolExhaustedResponse(exhausted, request)
@@ -218,7 +218,7 @@ const mayHaveReleased = (before: ServiceState, current: ServiceState): boolean =
 async function sendRequest(
   state: ServiceState,
   request: AllocationRequest,
-  pools: ActiveAddressPoolsAndActors,
+  pools: AddressPoolActorDirectory,
   context: Self,
 ): Promise<{ readonly state: ServiceState; readonly response: PoolAllocationResponse } | undefined> {
   if (request.kind === "release")
@@ -231,7 +231,7 @@ async function sendRequest(
   if (!reply.ok || reply.value.kind === "not-serving") return undefined
   const { response } = reply.value
   if (!response.ok || request.dryRun) return { state, response }
-  const assignment = applyPoolResultToServiceAssignment(state.assignment, request, response.value)
+  const assignment = mergeNewAddressesIntoAssignment(state.assignment, request, response.value)
   return { state: replaceAssignment(state, assignment, pools, context), response }
 }
 
@@ -239,7 +239,7 @@ async function sendRequest(
 function replaceAssignment(
   state: ServiceState,
   next: MultiPoolAddressAssignment | undefined,
-  pools: ActiveAddressPoolsAndActors,
+  pools: AddressPoolActorDirectory,
   context: Self,
 ): ServiceState {
   const { key, assignment, isCertain } = state
@@ -288,14 +288,14 @@ function applyVerdict(
     if (history !== undefined) {
       const atMs = context.environment.clock.wallMs()
       const decided = { atMs, service: key, before, decision, reasons, overwrittenBy, inputs }
-      context.send(history, omitUndefined<HistoryCommand>({ kind: "addresses-decided", ...decided }))
+      context.send(history, omitUndefined<HistoryActorCommand>({ kind: "addresses-decided", ...decided }))
     }
   }
   const desired = buildDesiredServiceStatus(
     facts,
     effective,
     decision,
-    isOlderThanPendingStatusWrite(pendingWrite, facts),
+    isServiceOlderThanPendingStatusWrite(pendingWrite, facts),
   )
   if (desired !== undefined) context.send(writer, { kind: "desire", service: facts, desired })
   else if (pendingWrite !== undefined) context.send(writer, { kind: "settled", key })
@@ -309,7 +309,7 @@ const buildOverwrittenEvent = (manager: string) =>
     message: `Another program (field manager ${quoteUntrustedText(manager)}) overwrote status.loadBalancer. Disable it, or give each load balancer its own spec.loadBalancerClass.`,
   }) as const
 
-function getPoolRef({ refs }: ActiveAddressPoolsAndActors, name: string) {
+function getPoolRef({ refs }: AddressPoolActorDirectory, name: string) {
   const found = refs.get(name)
   if (found === undefined)
     throw new Error(`cannot allocate an address because the actor that manages pool ${name} does not exist`)

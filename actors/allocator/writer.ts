@@ -5,7 +5,7 @@ import { type WorkQueueMetricsRecorder, createWorkQueueMetricsRecorder } from ".
 import type { Actor, ActorContext } from "../../supervision/actor.ts"
 import {
   getIngressIps,
-  type PendingStatusWrite,
+  type PendingServiceStatusWrite,
   type DesiredServiceStatus,
 } from "../../decisions/allocation/pending-write.ts"
 import type { ServiceStatusWriterMessage } from "./messages.ts"
@@ -25,7 +25,7 @@ type Message =
   | { readonly kind: "outcome"; readonly key: ServiceKey; readonly outcome: ServiceStatusWriteResult }
   | { readonly kind: "retry"; readonly key: ServiceKey }
 
-interface Entry extends PendingStatusWrite {
+interface Entry extends PendingServiceStatusWrite {
   /**
    * The `resourceVersion` that the Service must still have for the write to succeed. It comes from the watch, or from this
    * actor's last write if that is newer.
@@ -152,7 +152,7 @@ function updateEntry(entry: Entry, service: ServiceFacts, desired: DesiredServic
 }
 
 /** Returns the newest status that is to be written for a Service, even if it still waits for an earlier write to complete. */
-function getLatestPendingWrite(entry: Entry | undefined): PendingStatusWrite | undefined {
+function getLatestPendingWrite(entry: Entry | undefined): PendingServiceStatusWrite | undefined {
   if (entry?.next === undefined) return entry
   const { service, desired } = entry.next
   if (service.uid !== entry.uid) return createEntry(service, desired)

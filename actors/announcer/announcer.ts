@@ -1,58 +1,66 @@
 import { isDeepStrictEqual } from "node:util"
 import type { EndpointFacts, ServiceKey, SpeakerPodFacts } from "../../config/facts.ts"
 import type { Actor, ActorContext } from "../../supervision/actor.ts"
-import { desiredStateSyncCheckIntervalMs } from "../../supervision/desired-state.ts"
+import { desiredStateVersionSendIntervalMs } from "../../supervision/desired-state.ts"
 import { setOrDelete } from "../../common/collections.ts"
 import { hasLocalTrafficPolicy } from "../../decisions/announcement/endpoints.ts"
 import { parseIp } from "../../protocols/ip.ts"
 import type { KubernetesWatchMessage } from "../api.ts"
-import type { Layer2OwnershipEvent, Layer2StatusReport } from "../layer2/messages.ts"
+import type { ServiceIpOwnershipEventMessage, Layer2StatusReport } from "../layer2/messages.ts"
 import { collectServiceDiagnosisDetails } from "./service-details.ts"
-import { logConfigurationActivation, applyConfigurationResources, withConfigurationResources } from "./configuration.ts"
+import {
+  logConfigurationActivation,
+  applyConfigurationResources,
+  storeConfigurationWithoutActivating,
+} from "./configuration.ts"
 import { computeDrainStatus } from "./drain-status.ts"
-import { listServicesToReevaluateForDrain, markServiceReevaluatedForDrain, recordAddressHandOverEnd } from "./drain.ts"
+import {
+  listServicesToReevaluateForDrain,
+  markServiceReevaluatedForDrain,
+  recordHandOverCompletionOrTimeout,
+} from "./drain.ts"
 import {
   queueAllAnnouncementDecisions,
   storeAnnouncementDecision,
   queueAnnouncementDecision,
-  requestQueuedAnnouncementDecisions,
-  refreshClusterView,
-  onServiceChanged,
+  requestDecisionsForQueuedServices,
+  rebuildSpeakerClusterView,
+  storeServiceAndQueueEvaluation,
   onServiceAnnouncementActorStarted,
 } from "./evaluate.ts"
 import {
   iterateAnnouncedServices,
   cacheServiceEndpoints,
-  withNodeFacts,
+  updateNodeInResourceCache,
   pruneDeletedNodesAndEndpoints,
 } from "./facts.ts"
 import { describeGossipJoinBlocker } from "./joining.ts"
-import { recordAddressOwnershipChange, withLayer2StatusReport } from "./layer2-table.ts"
+import { recordAddressTakenOverOrGivenUp, applyLayer2StatusReport } from "./layer2-table.ts"
 import {
   storeGossipMemberList,
-  type Layer2ElectionMembership,
+  type GossipMembersForLayer2Election,
   useGossipMembersForElections,
   planGossipSyncOnAddressConflict,
   updateKnownGossipMembers,
 } from "./members.ts"
-import { type AnnouncerState, createAnnouncerState } from "./state.ts"
+import { type AnnouncerActorState, createAnnouncerActorState } from "./state.ts"
 import { collectSpeakerMetrics, buildSpeakerStatus } from "./status.ts"
-import { stickyPolicyTakeoverClaimDelayMs } from "./sticky-claims.ts"
+import { stickyElectionClaimBatchDelayMs } from "./sticky-claims.ts"
 import {
-  updateStickyPolicyAddressClaims,
-  publishAnnouncements,
-  scheduleAnnouncementPublishing,
-  publishDrainState,
+  updateOwnStickyElectionClaims,
+  publishToLayer2AndBgp,
+  schedulePublishingToLayer2AndBgp,
+  publishNodeDrainState,
   publishGossipMetadata,
   subscribeToLayer2ThreadReports,
   sendLayer2StateToStatusReporter,
   publishServicesToStatusReporter,
   resendAnnouncerDesiredState,
-  getLayer2TableAndRouteInputs,
-  resendAddressTableToLayer2Thread,
+  getAddressTableAndBgpRouteInputs,
+  resendAllServiceIpsToLayer2Thread,
   sendAnnouncedIpsToSplitBrainWitness,
-  subscribeAndSyncStartedThread,
-  topicsPublishedByAnnouncer,
+  subscribeToThreadAndSendState,
+  announcerDesiredStateTopics,
 } from "./publish.ts"
 import type { AnnouncerConfig, AnnouncerMessage } from "./wiring.ts"
 import { updateIpsWithdrawnForSplitBrain, logSplitBrainWithdrawals } from "./witness.ts"
@@ -71,7 +79,7 @@ import { holdDownNewEndpoints } from "./stabilizing-endpoints.ts"
  * Both steps start with a message that the actor sends to itself (`evaluate-due`, `flush`), so all changes in the mailbox are
  * handled in one batch. Recipients get only the entries that changed (`supervision/desired-state.ts`).
  */
-export const announcerActor: Actor<AnnouncerConfig, AnnouncerState, AnnouncerMessage> = {
+export const announcerActor: Actor<AnnouncerConfig, AnnouncerActorState, AnnouncerMessage> = {
   kind: "announcer",
   supervision: {
     strategy: "one_for_one",
@@ -86,8 +94,8 @@ export const announcerActor: Actor<AnnouncerConfig, AnnouncerState, AnnouncerMes
     }
     subscribeToLayer2ThreadReports(config, context)
     if (config.witness !== undefined) context.send(config.witness.ref, { kind: "subscribe", subscriber: context.self })
-    context.timers.every("check-versions", desiredStateSyncCheckIntervalMs, { kind: "check-versions" })
-    return createAnnouncerState(config, context)
+    context.timers.every("check-versions", desiredStateVersionSendIntervalMs, { kind: "check-versions" })
+    return createAnnouncerActorState(config, context)
   },
   receive(state, message, context) {
     const before = { ...state }
@@ -99,22 +107,22 @@ export const announcerActor: Actor<AnnouncerConfig, AnnouncerState, AnnouncerMes
 
 /** Updates and publishes what depends on the announcer's state, such as gossip metadata. Compares fields by reference. */
 function propagateChanges(
-  before: AnnouncerState,
-  state: AnnouncerState,
+  before: AnnouncerActorState,
+  state: AnnouncerActorState,
   context: ActorContext<AnnouncerMessage>,
 ): void {
   const hasChanged = !isSame(before, state)
   if (hasChanged) {
-    refreshClusterView(state, context)
+    rebuildSpeakerClusterView(state, context)
     joinWhenReady(state, context)
-    if (!isSame(getLayer2TableAndRouteInputs(before), getLayer2TableAndRouteInputs(state))) {
+    if (!isSame(getAddressTableAndBgpRouteInputs(before), getAddressTableAndBgpRouteInputs(state))) {
       state.pending.isDirty = true
       // Schedule an update of the layer 2 table and the BGP routes. If the cluster view changed, re-evaluating the Services
       // already schedules that update.
-      if (state.view === before.view) scheduleAnnouncementPublishing(state, context)
+      if (state.view === before.view) schedulePublishingToLayer2AndBgp(state, context)
     }
   }
-  if (state.drain.waitingFor?.size === 0) publishDrainState(state, context)
+  if (state.drain.waitingFor?.size === 0) publishNodeDrainState(state, context)
   else if (!hasChanged) return
   publishGossipMetadata(state, context)
   sendLayer2StateToStatusReporter(state, context)
@@ -128,7 +136,7 @@ const isSame = <Parts extends object>(a: Parts, b: Parts): boolean =>
  * may have to wait before it can be elected, so that kube-proxy has time to install its rules (`stabilizing-endpoints.ts`).
  */
 function onEndpoints(
-  state: AnnouncerState,
+  state: AnnouncerActorState,
   key: ServiceKey,
   allEndpoints: EndpointFacts,
   context: ActorContext<AnnouncerMessage>,
@@ -149,12 +157,12 @@ function onEndpoints(
   queueAnnouncementDecision(state, key, context)
 }
 
-function handle(state: AnnouncerState, message: AnnouncerMessage, context: ActorContext<AnnouncerMessage>): void {
+function handle(state: AnnouncerActorState, message: AnnouncerMessage, context: ActorContext<AnnouncerMessage>): void {
   const { config, facts, drain } = state
   switch (message.kind) {
     case "service":
       facts.updates++
-      return onServiceChanged(state, message.key, message.service, context)
+      return storeServiceAndQueueEvaluation(state, message.key, message.service, context)
     case "endpoints":
       facts.updates++
       return onEndpoints(state, message.key, message.endpoints, context)
@@ -165,11 +173,11 @@ function handle(state: AnnouncerState, message: AnnouncerMessage, context: Actor
     }
     case "node":
       facts.updates++
-      state.facts = withNodeFacts(facts, message.name, message.node)
+      state.facts = updateNodeInResourceCache(facts, message.name, message.node)
       return
     case "configuration":
       facts.updates++
-      state.configuration = withConfigurationResources(state.configuration, message.facts)
+      state.configuration = storeConfigurationWithoutActivating(state.configuration, message.facts)
       if (facts.isSynced) configure(state, context)
       return
     case "speaker-pods":
@@ -206,15 +214,16 @@ function handle(state: AnnouncerState, message: AnnouncerMessage, context: Actor
       state.pending.reportDeadlineMs = undefined
       return publishServicesToStatusReporter(state, context)
     case "claims-due":
-      return updateStickyPolicyAddressClaims(state, context)
+      return updateOwnStickyElectionClaims(state, context)
     case "thread-started":
-      return subscribeAndSyncStartedThread(state, message.thread, context)
+      return subscribeToThreadAndSendState(state, message.thread, context)
     case "peers-started":
       return resendAnnouncerDesiredState(state, "routes", "fullUpdate", context)
     case "resync":
       return resendAnnouncerDesiredState(state, message.topic, "fullUpdate", context)
     case "check-versions":
-      for (const topic of topicsPublishedByAnnouncer) resendAnnouncerDesiredState(state, topic, "versionCheck", context)
+      for (const topic of announcerDesiredStateTopics)
+        resendAnnouncerDesiredState(state, topic, "versionCheck", context)
       return
     case "reports-started":
       if (state.networkState !== undefined) context.send(config.reports, state.networkState)
@@ -226,21 +235,22 @@ function handle(state: AnnouncerState, message: AnnouncerMessage, context: Actor
     }
     case "restore":
       if (message.saved !== undefined && !state.layer2.table.isPublished) state.layer2.table.restore(message.saved)
-      if (state.layer2.isWaiting) resendAddressTableToLayer2Thread(state, context)
+      if (state.layer2.isWaiting) resendAllServiceIpsToLayer2Thread(state, context)
       return
     case "service-started":
-      if (onServiceAnnouncementActorStarted(state, message.key, context)) scheduleAnnouncementPublishing(state, context)
+      if (onServiceAnnouncementActorStarted(state, message.key, context))
+        schedulePublishingToLayer2AndBgp(state, context)
       return
     case "evaluate-due":
       // Each Service actor's reply triggers an update of the announcements. If no actor is asked, schedule that update here.
-      if (!requestQueuedAnnouncementDecisions(state, context)) scheduleAnnouncementPublishing(state, context)
+      if (!requestDecisionsForQueuedServices(state, context)) schedulePublishingToLayer2AndBgp(state, context)
       return
     case "decided":
       storeAnnouncementDecision(state, message, context)
       markServiceReevaluatedForDrain(drain, message)
-      return scheduleAnnouncementPublishing(state, context)
+      return schedulePublishingToLayer2AndBgp(state, context)
     case "flush":
-      publishAnnouncements(state, context)
+      publishToLayer2AndBgp(state, context)
       if (state.configuration.refusedFor !== undefined) configure(state, context)
       return
     case "drain":
@@ -276,16 +286,16 @@ function handle(state: AnnouncerState, message: AnnouncerMessage, context: Actor
   }
 }
 
-const canDecide = ({ facts, view }: AnnouncerState): boolean => facts.isSynced && view !== undefined
+const canDecide = ({ facts, view }: AnnouncerActorState): boolean => facts.isSynced && view !== undefined
 
 /** Runs when the Kubernetes watches have synced. Removes cached objects that no longer exist in the API server. */
 function onSynced(
-  state: AnnouncerState,
+  state: AnnouncerActorState,
   listed: KubernetesWatchMessage & { kind: "synced" },
   context: ActorContext<AnnouncerMessage>,
 ): void {
   for (const key of state.facts.records.keys())
-    if (!listed.services.has(key)) onServiceChanged(state, key, undefined, context)
+    if (!listed.services.has(key)) storeServiceAndQueueEvaluation(state, key, undefined, context)
   state.facts = pruneDeletedNodesAndEndpoints(state.facts, listed)
   // Without a watch on the speaker Pods, their IP addresses are never reported. Continue as if there were no such Pods.
   if (state.members.speakerAddresses === undefined) onSpeakerPods(state, [], context)
@@ -294,7 +304,7 @@ function onSynced(
 }
 
 /** Activates the newest configuration, unless it is invalid or would leave an announced Service without a pool. */
-function configure(state: AnnouncerState, context: ActorContext<AnnouncerMessage>): void {
+function configure(state: AnnouncerActorState, context: ActorContext<AnnouncerMessage>): void {
   const { config, configuration, facts } = state
   if (configuration.facts === undefined) return
   const announcements = iterateAnnouncedServices(facts.records)
@@ -311,7 +321,7 @@ function configure(state: AnnouncerState, context: ActorContext<AnnouncerMessage
 }
 
 function onSpeakerPods(
-  state: AnnouncerState,
+  state: AnnouncerActorState,
   pods: readonly SpeakerPodFacts[],
   context: ActorContext<AnnouncerMessage>,
 ): void {
@@ -327,7 +337,7 @@ function onSpeakerPods(
  * Joins the gossip cluster once this speaker has listed all Services and has a valid configuration. Joining earlier would drop
  * traffic: as soon as this node joins, other speakers stop announcing the addresses for which it wins the election.
  */
-function joinWhenReady(state: AnnouncerState, context: ActorContext<AnnouncerMessage>): void {
+function joinWhenReady(state: AnnouncerActorState, context: ActorContext<AnnouncerMessage>): void {
   const { config, members } = state
   const { speakerAddresses, joined, membership } = members
   if (config.gossip === undefined || speakerAddresses === undefined || speakerAddresses === joined) return
@@ -342,7 +352,7 @@ const joinWarningDelayMs = 10_000
 
 /** Logs why this node has not joined the other speakers in gossip, once per reason. */
 function logJoinBlocker(
-  state: AnnouncerState,
+  state: AnnouncerActorState,
   lastLogged: string | undefined,
   { log, timers }: ActorContext<AnnouncerMessage>,
 ): void {
@@ -359,13 +369,13 @@ function logJoinBlocker(
 const memberListTimeoutMs = 2_000
 
 /** Starts the timeout after which elections accept an incomplete gossip member list. Does nothing before a join attempt. */
-function scheduleAcceptMembers({ members }: AnnouncerState, context: ActorContext<AnnouncerMessage>): void {
+function scheduleAcceptMembers({ members }: AnnouncerActorState, context: ActorContext<AnnouncerMessage>): void {
   if (members.joined !== undefined) context.timers.set("settle", memberListTimeoutMs, { kind: "settle" })
 }
 
 function onMembership(
-  state: AnnouncerState,
-  membership: Layer2ElectionMembership,
+  state: AnnouncerActorState,
+  membership: GossipMembersForLayer2Election,
   context: ActorContext<AnnouncerMessage>,
 ): void {
   const { members, facts, config } = state
@@ -376,7 +386,10 @@ function onMembership(
 }
 
 /** Updates the addresses that this node withdraws because the split-brain witness reports that another node announces them. */
-function yieldToWitness(state: AnnouncerState, { environment, timers, log }: ActorContext<AnnouncerMessage>): void {
+function yieldToWitness(
+  state: AnnouncerActorState,
+  { environment, timers, log }: ActorContext<AnnouncerMessage>,
+): void {
   const { config, members, witness } = state
   if (config.witness === undefined || witness.report === undefined) return
   const nowMs = environment.clock.monotonicMs()
@@ -393,30 +406,30 @@ function yieldToWitness(state: AnnouncerState, { environment, timers, log }: Act
 }
 
 function onLayer2Report(
-  state: AnnouncerState,
+  state: AnnouncerActorState,
   report: Layer2StatusReport,
   context: ActorContext<AnnouncerMessage>,
 ): void {
   const known = state.layer2.report
-  state.layer2 = withLayer2StatusReport(state.layer2, report, context.environment.clock.monotonicMs())
-  if (!isDeepStrictEqual(known?.liveness, report.liveness)) updateStickyPolicyAddressClaims(state, context)
+  state.layer2 = applyLayer2StatusReport(state.layer2, report, context.environment.clock.monotonicMs())
+  if (!isDeepStrictEqual(known?.liveness, report.liveness)) updateOwnStickyElectionClaims(state, context)
   sendAnnouncedIpsToSplitBrainWitness(state, context)
 }
 
 function onLayer2Event(
-  state: AnnouncerState,
-  message: Layer2OwnershipEvent,
+  state: AnnouncerActorState,
+  message: ServiceIpOwnershipEventMessage,
   context: ActorContext<AnnouncerMessage>,
 ): void {
   const { config, drain, layer2, members } = state
   const nowMs = context.environment.clock.monotonicMs()
   context.send(config.reports, message)
   if (config.history !== undefined) context.send(config.history, message)
-  recordAddressHandOverEnd(drain, message)
-  recordAddressOwnershipChange(layer2, message, nowMs)
+  recordHandOverCompletionOrTimeout(drain, message)
+  recordAddressTakenOverOrGivenUp(layer2, message, nowMs)
   const { kind } = message.event
   if (kind === "taken-over" || kind === "yielded") {
-    context.timers.set("claims", stickyPolicyTakeoverClaimDelayMs, { kind: "claims-due" })
+    context.timers.set("claims", stickyElectionClaimBatchDelayMs, { kind: "claims-due" })
   }
   if (config.gossip === undefined) return
   const { next, syncWith } = planGossipSyncOnAddressConflict(members, message, nowMs)

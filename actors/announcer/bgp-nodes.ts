@@ -1,5 +1,5 @@
 import type { EndpointFacts, NodeFacts, ServiceFacts } from "../../config/facts.ts"
-import { matchesAnySelectorOrIsEmpty } from "../../config/selector.ts"
+import { hasNoSelectorsOrMatchesAny } from "../../config/selector.ts"
 import type { BGPAdvertisement } from "../../config/snapshot.ts"
 import type { SpeakerClusterView } from "../../decisions/announcement/cluster-view.ts"
 import {
@@ -11,7 +11,7 @@ import {
 import { findNodeIneligibleReason } from "../../decisions/announcement/node-eligibility.ts"
 
 /** Counts the nodes that advertise a Service by BGP, including this node. */
-export type AdvertisingNodeCountFunction = (
+export type AdvertisingNodeCounter = (
   service: ServiceFacts,
   endpoints: EndpointFacts | undefined,
   poolName: string,
@@ -21,10 +21,7 @@ export type AdvertisingNodeCountFunction = (
  * Creates a function that counts the nodes that advertise a Service by BGP. All speakers apply the same rules, so the count can
  * be computed locally.
  */
-export function createAdvertisingNodeCountFunction({
-  snapshot,
-  ...view
-}: SpeakerClusterView): AdvertisingNodeCountFunction {
+export function createAdvertisingNodeCounter({ snapshot, ...view }: SpeakerClusterView): AdvertisingNodeCounter {
   const { nodes, speakers } = view
   const eligible = [...nodes.values()].filter(
     ({ name }) =>
@@ -35,7 +32,7 @@ export function createAdvertisingNodeCountFunction({
     snapshot.peers.some(
       (peer) =>
         (advertisement.peers.length === 0 || advertisement.peers.includes(peer.name)) &&
-        matchesAnySelectorOrIsEmpty(peer.nodeSelectors, labels),
+        hasNoSelectorsOrMatchesAny(peer.nodeSelectors, labels),
     )
   /** Caches the nodes that advertise a Service by BGP. Services with the same pool and BGPAdvertisements share an entry. */
   const cache = new Map<string, ReadonlySet<string>>()
@@ -43,7 +40,7 @@ export function createAdvertisingNodeCountFunction({
     const advertisements = poolName
       .split(",")
       .flatMap((name) => snapshot.pools.get(name)?.bgpAdvertisements ?? [])
-      .filter(({ serviceSelectors }) => matchesAnySelectorOrIsEmpty(serviceSelectors, service.labels))
+      .filter(({ serviceSelectors }) => hasNoSelectorsOrMatchesAny(serviceSelectors, service.labels))
     const key = [poolName, ...advertisements.map(({ name }) => name)].join(" ")
     const announcing =
       cache.get(key) ??

@@ -8,7 +8,7 @@ import type { ConfigurationSnapshot } from "../../config/snapshot.ts"
 import { type WorkQueueMetricsRecorder, createWorkQueueMetricsRecorder } from "../../common/work-meter.ts"
 import type { Log } from "../../supervision/actor.ts"
 import type { ServiceAnnouncements } from "./facts.ts"
-import { findEffectiveServiceAddressPool } from "../../decisions/announcement/service-pool.ts"
+import { findPoolForServiceAddresses } from "../../decisions/announcement/service-pool.ts"
 
 /** The newest custom resources, and the active configuration. */
 export interface SpeakerConfigurationState {
@@ -68,7 +68,7 @@ function decideConfiguration(
   const notes = findBgpModeWarnings(mode, facts).map(({ text }) => text)
   if (active !== undefined && isDeepStrictEqual(active, snapshot)) return { kind: "unchanged", notes }
   for (const [service, { ips }] of announcements) {
-    if (findEffectiveServiceAddressPool(ips, snapshot, {}) === undefined) return { kind: "refused", service }
+    if (findPoolForServiceAddresses(ips, snapshot, {}) === undefined) return { kind: "refused", service }
   }
   return { kind: "accepted", snapshot, notes }
 }
@@ -90,7 +90,7 @@ const formatConfigurationError = ({ object, field, text }: ValidationError): str
   `${object.kind} ${object.name}${field === undefined ? "" : `, ${field}`}: ${text}`
 
 /** Stores the newest configuration resources without activating them. */
-export function withConfigurationResources(
+export function storeConfigurationWithoutActivating(
   configuration: SpeakerConfigurationState,
   facts: ConfigurationFacts,
 ): SpeakerConfigurationState {

@@ -17,7 +17,7 @@ export interface DrainStatus {
   readonly command: boolean
   /** The reason why this node may not announce. Absent if it is eligible. */
   readonly ineligibleReason?: NodeIneligibleReason
-  readonly services: readonly ServiceDrainProgress[]
+  readonly services: readonly NodeDrainProgressForService[]
   /** The number of prefixes that this node currently advertises, by BGP peer. */
   readonly routes: Readonly<Record<string, number>>
   /** True if this node no longer announces anything. */
@@ -25,7 +25,7 @@ export interface DrainStatus {
 }
 
 /** The drain progress of one Service for one protocol (layer 2 or BGP). */
-export interface ServiceDrainProgress {
+export interface NodeDrainProgressForService {
   readonly service: ServiceKey
   readonly protocol: "layer2" | "bgp"
   readonly ips: readonly string[]

@@ -7,18 +7,22 @@ import { decideBgpAnnouncement } from "../../decisions/announcement/bgp.ts"
 import type { SpeakerClusterView } from "../../decisions/announcement/cluster-view.ts"
 import { isExcludedOnlyByDrain, findLayer2Leader } from "../../decisions/announcement/layer2.ts"
 import {
-  isIneligibilityIgnoredByMetallb,
+  isNodeStillEligibleInMetallb,
   findNodeIneligibleReason,
 } from "../../decisions/announcement/node-eligibility.ts"
 import { decideServiceAnnouncement, type AnnouncementDecision } from "../../decisions/announcement/service.ts"
-import type { ServiceDrainProgress, DrainStatus } from "./drain-messages.ts"
+import type { NodeDrainProgressForService, DrainStatus } from "./drain-messages.ts"
 import { findDrainedNodes, isHandingOverAddress } from "./drain.ts"
-import type { AnnouncerResourceCache, AnnouncerServiceRecord } from "./facts.ts"
-import type { AnnouncerState } from "./state.ts"
-import { findEffectiveServiceAddressPool } from "../../decisions/announcement/service-pool.ts"
+import type { SpeakerServiceAndNodeCache, AnnouncerPerServiceState } from "./facts.ts"
+import type { AnnouncerActorState } from "./state.ts"
+import { findPoolForServiceAddresses } from "../../decisions/announcement/service-pool.ts"
 
 /** Computes the progress of a drain. On a node that is not drained, it predicts the effect of a drain. */
-export function computeDrainStatus(state: AnnouncerState, { sessions }: BgpPeeringStatus, nowMs: number): DrainStatus {
+export function computeDrainStatus(
+  state: AnnouncerActorState,
+  { sessions }: BgpPeeringStatus,
+  nowMs: number,
+): DrainStatus {
   const { config, drain, view, facts } = state
   const node = config.nodeName
   // To predict where the Services would move, compute the cluster's drain state as if this node were already drained.
@@ -44,12 +48,12 @@ export function computeDrainStatus(state: AnnouncerState, { sessions }: BgpPeeri
 }
 
 function listDrainedServices(
-  state: AnnouncerState,
-  record: AnnouncerServiceRecord,
+  state: AnnouncerActorState,
+  record: AnnouncerPerServiceState,
   view: SpeakerClusterView,
   drainedView: SpeakerClusterView,
   nowMs: number,
-): ServiceDrainProgress[] {
+): NodeDrainProgressForService[] {
   const { decided, service, shared } = record
   if (decided === undefined || service === undefined) return []
   const { facts, drain, layer2 } = state
@@ -81,7 +85,7 @@ function buildLayer2Status(
   view: SpeakerClusterView,
   wasOwn: (ip: Ip) => boolean,
   isHandedOver: (ip: string) => boolean,
-): ServiceDrainProgress | undefined {
+): NodeDrainProgressForService | undefined {
   const { nodeName } = view
   const ips = now.layer2Ips ?? now.ips
   const isAnnouncedLocally = announcement?.layer2 !== undefined
@@ -105,16 +109,16 @@ function buildLayer2Status(
 }
 
 function buildBgpStatus(
-  { endpoints }: AnnouncerResourceCache,
+  { endpoints }: SpeakerServiceAndNodeCache,
   { service, announcement, now }: CurrentDecision,
   view: SpeakerClusterView,
-): ServiceDrainProgress | undefined {
+): NodeDrainProgressForService | undefined {
   const isAnnouncedLocally = announcement?.bgp !== undefined
   const isWithdrawnByDrain = now.bgp.reasons.some(
-    (reason) => reason.rule === "node-ineligible" && isIneligibilityIgnoredByMetallb(reason.reason),
+    (reason) => reason.rule === "node-ineligible" && isNodeStillEligibleInMetallb(reason.reason),
   )
   if (!isAnnouncedLocally && !isWithdrawnByDrain) return undefined
-  const pool = findEffectiveServiceAddressPool(now.ips, view.snapshot, service.labels)
+  const pool = findPoolForServiceAddresses(now.ips, view.snapshot, service.labels)
   const { speakers, nodes, nodeName } = view
   const others = [...(speakers === "off" || speakers === "unknown" ? nodes.keys() : speakers)]
   const isOnlyCandidate = !others.some(

@@ -2,10 +2,10 @@ import { minGossipNodeMetaVersionForDrain } from "../../cluster/node-meta.ts"
 import type { ServiceKey } from "../../config/facts.ts"
 import { omitUndefined } from "../../common/omit-undefined.ts"
 import type { ActorRef } from "../../supervision/reference.ts"
-import type { Layer2AddressRole, Layer2OwnershipEvent } from "../layer2/messages.ts"
+import type { LocalNodeRoleForLayer2Address, ServiceIpOwnershipEventMessage } from "../layer2/messages.ts"
 import type { SpeakerClusterView } from "../../decisions/announcement/cluster-view.ts"
 import type { ShutdownHandOverPlan } from "./drain-messages.ts"
-import type { AnnouncerServiceRecords } from "./facts.ts"
+import type { AnnouncerPerServiceStates } from "./facts.ts"
 import type { Layer2AddressTableState } from "./layer2-table.ts"
 import { type KnownGossipMembers, isLiveGossipMember } from "./members.ts"
 import type { AnnouncementDecisionResult } from "./service.ts"
@@ -18,7 +18,7 @@ import type { AnnouncementDecisionResult } from "./service.ts"
  * Meanwhile BGP routes get GRACEFUL_SHUTDOWN (RFC 8326), and are withdrawn 0.3 s later. A drain by Node taint works
  * the same way, but the other speakers learn of it from the API server.
  */
-export interface DrainState {
+export interface NodeDrainState {
   /** True if `troupe drain` drained this node. */
   readonly isDrained: boolean
   /** True once this node has told the other speakers, through its gossip metadata, that it is drained. */
@@ -36,7 +36,7 @@ export interface DrainState {
 }
 
 /** Creates the drain state. Its collections and counters are mutated in place, because a drain may move 10,000 addresses. */
-export const createDrainState = (): DrainState => ({
+export const createNodeDrainState = (): NodeDrainState => ({
   isDrained: false,
   isPublished: false,
   isLeaving: false,
@@ -51,7 +51,7 @@ export const createDrainState = (): DrainState => ({
  * is included only if its actor has started. The set is empty if the speaker cannot evaluate Services yet (`canDecide`).
  */
 export const listServicesToReevaluateForDrain = (
-  records: AnnouncerServiceRecords,
+  records: AnnouncerPerServiceStates,
   canDecide: boolean,
 ): Set<ServiceKey> => new Set(canDecide ? [...records].flatMap(([key, { starts }]) => (starts > 0 ? [key] : [])) : [])
 
@@ -60,7 +60,7 @@ export const listServicesToReevaluateForDrain = (
  * drain or shutdown state has changed since the evaluation started.
  */
 export function markServiceReevaluatedForDrain(
-  { waitingFor, isLeaving, isDrained }: DrainState,
+  { waitingFor, isLeaving, isDrained }: NodeDrainState,
   { key, input: { view } }: AnnouncementDecisionResult,
 ): void {
   const reflectsDrain =
@@ -70,7 +70,7 @@ export function markServiceReevaluatedForDrain(
 
 /** Summarizes which Services other nodes take over at shutdown. */
 export function planShutdownHandOver(
-  records: AnnouncerServiceRecords,
+  records: AnnouncerPerServiceStates,
   { table }: Layer2AddressTableState,
 ): ShutdownHandOverPlan {
   let handOverCount = 0
@@ -91,10 +91,10 @@ const handOverWithinMs = 3000
 
 /** Records when this node starts to hand an address over to another node, which is when its election role stops being `own`. */
 export function recordAddressHandOverStart(
-  { handingOver }: DrainState,
+  { handingOver }: NodeDrainState,
   ip: string,
-  oldRole: Layer2AddressRole | undefined,
-  newRole: Layer2AddressRole | undefined,
+  oldRole: LocalNodeRoleForLayer2Address | undefined,
+  newRole: LocalNodeRoleForLayer2Address | undefined,
   nowMs: number,
 ): void {
   if (newRole === undefined || newRole.role === "own") handingOver.delete(ip)
@@ -102,9 +102,9 @@ export function recordAddressHandOverStart(
 }
 
 /** Records that a hand-over has completed or timed out. */
-export function recordAddressHandOverEnd(
-  { handingOver, handOvers }: DrainState,
-  { event }: Layer2OwnershipEvent,
+export function recordHandOverCompletionOrTimeout(
+  { handingOver, handOvers }: NodeDrainState,
+  { event }: ServiceIpOwnershipEventMessage,
 ): void {
   if (event.kind !== "handed-over") return
   handingOver.delete(event.ip)
@@ -114,7 +114,7 @@ export function recordAddressHandOverEnd(
 
 /** Returns true while this node still answers for an address whose leader is another node. */
 export const isHandingOverAddress = (
-  { handingOver }: DrainState,
+  { handingOver }: NodeDrainState,
   { report }: Layer2AddressTableState,
   ip: string,
   nowMs: number,
@@ -124,7 +124,7 @@ export const isHandingOverAddress = (
 
 /** Returns the nodes that `troupe drain` has drained, and the live speakers that do not support drains, such as MetalLB's. */
 export function findDrainedNodes(
-  { isDrained }: DrainState,
+  { isDrained }: NodeDrainState,
   { byName }: KnownGossipMembers,
   nodeName: string,
 ): Pick<SpeakerClusterView, "drained" | "withoutDrainSupport"> {

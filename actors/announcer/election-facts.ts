@@ -5,34 +5,37 @@ import type { ConfigurationSnapshot } from "../../config/snapshot.ts"
 import {
   selectL2AdvertisementsForService,
   listNodesInElection,
-  buildElectionContext,
-  type SharedAddressElection,
+  buildLayer2ElectionContext,
+  type SharedAddressElectionInput,
   computeNodePreferenceScore,
   findElectionExclusion,
   findMetallbNodeExclusionReason,
 } from "../../decisions/announcement/candidates.ts"
 import type { SpeakerClusterView } from "../../decisions/announcement/cluster-view.ts"
-import { type Layer2ElectionPolicyInputs, buildElectionPolicyInputs } from "../../decisions/announcement/policies.ts"
+import {
+  type Layer2ElectionPolicyInputs,
+  buildLayer2ElectionPolicyInputs,
+} from "../../decisions/announcement/policies.ts"
 import { findLayer2AddressesAndPool } from "../../decisions/announcement/service.ts"
 import {
-  emptyAddressSpreadPolicyAssignment,
-  type AddressSpreadPolicyAssignment,
+  emptySpreadElectionPolicyAssignment,
+  type SpreadElectionPolicyAssignment,
   type AddressWithEligibleNodes,
   spreadAddressesOverNodes,
 } from "../../decisions/announcement/spread.ts"
-import type { AnnouncerResourceCache } from "./facts.ts"
+import type { SpeakerServiceAndNodeCache } from "./facts.ts"
 import { type KnownGossipMembers, decideFastFailoverState, isLiveGossipMember } from "./members.ts"
 import type { AnnouncerConfig } from "./wiring.ts"
 
 /** The last input and result of the election policy `spread`, which distributes addresses evenly over the nodes. */
-export interface AddressSpreadPolicyState {
+export interface SpreadElectionPolicyState {
   readonly entries: readonly AddressWithEligibleNodes[]
-  readonly spread: AddressSpreadPolicyAssignment
+  readonly spread: SpreadElectionPolicyAssignment
 }
 
-export const initialAddressSpreadPolicyState: AddressSpreadPolicyState = {
+export const initialSpreadElectionPolicyState: SpreadElectionPolicyState = {
   entries: [],
-  spread: emptyAddressSpreadPolicyAssignment,
+  spread: emptySpreadElectionPolicyAssignment,
 }
 
 /**
@@ -44,7 +47,7 @@ export function collectLayer2ElectionPolicyInputs(
   config: AnnouncerConfig,
   snapshot: ConfigurationSnapshot,
   members: KnownGossipMembers,
-  { spread }: AddressSpreadPolicyState,
+  { spread }: SpreadElectionPolicyState,
 ): Layer2ElectionPolicyInputs | undefined {
   if (!usesPolicy(snapshot, () => true)) return undefined
   const metas = new Map<string, NodeMeta>()
@@ -60,7 +63,7 @@ export function collectLayer2ElectionPolicyInputs(
     return { kind: "off", reason: `the speaker on node ${name} is too old to support layer 2 election policies` }
   }
   const liveness = decideFastFailoverState(config, members)
-  if (liveness === "on") return buildElectionPolicyInputs(metas, spread)
+  if (liveness === "on") return buildLayer2ElectionPolicyInputs(metas, spread)
   return { kind: "off", reason: `fast fail-over is off (${liveness?.off ?? "not configured"})` }
 }
 
@@ -73,11 +76,11 @@ const usesPolicy = ({ pools }: ConfigurationSnapshot, matches: (policy: string) 
  * Reassigns addresses to nodes under the election policy `spread`, if the addresses or their candidate nodes have changed. If the
  * new assignment equals the previous one, the previous object is reused.
  */
-export function updateAddressSpreadPolicyState(
-  before: AddressSpreadPolicyState,
-  facts: AnnouncerResourceCache,
+export function updateSpreadElectionPolicyState(
+  before: SpreadElectionPolicyState,
+  facts: SpeakerServiceAndNodeCache,
   view: SpeakerClusterView,
-): AddressSpreadPolicyState {
+): SpreadElectionPolicyState {
   if (view.election?.kind !== "on") return before
   const entries = usesPolicy(view.snapshot, (policy) => policy === "spread") ? listSpreadEntries(facts, view) : []
   if (isDeepStrictEqual(entries, before.entries)) return before
@@ -90,7 +93,7 @@ export function updateAddressSpreadPolicyState(
  * share an address, the candidates come from the Service whose `namespace/name` sorts first.
  */
 function listSpreadEntries(
-  { records, endpoints }: AnnouncerResourceCache,
+  { records, endpoints }: SpeakerServiceAndNodeCache,
   view: SpeakerClusterView,
 ): readonly AddressWithEligibleNodes[] {
   const byIp = new Map<string, AddressWithEligibleNodes>()
@@ -106,14 +109,14 @@ function buildSpreadEntry(
   service: ServiceFacts,
   endpoints: EndpointFacts | undefined,
   view: SpeakerClusterView,
-  shared: SharedAddressElection | undefined,
+  shared: SharedAddressElectionInput | undefined,
 ): AddressWithEligibleNodes | undefined {
   const { speakers } = view
   const found = findLayer2AddressesAndPool(service, view)
   if (found === undefined || speakers === "unknown") return undefined
   const { ips, pool } = found
   const advertisements = selectL2AdvertisementsForService(service, pool.l2Advertisements)
-  const context = buildElectionContext(service, ips, advertisements, endpoints, view, shared)
+  const context = buildLayer2ElectionContext(service, ips, advertisements, endpoints, view, shared)
   if (context.policies?.isSpread !== true) return undefined
   const nodes = listNodesInElection(view, speakers)
   // Node preferences take priority over `spread`: only the nodes with the highest preference score get addresses.

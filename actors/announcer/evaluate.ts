@@ -1,8 +1,8 @@
 import { isDeepStrictEqual } from "node:util"
-import { parseCurrentAddresses } from "../../decisions/allocation/request.ts"
+import { parseServiceStatusAddresses } from "../../decisions/allocation/request.ts"
 import type { GossipMember } from "../../cluster/messages.ts"
 import type { ServiceFacts, ServiceKey } from "../../config/facts.ts"
-import { matchesAnySelectorOrIsEmpty } from "../../config/selector.ts"
+import { hasNoSelectorsOrMatchesAny } from "../../config/selector.ts"
 import type { ConfigurationSnapshot } from "../../config/snapshot.ts"
 import { takeAllFromSet } from "../../common/collections.ts"
 import { omitUndefined } from "../../common/omit-undefined.ts"
@@ -12,12 +12,15 @@ import { hasDrainingTaint } from "../../decisions/announcement/node-eligibility.
 import type { Layer2ElectionPolicyInputs } from "../../decisions/announcement/policies.ts"
 import {
   findServicesSharingAddresses,
-  buildSharedAddressElection,
+  buildSharedAddressElectionInput,
 } from "../../decisions/announcement/shared-address.ts"
-import { compareClusterViews, isServiceAffectedByClusterChange } from "../../decisions/announcement/view-change.ts"
+import {
+  findAnnouncementInputChanges,
+  isServiceAffectedByClusterChange,
+} from "../../decisions/announcement/view-change.ts"
 import type { Ip } from "../../protocols/ip.ts"
 import { findDrainedNodes } from "./drain.ts"
-import { collectLayer2ElectionPolicyInputs, updateAddressSpreadPolicyState } from "./election-facts.ts"
+import { collectLayer2ElectionPolicyInputs, updateSpreadElectionPolicyState } from "./election-facts.ts"
 import {
   buildAnnouncementDecisionInput,
   isManagedService,
@@ -26,11 +29,11 @@ import {
 } from "./facts.ts"
 import { collectDownLinksByNode, decideFastFailoverState, isLiveGossipMember } from "./members.ts"
 import { type AnnouncementDecisionResult, serviceAnnouncementActor } from "./service.ts"
-import type { AnnouncerState } from "./state.ts"
+import type { AnnouncerActorState } from "./state.ts"
 import type { AnnouncerMessage } from "./wiring.ts"
 
 /** Collects the nodes, speakers and configuration that announcement decisions use. Undefined without a valid configuration. */
-function buildView(state: AnnouncerState): SpeakerClusterView | undefined {
+function buildView(state: AnnouncerActorState): SpeakerClusterView | undefined {
   const { config, configuration, facts, members, layer2, drain, spreadPolicy } = state
   const { snapshot } = configuration
   if (snapshot === undefined) return undefined
@@ -83,12 +86,12 @@ const listNamedInterfaces = ({ pools }: ConfigurationSnapshot): ReadonlySet<stri
  * Returns the nodes that no BGPPeer selects. Returns undefined if there are no BGPPeers, or if one has no node selector. It
  * reads the raw resources, because the compiled configuration contains only this node's BGPPeers.
  */
-function findNodesWithoutPeer({ configuration, facts }: AnnouncerState): ReadonlySet<string> | undefined {
+function findNodesWithoutPeer({ configuration, facts }: AnnouncerActorState): ReadonlySet<string> | undefined {
   const selectors = configuration.facts?.peers.map(({ spec }) => spec.nodeSelectors ?? []) ?? []
   if (selectors.length === 0 || selectors.some((selector) => selector.length === 0)) return undefined
   const all = selectors.flat()
   return new Set(
-    facts.nodes.values().flatMap(({ name, labels }) => (matchesAnySelectorOrIsEmpty(all, labels) ? [] : [name])),
+    facts.nodes.values().flatMap(({ name, labels }) => (hasNoSelectorsOrMatchesAny(all, labels) ? [] : [name])),
   )
 }
 
@@ -96,7 +99,7 @@ function findNodesWithoutPeer({ configuration, facts }: AnnouncerState): Readonl
  * Rebuilds the snapshot of nodes, speakers and configuration against which Services are evaluated. Requeues the Services that
  * the changes affect.
  */
-export function refreshClusterView(state: AnnouncerState, context: ActorContext<AnnouncerMessage>): void {
+export function rebuildSpeakerClusterView(state: AnnouncerActorState, context: ActorContext<AnnouncerMessage>): void {
   const before = state.view
   const view = buildView(state)
   if (isDeepStrictEqual(before, view)) return
@@ -108,9 +111,9 @@ export function refreshClusterView(state: AnnouncerState, context: ActorContext<
   if (scheduleEvaluation(state, context)) queueAffected(state, before, view)
 }
 
-function queueAffected(state: AnnouncerState, before: SpeakerClusterView, view: SpeakerClusterView): void {
+function queueAffected(state: AnnouncerActorState, before: SpeakerClusterView, view: SpeakerClusterView): void {
   const { facts, pending } = state
-  const change = compareClusterViews(before, view)
+  const change = findAnnouncementInputChanges(before, view)
   if (change === "all") return queueAll(state)
   // The `reports` actor needs the number of nodes that advertise each Service by BGP. That number depends on the BGPPeers' node
   // selectors, so it can change even if this node's announcements stay the same.
@@ -152,14 +155,17 @@ function logElection(
 }
 
 /** Queues all Services to re-evaluate whether this node announces them. */
-export function queueAllAnnouncementDecisions(state: AnnouncerState, context: ActorContext<AnnouncerMessage>): void {
+export function queueAllAnnouncementDecisions(
+  state: AnnouncerActorState,
+  context: ActorContext<AnnouncerMessage>,
+): void {
   state.pending.isDirty = true
   if (scheduleEvaluation(state, context)) queueAll(state)
 }
 
 /** Queues a Service to re-evaluate whether this node announces it, after the Service or its endpoints changed. */
 export function queueAnnouncementDecision(
-  state: AnnouncerState,
+  state: AnnouncerActorState,
   key: ServiceKey,
   context: ActorContext<AnnouncerMessage>,
 ): void {
@@ -169,14 +175,14 @@ export function queueAnnouncementDecision(
   for (const ip of record.ips) state.pending.sharing.add(ip)
 }
 
-function queueAll(state: AnnouncerState): void {
+function queueAll(state: AnnouncerActorState): void {
   for (const [key, { ips }] of state.facts.records) {
     queue(state, key)
     for (const ip of ips) if (state.facts.byAddress.get(ip).length > 1) state.pending.sharing.add(ip)
   }
 }
 
-function queue({ pending }: AnnouncerState, key: ServiceKey): void {
+function queue({ pending }: AnnouncerActorState, key: ServiceKey): void {
   pending.due.add(key)
   pending.deciding.add(key)
 }
@@ -186,7 +192,7 @@ function queue({ pending }: AnnouncerState, key: ServiceKey): void {
  * speaker is not ready, because its watches have not synced or it has no valid configuration.
  */
 function scheduleEvaluation(
-  { facts, view, pending }: AnnouncerState,
+  { facts, view, pending }: AnnouncerActorState,
   context: ActorContext<AnnouncerMessage>,
 ): boolean {
   if (!facts.isSynced || view === undefined) return false
@@ -196,8 +202,8 @@ function scheduleEvaluation(
 }
 
 /** Asks the actor of each queued Service whether this node announces the Service. Returns false if no request was sent. */
-export function requestQueuedAnnouncementDecisions(
-  state: AnnouncerState,
+export function requestDecisionsForQueuedServices(
+  state: AnnouncerActorState,
   context: ActorContext<AnnouncerMessage>,
 ): boolean {
   const { pending } = state
@@ -210,7 +216,7 @@ export function requestQueuedAnnouncementDecisions(
 }
 
 /** Reruns the layer 2 election for each group of Services that share an address. Requeues each Service whose result changed. */
-function renewSharing(state: AnnouncerState): void {
+function renewSharing(state: AnnouncerActorState): void {
   const { facts, pending, view } = state
   if (view === undefined) return
   const getAddresses = (key: ServiceKey) => facts.records.get(key)?.ips ?? []
@@ -222,7 +228,7 @@ function renewSharing(state: AnnouncerState): void {
         ? []
         : [{ key, record, service: record.service, endpoints: facts.endpoints.get(key) }]
     })
-    const shared = buildSharedAddressElection(group, view)
+    const shared = buildSharedAddressElectionInput(group, view)
     for (const { key, record } of group) {
       if (!isDeepStrictEqual(record.shared, shared)) queue(state, key)
       record.shared = shared
@@ -231,10 +237,10 @@ function renewSharing(state: AnnouncerState): void {
 }
 
 /** Recomputes how the election policy `spread` distributes addresses over nodes, and queues the affected Services. */
-function renewSpread(state: AnnouncerState): void {
+function renewSpread(state: AnnouncerActorState): void {
   const { view, spreadPolicy, facts } = state
   if (view?.election?.kind !== "on") return
-  state.spreadPolicy = updateAddressSpreadPolicyState(spreadPolicy, facts, view)
+  state.spreadPolicy = updateSpreadElectionPolicyState(spreadPolicy, facts, view)
   const { spread } = state.spreadPolicy
   if (spread === spreadPolicy.spread) return
   state.view = { ...view, election: { ...view.election, spread } }
@@ -246,7 +252,7 @@ function renewSpread(state: AnnouncerState): void {
  * for example because the actor has not started.
  */
 function requestDecision(
-  { facts, view, pending }: AnnouncerState,
+  { facts, view, pending }: AnnouncerActorState,
   key: ServiceKey,
   context: ActorContext<AnnouncerMessage>,
 ): boolean {
@@ -259,8 +265,8 @@ function requestDecision(
 }
 
 /** Stores a changed Service and queues it for evaluation. Starts an actor for a new Service that this speaker manages. */
-export function onServiceChanged(
-  state: AnnouncerState,
+export function storeServiceAndQueueEvaluation(
+  state: AnnouncerActorState,
   key: ServiceKey,
   service: ServiceFacts | undefined,
   context: ActorContext<AnnouncerMessage>,
@@ -280,7 +286,10 @@ export function onServiceChanged(
     pending.undecided.add(key)
   }
   for (const ip of record.ips) pending.sharing.add(ip)
-  updateAnnouncerServiceRecord(facts, key, record, { service, ips: service ? parseCurrentAddresses(service) : [] })
+  updateAnnouncerServiceRecord(facts, key, record, {
+    service,
+    ips: service ? parseServiceStatusAddresses(service) : [],
+  })
   queueAnnouncementDecision(state, key, context)
 }
 
@@ -292,7 +301,7 @@ const maxBlockingStarts = 3
  * announcer stops waiting for its first decision, so that other Services can be announced. Returns true when that happens.
  */
 export function onServiceAnnouncementActorStarted(
-  state: AnnouncerState,
+  state: AnnouncerActorState,
   key: ServiceKey,
   context: ActorContext<AnnouncerMessage>,
 ): boolean {
@@ -306,7 +315,7 @@ export function onServiceAnnouncementActorStarted(
 
 /** Stores a Service's announcement decision, and marks the affected layer 2 addresses and BGP prefixes as needing an update. */
 export function storeAnnouncementDecision(
-  { config, facts, pending }: AnnouncerState,
+  { config, facts, pending }: AnnouncerActorState,
   message: AnnouncementDecisionResult,
   context: ActorContext<AnnouncerMessage>,
 ): void {

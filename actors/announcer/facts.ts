@@ -1,20 +1,24 @@
 import { isDeepStrictEqual } from "node:util"
 import { ObjectNamesByKeyIndex, setOrDelete } from "../../common/collections.ts"
-import type { SharedAddressElection } from "../../decisions/announcement/candidates.ts"
+import type { SharedAddressElectionInput } from "../../decisions/announcement/candidates.ts"
 import type { Ip } from "../../protocols/ip.ts"
 import type { EndpointFacts, NodeFacts, ServiceFacts, ServiceKey } from "../../config/facts.ts"
 import type { ActorRef } from "../../supervision/reference.ts"
 import type { KubernetesWatchMessage } from "../api.ts"
 import type { SpeakerClusterView } from "../../decisions/announcement/cluster-view.ts"
-import { hasLoadBalancerClass } from "../../decisions/announcement/service.ts"
+import { matchesLoadBalancerClass } from "../../decisions/announcement/service.ts"
 import type { ServiceAnnouncement } from "../../decisions/announcement/transition.ts"
-import type { AnnouncementDecisionInput, AnnouncementDecisionRequest, AnnouncementOutcome } from "./service.ts"
+import type {
+  AnnouncementDecisionInput,
+  AnnouncementDecisionRequest,
+  LocalServiceAnnouncementState,
+} from "./service.ts"
 import type { NewServiceEndpointHoldDownState } from "./stabilizing-endpoints.ts"
 
 /** The announcer actor's cache of Services, endpoints and Nodes, with this node's announcement decision for each Service. */
-export interface AnnouncerResourceCache {
+export interface SpeakerServiceAndNodeCache {
   /** Each Service that this speaker may announce, or still announces. Mutated in place, because it may have 10,000 entries. */
-  readonly records: AnnouncerServiceRecords
+  readonly records: AnnouncerPerServiceStates
   /** An index of the Services by IP address. It covers the addresses in each one's status and last announcement decision. */
   readonly byAddress: ObjectNamesByKeyIndex<Ip>
   /** Finds the Services in `records` by a BGP prefix that they advertise. */
@@ -34,24 +38,24 @@ export interface AnnouncerResourceCache {
   updates: number
 }
 
-export type AnnouncerServiceRecords = Map<ServiceKey, AnnouncerServiceRecord>
+export type AnnouncerPerServiceStates = Map<ServiceKey, AnnouncerPerServiceState>
 
 /** The announcer actor's record of one Service: its addresses, its child actor and its latest announcement decision. */
-export interface AnnouncerServiceRecord {
+export interface AnnouncerPerServiceState {
   service: ServiceFacts | undefined
   readonly actor: ActorRef<AnnouncementDecisionRequest>
   /** The number of times that the actor for this Service has started. */
   starts: number
   /** The latest result of evaluating whether this node announces the Service. It survives a restart of the Service's actor. */
-  decided: AnnouncementOutcome | undefined
+  decided: LocalServiceAnnouncementState | undefined
   /** The inputs with which the Service's actor is currently evaluating the Service. Undefined once the actor has replied. */
   requested: AnnouncementDecisionInput | undefined
   /** The valid addresses in the Service's status. */
   ips: readonly Ip[]
-  shared: SharedAddressElection | undefined
+  shared: SharedAddressElectionInput | undefined
 }
 
-export const createAnnouncerResourceCache = (): AnnouncerResourceCache => ({
+export const createAnnouncerResourceCache = (): SpeakerServiceAndNodeCache => ({
   records: new Map(),
   byAddress: new ObjectNamesByKeyIndex(),
   byPrefix: new ObjectNamesByKeyIndex(),
@@ -66,11 +70,11 @@ export const createAnnouncerResourceCache = (): AnnouncerResourceCache => ({
 
 /** Returns true for a LoadBalancer Service of this speaker's class. */
 export const isManagedService = (service: ServiceFacts | undefined, loadBalancerClass: string | undefined): boolean =>
-  service !== undefined && service.type === "LoadBalancer" && hasLoadBalancerClass(service, loadBalancerClass)
+  service !== undefined && service.type === "LoadBalancer" && matchesLoadBalancerClass(service, loadBalancerClass)
 
 /** Stores the endpoints of a Service. */
 export function cacheServiceEndpoints(
-  { endpoints, listedEndpoints }: AnnouncerResourceCache,
+  { endpoints, listedEndpoints }: SpeakerServiceAndNodeCache,
   key: ServiceKey,
   serviceEndpoints: EndpointFacts,
 ): void {
@@ -80,11 +84,11 @@ export function cacheServiceEndpoints(
 }
 
 /** Returns a copy of the cache with the Node stored, or removed if `node` is undefined. Returns `facts` if nothing changes. */
-export function withNodeFacts(
-  facts: AnnouncerResourceCache,
+export function updateNodeInResourceCache(
+  facts: SpeakerServiceAndNodeCache,
   name: string,
   node: NodeFacts | undefined,
-): AnnouncerResourceCache {
+): SpeakerServiceAndNodeCache {
   if (isDeepStrictEqual(facts.nodes.get(name), node)) return facts
   const nodes = new Map(facts.nodes)
   setOrDelete(nodes, name, node)
@@ -93,9 +97,9 @@ export function withNodeFacts(
 
 /** Removes cached Nodes and endpoints that were missing when the watch listed all objects, and marks the cache as synced. */
 export function pruneDeletedNodesAndEndpoints(
-  cache: AnnouncerResourceCache,
+  cache: SpeakerServiceAndNodeCache,
   syncedMessage: KubernetesWatchMessage & { kind: "synced" },
-): AnnouncerResourceCache {
+): SpeakerServiceAndNodeCache {
   const { endpoints, stabilizing, listedEndpoints } = cache
   for (const known of [endpoints, stabilizing])
     for (const key of known.keys()) if (!listedEndpoints.has(key)) known.delete(key)
@@ -105,10 +109,10 @@ export function pruneDeletedNodesAndEndpoints(
 
 /** Updates a Service's record, and the indexes that find Services by address and by prefix. */
 export function updateAnnouncerServiceRecord(
-  { byAddress, byPrefix }: AnnouncerResourceCache,
+  { byAddress, byPrefix }: SpeakerServiceAndNodeCache,
   key: ServiceKey,
-  record: AnnouncerServiceRecord,
-  change: Partial<Pick<AnnouncerServiceRecord, "service" | "ips" | "decided">>,
+  record: AnnouncerPerServiceState,
+  change: Partial<Pick<AnnouncerPerServiceState, "service" | "ips" | "decided">>,
 ): void {
   const listAddresses = () => [...record.ips, ...(record.decided?.ips ?? [])]
   const [oldAddresses, oldPrefixes] = [listAddresses(), listAdvertisedPrefixes(record.decided)]
@@ -118,14 +122,14 @@ export function updateAnnouncerServiceRecord(
 }
 
 /** Returns the prefixes that this node advertises by BGP for a Service. */
-export const listAdvertisedPrefixes = (outcome: AnnouncementOutcome | undefined): readonly string[] =>
+export const listAdvertisedPrefixes = (outcome: LocalServiceAnnouncementState | undefined): readonly string[] =>
   outcome?.announcement?.bgp?.routes.map(({ prefix }) => prefix) ?? []
 
 /** Collects the inputs for deciding whether this node announces a Service. */
 export const buildAnnouncementDecisionInput = (
-  { endpoints }: AnnouncerResourceCache,
+  { endpoints }: SpeakerServiceAndNodeCache,
   key: ServiceKey,
-  { service, shared }: AnnouncerServiceRecord,
+  { service, shared }: AnnouncerPerServiceState,
   view: SpeakerClusterView,
 ): AnnouncementDecisionInput => ({
   service,
@@ -137,7 +141,7 @@ export const buildAnnouncementDecisionInput = (
 export type ServiceAnnouncements = Iterable<readonly [ServiceKey, ServiceAnnouncement]>
 
 /** Yields the Services that this node announces, in key order. Does no work until it is iterated. */
-export function* iterateAnnouncedServices(records: AnnouncerServiceRecords): ServiceAnnouncements {
+export function* iterateAnnouncedServices(records: AnnouncerPerServiceStates): ServiceAnnouncements {
   const announcements: [ServiceKey, ServiceAnnouncement][] = []
   for (const [key, { decided }] of records) {
     if (decided?.announcement !== undefined) announcements.push([key, decided.announcement])

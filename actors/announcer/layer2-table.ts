@@ -7,12 +7,12 @@ import { mergeAdvertisementInterfaces } from "../../decisions/announcement/inter
 import type { VersionedDesiredState } from "../../supervision/desired-state.ts"
 import { mergeLayer2StatusReports } from "../layer2/counts.ts"
 import type {
-  Layer2AddressRole,
-  Layer2OwnershipEvent,
+  LocalNodeRoleForLayer2Address,
+  ServiceIpOwnershipEventMessage,
   GlobalLayer2Settings,
   Layer2StatusReport,
 } from "../layer2/messages.ts"
-import type { AnnouncerResourceCache } from "./facts.ts"
+import type { SpeakerServiceAndNodeCache } from "./facts.ts"
 import { type KnownGossipMembers, decideFastFailoverState, classifyMemberAsAliveLeftOrDead } from "./members.ts"
 import type { AnnouncerConfig } from "./wiring.ts"
 
@@ -22,7 +22,7 @@ export interface Layer2AddressTableState {
    * The addresses for which the layer 2 thread should answer ARP and NDP. After the announcer actor restarts, this is the table
    * from before the restart, until the actor publishes a new one.
    */
-  readonly table: VersionedDesiredState<GlobalLayer2Settings, Ip, Layer2AddressRole>
+  readonly table: VersionedDesiredState<GlobalLayer2Settings, Ip, LocalNodeRoleForLayer2Address>
   /** True if the layer 2 thread has started and still waits for its first address table. */
   readonly isWaiting: boolean
   readonly report: Layer2StatusReport | undefined
@@ -59,7 +59,7 @@ const isRecent = (atMs: number | undefined, nowMs: number): boolean =>
  * Stores the layer 2 thread's periodic report. Also forgets which addresses this node took over or gave up more than
  * `reportWithinMs` ago.
  */
-export function withLayer2StatusReport(
+export function applyLayer2StatusReport(
   layer2: Layer2AddressTableState,
   report: Layer2StatusReport,
   nowMs: number,
@@ -77,9 +77,9 @@ export function withLayer2StatusReport(
  * Records at once that this node took an address over or gave it up, because the layer 2 thread's periodic report can take up to
  * one second to show the change.
  */
-export function recordAddressOwnershipChange(
+export function recordAddressTakenOverOrGivenUp(
   { taken, yielded }: Layer2AddressTableState,
-  { event }: Layer2OwnershipEvent,
+  { event }: ServiceIpOwnershipEventMessage,
   nowMs: number,
 ): void {
   if (event.kind !== "taken-over" && event.kind !== "yielded") return
@@ -94,7 +94,7 @@ export function recordAddressOwnershipChange(
  * Returns two predicates. `isJustTaken` is true for an address that this node has just taken over from a failed node. `isYielded`
  * is true for one that it stopped announcing because another device answers for it.
  */
-export function createIpTakenOrYieldedPredicates({ report, taken, yielded }: Layer2AddressTableState, nowMs: number) {
+export function createIpOwnershipChangePredicates({ report, taken, yielded }: Layer2AddressTableState, nowMs: number) {
   const reported = new Set<string>(report?.liveness?.yielded)
   return {
     isJustTaken: (ip: Ip): boolean => isRecent(taken.get(ip), nowMs),
@@ -103,9 +103,9 @@ export function createIpTakenOrYieldedPredicates({ report, taken, yielded }: Lay
 }
 
 /** The inputs for computing an entry of the layer 2 address table. */
-export interface Layer2AddressTableEntryInputs {
+export interface Layer2AddressRoleInputs {
   readonly config: Pick<AnnouncerConfig, "livenessConfig">
-  readonly facts: Pick<AnnouncerResourceCache, "records" | "byAddress">
+  readonly facts: Pick<SpeakerServiceAndNodeCache, "records" | "byAddress">
   /** The addresses that this node withdrew because an external store (the witness) shows a newer claim by another node. */
   readonly yieldedToWitness: ReadonlySet<string>
   /** The addresses that this node took over from failed nodes. */
@@ -119,11 +119,11 @@ export interface Layer2AddressTableEntryInputs {
  * standby for it, or is handing it over to another node. Otherwise the result is undefined. A shared address is announced on
  * the interfaces of all its Services.
  */
-export function buildLayer2AddressTableEntry(
+export function computeLayer2AddressRole(
   ip: Ip,
-  previousEntry: Layer2AddressRole | undefined,
-  { config, facts, yieldedToWitness, taken, handingOver }: Layer2AddressTableEntryInputs,
-): Layer2AddressRole | undefined {
+  previousEntry: LocalNodeRoleForLayer2Address | undefined,
+  { config, facts, yieldedToWitness, taken, handingOver }: Layer2AddressRoleInputs,
+): LocalNodeRoleForLayer2Address | undefined {
   const outcomes = facts.byAddress
     .get(ip)
     .flatMap((key) => facts.records.get(key)?.decided ?? [])
@@ -163,7 +163,7 @@ export function buildLayer2AddressTableEntry(
 }
 
 /** Builds the fail-over and address conflict settings that are sent to the layer 2 thread with its address table. */
-export function buildLayer2AddressTableSettings(
+export function buildGlobalLayer2Settings(
   config: AnnouncerConfig,
   membersByName: KnownGossipMembers["byName"],
   { snapshot }: SpeakerClusterView,

@@ -2,9 +2,9 @@ import { isDeepStrictEqual } from "node:util"
 import { omitUndefined } from "../../common/omit-undefined.ts"
 import type { PeerSpeakerGossipInfo as WireMember } from "../../cluster/liveness/state.ts"
 import type { GossipMember } from "../../cluster/messages.ts"
-import type { DownInterfacesAndSubnets, NodeMeta } from "../../cluster/node-meta.ts"
+import type { DownInterfacesAndUnreachableSubnets, NodeMeta } from "../../cluster/node-meta.ts"
 import type { NodeFacts } from "../../config/facts.ts"
-import type { Layer2OwnershipEvent } from "../layer2/messages.ts"
+import type { ServiceIpOwnershipEventMessage } from "../layer2/messages.ts"
 import type { AnnouncerConfig } from "./wiring.ts"
 
 /** The speakers of the cluster: their Pods, their state in gossip, and their node metadata. */
@@ -13,7 +13,7 @@ export interface KnownGossipMembers {
   readonly speakerAddresses: readonly string[] | undefined
   /** The Pod addresses that gossip was last asked to join. Undefined before the first join. */
   readonly joined: readonly string[] | undefined
-  readonly membership: Layer2ElectionMembership
+  readonly membership: GossipMembersForLayer2Election
   /** The last known state of each member. A dead member is kept while its Node exists. */
   readonly byName: ReadonlyMap<string, GossipMember>
   /** The time at which this node last requested a gossip state exchange (push/pull) with each member. */
@@ -24,7 +24,7 @@ export interface KnownGossipMembers {
  * The gossip member list that layer 2 elections use. Right after it starts, gossip knows only this node, which would win every
  * election. So elections keep using the previous list until gossip has found all speaker Pods or a timeout expires.
  */
-export interface Layer2ElectionMembership {
+export interface GossipMembersForLayer2Election {
   /** The names of the live speakers that take part in layer 2 elections. */
   readonly speakers: ReadonlySet<string> | "unknown"
   /** The newest member list from gossip, even if elections do not use it yet. Undefined until gossip reports after its start. */
@@ -33,18 +33,20 @@ export interface Layer2ElectionMembership {
   readonly isSettled: boolean
 }
 
-export const initialLayer2ElectionMembership: Layer2ElectionMembership = { speakers: "unknown", isSettled: false }
+export const initialGossipMembersForElection: GossipMembersForLayer2Election = { speakers: "unknown", isSettled: false }
 
 export const initialKnownGossipMembers: KnownGossipMembers = {
   speakerAddresses: undefined,
   joined: undefined,
-  membership: initialLayer2ElectionMembership,
+  membership: initialGossipMembersForElection,
   byName: new Map(),
   lastSyncMs: new Map(),
 }
 
 /** Makes elections wait for a complete member list again, after a restart of the gossip thread. */
-export const markGossipMemberListIncomplete = ({ speakers }: Layer2ElectionMembership): Layer2ElectionMembership => ({
+export const markGossipMemberListIncomplete = ({
+  speakers,
+}: GossipMembersForLayer2Election): GossipMembersForLayer2Election => ({
   speakers,
   isSettled: false,
 })
@@ -54,10 +56,10 @@ export const markGossipMemberListIncomplete = ({ speakers }: Layer2ElectionMembe
  * speakers has timed out. `speakerAddresses` is undefined until the speaker Pods have been listed.
  */
 export function storeGossipMemberList(
-  membership: Layer2ElectionMembership,
+  membership: GossipMembersForLayer2Election,
   received: readonly GossipMember[],
   speakerAddresses: readonly string[] | undefined,
-): Layer2ElectionMembership {
+): GossipMembersForLayer2Election {
   if (!membership.isSettled && !listsAllSpeakers(received, membership.speakers, speakerAddresses))
     return { ...membership, received }
   return useGossipMembersForElections({ ...membership, received })
@@ -67,7 +69,7 @@ export function storeGossipMemberList(
 export function useGossipMembersForElections({
   speakers,
   received,
-}: Layer2ElectionMembership): Layer2ElectionMembership {
+}: GossipMembersForLayer2Election): GossipMembersForLayer2Election {
   if (received === undefined) return { speakers, isSettled: false }
   return { speakers: new Set(received.filter(isLiveGossipMember).map(({ name }) => name)), received, isSettled: true }
 }
@@ -81,7 +83,7 @@ export const isLiveGossipMember = ({ state }: GossipMember): boolean => state ==
 /** Returns true if gossip lists every expected speaker, alive or dead. */
 function listsAllSpeakers(
   received: readonly GossipMember[],
-  before: Layer2ElectionMembership["speakers"],
+  before: GossipMembersForLayer2Election["speakers"],
   speakerAddresses: readonly string[] | undefined,
 ): boolean {
   if (speakerAddresses === undefined) return false
@@ -101,7 +103,7 @@ const syncIntervalMs = 5_000
  */
 export function planGossipSyncOnAddressConflict(
   members: KnownGossipMembers,
-  { event }: Layer2OwnershipEvent,
+  { event }: ServiceIpOwnershipEventMessage,
   nowMs: number,
 ): { readonly next: KnownGossipMembers; readonly syncWith: string | undefined } {
   if (event.kind !== "contested") return { next: members, syncWith: undefined }
@@ -119,8 +121,8 @@ export const classifyMemberAsAliveLeftOrDead = (member: GossipMember): WireMembe
 /** Returns the links that are down on each live member, by member name, or undefined if there are none. */
 export function collectDownLinksByNode({
   byName,
-}: KnownGossipMembers): ReadonlyMap<string, DownInterfacesAndSubnets> | undefined {
-  const found = new Map<string, DownInterfacesAndSubnets>()
+}: KnownGossipMembers): ReadonlyMap<string, DownInterfacesAndUnreachableSubnets> | undefined {
+  const found = new Map<string, DownInterfacesAndUnreachableSubnets>()
   for (const [name, member] of byName)
     if (member.nodeMeta?.downLinks !== undefined && isLiveGossipMember(member))
       found.set(name, member.nodeMeta.downLinks)
@@ -150,7 +152,7 @@ export function decideFastFailoverState(
  */
 export function updateKnownGossipMembers(
   members: KnownGossipMembers,
-  membership: Layer2ElectionMembership,
+  membership: GossipMembersForLayer2Election,
   nodes: ReadonlyMap<string, NodeFacts>,
   nodeName: string,
 ): KnownGossipMembers {

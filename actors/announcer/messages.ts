@@ -11,11 +11,11 @@ import type { BgpPeeringStatus } from "../peers/messages.ts"
 import type { ServiceDiagnosisDetails } from "./service-details.ts"
 import type { DrainStatus, ShutdownHandOverPlan } from "./drain-messages.ts"
 import type {
-  Layer2AddressRole,
-  Layer2OwnershipEvent,
+  LocalNodeRoleForLayer2Address,
+  ServiceIpOwnershipEventMessage,
   GlobalLayer2Settings,
   Layer2StatusReport,
-  Layer2FailureDetectionReport,
+  HeartbeatAndFailoverReport,
 } from "../layer2/messages.ts"
 import type { ReactionToSplitBrain } from "./yield-to-witness.ts"
 import type { ServiceAnnouncementVerdict } from "../../decisions/announcement/service.ts"
@@ -30,7 +30,7 @@ export type AnnouncerCommand =
   | { readonly kind: "api-exited" }
   | GossipMemberList
   | Layer2StatusReport
-  | Layer2OwnershipEvent
+  | ServiceIpOwnershipEventMessage
   | SplitBrainWitnessStatusReport
   /** The named thread has started or restarted, and needs its full state. */
   | { readonly kind: "thread-started"; readonly thread: "gossip" | "layer2" | "witness" }
@@ -44,7 +44,9 @@ export type AnnouncerCommand =
    */
   | {
       readonly kind: "restore"
-      readonly saved: DesiredStateSavedForActorRestart<GlobalLayer2Settings, Ip, Layer2AddressRole> | undefined
+      readonly saved:
+        | DesiredStateSavedForActorRestart<GlobalLayer2Settings, Ip, LocalNodeRoleForLayer2Address>
+        | undefined
     }
   /** Starts or ends a drain by `troupe drain`. Sent again after a restart of the announcer. */
   | { readonly kind: "drain"; readonly isDrained: boolean }
@@ -134,7 +136,7 @@ export interface FastFailoverStatus {
   readonly state: "on" | "off"
   /** The reason why fast fail-over is off. */
   readonly reason?: string
-  readonly report?: Layer2FailureDetectionReport
+  readonly report?: HeartbeatAndFailoverReport
 }
 
 interface ConfigurationStatus {

@@ -6,27 +6,27 @@ import type { SpeakerClusterView } from "../../decisions/announcement/cluster-vi
 import type { Layer2AddressTableUpdate } from "../layer2/messages.ts"
 import type { AdvertisedRoutesForPrefix } from "../session/messages.ts"
 import {
-  canIneligibleNodeStillAnnounce,
+  isIneligibleNodeStillOperational,
   findNodeIneligibleReason,
 } from "../../decisions/announcement/node-eligibility.ts"
 import { recordAddressHandOverStart, planShutdownHandOver } from "./drain.ts"
-import type { AnnouncerResourceCache } from "./facts.ts"
+import type { SpeakerServiceAndNodeCache } from "./facts.ts"
 import {
-  buildLayer2AddressTableEntry,
-  buildLayer2AddressTableSettings,
+  computeLayer2AddressRole,
+  buildGlobalLayer2Settings,
   listAddressesTakenFromFailedNodes,
 } from "./layer2-table.ts"
 import { markGossipMemberListIncomplete } from "./members.ts"
 import type { AnnouncerWorkQueues } from "./pending.ts"
-import { listAnnounceableServices, collectLayer2NetworkState } from "./report.ts"
-import type { AnnouncerState } from "./state.ts"
-import { computeStickyPolicyAddressClaims, buildOwnGossipMetadata } from "./sticky-claims.ts"
+import { listAnnounceableServices, collectGossipAndArpNdpState } from "./report.ts"
+import type { AnnouncerActorState } from "./state.ts"
+import { computeOwnStickyElectionClaims, buildOwnGossipMetadata } from "./sticky-claims.ts"
 import type { AnnouncerConfig, AnnouncerMessage } from "./wiring.ts"
-import { buildSplitBrainWitnessCommand } from "./witness.ts"
+import { buildAnnouncedIpsMessageForWitness } from "./witness.ts"
 
-/** If announcements have changed, schedules `publishAnnouncements` to run after the announcer actor's queued messages. */
-export function scheduleAnnouncementPublishing(
-  { pending }: AnnouncerState,
+/** If announcements have changed, schedules `publishToLayer2AndBgp` to run after the announcer actor's queued messages. */
+export function schedulePublishingToLayer2AndBgp(
+  { pending }: AnnouncerActorState,
   context: ActorContext<AnnouncerMessage>,
 ): void {
   if (pending.isFlushScheduled || !pending.isDirty || pending.undecided.size > 0) return
@@ -35,14 +35,14 @@ export function scheduleAnnouncementPublishing(
 }
 
 /** Sends changed addresses to the layer 2 thread, and changed BGP routes to the `peers` actor. */
-export function publishAnnouncements(state: AnnouncerState, context: ActorContext<AnnouncerMessage>): void {
+export function publishToLayer2AndBgp(state: AnnouncerActorState, context: ActorContext<AnnouncerMessage>): void {
   const { pending, facts, view } = state
   pending.isFlushScheduled = false
   if (pending.undecided.size > 0 || !facts.isSynced || view === undefined) return
   publishTable(state, view, context)
   publishRoutes(state, view, context)
   pending.isDirty = !state.layer2.table.isPublished || !state.routes.isPublished
-  updateStickyPolicyAddressClaims(state, context)
+  updateOwnStickyElectionClaims(state, context)
   sendAnnouncedIpsToSplitBrainWitness(state, context)
   scheduleReports(pending, context)
 }
@@ -62,14 +62,18 @@ const reportAtLatestMs = 2_000
  * Returns the cluster-wide state that determines this node's layer 2 addresses and BGP routes. When any part of it changes, the
  * addresses and routes are published to the other actors again.
  */
-export const getLayer2TableAndRouteInputs = ({ view, members, witness, configuration }: AnnouncerState) => ({
+export const getAddressTableAndBgpRouteInputs = ({ view, members, witness, configuration }: AnnouncerActorState) => ({
   view,
   byName: members.byName,
   yieldedToWitness: witness.yielded,
   peerNames: configuration.peerNames,
 })
 
-function publishTable(state: AnnouncerState, view: SpeakerClusterView, context: ActorContext<AnnouncerMessage>): void {
+function publishTable(
+  state: AnnouncerActorState,
+  view: SpeakerClusterView,
+  context: ActorContext<AnnouncerMessage>,
+): void {
   const { config, facts, layer2, pending, drain, witness, members } = state
   const { table } = layer2
   if (!table.isPublished) {
@@ -89,11 +93,11 @@ function publishTable(state: AnnouncerState, view: SpeakerClusterView, context: 
   }
   for (const ip of takeAllFromSet(pending.addresses)) {
     const before = table.entries.get(ip)
-    const after = buildLayer2AddressTableEntry(ip, before, tableFacts)
+    const after = computeLayer2AddressRole(ip, before, tableFacts)
     recordAddressHandOverStart(drain, ip, before, after, nowMs)
     table.set(ip, after)
   }
-  sendTable(config, table.commit(buildLayer2AddressTableSettings(config, members.byName, view)), context)
+  sendTable(config, table.commit(buildGlobalLayer2Settings(config, members.byName, view)), context)
 }
 
 function sendTable(
@@ -106,7 +110,11 @@ function sendTable(
   context.send(stateHolder, { kind: "table", update })
 }
 
-function publishRoutes(state: AnnouncerState, view: SpeakerClusterView, context: ActorContext<AnnouncerMessage>): void {
+function publishRoutes(
+  state: AnnouncerActorState,
+  view: SpeakerClusterView,
+  context: ActorContext<AnnouncerMessage>,
+): void {
   const { config, configuration, facts, routes, pending } = state
   // During a shutdown, leave the BGP routes unchanged. The BGP thread closes its sessions itself.
   if (view.leaving === true) return
@@ -116,14 +124,14 @@ function publishRoutes(state: AnnouncerState, view: SpeakerClusterView, context:
     peers: view.snapshot.peers,
     configured: configuration.peerNames,
     labels: view.nodes.get(view.nodeName)?.labels ?? {},
-    isDrained: ineligibleReason !== undefined && canIneligibleNodeStillAnnounce(ineligibleReason),
+    isDrained: ineligibleReason !== undefined && isIneligibleNodeStillOperational(ineligibleReason),
   })
   if (update !== undefined) context.send(config.peers, { kind: "advertise", update })
 }
 
 function collectRoutes(
   prefix: string,
-  { byPrefix, records }: AnnouncerResourceCache,
+  { byPrefix, records }: SpeakerServiceAndNodeCache,
 ): AdvertisedRoutesForPrefix | undefined {
   const routes = byPrefix.get(prefix).flatMap((key) => records.get(key)?.decided?.announcement?.bgp?.routes ?? [])
   const distinct = new Map(
@@ -133,14 +141,14 @@ function collectRoutes(
 }
 
 /** The names of the data sets that the announcer publishes: the layer 2 address table, the BGP routes and the Service list. */
-export const topicsPublishedByAnnouncer = ["table", "routes", "services"] as const
+export const announcerDesiredStateTopics = ["table", "routes", "services"] as const
 
 /**
  * Resends the layer 2 address table, the BGP routes or the Service list, as `topic` selects. With `versionCheck`, sends only that
  * data's version number, so that recipients can detect a missed update.
  */
 export function resendAnnouncerDesiredState(
-  state: AnnouncerState,
+  state: AnnouncerActorState,
   topic: string,
   operation: "fullUpdate" | "versionCheck",
   context: ActorContext<AnnouncerMessage>,
@@ -157,22 +165,25 @@ export function resendAnnouncerDesiredState(
 }
 
 /** Recomputes which addresses this node claims under the election policy `sticky`, and schedules the next recomputation. */
-export function updateStickyPolicyAddressClaims(state: AnnouncerState, context: ActorContext<AnnouncerMessage>): void {
+export function updateOwnStickyElectionClaims(
+  state: AnnouncerActorState,
+  context: ActorContext<AnnouncerMessage>,
+): void {
   const { config, facts, members, layer2, witness, sticky, pending } = state
   // After a restart, this node knows what it announces only once it has evaluated all Services. Until then, keep its `sticky`
   // claims unchanged.
   if (!layer2.table.isPublished || pending.undecided.size > 0) return
   const nowMs = context.environment.clock.monotonicMs()
-  const records: AnnouncerResourceCache["records"] = state.view?.election?.kind === "on" ? facts.records : new Map()
+  const records: SpeakerServiceAndNodeCache["records"] = state.view?.election?.kind === "on" ? facts.records : new Map()
   const held = { nodeName: config.nodeName, records, members, layer2, yieldedToWitness: witness.yielded }
-  const claiming = computeStickyPolicyAddressClaims(sticky.claiming, held, nowMs)
+  const claiming = computeOwnStickyElectionClaims(sticky.claiming, held, nowMs)
   state.sticky = { ...sticky, claiming }
   if (claiming.dueMs === Number.POSITIVE_INFINITY) context.timers.cancel("claims")
   else context.timers.set("claims", Math.max(1, claiming.dueMs - nowMs), { kind: "claims-due" })
 }
 
 /** Sends this node's metadata to gossip if it changed. */
-export function publishGossipMetadata(state: AnnouncerState, context: ActorContext<AnnouncerMessage>): void {
+export function publishGossipMetadata(state: AnnouncerActorState, context: ActorContext<AnnouncerMessage>): void {
   const { config, members, layer2, sticky, drain } = state
   const nodeMeta = buildOwnGossipMetadata(sticky, config, members, layer2.report, drain.isPublished, state.view)
   if (config.gossip === undefined || nodeMeta === undefined || isDeepStrictEqual(nodeMeta, sticky.nodeMeta)) return
@@ -182,18 +193,21 @@ export function publishGossipMetadata(state: AnnouncerState, context: ActorConte
 
 /** Sends the addresses that this node announces to the split-brain witness, if they changed. */
 export function sendAnnouncedIpsToSplitBrainWitness(
-  state: AnnouncerState,
+  state: AnnouncerActorState,
   context: ActorContext<AnnouncerMessage>,
 ): void {
   const { config, witness, layer2 } = state
-  const command = config.witness && buildSplitBrainWitnessCommand(witness, layer2)
+  const command = config.witness && buildAnnouncedIpsMessageForWitness(witness, layer2)
   if (config.witness === undefined || command === undefined || isDeepStrictEqual(command, witness.lastSent)) return
   state.witness = { ...witness, lastSent: command }
   context.send(config.witness.ref, command)
 }
 
 /** Sends the changed Services to the `reports` actor, which writes their status. Does nothing until all are evaluated once. */
-export function publishServicesToStatusReporter(state: AnnouncerState, context: ActorContext<AnnouncerMessage>): void {
+export function publishServicesToStatusReporter(
+  state: AnnouncerActorState,
+  context: ActorContext<AnnouncerMessage>,
+): void {
   const { config, facts, view, pending, routes, services, layer2 } = state
   if (!routes.isPublished || view === undefined) return
   for (const [key, service] of listAnnounceableServices(takeAllFromSet(pending.reports), facts, view))
@@ -203,8 +217,11 @@ export function publishServicesToStatusReporter(state: AnnouncerState, context: 
 }
 
 /** Sends the state of gossip and layer 2 to the `reports` actor if it changed. */
-export function sendLayer2StateToStatusReporter(state: AnnouncerState, context: ActorContext<AnnouncerMessage>): void {
-  const next = collectLayer2NetworkState(state.members, state.layer2, state.witness, state.view)
+export function sendLayer2StateToStatusReporter(
+  state: AnnouncerActorState,
+  context: ActorContext<AnnouncerMessage>,
+): void {
+  const next = collectGossipAndArpNdpState(state.members, state.layer2, state.witness, state.view)
   if (isDeepStrictEqual(next, state.networkState)) return
   state.networkState = next
   context.send(state.config.reports, next)
@@ -214,8 +231,8 @@ export function sendLayer2StateToStatusReporter(state: AnnouncerState, context: 
  * Updates this node's layer 2 and BGP announcements after a drain has started or ended, or a shutdown has begun. Then records the
  * drain state for this node's gossip metadata. Call it after all Services have been re-evaluated.
  */
-export function publishDrainState(state: AnnouncerState, context: ActorContext<AnnouncerMessage>): void {
-  publishAnnouncements(state, context)
+export function publishNodeDrainState(state: AnnouncerActorState, context: ActorContext<AnnouncerMessage>): void {
+  publishToLayer2AndBgp(state, context)
   const { drain, facts, layer2 } = state
   state.drain = { ...drain, waitingFor: undefined, isPublished: drain.isDrained, replyTo: undefined }
   if (drain.replyTo !== undefined) context.send(drain.replyTo, planShutdownHandOver(facts.records, layer2))
@@ -231,7 +248,10 @@ export function subscribeToLayer2ThreadReports(
 }
 
 /** Sends the full address table to the layer 2 thread after the thread has started or restarted. */
-export function resendAddressTableToLayer2Thread(state: AnnouncerState, context: ActorContext<AnnouncerMessage>): void {
+export function resendAllServiceIpsToLayer2Thread(
+  state: AnnouncerActorState,
+  context: ActorContext<AnnouncerMessage>,
+): void {
   const { table } = state.layer2
   const update = table.fullUpdate()
   state.layer2 = { ...state.layer2, isWaiting: update === undefined }
@@ -247,8 +267,8 @@ export function resendAddressTableToLayer2Thread(state: AnnouncerState, context:
 }
 
 /** Subscribes to the reports of a newly started gossip, layer 2 or split-brain witness thread, and sends it its state. */
-export function subscribeAndSyncStartedThread(
-  state: AnnouncerState,
+export function subscribeToThreadAndSendState(
+  state: AnnouncerActorState,
   thread: "gossip" | "layer2" | "witness",
   context: ActorContext<AnnouncerMessage>,
 ): void {
@@ -263,7 +283,7 @@ export function subscribeAndSyncStartedThread(
       return
     case "layer2":
       subscribeToLayer2ThreadReports(config, context)
-      return resendAddressTableToLayer2Thread(state, context)
+      return resendAllServiceIpsToLayer2Thread(state, context)
     case "witness":
       if (config.witness === undefined) return
       state.witness = { ...state.witness, lastSent: undefined }

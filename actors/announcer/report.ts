@@ -1,13 +1,13 @@
 import { omitUndefined } from "../../common/omit-undefined.ts"
 import type { ServiceKey } from "../../config/facts.ts"
-import type { AnnounceableService, Layer2NetworkState } from "../reports/messages.ts"
-import { createAdvertisingNodeCountFunction, type AdvertisingNodeCountFunction } from "./bgp-nodes.ts"
+import type { AnnounceableService, GossipAndArpNdpState } from "../reports/messages.ts"
+import { createAdvertisingNodeCounter, type AdvertisingNodeCounter } from "./bgp-nodes.ts"
 import type { SpeakerClusterView } from "../../decisions/announcement/cluster-view.ts"
 import {
   describeNodeIneligibleReason,
   findNodeIneligibleReason,
 } from "../../decisions/announcement/node-eligibility.ts"
-import type { AnnouncerResourceCache } from "./facts.ts"
+import type { SpeakerServiceAndNodeCache } from "./facts.ts"
 import type { Layer2AddressTableState } from "./layer2-table.ts"
 import type { KnownGossipMembers } from "./members.ts"
 import type { SplitBrainWitnessClientState } from "./witness.ts"
@@ -18,10 +18,10 @@ import type { SplitBrainWitnessClientState } from "./witness.ts"
  */
 export function* listAnnounceableServices(
   keys: readonly ServiceKey[],
-  { records, endpoints }: AnnouncerResourceCache,
+  { records, endpoints }: SpeakerServiceAndNodeCache,
   view: SpeakerClusterView,
 ): Iterable<readonly [ServiceKey, AnnounceableService | undefined]> {
-  let countNodes: AdvertisingNodeCountFunction | undefined
+  let countNodes: AdvertisingNodeCounter | undefined
   for (const key of keys) {
     const { service, decided } = records.get(key) ?? {}
     if (service === undefined || decided === undefined) {
@@ -34,11 +34,7 @@ export function* listAnnounceableServices(
     const counted = isBgpOnly
       ? {
           ...bgp,
-          bgpOnlyNodeCount: (countNodes ??= createAdvertisingNodeCountFunction(view))(
-            service,
-            endpoints.get(key),
-            pool,
-          ),
+          bgpOnlyNodeCount: (countNodes ??= createAdvertisingNodeCounter(view))(service, endpoints.get(key), pool),
         }
       : bgp
     yield [key, omitUndefined<AnnounceableService>({ uid, ips: decided.ips, conditions, layer2, bgp: counted })]
@@ -46,12 +42,12 @@ export function* listAnnounceableServices(
 }
 
 /** Collects the live gossip members, the ARP and NDP state and any split-brain conflicts, for the speaker's problem detection. */
-export function collectLayer2NetworkState(
+export function collectGossipAndArpNdpState(
   { byName }: KnownGossipMembers,
   { report }: Layer2AddressTableState,
   witness: SplitBrainWitnessClientState,
   view: SpeakerClusterView | undefined,
-): Layer2NetworkState {
+): GossipAndArpNdpState {
   const ineligibleReason = view && findNodeIneligibleReason(view, view.nodeName)
   return omitUndefined({
     kind: "network-state",

@@ -2,20 +2,20 @@ import { getIngressIps } from "../../decisions/allocation/pending-write.ts"
 import type { GossipMember } from "../../cluster/messages.ts"
 import type { EndpointSliceEntry, NodeFacts, ServiceFacts, ServiceKey } from "../../config/facts.ts"
 import { omitUndefined } from "../../common/omit-undefined.ts"
-import type { AnnouncerResourceCache } from "./facts.ts"
+import type { SpeakerServiceAndNodeCache } from "./facts.ts"
 
 /** What this speaker knows about one Service, the gossip members and the Nodes. `troupe diagnose` requests it. */
 export interface ServiceDiagnosisDetails {
   readonly kind: "get-service-details"
   /** The Service's details. Absent if it does not exist or belongs to another load balancer. */
-  readonly known?: ServiceToDiagnose
+  readonly known?: DiagnosedServiceFacts
   /** Gossip members by name. Empty if gossip is off or has not reported yet. */
   readonly members: ReadonlyMap<string, GossipMember>
   readonly nodes: ReadonlyMap<string, NodeFacts>
 }
 
 /** The addresses, ports and endpoints of a Service that `troupe diagnose` probes. */
-export interface ServiceToDiagnose {
+export interface DiagnosedServiceFacts {
   readonly addresses: readonly string[]
   readonly ports: ServiceFacts["ports"]
   readonly endpoints: readonly EndpointSliceEntry[]
@@ -25,13 +25,13 @@ export interface ServiceToDiagnose {
 
 /** Collects a Service's addresses, ports, endpoints and announcing node for `troupe diagnose`. */
 export function collectServiceDiagnosisDetails(
-  { records, endpoints, nodes }: AnnouncerResourceCache,
+  { records, endpoints, nodes }: SpeakerServiceAndNodeCache,
   members: ServiceDiagnosisDetails["members"],
   key: ServiceKey,
 ): ServiceDiagnosisDetails {
   const { service, decided } = records.get(key) ?? {}
   if (service === undefined) return { kind: "get-service-details", members, nodes }
-  const known: ServiceToDiagnose = omitUndefined({
+  const known: DiagnosedServiceFacts = omitUndefined({
     addresses: decided !== undefined && decided.ips.length > 0 ? decided.ips : getIngressIps(service),
     ports: service.ports,
     endpoints: endpoints.get(key)?.endpoints ?? [],

@@ -10,16 +10,19 @@ import { describeElectionPolicyReason, isElectionPolicyReason } from "../../deci
 import { decideServiceAnnouncement, type ServiceAnnouncementVerdict } from "../../decisions/announcement/service.ts"
 import {
   type Layer2ElectionInput,
-  type Layer2ElectionShortlist,
-  buildLayer2ElectionShortlist,
+  type TopLayer2ElectionCandidates,
+  selectTopLayer2ElectionCandidates,
 } from "../../decisions/announcement/shortlist.ts"
-import { type OwnLayer2FailoverRank, computeFailoverRank } from "../../decisions/announcement/failover-rank.ts"
+import {
+  type LocalNodeLayer2FailoverRank,
+  computeOwnLayer2FailoverRank,
+} from "../../decisions/announcement/failover-rank.ts"
 import {
   type ServiceAnnouncement,
   applyAnnouncementDecision,
   type AnnouncementChangeEvent,
 } from "../../decisions/announcement/transition.ts"
-import { findEffectiveServiceAddressPool } from "../../decisions/announcement/service-pool.ts"
+import { findPoolForServiceAddresses } from "../../decisions/announcement/service-pool.ts"
 
 /** A request to a Service's actor to decide whether this node announces the Service. It contains all inputs. */
 export interface AnnouncementDecisionRequest {
@@ -36,13 +39,13 @@ export type AnnouncementDecisionInput = Layer2ElectionInput
 export interface AnnouncementDecisionResult {
   readonly kind: "decided"
   readonly key: ServiceKey
-  readonly outcome: AnnouncementOutcome
+  readonly outcome: LocalServiceAnnouncementState
   readonly verdict: ServiceAnnouncementVerdict
   readonly input: AnnouncementDecisionInput
 }
 
 /** Whether and how this node announces a Service. The reasons are not stored; they are recomputed for status requests. */
-export interface AnnouncementOutcome {
+export interface LocalServiceAnnouncementState {
   /** The Service's addresses. Empty if it has no valid address in a pool. */
   readonly ips: readonly Ip[]
   /** The Service's layer 2 addresses. They differ from `ips` only if those come from two pools and just one pool uses layer 2. */
@@ -50,7 +53,7 @@ export interface AnnouncementOutcome {
   /** How this node announces the Service, if it does. The same object is reused until the announcement changes. */
   readonly announcement: ServiceAnnouncement | undefined
   /** This node's rank among the nodes that can take the Service over. Undefined if it is unranked or fast fail-over is off. */
-  readonly failoverRank: OwnLayer2FailoverRank | undefined
+  readonly failoverRank: LocalNodeLayer2FailoverRank | undefined
   /** The node that answers ARP and NDP for the Service. */
   readonly leader: string | undefined
   /** True if another node has won the election, and this node can keep answering ARP and NDP until that node takes over. */
@@ -59,7 +62,7 @@ export interface AnnouncementOutcome {
   readonly isStopping: boolean
   /** True if the Service was evaluated before gossip had reported which speakers are alive. */
   readonly isProvisional: boolean
-  readonly shortlist: Layer2ElectionShortlist | undefined
+  readonly shortlist: TopLayer2ElectionCandidates | undefined
 }
 
 interface ServiceConfig {
@@ -80,7 +83,7 @@ export const serviceAnnouncementActor: Actor<ServiceConfig, ServiceState, Announ
   start: (config) => ({ config }),
   receive({ config, last }, message, context) {
     const { input } = message
-    const shortlist = buildLayer2ElectionShortlist(input)
+    const shortlist = selectTopLayer2ElectionCandidates(input)
     const verdict = decideServiceAnnouncement(input.service, input.endpoints, input.view, {
       shared: input.shared,
       shortlist,
@@ -112,14 +115,14 @@ export const serviceAnnouncementActor: Actor<ServiceConfig, ServiceState, Announ
 function buildOutcome(
   { decision }: ServiceAnnouncementVerdict,
   announcement: ServiceAnnouncement | undefined,
-  shortlist: Layer2ElectionShortlist | undefined,
+  shortlist: TopLayer2ElectionCandidates | undefined,
   { service, endpoints, view, shared }: AnnouncementDecisionInput,
-): AnnouncementOutcome {
+): LocalServiceAnnouncementState {
   const considered = decision.kind === "considered" ? decision : undefined
   const { ips = [], layer2Ips = ips, layer2 } = considered ?? {}
   const advertisements =
     view.hasFailoverRanks === true && service
-      ? findEffectiveServiceAddressPool(ips, view.snapshot, service.labels)?.l2Advertisements
+      ? findPoolForServiceAddresses(ips, view.snapshot, service.labels)?.l2Advertisements
       : undefined
   return {
     ips,
@@ -129,7 +132,7 @@ function buildOutcome(
       service &&
       considered &&
       advertisements &&
-      computeFailoverRank(service, considered, advertisements, endpoints, view, { shared, shortlist }),
+      computeOwnLayer2FailoverRank(service, considered, advertisements, endpoints, view, { shared, shortlist }),
     leader: layer2 && findLayer2Leader(layer2),
     canHandOver: layer2 !== undefined && findNodeToHandAddressTo(layer2, view.nodeName) !== undefined,
     isStopping: layer2?.decision.kind === "withhold" && layer2.decision.reason === "speakerStopping",

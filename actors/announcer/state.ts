@@ -2,17 +2,21 @@ import type { ServiceKey } from "../../config/facts.ts"
 import type { ActorContext } from "../../supervision/actor.ts"
 import { VersionedDesiredState } from "../../supervision/desired-state.ts"
 import type { BgpPeerSelectionInputs } from "../peers/messages.ts"
-import type { AnnounceableService, Layer2NetworkState, AnnounceableServicesUpdateHeader } from "../reports/messages.ts"
+import type {
+  AnnounceableService,
+  GossipAndArpNdpState,
+  AnnounceableServicesUpdateHeader,
+} from "../reports/messages.ts"
 import type { AdvertisedRoutesForPrefix } from "../session/messages.ts"
 import { type SpeakerConfigurationState, createSpeakerConfigurationState } from "./configuration.ts"
 import type { SpeakerClusterView } from "../../decisions/announcement/cluster-view.ts"
-import { type DrainState, createDrainState } from "./drain.ts"
-import { initialAddressSpreadPolicyState, type AddressSpreadPolicyState } from "./election-facts.ts"
-import { type AnnouncerResourceCache, createAnnouncerResourceCache } from "./facts.ts"
+import { type NodeDrainState, createNodeDrainState } from "./drain.ts"
+import { initialSpreadElectionPolicyState, type SpreadElectionPolicyState } from "./election-facts.ts"
+import { type SpeakerServiceAndNodeCache, createAnnouncerResourceCache } from "./facts.ts"
 import { type Layer2AddressTableState, createLayer2AddressTableState } from "./layer2-table.ts"
 import { type KnownGossipMembers, initialKnownGossipMembers } from "./members.ts"
 import { createAnnouncerWorkQueues, type AnnouncerWorkQueues } from "./pending.ts"
-import { initialStickyLayer2ElectionState, type StickyLayer2ElectionState } from "./sticky-claims.ts"
+import { initialStickyElectionPolicyState, type StickyElectionPolicyState } from "./sticky-claims.ts"
 import type { AnnouncerConfig, AnnouncerMessage } from "./wiring.ts"
 import { initialSplitBrainWitnessClientState, type SplitBrainWitnessClientState } from "./witness.ts"
 
@@ -20,31 +24,31 @@ import { initialSplitBrainWitnessClientState, type SplitBrainWitnessClientState 
  * The announcer's state. To change a field, assign a new object, because changes are detected by reference. The exceptions are
  * documented as mutated in place.
  */
-export interface AnnouncerState {
+export interface AnnouncerActorState {
   readonly config: AnnouncerConfig
-  facts: AnnouncerResourceCache
+  facts: SpeakerServiceAndNodeCache
   configuration: SpeakerConfigurationState
   members: KnownGossipMembers
   layer2: Layer2AddressTableState
-  sticky: StickyLayer2ElectionState
+  sticky: StickyElectionPolicyState
   witness: SplitBrainWitnessClientState
-  drain: DrainState
+  drain: NodeDrainState
   /** The snapshot of nodes, speakers and configuration for evaluating Services. Undefined without a valid configuration. */
   view: SpeakerClusterView | undefined
-  spreadPolicy: AddressSpreadPolicyState
+  spreadPolicy: SpreadElectionPolicyState
   readonly pending: AnnouncerWorkQueues
   /** The routes to advertise, by prefix. Changes are sent to the `peers` actor, which manages the BGP peers. */
   readonly routes: VersionedDesiredState<BgpPeerSelectionInputs, string, AdvertisedRoutesForPrefix>
   /** The Services and their announcements, as sent to the actor that writes status objects and Events. */
   readonly services: VersionedDesiredState<AnnounceableServicesUpdateHeader, ServiceKey, AnnounceableService>
   /** The live gossip members, ARP and NDP counters and address conflicts that were last sent to the `reports` actor. */
-  networkState: Layer2NetworkState | undefined
+  networkState: GossipAndArpNdpState | undefined
 }
 
-export function createAnnouncerState(
+export function createAnnouncerActorState(
   config: AnnouncerConfig,
   { self, environment: { clock } }: ActorContext<AnnouncerMessage>,
-): AnnouncerState {
+): AnnouncerActorState {
   const getNowMs = () => clock.monotonicMs()
   return {
     config,
@@ -52,11 +56,11 @@ export function createAnnouncerState(
     configuration: createSpeakerConfigurationState(getNowMs),
     members: initialKnownGossipMembers,
     layer2: createLayer2AddressTableState(new VersionedDesiredState(self, "table")),
-    sticky: initialStickyLayer2ElectionState,
+    sticky: initialStickyElectionPolicyState,
     witness: initialSplitBrainWitnessClientState,
-    drain: createDrainState(),
+    drain: createNodeDrainState(),
     view: undefined,
-    spreadPolicy: initialAddressSpreadPolicyState,
+    spreadPolicy: initialSpreadElectionPolicyState,
     pending: createAnnouncerWorkQueues(getNowMs),
     routes: new VersionedDesiredState(self, "routes"),
     services: new VersionedDesiredState(self, "services"),

@@ -7,7 +7,7 @@ import { type Layer2AnnouncementDecision, findLayer2Leader } from "../../decisio
 import { type NodeIneligibleReason, findNodeIneligibleReason } from "../../decisions/announcement/node-eligibility.ts"
 import {
   decideServiceAnnouncement,
-  describeCommonAnnouncementReason,
+  describeBgpAndLayer2DecisionReason,
   type ServiceAnnouncementVerdict,
 } from "../../decisions/announcement/service.ts"
 import {
@@ -28,11 +28,11 @@ import type {
   SplitBrainWitnessStatus,
 } from "./messages.ts"
 import { iterateAnnouncedServices } from "./facts.ts"
-import type { AnnouncerState } from "./state.ts"
+import type { AnnouncerActorState } from "./state.ts"
 
 /** Builds the speaker's status, with one page of the Services that `query` selects. */
 export function buildSpeakerStatus(
-  state: AnnouncerState,
+  state: AnnouncerActorState,
   bgp: BgpPeeringStatus,
   query: SpeakerStatusQuery = {},
 ): SpeakerStatus {
@@ -63,7 +63,7 @@ export function buildSpeakerStatus(
 const pageBytes = 48_000
 const maxListedMembers = 64
 
-function countServices({ facts }: AnnouncerState): SpeakerStatus["counts"] {
+function countServices({ facts }: AnnouncerActorState): SpeakerStatus["counts"] {
   const counts = { services: 0, layer2: 0, bgp: 0 }
   for (const { decided } of facts.records.values()) {
     if (decided !== undefined) counts.services++
@@ -74,7 +74,7 @@ function countServices({ facts }: AnnouncerState): SpeakerStatus["counts"] {
 }
 
 function buildServicePage(
-  { facts, view }: AnnouncerState,
+  { facts, view }: AnnouncerActorState,
   query: SpeakerStatusQuery,
 ): Pick<SpeakerStatus, "services" | "continue"> {
   const services: ServiceAnnouncementStatus[] = []
@@ -96,30 +96,30 @@ function buildServicePage(
   return { services }
 }
 
-const findOwnIneligibleReason = ({ view, config }: AnnouncerState): NodeIneligibleReason | undefined =>
+const findOwnIneligibleReason = ({ view, config }: AnnouncerActorState): NodeIneligibleReason | undefined =>
   view && findNodeIneligibleReason(view, config.nodeName)
 
-function buildLivenessStatus({ config, members, layer2 }: AnnouncerState): FastFailoverStatus | undefined {
+function buildLivenessStatus({ config, members, layer2 }: AnnouncerActorState): FastFailoverStatus | undefined {
   const liveness = decideFastFailoverState(config, members)
   if (liveness === undefined) return undefined
   const reason = liveness === "on" ? undefined : liveness.off
   return omitUndefined({ state: liveness === "on" ? "on" : "off", reason, report: layer2.report?.liveness })
 }
 
-function buildPoliciesStatus({ view, sticky }: AnnouncerState): Layer2ElectionPoliciesStatus | undefined {
+function buildPoliciesStatus({ view, sticky }: AnnouncerActorState): Layer2ElectionPoliciesStatus | undefined {
   const election = view?.election
   if (election === undefined) return undefined
   const reason = election.kind === "off" ? election.reason : undefined
   return omitUndefined({ state: election.kind, reason, claims: sticky.claiming?.claims.length ?? 0 })
 }
 
-function buildWitnessStatus({ config, witness }: AnnouncerState): SplitBrainWitnessStatus | undefined {
+function buildWitnessStatus({ config, witness }: AnnouncerActorState): SplitBrainWitnessStatus | undefined {
   if (config.witness === undefined || witness.report === undefined) return undefined
   const { kind: _, ...report } = witness.report
   return { ...report, onSplit: config.witness.onSplit, yielded: [...witness.yielded] }
 }
 
-function buildGossipStatus({ config, members }: AnnouncerState): SpeakerStatus["gossip"] {
+function buildGossipStatus({ config, members }: AnnouncerActorState): SpeakerStatus["gossip"] {
   const { received, speakers, isSettled } = members.membership
   if (config.gossip === undefined) return "off"
   if (received === undefined && speakers === "unknown") return "unknown"
@@ -142,7 +142,7 @@ function buildServiceStatus(
   verdict: ServiceAnnouncementVerdict,
 ): ServiceAnnouncementStatus {
   const { decision, reasons } = verdict
-  const common = { key, reasons: reasons.map(describeCommonAnnouncementReason), verdict }
+  const common = { key, reasons: reasons.map(describeBgpAndLayer2DecisionReason), verdict }
   if (decision.kind !== "considered") {
     const withheld = decision.kind === "stopped" ? decision.reason : undefined
     const neither: ServiceAnnouncementStatus["bgp"] = omitUndefined({ announced: false, withheld, reasons: [] })
@@ -173,7 +173,7 @@ const getWithdrawalReason = (
 ): WithdrawalReason | undefined => (decision.kind === "withhold" ? decision.reason : undefined)
 
 /** Collects the values of the speaker's metrics. */
-export function collectSpeakerMetrics(state: AnnouncerState, bgp: BgpPeeringStatus): SpeakerMetrics {
+export function collectSpeakerMetrics(state: AnnouncerActorState, bgp: BgpPeeringStatus): SpeakerMetrics {
   const announced: { service: ServiceKey; protocol: AnnouncementProtocol; ip: string }[] = []
   const { config, facts, configuration, drain, layer2 } = state
   for (const [service, announcement] of iterateAnnouncedServices(facts.records)) {

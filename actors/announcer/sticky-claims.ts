@@ -9,8 +9,8 @@ import type { SpeakerClusterView } from "../../decisions/announcement/cluster-vi
 import { selectDownLinksAffectingLayer2 } from "../../decisions/announcement/down-links.ts"
 import type { Ip } from "../../protocols/ip.ts"
 import type { Layer2StatusReport } from "../layer2/messages.ts"
-import type { AnnouncerServiceRecords } from "./facts.ts"
-import { createIpTakenOrYieldedPredicates, type Layer2AddressTableState } from "./layer2-table.ts"
+import type { AnnouncerPerServiceStates } from "./facts.ts"
+import { createIpOwnershipChangePredicates, type Layer2AddressTableState } from "./layer2-table.ts"
 import type { KnownGossipMembers } from "./members.ts"
 import type { AnnouncerConfig } from "./wiring.ts"
 
@@ -18,16 +18,16 @@ import type { AnnouncerConfig } from "./wiring.ts"
  * The state of the election policy `sticky`, which keeps an address on the node that answers for it. Each node publishes a
  * claim for such addresses in its gossip metadata, and the newest claim wins. `nodeMeta` is the metadata last sent.
  */
-export interface StickyLayer2ElectionState {
+export interface StickyElectionPolicyState {
   /** This node's claims under the election policy `sticky`. Undefined until addresses are first sent to the layer 2 thread. */
   readonly claiming: OwnStickyElectionClaims | undefined
   readonly nodeMeta: NodeMeta | undefined
 }
 
-export const initialStickyLayer2ElectionState: StickyLayer2ElectionState = { claiming: undefined, nodeMeta: undefined }
+export const initialStickyElectionPolicyState: StickyElectionPolicyState = { claiming: undefined, nodeMeta: undefined }
 
 /** An address that this node announces, and may keep even if a higher-ranked node returns (the election policy `sticky`). */
-export interface StickyElectionAddress {
+export interface OwnAddressUnderStickyPolicy {
   /** True if this node would win the election for the address if all nodes were alive and the policy `sticky` were off. */
   readonly isDefaultLeader: boolean
   /** True if this node has just taken the address over from a failed node. The `sticky` claim is then made immediately. */
@@ -56,9 +56,9 @@ const maxEpoch = 65_535
  * claim gets a higher sequence number (epoch) than all known claims to the address. So when a network partition ends, the node
  * that took the address over keeps it.
  */
-export function claimAnnouncedIpsUnderStickyPolicy(
+export function computeStickyClaimsToAnnouncedIps(
   before: Pick<OwnStickyElectionClaims, "claims" | "sinceMs">,
-  announcedAddresses: ReadonlyMap<Ip, StickyElectionAddress>,
+  announcedAddresses: ReadonlyMap<Ip, OwnAddressUnderStickyPolicy>,
   getOthersEpoch: (address: number) => number | undefined,
   nowMs: number,
 ): OwnStickyElectionClaims {
@@ -96,12 +96,12 @@ export function claimAnnouncedIpsUnderStickyPolicy(
  * How long a node waits after a takeover before it claims the address under the election policy `sticky`. The delay lets one
  * gossip update carry the claims to many addresses.
  */
-export const stickyPolicyTakeoverClaimDelayMs = 10
+export const stickyElectionClaimBatchDelayMs = 10
 
-/** The inputs of `computeStickyPolicyAddressClaims`, which selects the addresses that this node asks to keep announcing. */
-export interface StickyPolicyAddressClaimInput {
+/** The inputs of `computeOwnStickyElectionClaims`, which selects the addresses that this node asks to keep announcing. */
+export interface StickyElectionClaimInput {
   readonly nodeName: string
-  readonly records: AnnouncerServiceRecords
+  readonly records: AnnouncerPerServiceStates
   readonly members: Pick<KnownGossipMembers, "byName" | "membership">
   readonly layer2: Layer2AddressTableState
   /** The addresses that this node withdrew because the split-brain witness shows that another node announced them later. */
@@ -112,9 +112,9 @@ export interface StickyPolicyAddressClaimInput {
  * Computes the addresses that this node claims under the election policy `sticky`, which keeps an address on its current node.
  * A claim takes effect only once it is published through gossip, even on this node, so that all speakers elect the same leader.
  */
-export function computeStickyPolicyAddressClaims(
+export function computeOwnStickyElectionClaims(
   before: OwnStickyElectionClaims | undefined,
-  facts: StickyPolicyAddressClaimInput,
+  facts: StickyElectionClaimInput,
   nowMs: number,
 ): OwnStickyElectionClaims {
   const { nodeName, members } = facts
@@ -127,14 +127,14 @@ export function computeStickyPolicyAddressClaims(
   const claims = getOwnClaims(before, nodeName, members) ?? []
   const sinceMs = before?.sinceMs ?? new Map<Ip, number>()
   const held = findHeldAddresses(facts, nowMs)
-  return claimAnnouncedIpsUnderStickyPolicy({ claims, sinceMs }, held, (address) => epochs.get(address), nowMs)
+  return computeStickyClaimsToAnnouncedIps({ claims, sinceMs }, held, (address) => epochs.get(address), nowMs)
 }
 
 /** Returns the addresses that this node claims under the election policy `sticky`. After a restart, reads its NodeMeta. */
 const getOwnClaims = (
   claiming: OwnStickyElectionClaims | undefined,
   nodeName: string,
-  { byName, membership }: StickyPolicyAddressClaimInput["members"],
+  { byName, membership }: StickyElectionClaimInput["members"],
 ): NodeMeta["claims"] =>
   claiming?.claims ??
   byName.get(nodeName)?.nodeMeta?.claims ??
@@ -142,12 +142,12 @@ const getOwnClaims = (
 
 /** Returns the addresses with the election policy `sticky` that this node announces, or none if it has no usable interface. */
 function findHeldAddresses(
-  { records, layer2, yieldedToWitness }: StickyPolicyAddressClaimInput,
+  { records, layer2, yieldedToWitness }: StickyElectionClaimInput,
   nowMs: number,
-): ReadonlyMap<Ip, StickyElectionAddress> {
-  const held = new Map<Ip, StickyElectionAddress>()
+): ReadonlyMap<Ip, OwnAddressUnderStickyPolicy> {
+  const held = new Map<Ip, OwnAddressUnderStickyPolicy>()
   if (layer2.report?.macs?.length === 0) return held
-  const { isJustTaken, isYielded } = createIpTakenOrYieldedPredicates(layer2, nowMs)
+  const { isJustTaken, isYielded } = createIpOwnershipChangePredicates(layer2, nowMs)
   for (const { decided } of records.values()) {
     const { failoverRank, announcement } = decided ?? {}
     const [ip] = failoverRank?.ips ?? []
@@ -163,9 +163,9 @@ function findHeldAddresses(
 
 /** Builds this node's gossip metadata. Returns undefined if it publishes none, or if the inputs are not known yet. */
 export function buildOwnGossipMetadata(
-  { claiming }: StickyLayer2ElectionState,
+  { claiming }: StickyElectionPolicyState,
   config: Pick<AnnouncerConfig, "nodeName" | "gossip" | "livenessConfig">,
-  members: StickyPolicyAddressClaimInput["members"],
+  members: StickyElectionClaimInput["members"],
   report: Layer2StatusReport | undefined,
   isDrained: boolean,
   view: SpeakerClusterView | undefined,

@@ -1,12 +1,12 @@
 import { describeBgpAnnouncementReason } from "../../decisions/announcement/bgp.ts"
 import { describeLayer2AnnouncementReason } from "../../decisions/announcement/layer2-reasons.ts"
 import {
-  describeCommonAnnouncementReason,
+  describeBgpAndLayer2DecisionReason,
   type ServiceAnnouncementVerdict,
 } from "../../decisions/announcement/service.ts"
 import {
   describeNodeIneligibleReason,
-  isIneligibilityIgnoredByMetallb,
+  isNodeStillEligibleInMetallb,
   type NodeIneligibleReason,
 } from "../../decisions/announcement/node-eligibility.ts"
 
@@ -30,10 +30,10 @@ export function findAnnouncementWarnings({
   ) => void warnings.push({ level, message, fields })
   for (const reason of reasons) {
     if (reason.rule === "invalid-address") {
-      addWarning("error", "invalid IP allocated by controller", { error: describeCommonAnnouncementReason(reason) })
+      addWarning("error", "invalid IP allocated by controller", { error: describeBgpAndLayer2DecisionReason(reason) })
     } else if (reason.rule === "address-not-allowed") {
       addWarning("error", "IP allocated by controller not allowed by config", {
-        error: describeCommonAnnouncementReason(reason),
+        error: describeBgpAndLayer2DecisionReason(reason),
       })
     }
   }
@@ -41,7 +41,7 @@ export function findAnnouncementWarnings({
   for (const reason of decision.bgp.reasons) {
     if (reason.rule === "conflicting-local-pref") {
       addWarning("error", describeBgpAnnouncementReason(reason), { event: "skipping should announce bgp" })
-    } else if (reason.rule === "node-ineligible" && !isIneligibilityIgnoredByMetallb(reason.reason)) {
+    } else if (reason.rule === "node-ineligible" && !isNodeStillEligibleInMetallb(reason.reason)) {
       // Warn only for the reasons that MetalLB warns about. A drain is intentional, and its route withdrawal is logged elsewhere.
       const message = `this node may not announce Services because ${describeNodeIneligibleReason(reason.reason)}`
       addWarning("warn", message, {

@@ -4,11 +4,11 @@ import type { ServiceKey } from "../../config/facts.ts"
 import type { ConfigurationSnapshot } from "../../config/snapshot.ts"
 import type { DesiredStateResyncRequest } from "../../supervision/desired-state.ts"
 import type { ActorRef } from "../../supervision/reference.ts"
-import type { HistoryCommand } from "../history/messages.ts"
+import type { HistoryActorCommand } from "../history/messages.ts"
 import type { Layer2Command, Layer2AddressTableUpdate } from "../layer2/messages.ts"
 import type { BgpPeerManagerCommand } from "../peers/messages.ts"
 import type { SpeakerStatusReporterCommand } from "../reports/messages.ts"
-import type { SplitBrainWitnessActorAndReaction } from "./yield-to-witness.ts"
+import type { SplitBrainHandlingConfig } from "./yield-to-witness.ts"
 import type { AnnouncerCommand } from "./messages.ts"
 import type { AnnouncementDecisionResult } from "./service.ts"
 
@@ -22,7 +22,7 @@ export interface AnnouncerConfig {
   readonly peers: ActorRef<BgpPeerManagerCommand>
   readonly reports: ActorRef<SpeakerStatusReporterCommand>
   /** The actor that records decisions for `troupe history`. Absent if the history is off. */
-  readonly history?: ActorRef<HistoryCommand>
+  readonly history?: ActorRef<HistoryActorCommand>
   /** The actor that keeps the accepted configuration and the layer 2 table across restarts of the announcer. */
   readonly stateHolder: ActorRef<
     { readonly kind: "accepted"; readonly snapshot: ConfigurationSnapshot } | Layer2AddressTableUpdate
@@ -32,7 +32,7 @@ export interface AnnouncerConfig {
   readonly loadBalancerClass?: string
   readonly ignoreExcludeLoadBalancer?: boolean
   /** The connection to the witness, an external store that detects split brains. Absent if none is configured. */
-  readonly witness?: SplitBrainWitnessActorAndReaction
+  readonly witness?: SplitBrainHandlingConfig
   /** The fast fail-over switch and the reaction to address conflicts. Absent if fast fail-over and conflict detection are off. */
   readonly livenessConfig?: { readonly liveness: boolean; readonly conflictPolicy: "defend" | "cease" }
 }

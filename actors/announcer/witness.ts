@@ -2,7 +2,7 @@ import type { GossipMember } from "../../cluster/messages.ts"
 import type { SplitBrainWitnessCommand, SplitBrainWitnessStatusReport } from "../../cluster/witness/messages.ts"
 import type { Log } from "../../supervision/actor.ts"
 import {
-  selectSplitBrainWithdrawals,
+  selectIpsToWithdrawForSplitBrain,
   type ReactionToSplitBrain,
   splitBrainAddressWithdrawalDelayMs,
 } from "./yield-to-witness.ts"
@@ -50,7 +50,7 @@ export function updateIpsWithdrawnForSplitBrain(
     const pair = `${ip} ${node}`
     since.set(pair, witness.aliveSinceMs.get(pair) ?? nowMs)
   }
-  const yielded = selectSplitBrainWithdrawals(witness.yielded, conflicts, {
+  const yielded = selectIpsToWithdrawForSplitBrain(witness.yielded, conflicts, {
     self: inputs.self,
     onSplit: inputs.onSplit,
     getAliveMs({ ip, node }) {
@@ -94,7 +94,7 @@ export function logSplitBrainWithdrawals(
  * Builds the message that tells the split-brain witness actor which addresses this node announces. Returns undefined until the
  * layer 2 thread has been told which addresses to answer for.
  */
-export function buildSplitBrainWitnessCommand(
+export function buildAnnouncedIpsMessageForWitness(
   witness: SplitBrainWitnessClientState,
   { table, report }: Layer2AddressTableState,
 ): SplitBrainWitnessCommand | undefined {

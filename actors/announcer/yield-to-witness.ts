@@ -1,5 +1,5 @@
 import { isStrongerAddressClaim } from "../../cluster/witness/claims.ts"
-import type { SplitBrainWitnessCommand, SplitBrainWitnessConflict } from "../../cluster/witness/messages.ts"
+import type { SplitBrainWitnessCommand, SplitBrainWitnessClaimConflict } from "../../cluster/witness/messages.ts"
 import type { ActorRef } from "../../supervision/reference.ts"
 
 /**
@@ -13,7 +13,7 @@ export type ReactionToSplitBrain = "report" | "settle" | "fence"
 export const validReactionsToSplitBrain: readonly ReactionToSplitBrain[] = ["report", "settle", "fence"]
 
 /** The actor that communicates with the split-brain witness, and this node's configured reaction to a split brain. */
-export interface SplitBrainWitnessActorAndReaction {
+export interface SplitBrainHandlingConfig {
   readonly ref: ActorRef<SplitBrainWitnessCommand>
   readonly onSplit: ReactionToSplitBrain
 }
@@ -25,7 +25,7 @@ interface YieldContext {
    * Returns how long gossip has shown the other node in a split brain as alive. Returns undefined if that node is not a live
    * gossip member.
    */
-  readonly getAliveMs: (conflict: SplitBrainWitnessConflict) => number | undefined
+  readonly getAliveMs: (conflict: SplitBrainWitnessClaimConflict) => number | undefined
 }
 
 /**
@@ -35,9 +35,9 @@ interface YieldContext {
 export const splitBrainAddressWithdrawalDelayMs = 20_000
 
 /** Returns the addresses that this node must stop announcing, because the split-brain witness has another node's newer claim. */
-export function selectSplitBrainWithdrawals(
+export function selectIpsToWithdrawForSplitBrain(
   alreadyWithdrawn: ReadonlySet<string>,
-  conflicts: readonly SplitBrainWitnessConflict[],
+  conflicts: readonly SplitBrainWitnessClaimConflict[],
   { self, onSplit, getAliveMs }: YieldContext,
 ): ReadonlySet<string> {
   const yielded = conflicts.filter((conflict) => {

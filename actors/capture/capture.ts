@@ -4,21 +4,21 @@ import { parseIp } from "../../protocols/ip.ts"
 import { toEnclosingPrefix, prefixContains } from "../../protocols/prefix.ts"
 import type { Actor, ActorContext, ThreadEntryPoint } from "../../supervision/actor.ts"
 import type { ActorRef } from "../../supervision/reference.ts"
-import type { FrameCaptureCommand, CapturedFrames, CapturedFrame } from "./messages.ts"
+import type { CapturedFramesRequest, CapturedFrames, CapturedFrame } from "./messages.ts"
 
 /** The idle time after which the capture thread stops. The thread uses about 14 MB. */
 const idleTimeoutMs = 30_000
 
 interface CaptureState {
-  readonly entry: ThreadEntryPoint<FrameCaptureCommand>
-  readonly thread: ActorRef<FrameCaptureCommand> | undefined
+  readonly entry: ThreadEntryPoint<CapturedFramesRequest>
+  readonly thread: ActorRef<CapturedFramesRequest> | undefined
 }
 
 /** Starts the capture thread on demand and forwards requests to it. No other actor depends on it. */
 export const packetCaptureSupervisorActor: Actor<
-  { readonly thread: ThreadEntryPoint<FrameCaptureCommand> },
+  { readonly thread: ThreadEntryPoint<CapturedFramesRequest> },
   CaptureState,
-  FrameCaptureCommand | { readonly kind: "idle" }
+  CapturedFramesRequest | { readonly kind: "idle" }
 > = {
   kind: "capture",
   supervision: {
@@ -63,7 +63,7 @@ const maxFrames = 5_000
 const maxBytes = 2 * 1024 * 1024
 const pollTimeoutMs = 10_000
 
-type FramesMessage = FrameCaptureCommand | { readonly kind: "expire" }
+type FramesMessage = CapturedFramesRequest | { readonly kind: "expire" }
 
 /** Buffers captured frames until they are polled. Runs in its own thread, so that a flood delays no other actor. */
 export const frameCaptureActor: Actor<FrameCaptureConfig, FramesState, FramesMessage> = {

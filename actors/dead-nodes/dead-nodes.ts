@@ -12,7 +12,7 @@ import {
   type DeadNodeEvidence,
   type DeadNodeDeclarationLimits,
   type DeadNodeVerdict,
-  describeDeadNodeReason,
+  describeDeadNodeVerdictReason,
 } from "../../decisions/dead-node.ts"
 
 /** The settings of the actor that declares nodes dead. */
@@ -335,7 +335,7 @@ function markDead(state: DeadNodesState, node: string, verdict: DeadNodeVerdict,
   config.api.setDesiredPodReadiness(node, "not-ready")
 }
 
-const describeVerdict = ({ reasons }: DeadNodeVerdict): string => reasons.map(describeDeadNodeReason).join("; ")
+const describeVerdict = ({ reasons }: DeadNodeVerdict): string => reasons.map(describeDeadNodeVerdictReason).join("; ")
 
 /**
  * Records one NodeDead Event for each dead node. A newly elected controller records it again, because the previous leader may
@@ -383,7 +383,7 @@ function buildStatus(state: DeadNodesState, requested: string | undefined, nowMs
   if (requested !== undefined && nodes.has(requested)) names.add(requested)
   const statuses = [...names].map((node) => {
     const { decision, reasons } = decideNode(state, node, nowMs)
-    return { node, dead: decision === "dead", reasons: reasons.map(describeDeadNodeReason) }
+    return { node, dead: decision === "dead", reasons: reasons.map(describeDeadNodeVerdictReason) }
   })
   return { kind: "dead-nodes", fences: config.shouldFence, nodes: statuses, deaths, returns }
 }

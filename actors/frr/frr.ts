@@ -4,7 +4,7 @@ import { omitUndefined } from "../../common/omit-undefined.ts"
 import type { Actor, ActorContext } from "../../supervision/actor.ts"
 import type { ActorRef } from "../../supervision/reference.ts"
 import type { FrrConfiguration } from "../../protocols/frr/configuration.ts"
-import type { BgpCommand, BgpReport, DesiredBgpPeer, AdvertisedRoutesReport } from "../session/messages.ts"
+import type { BgpCommand, BgpBackendStatusReport, DesiredBgpPeer, AdvertisedRoutesReport } from "../session/messages.ts"
 import { findRemovedFrrRouters, buildFrrConfiguration } from "./neighbors.ts"
 import {
   listRoutesAnnouncedByFrr,
@@ -37,8 +37,8 @@ interface FrrState {
   readonly skippedPeers: ReadonlyMap<string, string>
   readonly status: FrrStatus
   readonly histories: FrrSessionHistories
-  readonly subscriber: ActorRef<BgpReport> | undefined
-  readonly reported: BgpReport | undefined
+  readonly subscriber: ActorRef<BgpBackendStatusReport> | undefined
+  readonly reported: BgpBackendStatusReport | undefined
   readonly lastReportMs: number
   readonly hasEnded: boolean
 }
@@ -144,7 +144,7 @@ function scheduleReport(state: FrrState, context: ActorContext<Message>): FrrSta
 function publish(state: FrrState, context: ActorContext<Message>): FrrState {
   const { subscriber, peers = [], histories, status, reported } = state
   if (subscriber === undefined) return state
-  const report: BgpReport = omitUndefined({
+  const report: BgpBackendStatusReport = omitUndefined({
     kind: "bgp-report",
     sessions: buildFrrSessionReports(peers, histories, status),
     problem: status.problem !== undefined ? redactPasswords(status.problem, peers) : undefined,

@@ -6,7 +6,7 @@ import {
 } from "../../decisions/announcement/layer2-reasons.ts"
 import { findNodeToHandAddressTo } from "../../decisions/announcement/layer2.ts"
 import {
-  describeCommonAnnouncementReason,
+  describeBgpAndLayer2DecisionReason,
   type ServiceAnnouncementVerdict,
 } from "../../decisions/announcement/service.ts"
 import { type AnnouncementProtocol, listAnnouncedAddresses } from "../../decisions/announcement/transition.ts"
@@ -56,7 +56,7 @@ export function describeAnnouncementReasons(
   { decision, reasons: serviceReasons }: ServiceAnnouncementVerdict,
   protocol: AnnouncementProtocol,
 ): string {
-  if (decision.kind !== "considered") return serviceReasons.map(describeCommonAnnouncementReason).join("; ")
+  if (decision.kind !== "considered") return serviceReasons.map(describeBgpAndLayer2DecisionReason).join("; ")
   if (protocol === "bgp") return decision.bgp.reasons.map(describeBgpAnnouncementReason).join("; ")
   const reasons = decision.layer2.reasons.filter(({ rule }) => rule !== "interfaces")
   return reasons.map(summarizeLayer2).join("; ")

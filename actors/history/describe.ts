@@ -1,11 +1,11 @@
 import type { HistoryEntry } from "./entry.ts"
-import type { HistoryEntryWithSource } from "./merge.ts"
+import type { HistoryEntryWithSourceDaemon } from "./merge.ts"
 
 /** Returns the display name of an entry's source: the node name, or `controller`. */
 export const formatHistoryEntrySource = ({
   component,
   by,
-}: Pick<HistoryEntryWithSource, "component" | "by">): string => (component === "controller" ? "controller" : by)
+}: Pick<HistoryEntryWithSourceDaemon, "component" | "by">): string => (component === "controller" ? "controller" : by)
 
 /** Describes a history entry, as in "shuts down". The caller puts the name of the node or controller in front. */
 export function describeHistoryEntry(entry: HistoryEntry): string {

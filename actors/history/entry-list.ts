@@ -2,21 +2,21 @@ import { isDeepStrictEqual } from "node:util"
 import { omitUndefined } from "../../common/omit-undefined.ts"
 import { type HistoryEntry, parseHistoryEntry, doesHistoryEntryMentionAny } from "./entry.ts"
 import {
-  createDecisionReplayStartMarker,
-  type DecisionInputHistoryRecord,
+  createReplayableHistoryStartMarker,
+  type DecisionInputSnapshot,
   isDecisionInputHistoryRecord,
-  isDecisionInputHistoryLine,
+  isSerializedDecisionInputRecord,
 } from "./facts.ts"
-import type { EventHistoryMetrics, HistoryPage, HistoryQuery } from "./messages.ts"
+import type { EventHistoryMetrics, DaemonHistoryPage, DaemonHistoryQuery } from "./messages.ts"
 
 /** The memory budget for one history entry, in characters. */
-export const maxAverageHistoryEntryChars = 400
+export const historyBudgetPerEntryChars = 400
 
 /**
  * A bounded buffer of JSON lines: a daemon's history entries, and the inputs for `troupe history replay`. When it is full, the
  * oldest lines are dropped, except those that describe current state, such as an ongoing announcement.
  */
-export class HistoryBuffer {
+export class EventHistoryBuffer {
   readonly #maxEntries: number
   /** Identifies this buffer. Pagination cursors include the ID, so that a cursor from before a restart can be recognized. */
   readonly #instanceId: string
@@ -45,7 +45,7 @@ export class HistoryBuffer {
   }
 
   /** Adds a history entry and returns its JSON line, or undefined if it only repeats state that is already recorded. */
-  add(entry: HistoryEntry | DecisionInputHistoryRecord): string | undefined {
+  add(entry: HistoryEntry | DecisionInputSnapshot): string | undefined {
     const line = JSON.stringify(entry)
     const position = this.#dropped + this.#lines.length
     const subject = getSubject(entry)
@@ -55,10 +55,7 @@ export class HistoryBuffer {
     if (subject !== undefined) {
       const known = this.#active.get(subject)
       if (isActive(entry)) {
-        if (
-          known !== undefined &&
-          isDuplicate(JSON.parse(known.line) as HistoryEntry | DecisionInputHistoryRecord, entry)
-        )
+        if (known !== undefined && isDuplicate(JSON.parse(known.line) as HistoryEntry | DecisionInputSnapshot, entry))
           return undefined
         this.#active.set(subject, { line, atMs: entry.atMs, position })
       } else this.#active.delete(subject)
@@ -68,13 +65,13 @@ export class HistoryBuffer {
     this.#characters += line.length
     if (entry.type === "fact") this.#facts++
     else this.#written++
-    while (this.counts.entries > this.#maxEntries || this.#characters > this.#maxEntries * maxAverageHistoryEntryChars)
+    while (this.counts.entries > this.#maxEntries || this.#characters > this.#maxEntries * historyBudgetPerEntryChars)
       this.#drop(Math.ceil(this.#lines.length / 10))
     return line
   }
 
   /** Returns the history entries that match a query as JSON lines, oldest first, with the cursor for the next query. */
-  read({ subjects, facts = false, sinceMs = 0, after }: HistoryQuery): HistoryPage {
+  read({ subjects, facts = false, sinceMs = 0, after }: DaemonHistoryQuery): DaemonHistoryPage {
     const total = this.#dropped + this.#lines.length
     const [instanceId, position, atMs] = (after ?? "").split(".")
     // A pagination cursor's line number is valid only in the process that issued it. After a restart, use the cursor's time.
@@ -83,7 +80,7 @@ export class HistoryBuffer {
       instanceId === this.#instanceId || after === undefined ? sinceMs : Math.max(sinceMs, Number(atMs))
     const isWanted = (line: string, at: number): boolean =>
       at > laterThanMs &&
-      (isDecisionInputHistoryLine(line) ? facts : subjects.length === 0 || lineMentionsAny(line, subjects))
+      (isSerializedDecisionInputRecord(line) ? facts : subjects.length === 0 || lineMentionsAny(line, subjects))
     const olderActive = [...this.#active.values()]
       .filter(({ position: at }) => at < this.#dropped && at >= from)
       .toSorted((a, b) => a.position - b.position)
@@ -92,7 +89,7 @@ export class HistoryBuffer {
     const lines = this.#lines.slice(first).filter((line, i) => isWanted(line, this.#atMs[first + i] ?? 0))
     const [oldestMs] = this.#atMs
     const between =
-      facts && olderActive.length > 0 ? [JSON.stringify(createDecisionReplayStartMarker(oldestMs ?? 0))] : []
+      facts && olderActive.length > 0 ? [JSON.stringify(createReplayableHistoryStartMarker(oldestMs ?? 0))] : []
     return omitUndefined({
       lines: [...olderActive, ...between, ...lines],
       next: `${this.#instanceId}.${total}.${this.#atMs.at(-1) ?? 0}`,
@@ -106,7 +103,7 @@ export class HistoryBuffer {
    */
   listActiveLines(): readonly string[] {
     const lines = [...this.#active.values()].toSorted((a, b) => a.position - b.position).map(({ line }) => line)
-    return lines.filter((line) => !isDecisionInputHistoryLine(line))
+    return lines.filter((line) => !isSerializedDecisionInputRecord(line))
   }
 
   get counts(): Omit<EventHistoryMetrics, "lost"> {
@@ -120,7 +117,7 @@ export class HistoryBuffer {
   #drop(count: number): void {
     for (const line of this.#lines.splice(0, count)) {
       this.#characters -= line.length
-      if (isDecisionInputHistoryLine(line)) this.#facts--
+      if (isSerializedDecisionInputRecord(line)) this.#facts--
     }
     this.#atMs.splice(0, count)
     this.#dropped += count
@@ -128,7 +125,7 @@ export class HistoryBuffer {
   }
 
   /**
-   * Stops keeping the `DecisionInputHistoryRecord` of each Service that has no address and is not announced. The record would
+   * Stops keeping the `DecisionInputSnapshot` of each Service that has no address and is not announced. The record would
    * otherwise be kept forever, because deleting such a Service writes no history entry. The next decision writes a new record.
    */
   #dropIdleServices(): void {
@@ -147,7 +144,7 @@ export class HistoryBuffer {
 }
 
 /** Parses a line of a history file. Returns undefined for an invalid line, such as one cut off by a killed process. */
-function parseLine(line: string): HistoryEntry | DecisionInputHistoryRecord | undefined {
+function parseLine(line: string): HistoryEntry | DecisionInputSnapshot | undefined {
   try {
     const value: unknown = JSON.parse(line)
     return isDecisionInputHistoryRecord(value) ? value : parseHistoryEntry(value)
@@ -164,7 +161,7 @@ const lineMentionsAny = (line: string, names: readonly string[]): boolean =>
  * Returns a key for the state that a history entry describes, such as `session router-1`. A later entry with the same key
  * supersedes the earlier one. Returns undefined for an entry that describes no lasting state.
  */
-function getSubject(entry: HistoryEntry | DecisionInputHistoryRecord): string | undefined {
+function getSubject(entry: HistoryEntry | DecisionInputSnapshot): string | undefined {
   switch (entry.type) {
     case "fact":
       return entry.subject === "everything" ? undefined : `fact ${entry.subject}`
@@ -206,14 +203,12 @@ const endings: ReadonlySet<string> = new Set<HistoryEntry["type"]>([
   "path-down",
   "configuration-adopted",
 ])
-const isActive = (entry: HistoryEntry | DecisionInputHistoryRecord): boolean =>
+const isActive = (entry: HistoryEntry | DecisionInputSnapshot): boolean =>
   entry.type === "fact" ? entry.value !== undefined : !endings.has(entry.type)
 
 /**
  * Returns true if two history entries differ only in their timestamp, as when a restarted actor reports its state again. An entry
  * that records another program overwriting a Service's status never counts as a duplicate.
  */
-const isDuplicate = (
-  a: HistoryEntry | DecisionInputHistoryRecord,
-  b: HistoryEntry | DecisionInputHistoryRecord,
-): boolean => !("overwrittenBy" in b) && isDeepStrictEqual({ ...a, atMs: 0 }, { ...b, atMs: 0 })
+const isDuplicate = (a: HistoryEntry | DecisionInputSnapshot, b: HistoryEntry | DecisionInputSnapshot): boolean =>
+  !("overwrittenBy" in b) && isDeepStrictEqual({ ...a, atMs: 0 }, { ...b, atMs: 0 })

@@ -1,24 +1,24 @@
 import { hashIpAddress } from "../../cluster/node-meta.ts"
 import { apiGroup } from "../../common/api-group.ts"
 import type { EndpointFacts, NodeFacts, ServiceFacts, ServiceKey } from "../../config/facts.ts"
-import type { Pool } from "../../config/snapshot.ts"
+import type { ValidatedAddressPool } from "../../config/snapshot.ts"
 import { omitUndefined } from "../../common/omit-undefined.ts"
 import { parseIp } from "../../protocols/ip.ts"
-import type { SharedAddressElection } from "../../decisions/announcement/candidates.ts"
+import type { SharedAddressElectionInput } from "../../decisions/announcement/candidates.ts"
 import type { SpeakerClusterView } from "../../decisions/announcement/cluster-view.ts"
 import { isEndpointReadyOrServing, isEndpointReady } from "../../decisions/announcement/endpoints.ts"
 import type { Layer2ElectionPolicyInputs } from "../../decisions/announcement/policies.ts"
-import { emptyAddressSpreadPolicyAssignment } from "../../decisions/announcement/spread.ts"
+import { emptySpreadElectionPolicyAssignment } from "../../decisions/announcement/spread.ts"
 import type { Layer2ElectionInput } from "../../decisions/announcement/shortlist.ts"
 import { encodeMapsAndSetsForJson } from "./json-value.ts"
 import type { AllocationInputs, RecordedPoolRequestAndResponse } from "./messages.ts"
-import type { AddressRetentionAndConflictInputs } from "../../decisions/allocation/reservations.ts"
+import type { AddressAllocationHints } from "../../decisions/allocation/reservations.ts"
 
 /**
  * A snapshot of one input of a decision, such as a node or a pool, which `troupe history replay` uses to repeat the decision. It
  * is valid until the next snapshot of the same subject. It contains only the fields that decisions read, and no secrets.
  */
-export interface DecisionInputHistoryRecord {
+export interface DecisionInputSnapshot {
   readonly atMs: number
   readonly type: "fact"
   /**
@@ -31,18 +31,18 @@ export interface DecisionInputHistoryRecord {
 }
 
 /** Creates the record after which decisions can be replayed. The history has dropped some inputs of earlier decisions. */
-export const createDecisionReplayStartMarker = (atMs: number): DecisionInputHistoryRecord => ({
+export const createReplayableHistoryStartMarker = (atMs: number): DecisionInputSnapshot => ({
   atMs,
   type: "fact",
   subject: "everything",
   value: "above",
 })
 
-/** Returns true if a JSON line is a `DecisionInputHistoryRecord`. A substring test is safe, as JSON escapes quotes in strings. */
-export const isDecisionInputHistoryLine = (line: string): boolean => line.includes('"type":"fact"')
+/** Returns true if a JSON line is a `DecisionInputSnapshot`. A substring test is safe, as JSON escapes quotes in strings. */
+export const isSerializedDecisionInputRecord = (line: string): boolean => line.includes('"type":"fact"')
 
-/** Returns true if parsed JSON from a file or another daemon has the form of a `DecisionInputHistoryRecord`. */
-export const isDecisionInputHistoryRecord = (value: unknown): value is DecisionInputHistoryRecord =>
+/** Returns true if parsed JSON from a file or another daemon has the form of a `DecisionInputSnapshot`. */
+export const isDecisionInputHistoryRecord = (value: unknown): value is DecisionInputSnapshot =>
   typeof value === "object" &&
   value !== null &&
   "type" in value &&
@@ -53,13 +53,13 @@ export const isDecisionInputHistoryRecord = (value: unknown): value is DecisionI
   Number.isFinite(value.atMs)
 
 /** A speaker's view of the cluster, as the event history stores it. Nodes and pools have their own history records. */
-export type RecordedClusterWideDecisionInputs = Omit<SpeakerClusterView, "nodes" | "snapshot" | "hasFailoverRanks">
+export type RecordedSpeakerClusterView = Omit<SpeakerClusterView, "nodes" | "snapshot" | "hasFailoverRanks">
 
 /** The recorded inputs of the decisions about one Service, from which they can be replayed. */
 export interface RecordedServiceDecisionInputs {
   readonly service: ServiceFacts
   readonly endpoints?: EndpointFacts
-  readonly shared?: SharedAddressElection
+  readonly shared?: SharedAddressElectionInput
   /** For the election policy `sticky`: the sequence number of each node's claim to the Service's first address. */
   readonly claims?: ReadonlyMap<string, number>
   /** For the election policy `spread`: the preferred nodes for the Service's first address. */
@@ -69,23 +69,23 @@ export interface RecordedServiceDecisionInputs {
    * decision made more than `maxExchanges` requests.
    */
   readonly exchanges?: readonly RecordedPoolRequestAndResponse[]
-  readonly hints?: AddressRetentionAndConflictInputs
+  readonly hints?: AddressAllocationHints
 }
 
 /** The maximum number of requests to address pools that the history records for one allocation, which may try many full pools. */
 const maxExchanges = 50
 
 /** Yields history records with the inputs of a Service's announcement decision. Omits cluster state that equals `before`. */
-export function* buildAnnouncementInputRecords(
+export function* serializeAnnouncementInputsForReplay(
   atMs: number,
   key: ServiceKey,
   { service, endpoints, view, shared }: Layer2ElectionInput,
   before: SpeakerClusterView | undefined,
-): Iterable<DecisionInputHistoryRecord> {
+): Iterable<DecisionInputSnapshot> {
   if (before === undefined) yield createObjectDeletionHistoryRecord(atMs, "everything")
   if (view !== before) {
     const { nodes, snapshot, hasFailoverRanks: _, election, ...others } = view
-    const speaker = omitUndefined<RecordedClusterWideDecisionInputs>({
+    const speaker = omitUndefined<RecordedSpeakerClusterView>({
       ...others,
       election: election && withoutAddresses(election),
     })
@@ -107,12 +107,12 @@ export function* buildAnnouncementInputRecords(
 }
 
 /** Yields history records of an address allocation's inputs. Omits pools that equal their last recorded state in `before`. */
-export function* buildAllocationInputRecords(
+export function* serializeAllocationInputsForReplay(
   atMs: number,
   key: ServiceKey,
   { service, pools, hints, exchanges }: AllocationInputs,
-  before: ReadonlyMap<string, Pool> | undefined,
-): Iterable<DecisionInputHistoryRecord> {
+  before: ReadonlyMap<string, ValidatedAddressPool> | undefined,
+): Iterable<DecisionInputSnapshot> {
   if (before === undefined) yield createObjectDeletionHistoryRecord(atMs, "everything")
   if (pools !== before) yield* recordChanges(atMs, "pool", pools, before, (pool) => pool)
   const recorded = exchanges.length > maxExchanges ? undefined : exchanges
@@ -125,12 +125,12 @@ export function* buildAllocationInputRecords(
 }
 
 /** Creates a history record that marks `subject`, such as `node alpha`, as deleted. `everything` stands for all subjects. */
-export const createObjectDeletionHistoryRecord = (atMs: number, subject: string): DecisionInputHistoryRecord => ({
+export const createObjectDeletionHistoryRecord = (atMs: number, subject: string): DecisionInputSnapshot => ({
   atMs,
   type: "fact",
   subject,
 })
-const createFact = (atMs: number, subject: string, value: unknown): DecisionInputHistoryRecord => ({
+const createFact = (atMs: number, subject: string, value: unknown): DecisionInputSnapshot => ({
   atMs,
   type: "fact",
   subject,
@@ -143,7 +143,7 @@ function* recordChanges<T>(
   now: ReadonlyMap<string, T>,
   before: ReadonlyMap<string, T> | undefined,
   trim: (value: T) => T,
-): Iterable<DecisionInputHistoryRecord> {
+): Iterable<DecisionInputSnapshot> {
   for (const [name, value] of now)
     if (before?.get(name) !== value) yield createFact(atMs, `${kind} ${name}`, trim(value))
   for (const name of before?.keys() ?? [])
@@ -152,7 +152,7 @@ function* recordChanges<T>(
 
 /** Removes the per-address data of the election policies `sticky` and `spread`. The history stores it with each Service. */
 const withoutAddresses = (election: Layer2ElectionPolicyInputs): Layer2ElectionPolicyInputs =>
-  election.kind === "off" ? election : { ...election, claims: new Map(), spread: emptyAddressSpreadPolicyAssignment }
+  election.kind === "off" ? election : { ...election, claims: new Map(), spread: emptySpreadElectionPolicyAssignment }
 
 /**
  * Removes all labels except `node.kubernetes.io/*` before a node is written to the history. The other labels matter only to node

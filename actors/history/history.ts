@@ -1,5 +1,5 @@
 import { truncateText } from "../../common/plain-text.ts"
-import type { Pool } from "../../config/snapshot.ts"
+import type { ValidatedAddressPool } from "../../config/snapshot.ts"
 import type { Actor, ActorContext } from "../../supervision/actor.ts"
 import type { ActorRef } from "../../supervision/reference.ts"
 import { createActorRef } from "../../supervision/system.ts"
@@ -9,26 +9,26 @@ import type { BgpSessionReport } from "../session/messages.ts"
 import { buildAllocationHistoryEntry } from "./addresses.ts"
 import { buildAnnouncementHistoryEntries } from "./announcements.ts"
 import type { HistoryEntry } from "./entry.ts"
-import { HistoryBuffer, maxAverageHistoryEntryChars } from "./entry-list.ts"
+import { EventHistoryBuffer, historyBudgetPerEntryChars } from "./entry-list.ts"
 import {
-  buildAllocationInputRecords,
-  buildAnnouncementInputRecords,
-  type DecisionInputHistoryRecord,
+  serializeAllocationInputsForReplay,
+  serializeAnnouncementInputsForReplay,
+  type DecisionInputSnapshot,
   createObjectDeletionHistoryRecord,
 } from "./facts.ts"
-import type { HistoryCommand, HistoryPage, ReadHistoryRequest } from "./messages.ts"
+import type { HistoryActorCommand, DaemonHistoryPage, HistoryPageRequest } from "./messages.ts"
 import { buildBfdHistoryEntries, buildBgpSessionHistoryEntries } from "./sessions.ts"
 import { buildLayer2HistoryEntry } from "./layer2.ts"
 
 /** The size and storage location of a daemon's event history. */
-export interface HistoryConfig {
+export interface EventHistoryConfig {
   readonly maxEntries: number
   /** The files in which the history is stored. If absent, it is kept in memory only. */
-  readonly files?: HistoryFiles
+  readonly files?: DaemonHistoryFileStore
 }
 
 /** Persistent storage for the history. Writes never block; lines that cannot be written are counted in `lost`. */
-export interface HistoryFiles {
+export interface DaemonHistoryFileStore {
   /** Returns the lines stored in the history files, and the length of the current file. */
   read(): Promise<{ readonly lines: readonly string[]; readonly characters: number }>
   append(lines: readonly string[]): void
@@ -43,13 +43,13 @@ export interface HistoryFiles {
 export const historyActorMailboxLimits = { capacity: 20_000, overflow: "drop-oldest" } as const
 
 /** The address of the history actor in every daemon. */
-export const historyActorRef: ActorRef<HistoryCommand> = createActorRef("/history")
+export const historyActorRef: ActorRef<HistoryActorCommand> = createActorRef("/history")
 
 /**
  * Supervises the child actor that stores the history, and forwards messages to it. The child is restarted without limit, so that
  * a failure in the history never stops the process.
  */
-export const historyActor: Actor<HistoryConfig, ActorRef<HistoryCommand>, HistoryCommand> = {
+export const historyActor: Actor<EventHistoryConfig, ActorRef<HistoryActorCommand>, HistoryActorCommand> = {
   kind: "history",
   supervision: {
     strategy: "one_for_one",
@@ -64,34 +64,34 @@ export const historyActor: Actor<HistoryConfig, ActorRef<HistoryCommand>, Histor
   },
 }
 
-type Message = HistoryCommand | { readonly kind: "wait-expired"; readonly id: number }
+type Message = HistoryActorCommand | { readonly kind: "wait-expired"; readonly id: number }
 
 interface EntriesState {
-  readonly config: HistoryConfig
-  readonly entries: HistoryBuffer
+  readonly config: EventHistoryConfig
+  readonly entries: EventHistoryBuffer
   readonly sessions: readonly BgpSessionReport[]
   readonly paths: readonly BfdSessionReport[]
   /** The cluster state that was last written to the history. It is kept so that only changes are written. */
   readonly view?: SpeakerClusterView
   /** The address pools that were last written to the history. */
-  readonly pools?: ReadonlyMap<string, Pool>
+  readonly pools?: ReadonlyMap<string, ValidatedAddressPool>
   /** The length of the current history file. */
   readonly fileCharacters: number
   /** The length beyond which the history file is rotated. */
   readonly rotateAtCharacters: number
   /** The long-polling queries that are waiting for a new history entry. */
-  readonly waiting: ReadonlyMap<number, ReadHistoryRequest>
+  readonly waiting: ReadonlyMap<number, HistoryPageRequest>
   readonly lastQueryId: number
 }
 
 const maxWaiting = 64
 const maxReasonLength = 300
 
-const entriesActor: Actor<HistoryConfig, EntriesState, Message> = {
+const entriesActor: Actor<EventHistoryConfig, EntriesState, Message> = {
   kind: "history-entries",
   async start(config, { environment }) {
     const { lines, characters } = (await config.files?.read()) ?? { lines: [], characters: 0 }
-    const entries = new HistoryBuffer(config.maxEntries, environment.random.u32().toString(36), lines)
+    const entries = new EventHistoryBuffer(config.maxEntries, environment.random.u32().toString(36), lines)
     const file = {
       fileCharacters: characters,
       rotateAtCharacters: computeRotationThreshold(config, countCharacters(entries.listActiveLines())),
@@ -104,7 +104,7 @@ const entriesActor: Actor<HistoryConfig, EntriesState, Message> = {
         return write(state, [message.entry], context)
       case "addresses-decided": {
         const { atMs, service, inputs } = message
-        const facts = buildAllocationInputRecords(atMs, service, inputs, state.pools)
+        const facts = serializeAllocationInputsForReplay(atMs, service, inputs, state.pools)
         return write({ ...state, pools: inputs.pools }, [...facts, buildAllocationHistoryEntry(message)], context)
       }
       case "service-deleted": {
@@ -120,7 +120,7 @@ const entriesActor: Actor<HistoryConfig, EntriesState, Message> = {
       }
       case "announcement-changed": {
         const { atMs, service, inputs } = message
-        const facts = buildAnnouncementInputRecords(atMs, service, inputs, state.view)
+        const facts = serializeAnnouncementInputsForReplay(atMs, service, inputs, state.view)
         return write({ ...state, view: inputs.view }, [...facts, ...buildAnnouncementHistoryEntries(message)], context)
       }
       case "layer2-event":
@@ -158,7 +158,7 @@ const entriesActor: Actor<HistoryConfig, EntriesState, Message> = {
 
 function write(
   state: EntriesState,
-  entries: readonly (HistoryEntry | DecisionInputHistoryRecord | undefined)[],
+  entries: readonly (HistoryEntry | DecisionInputSnapshot | undefined)[],
   context: ActorContext<Message>,
 ): EntriesState {
   const lines = entries.flatMap((entry) => (entry && state.entries.add(truncateReason(entry))) ?? [])
@@ -167,7 +167,7 @@ function write(
   return state.waiting.size > 0 ? replyToWaiting(next, [...state.waiting.keys()], context, "if-not-empty") : next
 }
 
-const truncateReason = (entry: HistoryEntry | DecisionInputHistoryRecord): HistoryEntry | DecisionInputHistoryRecord =>
+const truncateReason = (entry: HistoryEntry | DecisionInputSnapshot): HistoryEntry | DecisionInputSnapshot =>
   entry.type === "fact" || entry.reason === undefined
     ? entry
     : { ...entry, reason: truncateText(entry.reason, maxReasonLength) }
@@ -195,12 +195,12 @@ function persist(state: EntriesState, lines: readonly string[]): EntriesState {
  * Returns the length at which the history file is rotated. A new file starts with `activeCharacters` of entries that describe the
  * current state, so the threshold is at least twice that.
  */
-const computeRotationThreshold = ({ maxEntries }: HistoryConfig, activeCharacters: number): number =>
-  Math.max(maxEntries * maxAverageHistoryEntryChars, 2 * activeCharacters)
+const computeRotationThreshold = ({ maxEntries }: EventHistoryConfig, activeCharacters: number): number =>
+  Math.max(maxEntries * historyBudgetPerEntryChars, 2 * activeCharacters)
 
 const countCharacters = (lines: readonly string[]): number => lines.reduce((sum, { length }) => sum + length + 1, 0)
 
-function read(state: EntriesState, request: ReadHistoryRequest, context: ActorContext<Message>): EntriesState {
+function read(state: EntriesState, request: HistoryPageRequest, context: ActorContext<Message>): EntriesState {
   const page = state.entries.read(request.query)
   if (page.lines.length > 0 || request.waitMs === 0 || state.waiting.size >= maxWaiting) {
     context.send(request.replyTo, page)
@@ -209,7 +209,7 @@ function read(state: EntriesState, request: ReadHistoryRequest, context: ActorCo
   const id = state.lastQueryId + 1
   context.timers.set(`waited ${id}`, request.waitMs, { kind: "wait-expired", id })
   // The query now waits for new history entries. Advance its cursor, so that the existing entries are not searched again.
-  const waiting: ReadHistoryRequest = { ...request, query: { ...request.query, after: page.next } }
+  const waiting: HistoryPageRequest = { ...request, query: { ...request.query, after: page.next } }
   return { ...state, lastQueryId: id, waiting: new Map([...state.waiting, [id, waiting]]) }
 }
 
@@ -223,7 +223,7 @@ function replyToWaiting(
   for (const id of ids) {
     const read = waiting.get(id)
     if (read === undefined) continue
-    const page: HistoryPage = state.entries.read(read.query)
+    const page: DaemonHistoryPage = state.entries.read(read.query)
     if (when === "if-not-empty" && page.lines.length === 0) continue
     context.send(read.replyTo, page)
     context.timers.cancel(`waited ${id}`)

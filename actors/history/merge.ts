@@ -2,10 +2,11 @@ import type { HistoryEntry } from "./entry.ts"
 import type { DebugHistoryResponse } from "./messages.ts"
 
 /** A history entry with its source. `by` is the speaker's node or the controller's Pod. */
-export type HistoryEntryWithSource = HistoryEntry & Pick<DebugHistoryResponse, "component"> & { readonly by: string }
+export type HistoryEntryWithSourceDaemon = HistoryEntry &
+  Pick<DebugHistoryResponse, "component"> & { readonly by: string }
 
 /** One daemon's history, with the request times that are needed to estimate its clock offset. */
-export interface FetchedDaemonHistory {
+export interface DaemonHistoryWithRequestTimes {
   readonly history: Pick<DebugHistoryResponse, "component" | "name" | "nowMs" | "entries">
   /** When the request was sent and the response received, in Unix milliseconds on the client's clock. */
   readonly requestedAtMs: number
@@ -16,12 +17,14 @@ export interface FetchedDaemonHistory {
  * Merges the histories of several daemons, oldest entry first, and converts their timestamps to this machine's clock. A node's
  * takeover of an address is listed before the previous node's hand-over, even if clock skew has reversed the two.
  */
-export function mergeHistories(histories: readonly FetchedDaemonHistory[]): readonly HistoryEntryWithSource[] {
+export function mergeHistories(
+  histories: readonly DaemonHistoryWithRequestTimes[],
+): readonly HistoryEntryWithSourceDaemon[] {
   const entries = histories.flatMap(({ history, ...timing }) => {
     const aheadMs = estimateClockOffsetMs(history.nowMs, timing)
     const { component, name: by } = history
     return history.entries.map(
-      (entry): HistoryEntryWithSource => ({ ...entry, atMs: entry.atMs - aheadMs, component, by }),
+      (entry): HistoryEntryWithSourceDaemon => ({ ...entry, atMs: entry.atMs - aheadMs, component, by }),
     )
   })
   return sortCausesFirst(entries.toSorted((a, b) => a.atMs - b.atMs))
@@ -30,7 +33,7 @@ export function mergeHistories(histories: readonly FetchedDaemonHistory[]): read
 /** Estimates how far a daemon's clock is ahead of the client's. Returns 0 if the offset is within the round-trip time. */
 function estimateClockOffsetMs(
   nowMs: number,
-  { requestedAtMs, receivedAtMs }: Pick<FetchedDaemonHistory, "requestedAtMs" | "receivedAtMs">,
+  { requestedAtMs, receivedAtMs }: Pick<DaemonHistoryWithRequestTimes, "requestedAtMs" | "receivedAtMs">,
 ): number {
   if (nowMs >= requestedAtMs && nowMs <= receivedAtMs) return 0
   return Math.round(nowMs - (requestedAtMs + receivedAtMs) / 2)
@@ -43,7 +46,7 @@ const maxSkewMs = 100
  * Reorders history entries so that causes come first: the new node starts announcing an address, and then the old node stops.
  * Clock skew between the nodes can reverse the two entries.
  */
-function sortCausesFirst(entries: readonly HistoryEntryWithSource[]): readonly HistoryEntryWithSource[] {
+function sortCausesFirst(entries: readonly HistoryEntryWithSourceDaemon[]): readonly HistoryEntryWithSourceDaemon[] {
   const ordered = [...entries]
   for (let i = 0; i < ordered.length; i++) {
     const effect = ordered[i]
@@ -60,8 +63,8 @@ function sortCausesFirst(entries: readonly HistoryEntryWithSource[]): readonly H
 }
 
 const isClaim = (
-  entry: HistoryEntryWithSource | undefined,
-  { to, ips }: Extract<HistoryEntryWithSource, { readonly type: "handed-back" | "handed-over" }>,
+  entry: HistoryEntryWithSourceDaemon | undefined,
+  { to, ips }: Extract<HistoryEntryWithSourceDaemon, { readonly type: "handed-back" | "handed-over" }>,
 ) =>
   entry !== undefined &&
   entry.by === to &&

@@ -1,6 +1,6 @@
 import type { ConfigurationCondition } from "../../config/cluster-api.ts"
 import type { ServiceFacts, ServiceKey } from "../../config/facts.ts"
-import type { Pool } from "../../config/snapshot.ts"
+import type { ValidatedAddressPool } from "../../config/snapshot.ts"
 import type { ActorRef } from "../../supervision/reference.ts"
 import type { AllocationRequest, PoolAllocationResponse } from "../../decisions/allocation/allocation-table.ts"
 import type { AllocationDecision } from "../../decisions/allocation/outcome.ts"
@@ -8,17 +8,17 @@ import type { ServiceAnnouncementVerdict } from "../../decisions/announcement/se
 import type { ServiceAnnouncement } from "../../decisions/announcement/transition.ts"
 import type { Layer2ElectionInput } from "../../decisions/announcement/shortlist.ts"
 import type { BfdReport } from "../bfd/messages.ts"
-import type { Layer2OwnershipEvent } from "../layer2/messages.ts"
-import type { BgpReport } from "../session/messages.ts"
+import type { ServiceIpOwnershipEventMessage } from "../layer2/messages.ts"
+import type { BgpBackendStatusReport } from "../session/messages.ts"
 import type { HistoryEntry } from "./entry.ts"
 import type { AllocationReason } from "../../decisions/allocation/reasons.ts"
-import type { AddressRetentionAndConflictInputs } from "../../decisions/allocation/reservations.ts"
+import type { AddressAllocationHints } from "../../decisions/allocation/reservations.ts"
 
 /**
  * Messages to the history actor. Senders pass raw data and do not wait for a reply. The history actor formats the data, so a
  * formatting bug cannot crash a sender.
  */
-export type HistoryCommand =
+export type HistoryActorCommand =
   | AllocationDecidedMessage
   /** A Service released its addresses because it was deleted or its `loadBalancerClass` changed. */
   | {
@@ -28,13 +28,13 @@ export type HistoryCommand =
       readonly ips: readonly string[]
     }
   | AnnouncementChangedMessage
-  | Layer2OwnershipEvent
-  | BgpReport
+  | ServiceIpOwnershipEventMessage
+  | BgpBackendStatusReport
   | BfdReport
   /** A new Troupe configuration was validated, and was either activated or rejected. */
   | { readonly kind: "configuration-checked"; readonly atMs: number; readonly condition: ConfigurationCondition }
   | { readonly kind: "entry"; readonly entry: HistoryEntry }
-  | ReadHistoryRequest
+  | HistoryPageRequest
   /** Records that the daemon is shutting down. The reply is sent once the history file has been written. */
   | { readonly kind: "stopping"; readonly atMs: number; readonly replyTo: ActorRef<"written"> }
   | { readonly kind: "metrics"; readonly replyTo: ActorRef<EventHistoryMetrics> }
@@ -56,8 +56,8 @@ export interface AllocationDecidedMessage {
 /** The inputs of an allocation decision. */
 export interface AllocationInputs {
   readonly service: ServiceFacts
-  readonly pools: ReadonlyMap<string, Pool>
-  readonly hints: AddressRetentionAndConflictInputs
+  readonly pools: ReadonlyMap<string, ValidatedAddressPool>
+  readonly hints: AddressAllocationHints
   /** The requests that the allocator sent to address pools while deciding on this Service, in order, with their responses. */
   readonly exchanges: readonly RecordedPoolRequestAndResponse[]
 }
@@ -80,16 +80,16 @@ export interface AnnouncementChangedMessage {
 }
 
 /** A request to the history actor for one page of entries. */
-export interface ReadHistoryRequest {
+export interface HistoryPageRequest {
   readonly kind: "read"
-  readonly query: HistoryQuery
+  readonly query: DaemonHistoryQuery
   /** How long to wait for a new history entry if no existing entry matches the query. */
   readonly waitMs: number
-  readonly replyTo: ActorRef<HistoryPage>
+  readonly replyTo: ActorRef<DaemonHistoryPage>
 }
 
 /** A filter for history entries, and the position from which to continue reading. */
-export interface HistoryQuery {
+export interface DaemonHistoryQuery {
   /** Selects the entries that mention any of these addresses, Services, nodes or peers. An empty list selects all entries. */
   readonly subjects: readonly string[]
   /** If true, also returns the recorded inputs from which `troupe history replay` recomputes allocations and announcements. */
@@ -100,9 +100,9 @@ export interface HistoryQuery {
   readonly after?: string
 }
 
-/** One page of the result of a `HistoryQuery`. */
-export interface HistoryPage {
-  /** JSON lines, oldest first. Each is a `HistoryEntry` or a `DecisionInputHistoryRecord`. */
+/** One page of the result of a `DaemonHistoryQuery`. */
+export interface DaemonHistoryPage {
+  /** JSON lines, oldest first. Each is a `HistoryEntry` or a `DecisionInputSnapshot`. */
   readonly lines: readonly string[]
   /** The cursor for the next query. */
   readonly next: string
@@ -111,7 +111,7 @@ export interface HistoryPage {
 }
 
 /** The response of `/debug/history`. */
-export interface DebugHistoryResponse extends Omit<HistoryPage, "lines"> {
+export interface DebugHistoryResponse extends Omit<DaemonHistoryPage, "lines"> {
   readonly component: "controller" | "speaker"
   /** The name of the speaker's node or the controller's Pod. */
   readonly name: string

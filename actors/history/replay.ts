@@ -1,7 +1,7 @@
 import { isDeepStrictEqual } from "node:util"
 import { hashIpAddress } from "../../cluster/node-meta.ts"
 import type { NodeFacts, ServiceKey } from "../../config/facts.ts"
-import type { Pool } from "../../config/snapshot.ts"
+import type { ValidatedAddressPool } from "../../config/snapshot.ts"
 import { omitUndefined } from "../../common/omit-undefined.ts"
 import { parseIp } from "../../protocols/ip.ts"
 import type { AllocationRequest } from "../../decisions/allocation/allocation-table.ts"
@@ -20,21 +20,17 @@ import {
 import { buildAllocationHistoryEntry } from "./addresses.ts"
 import { buildAnnouncementHistoryEntry, describeAnnouncementReasons } from "./announcements.ts"
 import type { HistoryEntry } from "./entry.ts"
-import type {
-  DecisionInputHistoryRecord,
-  RecordedServiceDecisionInputs,
-  RecordedClusterWideDecisionInputs,
-} from "./facts.ts"
+import type { DecisionInputSnapshot, RecordedServiceDecisionInputs, RecordedSpeakerClusterView } from "./facts.ts"
 import { decodeMapsAndSetsFromJson, encodeMapsAndSetsForJson } from "./json-value.ts"
 import type { RecordedPoolRequestAndResponse } from "./messages.ts"
 
 /** The result of recomputing a daemon's recorded allocation or announcement decisions with this version of Troupe. */
-export interface RecordedDecisionsReplayResult {
+export interface HistoryReplayResult {
   /** The node whose speaker recorded the history. Absent if a controller recorded it, or if there is nothing to replay. */
   readonly nodeName?: string
   /** The number of recorded allocation and announcement decisions that had the same result when they were replayed. */
   readonly same: number
-  readonly differences: readonly DecisionChangedOnReplay[]
+  readonly differences: readonly HistoryReplayMismatch[]
   /** The number of past allocation and announcement decisions that cannot be replayed because the history lacks their inputs. */
   readonly unknown: number
 }
@@ -43,7 +39,7 @@ export interface RecordedDecisionsReplayResult {
  * An allocation or announcement decision that had a different result when replayed. `was` is the recorded result, and `now` is
  * the new one. If the replay needs a pool response that was not recorded, `now` is the unanswered request.
  */
-export interface DecisionChangedOnReplay {
+export interface HistoryReplayMismatch {
   readonly was: Decision
   readonly now: HistoryEntry | Unchanged | AllocationRequest
 }
@@ -57,18 +53,16 @@ interface Unchanged {
 /** A history entry that records an allocation or announcement decision. Only such entries can be replayed. */
 type Decision = Extract<HistoryEntry, { readonly type: `address-${string}` | `announcement-${string}` }>
 
-const isDecision = (entry: HistoryEntry | DecisionInputHistoryRecord): entry is Decision =>
+const isDecision = (entry: HistoryEntry | DecisionInputSnapshot): entry is Decision =>
   entry.type.startsWith("address-") || entry.type.startsWith("announcement-")
 
 /**
  * Replays the allocation and announcement decisions in one daemon's history. The history must be sorted oldest first.
  * @throws {TypeError} if a recorded input is malformed.
  */
-export function replayDecisions(
-  recorded: readonly (HistoryEntry | DecisionInputHistoryRecord)[],
-): RecordedDecisionsReplayResult {
+export function replayDecisions(recorded: readonly (HistoryEntry | DecisionInputSnapshot)[]): HistoryReplayResult {
   const facts = new FactStore()
-  const differences: DecisionChangedOnReplay[] = []
+  const differences: HistoryReplayMismatch[] = []
   let [same, unknown] = [0, 0]
   for (const entry of recorded) {
     if (entry.type === "fact") facts.add(entry)
@@ -83,7 +77,7 @@ export function replayDecisions(
 }
 
 /** Returns true if a replay gave the recorded result. Ignores the reason, whose wording may differ between versions. */
-const isSame = (was: Decision, now: DecisionChangedOnReplay["now"]): boolean =>
+const isSame = (was: Decision, now: HistoryReplayMismatch["now"]): boolean =>
   "type" in now &&
   isDeepStrictEqual({ ...was, reason: "", overwrittenBy: "" }, { ...now, reason: "", overwrittenBy: "" })
 
@@ -111,7 +105,7 @@ function replayAnnouncement(
 function replayAllocation(
   entry: Extract<Decision, { readonly type: `address-${string}` }>,
   facts: FactStore,
-): DecisionChangedOnReplay["now"] | undefined {
+): HistoryReplayMismatch["now"] | undefined {
   const { atMs, service: key } = entry
   const inputs = facts.getService(key)
   if (inputs === undefined) return undefined
@@ -155,7 +149,7 @@ class FactStore {
   #view: SpeakerClusterView | undefined
   nodeName: string | undefined
 
-  add({ subject, value }: DecisionInputHistoryRecord): void {
+  add({ subject, value }: DecisionInputSnapshot): void {
     if (subject === "everything") {
       this.#isComplete = true
       if (value === undefined) this.#facts.clear()
@@ -172,8 +166,8 @@ class FactStore {
   }
 
   /** The address pools from the history, sorted by name as in a running daemon's configuration. */
-  get pools(): ReadonlyMap<string, Pool> {
-    return new Map([...this.#listFacts<Pool>("pool")].sort(([a], [b]) => (a < b ? -1 : 1)))
+  get pools(): ReadonlyMap<string, ValidatedAddressPool> {
+    return new Map([...this.#listFacts<ValidatedAddressPool>("pool")].sort(([a], [b]) => (a < b ? -1 : 1)))
   }
 
   getElectionInput(key: ServiceKey): Layer2ElectionInput | undefined {
@@ -199,8 +193,8 @@ class FactStore {
     return { service, endpoints, shared, view: { ...view, election: own } }
   }
 
-  get #speaker(): RecordedClusterWideDecisionInputs | undefined {
-    return this.#facts.get("speaker") as RecordedClusterWideDecisionInputs | undefined
+  get #speaker(): RecordedSpeakerClusterView | undefined {
+    return this.#facts.get("speaker") as RecordedSpeakerClusterView | undefined
   }
 
   *#listFacts<T>(kind: "node" | "pool"): Iterable<[string, T]> {

@@ -1,6 +1,6 @@
 import type { Layer2ElectionOverrides } from "../../cluster/liveness/state.ts"
 import type { Ip } from "../../protocols/ip.ts"
-import type { Layer2AddressRole } from "./messages.ts"
+import type { LocalNodeRoleForLayer2Address } from "./messages.ts"
 
 /**
  * Where this node announces an address, relative to one interface. `here` means on that interface, and `elsewhere` means only
@@ -9,7 +9,7 @@ import type { Layer2AddressRole } from "./messages.ts"
 export type AnnouncingInterfaceLocation = "here" | "elsewhere" | undefined
 
 /** Returns true if `interfaces` includes the interface `name`. */
-export const includesInterface = (interfaces: Layer2AddressRole["interfaces"], name: string): boolean =>
+export const includesInterface = (interfaces: LocalNodeRoleForLayer2Address["interfaces"], name: string): boolean =>
   interfaces === "all" || interfaces.includes(name)
 
 /**
@@ -18,7 +18,7 @@ export const includesInterface = (interfaces: Layer2AddressRole["interfaces"], n
  */
 export function locateAnnouncingInterface(
   interfaceName: string,
-  address: Layer2AddressRole | undefined,
+  address: LocalNodeRoleForLayer2Address | undefined,
 ): AnnouncingInterfaceLocation {
   if (address?.role !== "own") return undefined
   return includesInterface(address.interfaces, interfaceName) ? "here" : "elsewhere"

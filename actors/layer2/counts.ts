@@ -16,7 +16,7 @@ export interface ArpNdpFrameCounts {
   readonly gratuitousSent: ReadonlyMap<Ip, number>
   readonly dropped: ReadonlyMap<string, number>
   /** The probes that other speakers sent for `troupe diagnose`, by address and sender, newest last. */
-  readonly inquiries: ReadonlyMap<string, ReceivedArpNdpProbeCounts>
+  readonly inquiries: ReadonlyMap<string, ReceivedDiagnosticProbeCounts>
   readonly requesters: ArpNdpRequestersByAddress
 }
 export type ArpNdpCounterName = Exclude<keyof ArpNdpFrameCounts, "dropped" | "inquiries" | "requesters">
@@ -25,7 +25,7 @@ export type ArpNdpCounterName = Exclude<keyof ArpNdpFrameCounts, "dropped" | "in
  * Counts the `troupe diagnose` probes that this node has received from one speaker. An ARP probe is recognized by its missing
  * sender address (RFC 5227 §2.1.1), and an NDP probe by its nonce (RFC 3971 §5.3.2).
  */
-export interface ReceivedArpNdpProbeCounts {
+export interface ReceivedDiagnosticProbeCounts {
   readonly ip: Ip
   readonly mac: string
   readonly interface: string
@@ -56,7 +56,7 @@ export class ArpNdpFrameCounter {
   }
 
   /** Counts an ARP or NDP probe that another speaker sent for `troupe diagnose`. */
-  addProbe(request: ReceivedArpNdpProbeCounts): void {
+  addProbe(request: ReceivedDiagnosticProbeCounts): void {
     const { inquiries } = this.#counts
     if (inquiries.size === 0) this.#onFirstCount(true)
     countProbes(inquiries, request)
@@ -194,7 +194,7 @@ function createCounts() {
     responsesSent: createCounter(),
     gratuitousSent: createCounter(),
     dropped: new Map<string, number>(),
-    inquiries: new Map<string, ReceivedArpNdpProbeCounts>(),
+    inquiries: new Map<string, ReceivedDiagnosticProbeCounts>(),
     requesters: new Map<Ip, ArpNdpRequester[]>(),
   }
 }
@@ -203,7 +203,7 @@ function createCounts() {
  * Adds to the number of ARP and NDP probes received from one sender. Because a host can use any number of source MACs, the map
  * has a size limit, at which the least recently updated entry is evicted.
  */
-function countProbes(counts: Map<string, ReceivedArpNdpProbeCounts>, added: ReceivedArpNdpProbeCounts): void {
+function countProbes(counts: Map<string, ReceivedDiagnosticProbeCounts>, added: ReceivedDiagnosticProbeCounts): void {
   const key = `${added.ip} ${added.mac} ${added.interface}`
   const { byBroadcast = 0, unicastToThisNode = 0, answered = 0 } = counts.get(key) ?? {}
   counts.delete(key)

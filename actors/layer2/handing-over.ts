@@ -37,7 +37,7 @@ export const markAddressHandOverDoneOnInterface = (
  * Notifies the actors in `handOver.waiters` once every interface has finished handing its addresses over to other nodes. Returns
  * `handOver` while the hand-over is still in progress, and undefined afterward.
  */
-export function notifyWaitersIfHandedOver(
+export function notifyWaitersIfAddressesHandedOver(
   handOver: PendingAddressHandOver | undefined,
   context: ActorContext<never>,
 ): PendingAddressHandOver | undefined {

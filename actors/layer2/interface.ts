@@ -1,5 +1,5 @@
 import type { NetworkInterface } from "../../common/host-network.ts"
-import type { Layer2ElectionOverrides, AddressElectionRank } from "../../cluster/liveness/state.ts"
+import type { Layer2ElectionOverrides, OwnElectionRankForAddress } from "../../cluster/liveness/state.ts"
 import { setOrDelete } from "../../common/collections.ts"
 import { omitUndefined } from "../../common/omit-undefined.ts"
 import { formatMac, areBytesEqual } from "../../protocols/ethernet/mac.ts"
@@ -22,15 +22,15 @@ import {
   takeDueAnnouncements,
 } from "./bursts.ts"
 import { type ArpNdpFrameCounts, ArpNdpFrameCounter } from "./counts.ts"
-import type { Layer2AddressRole, HeartbeatAndAddressConflictConfig } from "./messages.ts"
+import type { LocalNodeRoleForLayer2Address, HeartbeatAndAddressConflictConfig } from "./messages.ts"
 import { InboundArpNdpActivityTracker } from "./link-activity.ts"
 import type { HeartbeatKeysAndArpNdpRateLimits } from "./node-resources.ts"
 import { type ArpOrNdp, ArpNdpResponder } from "./responder.ts"
-import { getOwnElectionRankForAddress } from "./ranked-address.ts"
+import { getAddressElectionRankOnInterface } from "./ranked-address.ts"
 import {
   nodeFailureDetectorActor,
   type NodeFailureDetectorMessage,
-  type FailureDetectorToLayer2RootMessage,
+  type FailureDetectorToRootActorMessage,
   type FailureDetectorToInterfaceMessage,
 } from "./watch.ts"
 import { noLayer2ElectionOverrides } from "./overrides.ts"
@@ -38,13 +38,13 @@ import { noLayer2ElectionOverrides } from "./overrides.ts"
 export interface Layer2InterfaceActorConfig {
   readonly settings: InterfaceArpNdpSettings
   readonly resources: HeartbeatKeysAndArpNdpRateLimits
-  readonly parent: ActorRef<Layer2InterfaceActorReport | FailureDetectorToLayer2RootMessage>
+  readonly parent: ActorRef<Layer2InterfaceToParentMessage | FailureDetectorToRootActorMessage>
   /** The layer 2 election results by address. All interface actors share this map, and get a `desired` message on changes. */
-  readonly table: ReadonlyMap<Ip, Layer2AddressRole>
+  readonly table: ReadonlyMap<Ip, LocalNodeRoleForLayer2Address>
   readonly isOwnMac: (mac: string) => boolean
 }
 
-export type Layer2InterfaceActorReport =
+export type Layer2InterfaceToParentMessage =
   | { readonly kind: "counted"; readonly counts: ArpNdpFrameCounts }
   | { readonly kind: "interface-handed-over"; readonly name: string }
   | { readonly kind: "watch-changed"; readonly name: string; readonly isWatching: boolean }
@@ -210,7 +210,7 @@ function applyDesired(
     else waiting.set(ip, answer)
     if (
       livenessConfig !== undefined &&
-      getOwnElectionRankForAddress(message, livenessConfig, ip, address) !== undefined
+      getAddressElectionRankOnInterface(message, livenessConfig, ip, address) !== undefined
     )
       watched.add(ip)
     else watched.delete(ip)
@@ -275,7 +275,7 @@ function updateWatch(state: Layer2InterfaceActorState, changed: readonly Ip[] | 
   const { link, arp, ndp, watch: livenessConfig } = desired
   const { self, members, liveness, conflictPolicy } = livenessConfig
   const addresses = [...(changed ?? watched)].flatMap(
-    (ip) => getOwnElectionRankForAddress(desired, livenessConfig, ip, config.table.get(ip)) ?? [],
+    (ip) => getAddressElectionRankOnInterface(desired, livenessConfig, ip, config.table.get(ip)) ?? [],
   )
   const mac = formatMac(link.mac)
   context.send(
@@ -299,7 +299,7 @@ function updateWatch(state: Layer2InterfaceActorState, changed: readonly Ip[] | 
  */
 function getInheritedOverrides(
   { overrides, announced }: Layer2InterfaceActorState,
-  addresses: readonly AddressElectionRank[],
+  addresses: readonly OwnElectionRankForAddress[],
 ): Layer2ElectionOverrides {
   const others = addresses.filter(({ ip, role }) => role !== "own" && announced.has(ip) && !overrides.taken.has(ip))
   if (others.length === 0) return overrides

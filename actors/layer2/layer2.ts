@@ -1,9 +1,9 @@
 import { isDeepStrictEqual } from "node:util"
 import type { CancelFunction } from "../../common/host-network.ts"
 import { memoize } from "../../common/collections.ts"
-import { emptyLayer2FailureDetectionCounts } from "../../cluster/liveness/state.ts"
-import type { GossipKeys } from "../../cluster/messages.ts"
-import { deriveHeartbeatKeys } from "../../protocols/heartbeat/frame.ts"
+import { zeroHeartbeatAndTakeoverCounters } from "../../cluster/liveness/state.ts"
+import type { GossipEncryptionKeysMessage } from "../../cluster/messages.ts"
+import { deriveHeartbeatHmacKeys } from "../../protocols/heartbeat/frame.ts"
 import { areBytesEqual } from "../../protocols/ethernet/mac.ts"
 import type { Ip } from "../../protocols/ip.ts"
 import type { Actor, ActorContext } from "../../supervision/actor.ts"
@@ -12,14 +12,14 @@ import type { ActorRef } from "../../supervision/reference.ts"
 import { listArpNdpRequesters } from "./requesters.ts"
 import { emptyArpNdpFrameCounts, NodeWideArpNdpFrameCounter } from "./counts.ts"
 import {
-  notifyWaitersIfHandedOver,
+  notifyWaitersIfAddressesHandedOver,
   addActorAwaitingAddressHandOver,
   markAddressHandOverDoneOnInterface,
 } from "./handing-over.ts"
 import {
   layer2InterfaceActor,
   type Layer2InterfaceActorMessage,
-  type Layer2InterfaceActorReport,
+  type Layer2InterfaceToParentMessage,
   type InterfaceArpNdpSettings,
 } from "./interface.ts"
 import type { Layer2Command, Layer2StatusReport, Layer2AddressTableUpdate } from "./messages.ts"
@@ -30,7 +30,7 @@ import {
   getMastersByInterfaceName,
   mergeHeartbeatResultsOfInterfaces,
   buildLayer2StatusReport,
-  updateMonitoredNodesByInterface,
+  updateHeartbeatResultsByInterface,
 } from "./report.ts"
 import { HeartbeatKeysAndArpNdpRateLimits } from "./node-resources.ts"
 import {
@@ -40,9 +40,9 @@ import {
   type InterfaceNamePattern,
 } from "./selection.ts"
 import { listArpNdpCountersByAddress } from "./request-counts.ts"
-import type { ArpNdpInterface, Layer2State } from "./state.ts"
-import type { FailureDetectorToLayer2RootMessage } from "./watch.ts"
-import { sumLayer2FailureDetectionCounts } from "./overrides.ts"
+import type { ArpNdpInterface, Layer2RootActorState } from "./state.ts"
+import type { FailureDetectorToRootActorMessage } from "./watch.ts"
+import { sumHeartbeatAndTakeoverCounters } from "./overrides.ts"
 
 /** Configuration of the layer 2 thread. It must survive structured cloning. */
 export interface Layer2Config {
@@ -63,9 +63,9 @@ export interface Layer2Config {
 /** All messages to the root actor of the layer 2 thread: commands, reports from child actors, timers and link events. */
 export type Layer2ActorMessage =
   | Layer2Command
-  | Layer2InterfaceActorReport
-  | FailureDetectorToLayer2RootMessage
-  | GossipKeys
+  | Layer2InterfaceToParentMessage
+  | FailureDetectorToRootActorMessage
+  | GossipEncryptionKeysMessage
   | { readonly kind: "links-changed" }
   | { readonly kind: "scan" }
   | { readonly kind: "ready"; readonly name: string }
@@ -73,9 +73,7 @@ export type Layer2ActorMessage =
 
 type Self = ActorContext<Layer2ActorMessage>
 
-/**
- * The interval between scans of the interfaces, as in MetalLB. Scans catch missed link events and retry failed sockets.
- */
+/** The interval between scans of the interfaces, as in MetalLB. Scans catch missed link events and retry failed sockets. */
 const scanEveryMs = 10_000
 /**
  * The interval between interface scans is this value times the number of interfaces, but at least `scanEveryMs`. This keeps idle
@@ -91,12 +89,12 @@ const maxSubscribers = 16
  * The root actor of the layer 2 thread. It holds the election result for each address, and supervises one actor per
  * interface.
  */
-export const layer2Actor: Actor<Layer2Config, Layer2State, Layer2ActorMessage> = {
+export const layer2Actor: Actor<Layer2Config, Layer2RootActorState, Layer2ActorMessage> = {
   kind: "layer2",
   start(config, context) {
     const exclude = compileOrThrow("excludeInterfaces", config.excludeInterfaces)
     context.send(context.self, { kind: "scan" })
-    const table: Layer2State["table"] = new DesiredStateReplica()
+    const table: Layer2RootActorState["table"] = new DesiredStateReplica()
     return {
       useOf: memoize((link) => decideInterfaceArpNdpSupport(link, exclude).decision),
       resources: new HeartbeatKeysAndArpNdpRateLimits(context.environment.clock, config.maxPacketsPerSecond),
@@ -115,7 +113,7 @@ export const layer2Actor: Actor<Layer2Config, Layer2State, Layer2ActorMessage> =
       macs: [],
       scannedMs: Number.NEGATIVE_INFINITY,
       totals: new NodeWideArpNdpFrameCounter(table.entries),
-      livenessTotals: emptyLayer2FailureDetectionCounts,
+      livenessTotals: zeroHeartbeatAndTakeoverCounters,
       watchReports: new Map(),
       reportedMs: Number.NEGATIVE_INFINITY,
       subscribers: [],
@@ -136,7 +134,7 @@ export const layer2Actor: Actor<Layer2Config, Layer2State, Layer2ActorMessage> =
       case "links-changed":
         return onLinksChanged(state, context)
       case "keys":
-        state.resources.keys = deriveHeartbeatKeys(message.keys)
+        state.resources.keys = deriveHeartbeatHmacKeys(message.keys)
         return state
       case "scan":
         context.timers.set("scan", Math.max(scanEveryMs, scanMsPerInterface * state.answering.size), message)
@@ -150,7 +148,7 @@ export const layer2Actor: Actor<Layer2Config, Layer2State, Layer2ActorMessage> =
         const { answering } = state
         for (const [name, { child }] of answering) context.send(child, { kind: "await-hand-over", name })
         const handingOver = addActorAwaitingAddressHandOver(state.handingOver, message.replyTo, answering.keys())
-        return { ...state, handingOver: notifyWaitersIfHandedOver(handingOver, context) }
+        return { ...state, handingOver: notifyWaitersIfAddressesHandedOver(handingOver, context) }
       }
       case "get-request-counts": {
         const { addresses, replyTo } = message
@@ -179,7 +177,7 @@ export const layer2Actor: Actor<Layer2Config, Layer2State, Layer2ActorMessage> =
           {
             ...state,
             watchReports,
-            livenessTotals: sumLayer2FailureDetectionCounts(state.livenessTotals, message.counts),
+            livenessTotals: sumHeartbeatAndTakeoverCounters(state.livenessTotals, message.counts),
           },
           context,
         )
@@ -191,7 +189,7 @@ export const layer2Actor: Actor<Layer2Config, Layer2State, Layer2ActorMessage> =
         return { ...state, eventSubscriber: message.to }
       case "interface-nodes": {
         return publishNodes(
-          { ...state, monitoredNodes: updateMonitoredNodesByInterface(state.monitoredNodes, message) },
+          { ...state, monitoredNodes: updateHeartbeatResultsByInterface(state.monitoredNodes, message) },
           context,
         )
       }
@@ -226,20 +224,20 @@ function compileInterfaceSettings(config: Layer2Config): (name: string) => Inter
   }
 }
 
-function subscribeKeys(livenessConfig: Layer2State["livenessConfig"], context: Self): void {
+function subscribeKeys(livenessConfig: Layer2RootActorState["livenessConfig"], context: Self): void {
   if (livenessConfig?.gossip !== undefined)
     context.send(livenessConfig.gossip, { kind: "subscribe-keys", subscriber: context.self })
 }
 
-function publishNodes(state: Layer2State, context: Self): Layer2State {
+function publishNodes(state: Layer2RootActorState, context: Self): Layer2RootActorState {
   if (state.nodeWatch !== undefined)
     context.send(state.nodeWatch, mergeHeartbeatResultsOfInterfaces(state.monitoredNodes))
   return state
 }
 
-const onHandedOver = (state: Layer2State, name: string, context: Self): Layer2State => ({
+const onHandedOver = (state: Layer2RootActorState, name: string, context: Self): Layer2RootActorState => ({
   ...state,
-  handingOver: notifyWaitersIfHandedOver(markAddressHandOverDoneOnInterface(state.handingOver, name), context),
+  handingOver: notifyWaitersIfAddressesHandedOver(markAddressHandOverDoneOnInterface(state.handingOver, name), context),
 })
 
 function watchLinks(context: Self): CancelFunction | undefined {
@@ -249,7 +247,11 @@ function watchLinks(context: Self): CancelFunction | undefined {
   return undefined
 }
 
-function updateTable(state: Layer2State, { update, taken }: Layer2AddressTableUpdate, context: Self): Layer2State {
+function updateTable(
+  state: Layer2RootActorState,
+  { update, taken }: Layer2AddressTableUpdate,
+  context: Self,
+): Layer2RootActorState {
   const { table, totals } = state
   const previous = table.apply(update, context)
   if (previous === undefined) return state
@@ -263,12 +265,12 @@ function updateTable(state: Layer2State, { update, taken }: Layer2AddressTableUp
   )
 }
 
-function notifyInterfaces(state: Layer2State, changed: readonly Ip[], context: Self): Layer2State {
+function notifyInterfaces(state: Layer2RootActorState, changed: readonly Ip[], context: Self): Layer2RootActorState {
   for (const name of state.answering.keys()) updateInterface(state, name, changed, context)
   return state
 }
 
-function updateInterface(state: Layer2State, name: string, changed: readonly Ip[], context: Self): void {
+function updateInterface(state: Layer2RootActorState, name: string, changed: readonly Ip[], context: Self): void {
   const answering = state.answering.get(name)
   if (answering === undefined) return
   const { child, link, arp, ndp } = answering
@@ -285,7 +287,7 @@ function updateInterface(state: Layer2State, name: string, changed: readonly Ip[
   })
 }
 
-function onLinksChanged(state: Layer2State, context: Self): Layer2State {
+function onLinksChanged(state: Layer2RootActorState, context: Self): Layer2RootActorState {
   const sinceMs = context.environment.clock.monotonicMs() - state.scannedMs
   if (sinceMs >= scanPauseMs) return scan(state, "changes-only", context)
   context.timers.set("links", scanPauseMs - sinceMs, { kind: "links-changed" })
@@ -296,7 +298,7 @@ function onLinksChanged(state: Layer2State, context: Self): Layer2State {
  * Lists the network interfaces and updates the actor of each one. In the mode `resync`, the actors of unchanged interfaces are
  * updated too, so that those actors retry failed operations.
  */
-function scan(state: Layer2State, mode: "changes-only" | "resync", context: Self): Layer2State {
+function scan(state: Layer2RootActorState, mode: "changes-only" | "resync", context: Self): Layer2RootActorState {
   const scannedMs = context.environment.clock.monotonicMs()
   const links = context.environment.packets.interfaces("cached")
   if (!links.ok) {
@@ -335,7 +337,7 @@ function scan(state: Layer2State, mode: "changes-only" | "resync", context: Self
     answering,
     macs,
     watchReports,
-    handingOver: notifyWaitersIfHandedOver(interfaceNames, context),
+    handingOver: notifyWaitersIfAddressesHandedOver(interfaceNames, context),
   }
   state.ownMacs.clear()
   // Include the MACs of bond members, because a bond in balance-alb mode puts them into ARP replies.
@@ -350,7 +352,7 @@ function scan(state: Layer2State, mode: "changes-only" | "resync", context: Self
 }
 
 function spawn(
-  { settingsOf: compileInterfaceSettings, table, ownMacs, resources }: Layer2State,
+  { settingsOf: compileInterfaceSettings, table, ownMacs, resources }: Layer2RootActorState,
   name: string,
   context: Self,
 ): ActorRef<Layer2InterfaceActorMessage> {
@@ -375,7 +377,11 @@ function isSameUse(before: ArpNdpInterface | undefined, now: ArpNdpInterface): b
   return link.index === now.link.index && areBytesEqual(link.mac, now.link.mac) && arp === now.arp && ndp === now.ndp
 }
 
-function addSubscriber(state: Layer2State, subscriber: ActorRef<Layer2StatusReport>, context: Self): Layer2State {
+function addSubscriber(
+  state: Layer2RootActorState,
+  subscriber: ActorRef<Layer2StatusReport>,
+  context: Self,
+): Layer2RootActorState {
   const others = state.subscribers.filter(
     ({ path, thread }) => path !== subscriber.path || thread !== subscriber.thread,
   )
@@ -383,14 +389,14 @@ function addSubscriber(state: Layer2State, subscriber: ActorRef<Layer2StatusRepo
   return { ...state, subscribers: [...others, subscriber].slice(-maxSubscribers) }
 }
 
-function scheduleReport(state: Layer2State, context: Self): Layer2State {
+function scheduleReport(state: Layer2RootActorState, context: Self): Layer2RootActorState {
   const sinceMs = context.environment.clock.monotonicMs() - state.reportedMs
   if (sinceMs >= reportPauseMs) return report(state, context)
   context.timers.set("report", reportPauseMs - sinceMs, { kind: "report" })
   return state
 }
 
-function report(state: Layer2State, context: Self): Layer2State {
+function report(state: Layer2RootActorState, context: Self): Layer2RootActorState {
   context.timers.cancel("report")
   const changes = buildLayer2StatusReport(state, "changes")
   for (const subscriber of state.subscribers) context.send(subscriber, changes)

@@ -1,12 +1,12 @@
 import type { HeartbeatStatus } from "../../cluster/liveness/segment.ts"
 import type {
-  AddressOwnerOrConflictEvent,
-  Layer2FailureDetectionCounts,
+  ServiceIpOwnershipEvent,
+  HeartbeatAndTakeoverCounters,
   PeerSpeakerGossipInfo,
   NodeNamesByHeartbeatState,
 } from "../../cluster/liveness/state.ts"
 import type { NodeInterfaceSubnets } from "../../cluster/node-meta.ts"
-import type { GossipKeySubscription } from "../../cluster/messages.ts"
+import type { GossipEncryptionKeysSubscription } from "../../cluster/messages.ts"
 import type { NeighborRequestCounters } from "../../diagnosis/observations.ts"
 import type { Ip } from "../../protocols/ip.ts"
 import type { DesiredStateUpdate } from "../../supervision/desired-state.ts"
@@ -18,7 +18,7 @@ export type Layer2Command =
   | Layer2AddressTableUpdate
   | { readonly kind: "subscribe"; readonly subscriber: ActorRef<Layer2StatusReport> }
   /** Subscribes to events about changes of address ownership and about address conflicts. Replaces the previous subscriber. */
-  | { readonly kind: "subscribe-events"; readonly to: ActorRef<Layer2OwnershipEvent> }
+  | { readonly kind: "subscribe-events"; readonly to: ActorRef<ServiceIpOwnershipEventMessage> }
   /** Subscribes to reports on whether other nodes answer this node's heartbeats. Replaces the previous subscriber. */
   | { readonly kind: "subscribe-nodes"; readonly to: ActorRef<NodeHeartbeatReport> }
   /**
@@ -32,7 +32,7 @@ export type Layer2Command =
   | {
       readonly kind: "get-request-counts"
       readonly addresses: readonly Ip[]
-      readonly replyTo: ActorRef<ArpNdpRequestCountsReply>
+      readonly replyTo: ActorRef<ArpNdpRequestStatisticsMessage>
     }
 
 /**
@@ -41,7 +41,7 @@ export type Layer2Command =
  */
 export interface Layer2AddressTableUpdate {
   readonly kind: "table"
-  readonly update: DesiredStateUpdate<GlobalLayer2Settings, Ip, Layer2AddressRole>
+  readonly update: DesiredStateUpdate<GlobalLayer2Settings, Ip, LocalNodeRoleForLayer2Address>
   /** Set only after a restart of the layer 2 thread: the addresses that this node had taken over from failed nodes. */
   readonly taken?: ReadonlySet<Ip>
 }
@@ -52,7 +52,7 @@ export interface GlobalLayer2Settings {
 }
 
 /** The numbers of ARP and NDP requests for some addresses, in reply to a `get-request-counts` message. */
-export interface ArpNdpRequestCountsReply {
+export interface ArpNdpRequestStatisticsMessage {
   readonly kind: "request-counts"
   readonly requests: readonly NeighborRequestCounters[]
   /** The hosts that have recently sent ARP or NDP requests for the queried addresses. */
@@ -65,7 +65,7 @@ export interface AddressHandOverReply {
 }
 
 /** This node's role in the layer 2 election for one address, and the interfaces on which it answers. */
-export interface Layer2AddressRole {
+export interface LocalNodeRoleForLayer2Address {
   /**
    * This node's role in the election for the address:
    * - `own`: this node is elected and answers ARP or NDP.
@@ -108,7 +108,7 @@ export interface HeartbeatAndAddressConflictConfig {
    * The gossip actor, which provides the keys that authenticate heartbeats. If gossip is disabled, it is absent, and neither
    * failures nor address conflicts are detected.
    */
-  readonly gossip?: ActorRef<GossipKeySubscription>
+  readonly gossip?: ActorRef<GossipEncryptionKeysSubscription>
 }
 
 /**
@@ -137,12 +137,12 @@ export interface Layer2StatusReport {
   readonly gratuitousSent: Readonly<Record<string, number>>
   /** The number of dropped frames by reason. Absent if there are none. */
   readonly dropped?: Readonly<Record<string, number>>
-  readonly liveness?: Layer2FailureDetectionReport
+  readonly liveness?: HeartbeatAndFailoverReport
 }
 
 /** The state of failure detection on all interfaces. */
-export interface Layer2FailureDetectionReport {
-  readonly counts: Layer2FailureDetectionCounts
+export interface HeartbeatAndFailoverReport {
+  readonly counts: HeartbeatAndTakeoverCounters
   /** The state of heartbeats on each interface. Interfaces without other speakers are left out. */
   readonly heartbeats?: Readonly<Record<string, HeartbeatStatus>>
   /** Addresses that this node has taken over from a failed leader. */
@@ -164,12 +164,12 @@ export interface NodeHeartbeatReport extends NodeNamesByHeartbeatState {
 }
 
 /** A change of an address's owner, or a conflict over an address, as observed on one interface. */
-export interface Layer2OwnershipEvent {
+export interface ServiceIpOwnershipEventMessage {
   readonly kind: "layer2-event"
   /** The time of the event, in Unix milliseconds. */
   readonly atMs: number
   readonly interface: string
   /** The MAC of the interface on which the event occurred. */
   readonly mac: string
-  readonly event: AddressOwnerOrConflictEvent
+  readonly event: ServiceIpOwnershipEvent
 }

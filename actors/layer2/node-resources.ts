@@ -1,7 +1,7 @@
 import type { NetworkInterface } from "../../common/host-network.ts"
 import { SlidingWindowRateLimiter } from "../../common/rate-window.ts"
 import { formatMac } from "../../protocols/ethernet/mac.ts"
-import type { HeartbeatKeys } from "../../protocols/heartbeat/frame.ts"
+import type { HeartbeatHmacKeys } from "../../protocols/heartbeat/frame.ts"
 import type { Ip } from "../../protocols/ip.ts"
 import { parsePrefix, type Prefix, prefixContains } from "../../protocols/prefix.ts"
 import type { ActorEnvironment } from "../../supervision/environment.ts"
@@ -20,12 +20,12 @@ const unsolicitedShare = 2 / 3
  * The lowest allowed rate limit for ARP and NDP, in packets per second. Announcements may use two thirds of the limit, and an ARP
  * announcement needs two packets: a gratuitous request and a gratuitous reply.
  */
-export const minArpNdpRateLimit = 3
+export const minArpNdpRateLimitPerSecond = 3
 
 /** The keys that authenticate heartbeats, and the ARP and NDP rate limits. All interfaces share this one mutable object. */
 export class HeartbeatKeysAndArpNdpRateLimits {
   /** The HMAC keys that authenticate heartbeats. Empty until the gossip actor has sent its keys. */
-  keys: HeartbeatKeys = []
+  keys: HeartbeatHmacKeys = []
   readonly #clock: ActorEnvironment["clock"]
   readonly #maxPacketsPerSecond: number | undefined
   /** A rate limiter for each switch port, keyed by interface MAC. VLAN interfaces share their parent's MAC and switch port. */

@@ -1,14 +1,14 @@
-import type { Layer2ElectionOverrides, Layer2FailureDetectionCounts } from "../../cluster/liveness/state.ts"
+import type { Layer2ElectionOverrides, HeartbeatAndTakeoverCounters } from "../../cluster/liveness/state.ts"
 import { nodeFailureCauses } from "../../protocols/heartbeat/message.ts"
 
 /** No exceptions to the election result: this node has neither taken over nor given up any address. */
 export const noLayer2ElectionOverrides: Layer2ElectionOverrides = { taken: new Set(), yielded: new Set() }
 
 /** Adds two sets of layer 2 fail-over counters, such as takeovers, address conflicts and heartbeat pings. */
-export function sumLayer2FailureDetectionCounts(
-  a: Layer2FailureDetectionCounts,
-  { takeovers: added, ...b }: Layer2FailureDetectionCounts,
-): Layer2FailureDetectionCounts {
+export function sumHeartbeatAndTakeoverCounters(
+  a: HeartbeatAndTakeoverCounters,
+  { takeovers: added, ...b }: HeartbeatAndTakeoverCounters,
+): HeartbeatAndTakeoverCounters {
   const sum = { ...a, takeovers: { ...a.takeovers } }
   for (const cause of nodeFailureCauses)
     if (added[cause] !== undefined) sum.takeovers[cause] = (a.takeovers[cause] ?? 0) + added[cause]

@@ -1,20 +1,20 @@
 import type { NetworkInterface } from "../../common/host-network.ts"
-import type { AddressElectionRank } from "../../cluster/liveness/state.ts"
+import type { OwnElectionRankForAddress } from "../../cluster/liveness/state.ts"
 import { omitUndefined } from "../../common/omit-undefined.ts"
 import { getIpFamily, type Ip } from "../../protocols/ip.ts"
 import { includesInterface } from "./answers.ts"
-import type { Layer2AddressRole, HeartbeatAndAddressConflictConfig } from "./messages.ts"
+import type { LocalNodeRoleForLayer2Address, HeartbeatAndAddressConflictConfig } from "./messages.ts"
 
 /**
  * Returns this node's role for an address, such as elected or standby, and the nodes that outrank it in the layer 2 election.
  * Returns undefined if neither fail-over nor conflict detection applies to the address on the interface `link`.
  */
-export function getOwnElectionRankForAddress(
+export function getAddressElectionRankOnInterface(
   { link, arp, ndp }: { readonly link: NetworkInterface; readonly arp: boolean; readonly ndp: boolean },
   livenessConfig: HeartbeatAndAddressConflictConfig,
   ip: Ip,
-  address: Layer2AddressRole | undefined,
-): AddressElectionRank | undefined {
+  address: LocalNodeRoleForLayer2Address | undefined,
+): OwnElectionRankForAddress | undefined {
   if (address === undefined || !includesInterface(address.interfaces, link.name)) return undefined
   if (!(getIpFamily(ip) === "ipv4" ? arp : ndp)) return undefined
   const { role, ahead = [], aheadWithStaleGossip, interfacesOf } = address

@@ -4,9 +4,9 @@ import { memoize } from "../../common/collections.ts"
 import { omitUndefined } from "../../common/omit-undefined.ts"
 import { formatMac } from "../../protocols/ethernet/mac.ts"
 import type { NodeHeartbeatReport, Layer2StatusReport } from "./messages.ts"
-import type { Layer2State } from "./state.ts"
+import type { Layer2RootActorState } from "./state.ts"
 import { collectInterfaceSubnets, getLinkSubnets } from "./subnets.ts"
-import type { HeartbeatPeersOnInterfaceReport } from "./watch.ts"
+import type { NodesMonitoredOnInterfaceReport } from "./watch.ts"
 
 /** Returns the formatted MAC of an interface. The result is cached, because every scan of the node's interfaces needs it. */
 export const formatLinkMac = memoize(({ mac }: NetworkInterface) => formatMac(mac))
@@ -15,7 +15,7 @@ export const formatLinkMac = memoize(({ mac }: NetworkInterface) => formatMac(ma
  * Returns the MACs of the interfaces that answer ARP or NDP. Interfaces that have a subnet come first, because gossip NodeMeta
  * holds only 16 MACs. Within each group, the order is by interface index.
  */
-export function listLayer2InterfaceMacs(answering: Layer2State["answering"]): readonly string[] {
+export function listLayer2InterfaceMacs(answering: Layer2RootActorState["answering"]): readonly string[] {
   const links = Array.from(answering.values(), ({ link }) => link).sort((a, b) => a.index - b.index)
   const addressed = links.filter((link) => getLinkSubnets(link).length > 0)
   return [...new Set([...addressed, ...links].map(formatLinkMac))]
@@ -23,7 +23,7 @@ export function listLayer2InterfaceMacs(answering: Layer2State["answering"]): re
 
 /** Returns the fields of a `Layer2StatusReport` that describe this node's network interfaces. Elections depend on these fields. */
 export const summarizeLayer2Interfaces = (
-  state: Layer2State,
+  state: Layer2RootActorState,
 ): Pick<Layer2StatusReport, "interfaces" | "masters" | "macs" | "subnets" | "down"> =>
   omitUndefined({
     interfaces: state.present,
@@ -33,7 +33,7 @@ export const summarizeLayer2Interfaces = (
     subnets: collectInterfaceSubnets(state.answering.values().map(({ link }) => link)),
   })
 
-function describeDownLinks({ down, answering }: Layer2State): NonNullable<Layer2StatusReport["down"]> {
+function describeDownLinks({ down, answering }: Layer2RootActorState): NonNullable<Layer2StatusReport["down"]> {
   const up = new Set(
     collectInterfaceSubnets(answering.values().map(({ link }) => link)).list.map(({ prefix }) => prefix),
   )
@@ -47,10 +47,10 @@ function describeDownLinks({ down, answering }: Layer2State): NonNullable<Layer2
  * Returns the map of monitored nodes, updated with the report from one interface. An interface that monitors no nodes is
  * removed from the map, because Pod interfaces come and go.
  */
-export function updateMonitoredNodesByInterface(
-  nodesByInterface: Layer2State["monitoredNodes"],
-  { name, nodes }: HeartbeatPeersOnInterfaceReport,
-): Layer2State["monitoredNodes"] {
+export function updateHeartbeatResultsByInterface(
+  nodesByInterface: Layer2RootActorState["monitoredNodes"],
+  { name, nodes }: NodesMonitoredOnInterfaceReport,
+): Layer2RootActorState["monitoredNodes"] {
   const next = new Map(nodesByInterface)
   if (nodes.responsive.length === 0 && nodes.silent.length === 0) next.delete(name)
   else next.set(name, nodes)
@@ -58,14 +58,16 @@ export function updateMonitoredNodesByInterface(
 }
 
 /** Combines the heartbeat results of all interfaces. A node counts as unresponsive only if it answers on no interface. */
-export function mergeHeartbeatResultsOfInterfaces(interfaces: Layer2State["monitoredNodes"]): NodeHeartbeatReport {
+export function mergeHeartbeatResultsOfInterfaces(
+  interfaces: Layer2RootActorState["monitoredNodes"],
+): NodeHeartbeatReport {
   const responsive = new Set(interfaces.values().flatMap((nodes) => nodes.responsive))
   const silent = new Set(interfaces.values().flatMap((nodes) => nodes.silent)).difference(responsive)
   return { kind: "monitored-nodes", responsive: [...responsive], silent: [...silent] }
 }
 
 /** Builds the layer 2 thread's status report. `scope` selects all ARP and NDP frame counters, or only those that changed. */
-export function buildLayer2StatusReport(state: Layer2State, scope: "all" | "changes"): Layer2StatusReport {
+export function buildLayer2StatusReport(state: Layer2RootActorState, scope: "all" | "changes"): Layer2StatusReport {
   const { totals, livenessConfig, watchReports, livenessTotals } = state
   const collect = (kind: keyof Layer2ElectionOverrides) =>
     [...new Set(watchReports.values().flatMap(({ overrides }) => overrides[kind] ?? []))].sort()
@@ -90,7 +92,7 @@ export function buildLayer2StatusReport(state: Layer2State, scope: "all" | "chan
   }
 }
 
-const collectHeartbeats = (watchReports: Layer2State["watchReports"]) =>
+const collectHeartbeats = (watchReports: Layer2RootActorState["watchReports"]) =>
   Object.fromEntries(
     watchReports
       .entries()
@@ -102,7 +104,9 @@ const collectHeartbeats = (watchReports: Layer2State["watchReports"]) =>
  * Returns the addresses whose elected node does not answer ARP or NDP, each with that node's name. An address is omitted if its
  * node answers on another of this node's interfaces.
  */
-function findUnreachableAddresses(watchReports: Layer2State["watchReports"]): Readonly<Record<string, string>> {
+function findUnreachableAddresses(
+  watchReports: Layer2RootActorState["watchReports"],
+): Readonly<Record<string, string>> {
   const missing = [...watchReports].flatMap(([name, { reachability }]) => {
     const others = [...watchReports].flatMap(([other, report]) =>
       other === name ? [] : [report.reachability.responsive],

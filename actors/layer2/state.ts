@@ -1,5 +1,5 @@
 import type { CancelFunction, NetworkInterface } from "../../common/host-network.ts"
-import type { Layer2FailureDetectionCounts, NodeNamesByHeartbeatState } from "../../cluster/liveness/state.ts"
+import type { HeartbeatAndTakeoverCounters, NodeNamesByHeartbeatState } from "../../cluster/liveness/state.ts"
 import type { Ip } from "../../protocols/ip.ts"
 import type { DesiredStateReplica } from "../../supervision/desired-state.ts"
 import type { ActorRef } from "../../supervision/reference.ts"
@@ -7,8 +7,8 @@ import type { NodeWideArpNdpFrameCounter } from "./counts.ts"
 import type { PendingAddressHandOver } from "./handing-over.ts"
 import type { Layer2InterfaceActorMessage, InterfaceArpNdpSettings } from "./interface.ts"
 import type {
-  Layer2AddressRole,
-  Layer2OwnershipEvent,
+  LocalNodeRoleForLayer2Address,
+  ServiceIpOwnershipEventMessage,
   GlobalLayer2Settings,
   NodeHeartbeatReport,
   Layer2StatusReport,
@@ -27,12 +27,12 @@ export interface ArpNdpInterface {
 }
 
 /** The state of the root actor of the layer 2 thread. */
-export interface Layer2State {
+export interface Layer2RootActorState {
   readonly useOf: (link: NetworkInterface) => InterfaceArpNdpSupport
   readonly resources: HeartbeatKeysAndArpNdpRateLimits
   readonly settingsOf: (name: string) => InterfaceArpNdpSettings
   readonly stopWatching: CancelFunction | undefined
-  readonly table: DesiredStateReplica<GlobalLayer2Settings, Ip, Layer2AddressRole>
+  readonly table: DesiredStateReplica<GlobalLayer2Settings, Ip, LocalNodeRoleForLayer2Address>
   /**
    * The addresses that this node had taken over from failed nodes before the layer 2 thread restarted. They are kept until
    * the next election results arrive.
@@ -56,12 +56,12 @@ export interface Layer2State {
   readonly macs: readonly string[]
   readonly scannedMs: number
   readonly totals: NodeWideArpNdpFrameCounter
-  readonly livenessTotals: Layer2FailureDetectionCounts
+  readonly livenessTotals: HeartbeatAndTakeoverCounters
   /** By interface, the last report from the actor that detects failed nodes and address conflicts on that interface. */
   readonly watchReports: ReadonlyMap<string, Pick<FailureDetectionReport, "overrides" | "reachability" | "heartbeats">>
   readonly reportedMs: number
   readonly subscribers: readonly ActorRef<Layer2StatusReport>[]
-  readonly eventSubscriber: ActorRef<Layer2OwnershipEvent> | undefined
+  readonly eventSubscriber: ActorRef<ServiceIpOwnershipEventMessage> | undefined
   /** The nodes that this node monitors by heartbeats, by interface name. */
   readonly monitoredNodes: ReadonlyMap<string, NodeNamesByHeartbeatState>
   /** The actor that subscribes to the state of the monitored nodes. */

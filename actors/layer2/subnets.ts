@@ -4,9 +4,7 @@ import { memoize } from "../../common/collections.ts"
 import { getIpFamily, parseIp } from "../../protocols/ip.ts"
 import { getAddressBits, type Prefix, toEnclosingPrefix } from "../../protocols/prefix.ts"
 
-/**
- * Returns the subnets of these interfaces, except link-local subnets and single addresses (/32, /128).
- */
+/** Returns the subnets of these interfaces, except link-local subnets and single addresses (/32, /128). */
 export function collectInterfaceSubnets(
   links: Iterable<Pick<NetworkInterface, "name" | "addresses">>,
 ): NodeInterfaceSubnets {

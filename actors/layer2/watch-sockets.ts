@@ -8,7 +8,7 @@ import { allNodesMulticast, toMulticastMac } from "../../protocols/ndp/groups.ts
 import { toEnclosingPrefix, prefixContains } from "../../protocols/prefix.ts"
 import type { Log } from "../../supervision/actor.ts"
 
-export interface FailureDetectionSocketHandlers {
+export interface NodeFailureDetectionSocketHandlers {
   onClaim(claim: ArpNdpAddressClaim): void
   /** Called for each heartbeat frame. The bytes are valid only during the call. */
   onHeartbeat(frame: Uint8Array): void
@@ -21,7 +21,7 @@ export interface FailureDetectionSocketHandlers {
 const harmless: ReadonlySet<string> = new Set(["ether-type", "operation", "not-gratuitous", "probe"])
 
 /** The sockets on one interface that exchange heartbeats and receive the ARP and NDP replies and announcements of other hosts. */
-export class FailureDetectionSockets {
+export class NodeFailureDetectionSockets {
   /** The network interface to which the sockets are bound. A caller may assign a newer object with the same index and MAC. */
   link: NetworkInterface
   /** False if a socket could not be opened. The error has been logged. */
@@ -32,7 +32,7 @@ export class FailureDetectionSockets {
     { link, arp, ndp }: { readonly link: NetworkInterface; readonly arp: boolean; readonly ndp: boolean },
     packets: PacketSocketApi,
     log: Log,
-    handlers: FailureDetectionSocketHandlers,
+    handlers: NodeFailureDetectionSocketHandlers,
   ) {
     this.link = link
     const open = (frames: PacketFilter["frames"], frame: (bytes: Uint8Array) => void) => {

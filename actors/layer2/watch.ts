@@ -1,16 +1,16 @@
 import { isDeepStrictEqual } from "node:util"
 import type { CancelFunction, NetworkInterface } from "../../common/host-network.ts"
 import type { ArpNdpReachabilityResult } from "../../cluster/liveness/reachability.ts"
-import { type HeartbeatStatus, SegmentSpeakerLivenessMonitor } from "../../cluster/liveness/segment.ts"
+import { type HeartbeatStatus, SpeakerLivenessMonitor } from "../../cluster/liveness/segment.ts"
 import type {
   Layer2ElectionOverrides,
   ArpNdpAddressClaim,
-  SegmentSpeakerLivenessConfig,
-  AddressOwnerOrConflictEvent,
-  Layer2FailureDetectionCounts,
+  SpeakerLivenessMonitorConfig,
+  ServiceIpOwnershipEvent,
+  HeartbeatAndTakeoverCounters,
   PeerSpeakerGossipInfo,
   NodeNamesByHeartbeatState,
-  SegmentSpeakerLivenessEnvironment,
+  SpeakerLivenessMonitorEnvironment,
 } from "../../cluster/liveness/state.ts"
 import { decodeHeartbeats, encodeHeartbeats } from "../../protocols/heartbeat/frame.ts"
 import type { Heartbeat } from "../../protocols/heartbeat/message.ts"
@@ -18,14 +18,14 @@ import type { Ip } from "../../protocols/ip.ts"
 import type { Actor, ActorContext } from "../../supervision/actor.ts"
 import type { ActorRef } from "../../supervision/reference.ts"
 import { logAddressOwnerOrConflictEvent } from "./log-event.ts"
-import type { Layer2OwnershipEvent } from "./messages.ts"
+import type { ServiceIpOwnershipEventMessage } from "./messages.ts"
 import type { InboundArpNdpActivityTracker } from "./link-activity.ts"
 import type { HeartbeatKeysAndArpNdpRateLimits } from "./node-resources.ts"
-import { FailureDetectionSockets } from "./watch-sockets.ts"
+import { NodeFailureDetectionSockets } from "./watch-sockets.ts"
 
 export interface NodeFailureDetectorConfig {
   readonly parent: ActorRef<FailureDetectorToInterfaceMessage>
-  readonly reporter: ActorRef<FailureDetectorToLayer2RootMessage>
+  readonly reporter: ActorRef<FailureDetectorToRootActorMessage>
   readonly activity: InboundArpNdpActivityTracker
   readonly resources: HeartbeatKeysAndArpNdpRateLimits
   /** Returns true for the MAC of any interface of this node. */
@@ -33,10 +33,10 @@ export interface NodeFailureDetectorConfig {
 }
 
 /** Messages from a failure detection actor to the root actor of the layer 2 thread. */
-export type FailureDetectorToLayer2RootMessage =
-  | Layer2OwnershipEvent
+export type FailureDetectorToRootActorMessage =
+  | ServiceIpOwnershipEventMessage
   | FailureDetectionReport
-  | HeartbeatPeersOnInterfaceReport
+  | NodesMonitoredOnInterfaceReport
 
 /** Messages from a failure detection actor to its interface actor. */
 export type FailureDetectorToInterfaceMessage =
@@ -52,7 +52,7 @@ export interface FailureDetectionReport {
   readonly kind: "liveness-counted"
   readonly name: string
   /** The numbers of address takeovers, conflicts, heartbeat pings and similar events since the previous report. */
-  readonly counts: Layer2FailureDetectionCounts
+  readonly counts: HeartbeatAndTakeoverCounters
   readonly overrides: Layer2ElectionOverrides
   readonly reachability: ArpNdpReachabilityResult
   readonly heartbeats: HeartbeatStatus
@@ -61,7 +61,7 @@ export interface FailureDetectionReport {
 }
 
 /** Lists the nodes that this node monitors with heartbeats on one interface. Each report replaces the previous one. */
-export interface HeartbeatPeersOnInterfaceReport {
+export interface NodesMonitoredOnInterfaceReport {
   readonly kind: "interface-nodes"
   readonly name: string
   readonly nodes: NodeNamesByHeartbeatState
@@ -77,7 +77,7 @@ interface LivenessDesiredState {
   readonly link: NetworkInterface
   readonly arp: boolean
   readonly ndp: boolean
-  readonly desired: SegmentSpeakerLivenessConfig
+  readonly desired: SpeakerLivenessMonitorConfig
   /** The addresses to remove. If present, `desired.addresses` holds only the addresses that have changed. */
   readonly removed?: readonly Ip[]
   /** The address takeovers and hand-overs in effect on the interface. A newly started failure detection actor adopts them. */
@@ -98,19 +98,19 @@ const countIntervalMs = 10_000
 const eventBatchSize = 64
 
 /**
- * Connects a `SegmentSpeakerLivenessMonitor` to the sockets and the clock of one interface. Frames and timers are handled directly in
+ * Connects a `SpeakerLivenessMonitor` to the sockets and the clock of one interface. Frames and timers are handled directly in
  * callbacks, without the actor's message queue.
  */
-class Watch implements SegmentSpeakerLivenessEnvironment {
+class Watch implements SpeakerLivenessMonitorEnvironment {
   readonly #config: NodeFailureDetectorConfig
   readonly #context: ActorContext<NodeFailureDetectorMessage>
-  readonly #segment: SegmentSpeakerLivenessMonitor
+  readonly #segment: SpeakerLivenessMonitor
   #current: LivenessDesiredState | undefined
-  #sockets: FailureDetectionSockets | undefined
+  #sockets: NodeFailureDetectionSockets | undefined
   #timer: { readonly dueMs: number; readonly cancel: CancelFunction } | undefined
   /** The number of pending TCP probes of other speakers' gossip ports. They need the Node.js event loop to keep running. */
   #connections = 0
-  readonly #events: AddressOwnerOrConflictEvent[] = []
+  readonly #events: ServiceIpOwnershipEvent[] = []
   readonly #announcements = { burst: [] as Ip[], once: [] as Ip[] }
   #dropped = new Map<string, number>()
   #nodes: NodeNamesByHeartbeatState = { responsive: [], silent: [] }
@@ -123,7 +123,7 @@ class Watch implements SegmentSpeakerLivenessEnvironment {
     this.#config = config
     this.#context = context
     const { clock, random } = context.environment
-    this.#segment = new SegmentSpeakerLivenessMonitor(this, {
+    this.#segment = new SpeakerLivenessMonitor(this, {
       session: random.u32(),
       clockOffsetMs: clock.wallMs() - clock.monotonicMs(),
     })
@@ -215,7 +215,7 @@ class Watch implements SegmentSpeakerLivenessEnvironment {
     )
   }
 
-  resolve(ip: Ip, mac: string | undefined): ReturnType<SegmentSpeakerLivenessEnvironment["resolve"]> {
+  resolve(ip: Ip, mac: string | undefined): ReturnType<SpeakerLivenessMonitorEnvironment["resolve"]> {
     if (!this.#config.resources.trySend("request", this.#current?.desired.mac ?? "")) return "limited"
     return this.#sockets?.resolve(ip, mac) === true ? "sent" : "failed"
   }
@@ -258,7 +258,7 @@ class Watch implements SegmentSpeakerLivenessEnvironment {
     this.#countWithin(countDelayMs)
   }
 
-  report(event: AddressOwnerOrConflictEvent): void {
+  report(event: ServiceIpOwnershipEvent): void {
     this.#events.push(event)
     this.#scheduleFlush()
   }
@@ -272,7 +272,7 @@ class Watch implements SegmentSpeakerLivenessEnvironment {
   #openSockets(desired: LivenessDesiredState): void {
     const { environment, log } = this.#context
     this.#sockets?.close()
-    this.#sockets = new FailureDetectionSockets(desired, environment.packets, log, {
+    this.#sockets = new NodeFailureDetectionSockets(desired, environment.packets, log, {
       onClaim: (claim) => this.#runSupervised(() => this.#onClaim(claim)),
       onHeartbeat: (frame) => this.#runSupervised(() => this.#onHeartbeat(frame)),
       onBatchEnd: () => this.#schedule(),
@@ -338,7 +338,7 @@ class Watch implements SegmentSpeakerLivenessEnvironment {
     this.#context.send(this.#config.parent, { kind: "overrides", generation, overrides: this.#segment.answering })
   }
 
-  #log(event: AddressOwnerOrConflictEvent): void {
+  #log(event: ServiceIpOwnershipEvent): void {
     if (this.#current === undefined) return
     const [{ name }, { mac }] = [this.#current.link, this.#current.desired]
     logAddressOwnerOrConflictEvent(event, { interface: name, ownMAC: mac }, this.#context.log)

@@ -4,7 +4,7 @@ import {
   type NodeLivenessProbeRoundResult,
   nodeLivenessProbeTimeoutMs,
   applyNodeLivenessProbeResults,
-  updateProbeScheduleFromHeartbeats,
+  applyHeartbeatsToLivenessSchedule,
   planNodeLivenessProbeRound,
   type NodeLivenessProbeSchedule,
   initialNodeLivenessProbeSchedule,
@@ -26,11 +26,11 @@ export interface UnreachableNodeReporterConfig {
   readonly api: ClusterApi
   readonly gossip: ActorRef<GossipCommand>
   readonly layer2: ActorRef<Layer2Command>
-  readonly ports: NodeLivenessProbeTcpPorts
+  readonly ports: TcpPortsForNodeLivenessProbes
 }
 
 /** The TCP ports on which other nodes are probed. A refused connection counts as a reply. */
-export interface NodeLivenessProbeTcpPorts {
+export interface TcpPortsForNodeLivenessProbes {
   /**
    * The TCP port for periodic liveness probes of healthy nodes. Speakers listen on this port only on loopback, so the probed
    * node's kernel refuses the connection. That refusal proves that the node is up.
@@ -164,7 +164,7 @@ function onLinkLiveness(
   nodes: NodeNamesByHeartbeatState,
   context: ActorContext<Message>,
 ): NodeWatchState {
-  const { watch, next } = updateProbeScheduleFromHeartbeats(state.watch, nodes, getNowMs(context))
+  const { watch, next } = applyHeartbeatsToLivenessSchedule(state.watch, nodes, getNowMs(context))
   state.watch = watch
   scheduleEarlier(state, next, context)
   return state

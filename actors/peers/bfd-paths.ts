@@ -1,4 +1,4 @@
-import { matchesAnySelectorOrIsEmpty } from "../../config/selector.ts"
+import { hasNoSelectorsOrMatchesAny } from "../../config/selector.ts"
 import type { ValidatedBgpPeer } from "../../config/snapshot.ts"
 import { omitUndefined } from "../../common/omit-undefined.ts"
 import { toBfdSessionKey, type BfdReport, type DesiredBfdSession } from "../bfd/messages.ts"
@@ -23,7 +23,7 @@ export function selectBfdSessions(
   for (const { name, session, bfd, nodeSelectors, multihop = false } of peers) {
     const { sourceAddress, interface: device, vrf, myASN, peerASN } = session
     const address = device === undefined ? session.address : routerAddresses.get(name)
-    if (bfd === undefined || address === undefined || !matchesAnySelectorOrIsEmpty(nodeSelectors, labels)) continue
+    if (bfd === undefined || address === undefined || !hasNoSelectorsOrMatchesAny(nodeSelectors, labels)) continue
     const isInternal = peerASN === "internal" || peerASN === myASN
     const desired: DesiredBfdSession = omitUndefined({
       peer: address,

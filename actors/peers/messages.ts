@@ -7,7 +7,7 @@ import type {
 import type { ActorRef } from "../../supervision/reference.ts"
 import type { BfdReport, BfdSessionReport } from "../bfd/messages.ts"
 import type {
-  BgpReport,
+  BgpBackendStatusReport,
   DesiredPeersWithoutRoutes,
   AdvertisedRoutesForPrefix,
   BgpSessionReport,
@@ -34,7 +34,7 @@ export type BgpPeerManagerCommand =
     }
   | { readonly kind: "reports-started" }
   | { readonly kind: "status"; readonly replyTo: ActorRef<BgpPeeringStatus> }
-  | BgpReport
+  | BgpBackendStatusReport
   | BfdReport
 
 /** The name of a worker thread that the speaker starts only when BGP peers need it. */
@@ -59,7 +59,7 @@ export interface BgpPeerSelectionInputs {
 }
 
 /** A message that tells the speaker's root actor whether the BGP and BFD threads have to run. */
-export interface BgpAndBfdThreadsNeededMessage {
+export interface BgpAndBfdUsageMessage {
   readonly kind: "bgp-needed"
   readonly hasPeers: boolean
   /** True if a peer uses BFD. Absent if that is not known yet. */
@@ -67,7 +67,7 @@ export interface BgpAndBfdThreadsNeededMessage {
 }
 
 /** The status of this node's BGP and BFD sessions, as last reported by the BGP and BFD threads. */
-export interface BgpPeeringStatus extends Pick<BgpReport, "listeners" | "kernel" | "problem"> {
+export interface BgpPeeringStatus extends Pick<BgpBackendStatusReport, "listeners" | "kernel" | "problem"> {
   readonly sessions: readonly BgpSessionReport[]
   /** The BFD sessions. BGP peers that differ only in their TCP port share one BFD session. */
   readonly bfd: readonly BfdSessionReport[]

@@ -5,15 +5,15 @@ import type { Actor, ActorContext } from "../../supervision/actor.ts"
 import {
   VersionedDesiredState,
   DesiredStateReplica,
-  desiredStateSyncCheckIntervalMs,
+  desiredStateVersionSendIntervalMs,
 } from "../../supervision/desired-state.ts"
 import type { ActorRef } from "../../supervision/reference.ts"
 import type { BfdCommand, BfdReport } from "../bfd/messages.ts"
-import type { HistoryCommand } from "../history/messages.ts"
+import type { HistoryActorCommand } from "../history/messages.ts"
 import type { SpeakerStatusReporterCommand } from "../reports/messages.ts"
 import type {
   BgpCommand,
-  BgpReport,
+  BgpBackendStatusReport,
   BfdStatesByBgpPeer,
   DesiredPeersWithoutRoutes,
   DesiredPeersUpdate,
@@ -32,12 +32,12 @@ import type {
   AdvertisedRoutesUpdate,
   BgpPeerSelectionInputs,
   BgpOrBfdThreadName,
-  BgpAndBfdThreadsNeededMessage,
+  BgpAndBfdUsageMessage,
   BgpPeerManagerCommand,
   BgpPeeringStatus,
 } from "./messages.ts"
 import { selectDesiredPeers, type BgpPasswordSecretReader } from "./sessions.ts"
-import { summarizeBgpSessionStates, type BgpSessionStatesByPeer, buildBgpSessionStates } from "./session-states.ts"
+import { summarizeBgpAndBfdUpStates, type BgpSessionStatesByPeer, buildBgpSessionStates } from "./session-states.ts"
 
 export interface BgpPeerManagerConfig {
   readonly nodeName: string
@@ -46,9 +46,9 @@ export interface BgpPeerManagerConfig {
   readonly bfd: ActorRef<BfdCommand>
   readonly reports: ActorRef<SpeakerStatusReporterCommand>
   /** The actor that records the speaker's decisions for the `troupe history` command. Absent if recording is disabled. */
-  readonly history?: ActorRef<HistoryCommand>
+  readonly history?: ActorRef<HistoryActorCommand>
   /** The actor that starts and stops the BGP and BFD threads. It restores the desired state when the peer manager restarts. */
-  readonly stateHolder: ActorRef<BgpAndBfdThreadsNeededMessage | DesiredPeersUpdate>
+  readonly stateHolder: ActorRef<BgpAndBfdUsageMessage | DesiredPeersUpdate>
   readonly secrets?: BgpPasswordSecretReader
 }
 
@@ -67,7 +67,7 @@ interface PeersState {
   readonly bfdSessions: BfdSessionsByPeer | undefined
   readonly routerAddresses: UnnumberedPeerAddresses
   readonly paths: BfdStatesByBgpPeer
-  readonly bgp: BgpReport | undefined
+  readonly bgp: BgpBackendStatusReport | undefined
   readonly bfd: BfdReport | undefined
   /** The BGPSessionStates that were last written. */
   readonly written: BgpSessionStatesByPeer | undefined
@@ -82,7 +82,7 @@ interface PeersState {
 export const bgpPeerManagerActor: Actor<BgpPeerManagerConfig, PeersState, Message> = {
   kind: "peers",
   start(config, context) {
-    context.timers.every("check-versions", desiredStateSyncCheckIntervalMs, { kind: "check-versions" })
+    context.timers.every("check-versions", desiredStateVersionSendIntervalMs, { kind: "check-versions" })
     return {
       config,
       running: new Set(),
@@ -284,7 +284,7 @@ function scheduleWrite(state: PeersState, context: ActorContext<Message>): Peers
   const { written, writeInMs } = state
   if (states === undefined || isDeepStrictEqual(states, written)) return state
   const inMs =
-    written !== undefined && isDeepStrictEqual(summarizeBgpSessionStates(states), summarizeBgpSessionStates(written))
+    written !== undefined && isDeepStrictEqual(summarizeBgpAndBfdUpStates(states), summarizeBgpAndBfdUpStates(written))
       ? longWriteDelayMs
       : shortWriteDelayMs
   if (writeInMs !== undefined && writeInMs <= inMs) return state

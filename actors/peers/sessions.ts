@@ -1,4 +1,4 @@
-import { matchesAnySelectorOrIsEmpty } from "../../config/selector.ts"
+import { hasNoSelectorsOrMatchesAny } from "../../config/selector.ts"
 import type { ValidatedBgpPeer, BgpPeerSessionSettings } from "../../config/snapshot.ts"
 import { omitUndefined } from "../../common/omit-undefined.ts"
 import type { DesiredPeersWithoutRoutes, BgpPeerSettings } from "../session/messages.ts"
@@ -21,7 +21,7 @@ export function selectDesiredPeers(
 ): DesiredPeersWithoutRoutes {
   return (
     peers
-      .filter(({ nodeSelectors }) => matchesAnySelectorOrIsEmpty(nodeSelectors, labels))
+      .filter(({ nodeSelectors }) => hasNoSelectorsOrMatchesAny(nodeSelectors, labels))
       .map((peer) => (secrets === "speaker" ? dropSecretReference(peer) : dropPlainPassword(peer)))
       // Skip a peer whose password cannot be read, so that its session never starts unauthenticated.
       .filter(({ isPasswordUnread }) => isPasswordUnread !== true)

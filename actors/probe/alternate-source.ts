@@ -1,7 +1,11 @@
 import { formatMac, areBytesEqual } from "../../protocols/ethernet/mac.ts"
 import { type Ip, parseIp, isIpv6LinkLocal } from "../../protocols/ip.ts"
 import { deriveLinkLocalAddress } from "../../protocols/ndp/link-local.ts"
-import { type DiagnosticProbeInterface, type DiagnosticProbeContext, maxNeighborEntriesToRead } from "./context.ts"
+import {
+  type InterfaceWithAnnounceEligibility,
+  type DiagnosticProbeContext,
+  maxNeighborEntriesToRead,
+} from "./context.ts"
 import { findOwnAddressInSameSubnet, resolveMac } from "./resolver.ts"
 import type { NextHopToBgpPeer } from "./router-path.ts"
 
@@ -17,7 +21,7 @@ const anyLinkLocal = "fe80::1" as Ip
  * Finds addresses for a test connection that needs no password, because the router has no BGP neighbor configured for them.
  * Uses a second address of this node as the source, or else link-local addresses. Returns undefined if neither is available.
  */
-export async function findProbeIpsMatchingNoBgpNeighbor(
+export async function findIpsToProbeBgpPeerWithoutPassword(
   { link, peer, gateway }: NextHopToBgpPeer,
   { source, mac }: { readonly source: Ip; readonly mac: Uint8Array },
   context: DiagnosticProbeContext,
@@ -40,7 +44,7 @@ export async function findProbeIpsMatchingNoBgpNeighbor(
 }
 
 const findSecondAddress = (
-  link: DiagnosticProbeInterface,
+  link: InterfaceWithAnnounceEligibility,
   source: Ip,
   peer: Ip,
   services: readonly string[],

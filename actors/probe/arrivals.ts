@@ -1,13 +1,13 @@
-import type { ObservedArpNdpRequester, NodeDiagnosticProbeResults } from "../../diagnosis/observations.ts"
+import type { ArpNdpRequestSender, NodeDiagnosticProbeResults } from "../../diagnosis/observations.ts"
 import { omitUndefined } from "../../common/omit-undefined.ts"
 import { parseIp } from "../../protocols/ip.ts"
 import type { ActorContext } from "../../supervision/actor.ts"
 import type { ActorRef } from "../../supervision/reference.ts"
-import type { ServiceDiagnosisDetails, ServiceToDiagnose } from "../announcer/service-details.ts"
+import type { ServiceDiagnosisDetails, DiagnosedServiceFacts } from "../announcer/service-details.ts"
 import type { RecentArpNdpRequester } from "../layer2/requesters.ts"
-import type { ArpNdpRequestCountsReply, Layer2Command } from "../layer2/messages.ts"
+import type { ArpNdpRequestStatisticsMessage, Layer2Command } from "../layer2/messages.ts"
 import { buildFailedDiagnosticProbeResults, sleepOnActorClock, toProbeSuccess } from "./context.ts"
-import type { ArpNdpCounterProbeName } from "./messages.ts"
+import type { StatisticsOnlyDiagnosticProbeName } from "./messages.ts"
 
 /** The delay before the ARP and NDP request counters are read, so that the layer 2 thread has counted the latest requests. */
 const countedWithinMs = 300
@@ -16,19 +16,27 @@ const answerWithinMs = 500
 /** Reads the ARP and NDP request counters and the recent clients from the layer 2 thread. */
 export async function readArpNdpRequestStats<Message>(
   layer2: ActorRef<Layer2Command>,
-  probeNames: readonly ArpNdpCounterProbeName[],
-  { known, members, nodes }: Pick<ServiceDiagnosisDetails, "members" | "nodes"> & { readonly known: ServiceToDiagnose },
+  probeNames: readonly StatisticsOnlyDiagnosticProbeName[],
+  {
+    known,
+    members,
+    nodes,
+  }: Pick<ServiceDiagnosisDetails, "members" | "nodes"> & { readonly known: DiagnosedServiceFacts },
   context: ActorContext<Message>,
 ): Promise<NodeDiagnosticProbeResults["answers"]> {
   if (probeNames.length === 0) return {}
   if (probeNames.includes("receivedRequests")) await sleepOnActorClock(context.environment, countedWithinMs)
   const addresses = known.addresses.flatMap((text) => parseIp(text) ?? [])
-  const buildRequest = (to: ActorRef<ArpNdpRequestCountsReply>): Layer2Command => ({
+  const buildRequest = (to: ActorRef<ArpNdpRequestStatisticsMessage>): Layer2Command => ({
     kind: "get-request-counts",
     addresses,
     replyTo: to,
   })
-  const response = await context.ask<Layer2Command, ArpNdpRequestCountsReply>(layer2, buildRequest, answerWithinMs)
+  const response = await context.ask<Layer2Command, ArpNdpRequestStatisticsMessage>(
+    layer2,
+    buildRequest,
+    answerWithinMs,
+  )
   if (!response.ok)
     return buildFailedDiagnosticProbeResults(
       probeNames,
@@ -38,17 +46,17 @@ export async function readArpNdpRequestStats<Message>(
   return omitUndefined({
     receivedRequests: probeNames.includes("receivedRequests") ? toProbeSuccess(requests) : undefined,
     clients: probeNames.includes("clients")
-      ? toProbeSuccess(listExternalClients(requesters, members, nodes))
+      ? toProbeSuccess(listArpNdpRequestersOutsideCluster(requesters, members, nodes))
       : undefined,
   })
 }
 
 /** Returns the hosts outside the cluster that sent ARP or NDP requests for a Service address, the most recent first. */
-export function listExternalClients(
+export function listArpNdpRequestersOutsideCluster(
   requesters: readonly RecentArpNdpRequester[],
   members: ServiceDiagnosisDetails["members"],
   nodes: ServiceDiagnosisDetails["nodes"],
-): readonly ObservedArpNdpRequester[] {
+): readonly ArpNdpRequestSender[] {
   const macs = new Set([...members.values()].flatMap(({ nodeMeta }) => nodeMeta?.macs ?? []))
   const addresses = new Set<string>([
     ...[...members.values()].map(({ address }) => address),

@@ -1,7 +1,7 @@
 import type { HostNetworkReader, NetworkError, NetworkInterface } from "../../common/host-network.ts"
 import type {
-  ProbeError,
-  ProbeErrorReason,
+  DiagnosticProbeError,
+  DiagnosticProbeErrorReason,
   ObservedInterface,
   ProbeResult,
   NodeDiagnosticProbeResults,
@@ -9,7 +9,7 @@ import type {
 } from "../../diagnosis/observations.ts"
 import type { ActorEnvironment } from "../../supervision/environment.ts"
 import { decideInterfaceArpNdpSupport, type InterfaceNamePattern } from "../layer2/selection.ts"
-import type { ServiceProbeTargets } from "./messages.ts"
+import type { ServiceDiagnosticProbeTargets } from "./messages.ts"
 import type { ArpNdpProbeRateLimiter } from "./request-budget.ts"
 
 /** The input that every probe of `troupe diagnose` gets. */
@@ -17,12 +17,12 @@ export interface DiagnosticProbeContext {
   readonly environment: ActorEnvironment
   readonly host: HostNetworkReader
   readonly budget: ArpNdpProbeRateLimiter
-  readonly subject: ServiceProbeTargets
-  readonly links: readonly DiagnosticProbeInterface[]
+  readonly subject: ServiceDiagnosticProbeTargets
+  readonly links: readonly InterfaceWithAnnounceEligibility[]
 }
 
 /** An interface of this node, and whether its speaker can announce there. */
-export interface DiagnosticProbeInterface extends NetworkInterface {
+export interface InterfaceWithAnnounceEligibility extends NetworkInterface {
   readonly canAnnounce: boolean
   /** The first reason why the speaker cannot answer ARP or NDP on this interface, if any. */
   readonly restriction?: ObservedInterface["restriction"]
@@ -35,7 +35,7 @@ export const maxNeighborEntriesToRead = 20_000
 export function markInterfacesThatCanAnnounce(
   interfaces: readonly NetworkInterface[],
   exclude: InterfaceNamePattern | undefined,
-): readonly DiagnosticProbeInterface[] {
+): readonly InterfaceWithAnnounceEligibility[] {
   return interfaces.map((link) => {
     const { decision, reasons } = decideInterfaceArpNdpSupport(link, exclude)
     return { ...link, canAnnounce: decision.arp || decision.ndp, restriction: reasons[0]?.rule }
@@ -46,7 +46,10 @@ export function markInterfacesThatCanAnnounce(
 export const toProbeSuccess = <Observation>(observation: Observation): ProbeResult<Observation> => ({ observation })
 
 /** Builds the result of a probe that could not run. `message` is shown to users. */
-export const toProbeFailure = (reason: ProbeErrorReason, message: string): { readonly error: ProbeError } => ({
+export const toProbeFailure = (
+  reason: DiagnosticProbeErrorReason,
+  message: string,
+): { readonly error: DiagnosticProbeError } => ({
   error: { reason, message },
 })
 
@@ -58,7 +61,7 @@ export const buildFailedDiagnosticProbeResults = (
   Object.fromEntries(probeNames.map((name) => [name, toProbeFailure("failed", message)]))
 
 /** Converts the error of a system call to the result of a probe. */
-export const toProbeFailureFromErrno = ({ code, message }: NetworkError): { readonly error: ProbeError } =>
+export const convertErrnoToProbeFailure = ({ code, message }: NetworkError): { readonly error: DiagnosticProbeError } =>
   toProbeFailure(code === "EPERM" || code === "EACCES" ? "not-permitted" : "failed", message)
 
 /** Waits for concurrent probes and concatenates their results. If any of them failed, returns the first error instead. */

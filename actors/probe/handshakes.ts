@@ -6,9 +6,9 @@ import { type PortProbeResponse, decodePortProbeResponse, type TcpFlow } from ".
 import { buildEmptyUdpFrame, type TcpSegment, buildTcpFrame } from "../../protocols/tcp/packet.ts"
 import type { ActorEnvironment } from "../../supervision/environment.ts"
 import {
-  type DiagnosticProbeInterface,
+  type InterfaceWithAnnounceEligibility,
   type DiagnosticProbeContext,
-  toProbeFailureFromErrno,
+  convertErrnoToProbeFailure,
   toProbeSuccess,
   roundMs,
 } from "./context.ts"
@@ -23,7 +23,7 @@ let probesSent = 0
 const timeoutMs = 500
 
 /** The addresses and port of one TCP SYN or UDP probe that is sent as a raw frame. */
-export interface RawPortProbeTarget {
+export interface PacketSocketPortProbeTarget {
   /** The source address of the probe, which is an address of this node. */
   readonly source: Ip
   readonly destination: Ip
@@ -34,7 +34,7 @@ export interface RawPortProbeTarget {
   readonly mac: Uint8Array
 }
 
-export interface RawPortProbeResult extends Omit<ConnectionProbeResult, "outcome"> {
+export interface PacketSocketPortProbeResult extends Omit<ConnectionProbeResult, "outcome"> {
   readonly outcome: ConnectionProbeResult["outcome"] | "looped-back"
   /** The source MAC of the response. */
   readonly mac?: string
@@ -43,21 +43,21 @@ export interface RawPortProbeResult extends Omit<ConnectionProbeResult, "outcome
 interface Waiting {
   readonly segment: TcpSegment
   readonly isUdp: boolean
-  readonly end: (result: Omit<RawPortProbeResult, "afterMs">) => void
+  readonly end: (result: Omit<PacketSocketPortProbeResult, "afterMs">) => void
 }
 
 /**
  * Sends half-open TCP probes as raw frames on one interface. An ordinary socket cannot be used, because the rules of kube-proxy
  * on this node would intercept packets to a Service address.
  */
-export class RawPortProber {
-  readonly #link: DiagnosticProbeInterface
+export class PacketSocketPortProber {
+  readonly #link: InterfaceWithAnnounceEligibility
   readonly #environment: ActorEnvironment
   readonly #socket: PacketSocket
   readonly #waiting: Set<Waiting>
 
   constructor(
-    link: DiagnosticProbeInterface,
+    link: InterfaceWithAnnounceEligibility,
     environment: ActorEnvironment,
     socket: PacketSocket,
     waiting: Set<Waiting>,
@@ -69,7 +69,13 @@ export class RawPortProber {
   }
 
   /** Sends one SYN or datagram, and repeats it once if there is no response. */
-  async probe({ source, destination, port, mac, isUdp = false }: RawPortProbeTarget): Promise<RawPortProbeResult> {
+  async probe({
+    source,
+    destination,
+    port,
+    mac,
+    isUdp = false,
+  }: PacketSocketPortProbeTarget): Promise<PacketSocketPortProbeResult> {
     const { clock, timers, random } = this.#environment
     const segment: TcpSegment = {
       source,
@@ -84,8 +90,8 @@ export class RawPortProber {
     }
     const frame = (isUdp ? buildEmptyUdpFrame : buildTcpFrame)(mac, this.#link.mac, segment)
     const sentMs = clock.monotonicMs()
-    const result = await new Promise<RawPortProbeResult>((resolve) => {
-      const end = (outcome: Omit<RawPortProbeResult, "afterMs">) => {
+    const result = await new Promise<PacketSocketPortProbeResult>((resolve) => {
+      const end = (outcome: Omit<PacketSocketPortProbeResult, "afterMs">) => {
         const afterMs = roundMs(clock.monotonicMs() - sentMs)
         // Resolve the promise in an `immediate` callback, because the poll loop runs no promise callbacks between frames.
         this.#environment.immediate(() => resolve({ ...outcome, afterMs }))
@@ -119,11 +125,11 @@ export class RawPortProber {
 }
 
 /** Opens a packet socket on one interface to probe TCP and UDP ports with raw frames. The caller must close the prober. */
-export function openRawPortProber(
-  link: DiagnosticProbeInterface,
+export function openPacketSocketPortProber(
+  link: InterfaceWithAnnounceEligibility,
   family: "ipv4" | "ipv6",
   environment: ActorEnvironment,
-): Result<RawPortProber, NetworkError> {
+): Result<PacketSocketPortProber, NetworkError> {
   const waiting = new Set<Waiting>()
   const opened = environment.packets.open(
     { interfaceIndex: link.index, frames: family === "ipv4" ? "connection" : "connection-ipv6" },
@@ -134,7 +140,7 @@ export function openRawPortProber(
         const isUdp = answer.value.kind === "undelivered" && answer.value.isUdp === true
         for (const probe of waiting) {
           if (probe.isUdp !== isUdp) continue
-          const outcome = classifyRawPortProbeResponse(probe.segment, answer.value)
+          const outcome = classifyPortProbeResponse(probe.segment, answer.value)
           if (outcome === undefined) continue
           waiting.delete(probe)
           probe.end(outcome)
@@ -143,7 +149,7 @@ export function openRawPortProber(
       error: () => undefined,
     },
   )
-  return opened.ok ? { ok: true, value: new RawPortProber(link, environment, opened.value, waiting) } : opened
+  return opened.ok ? { ok: true, value: new PacketSocketPortProber(link, environment, opened.value, waiting) } : opened
 }
 
 /**
@@ -151,15 +157,19 @@ export function openRawPortProber(
  * each port gets the outcome `no-source`.
  */
 export async function probePorts(
-  link: DiagnosticProbeInterface,
-  { source, destination, mac }: Pick<RawPortProbeTarget, "destination" | "mac"> & { readonly source: Ip | undefined },
+  link: InterfaceWithAnnounceEligibility,
+  {
+    source,
+    destination,
+    mac,
+  }: Pick<PacketSocketPortProbeTarget, "destination" | "mac"> & { readonly source: Ip | undefined },
   { environment, subject }: DiagnosticProbeContext,
 ): Promise<ProbeResult<readonly Omit<PortProbeResult, "mac">[]>> {
   const targets = subject.ports.map((port) => ({ ...port, address: destination, interface: link.name }))
   if (source === undefined)
     return toProbeSuccess(targets.map((target) => ({ ...target, outcome: "no-source", afterMs: 0 })))
-  const handshakes = openRawPortProber(link, getIpFamily(destination), environment)
-  if (!handshakes.ok) return toProbeFailureFromErrno(handshakes.error)
+  const handshakes = openPacketSocketPortProber(link, getIpFamily(destination), environment)
+  if (!handshakes.ok) return convertErrnoToProbeFailure(handshakes.error)
   const probes = targets.map(async (target) => ({
     ...target,
     source,
@@ -175,10 +185,10 @@ export async function probePorts(
 }
 
 /** Classifies a response to a probe (RFC 9293 §3.10.7.3). Returns undefined if it belongs to another probe. */
-export function classifyRawPortProbeResponse(
+export function classifyPortProbeResponse(
   sent: TcpSegment,
   answer: PortProbeResponse,
-): Omit<RawPortProbeResult, "afterMs"> | undefined {
+): Omit<PacketSocketPortProbeResult, "afterMs"> | undefined {
   if (answer.kind === "undelivered") {
     const { by, reason, flow } = answer
     return isSameFlow(sent, flow) ? { outcome: "unreachable", unreachable: { by, reason } } : undefined

@@ -29,14 +29,14 @@ export type RunDiagnosticProbesReply =
   | { readonly kind: "unknown-service" }
 
 /** The names of the `troupe diagnose` probes that run in a separate thread. The rest only read ARP/NDP request statistics. */
-export type ThreadedDiagnosticProbeName = Exclude<DiagnosticProbeName, ArpNdpCounterProbeName>
-export type ArpNdpCounterProbeName = "receivedRequests" | "clients"
+export type WorkerThreadDiagnosticProbeName = Exclude<DiagnosticProbeName, StatisticsOnlyDiagnosticProbeName>
+export type StatisticsOnlyDiagnosticProbeName = "receivedRequests" | "clients"
 
 /** A request to the probe thread to run probes. The thread sends packets only to the addresses in `subject`. */
 export interface DiagnosticProbeThreadRequest {
   readonly kind: "observe"
-  readonly probeNames: readonly ThreadedDiagnosticProbeName[]
-  readonly subject: ServiceProbeTargets
+  readonly probeNames: readonly WorkerThreadDiagnosticProbeName[]
+  readonly subject: ServiceDiagnosticProbeTargets
   readonly replyTo: ActorRef<DiagnosticProbeThreadReply>
 }
 
@@ -46,7 +46,7 @@ export interface DiagnosticProbeThreadReply {
 }
 
 /** Everything that the probes of one Service may send packets to. */
-export interface ServiceProbeTargets {
+export interface ServiceDiagnosticProbeTargets {
   readonly addresses: readonly string[]
   /** The Service's TCP and UDP ports. */
   readonly ports: readonly ServicePort[]

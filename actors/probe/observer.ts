@@ -1,5 +1,5 @@
 import type {
-  DiagnosticProbeObservationsByName,
+  ObservationsByDiagnosticProbeName,
   ProbeResult,
   NodeDiagnosticProbeResults,
 } from "../../diagnosis/observations.ts"
@@ -12,18 +12,18 @@ import {
   markInterfacesThatCanAnnounce,
   type DiagnosticProbeContext,
 } from "./context.ts"
-import type { DiagnosticProbeThreadRequest, ThreadedDiagnosticProbeName } from "./messages.ts"
+import type { DiagnosticProbeThreadRequest, WorkerThreadDiagnosticProbeName } from "./messages.ts"
 import { probeAddressResolution } from "./probes/answerers.ts"
 import { probeEndpoints } from "./probes/endpoints.ts"
-import { probeInterfaces } from "./probes/interfaces.ts"
-import { probePortsViaBgpPeers } from "./probes/routers.ts"
+import { probeInterfacesAndNeighbors } from "./probes/interfaces.ts"
+import { probeServicePortsViaBgpPeers } from "./probes/routers.ts"
 import { probeBgpSessions } from "./probes/sessions.ts"
-import { probePortsViaLayer2, probePortsViaBgpNextHop } from "./probes/ingress.ts"
-import { probeReturnPath } from "./probes/return-path.ts"
+import { probePortsViaLayer2, probeServicePortsViaBgpNextHop } from "./probes/ingress.ts"
+import { probeReversePathFilter } from "./probes/return-path.ts"
 import { ArpNdpProbeRateLimiter } from "./request-budget.ts"
 
 /** The configuration of the thread that runs the probes of `troupe diagnose`. It must be structured-cloneable. */
-export interface DiagnosticProbeThreadActorConfig {
+export interface DiagnosticProbeRunnerConfig {
   /** The regular expression of interfaces that the layer 2 thread ignores. */
   readonly excludeInterfaces?: string
 }
@@ -34,25 +34,25 @@ interface DiagnosticProbeThreadState {
 }
 
 const probesByName: {
-  readonly [Name in ThreadedDiagnosticProbeName]: (
+  readonly [Name in WorkerThreadDiagnosticProbeName]: (
     context: DiagnosticProbeContext,
   ) =>
-    | ProbeResult<DiagnosticProbeObservationsByName[Name]>
-    | Promise<ProbeResult<DiagnosticProbeObservationsByName[Name]>>
+    | ProbeResult<ObservationsByDiagnosticProbeName[Name]>
+    | Promise<ProbeResult<ObservationsByDiagnosticProbeName[Name]>>
 } = {
-  interfaces: probeInterfaces,
+  interfaces: probeInterfacesAndNeighbors,
   answerers: probeAddressResolution,
   ingress: probePortsViaLayer2,
-  nextHop: probePortsViaBgpNextHop,
-  routers: probePortsViaBgpPeers,
+  nextHop: probeServicePortsViaBgpNextHop,
+  routers: probeServicePortsViaBgpPeers,
   sessions: probeBgpSessions,
-  returnPath: probeReturnPath,
+  returnPath: probeReversePathFilter,
   endpoints: probeEndpoints,
 }
 
 /** Runs probes in a thread of its own, so that a slow or crashing probe cannot affect announcements or BGP sessions. */
-export const diagnosticProbeThreadActor: Actor<
-  DiagnosticProbeThreadActorConfig,
+export const diagnosticProbeRunnerActor: Actor<
+  DiagnosticProbeRunnerConfig,
   DiagnosticProbeThreadState,
   DiagnosticProbeThreadRequest
 > = {
@@ -90,7 +90,7 @@ async function runProbes(
 }
 
 async function runProbe(
-  name: ThreadedDiagnosticProbeName,
+  name: WorkerThreadDiagnosticProbeName,
   context: DiagnosticProbeContext,
 ): Promise<ProbeResult<unknown>> {
   try {

@@ -6,16 +6,16 @@ import type {
 import type { Actor, ActorContext, ThreadEntryPoint } from "../../supervision/actor.ts"
 import { formatThrownError } from "../../supervision/describe.ts"
 import type { ActorRef } from "../../supervision/reference.ts"
-import type { ServiceDiagnosisDetails, ServiceToDiagnose } from "../announcer/service-details.ts"
+import type { ServiceDiagnosisDetails, DiagnosedServiceFacts } from "../announcer/service-details.ts"
 import type { AnnouncerCommand } from "../announcer/messages.ts"
 import type { Layer2Command } from "../layer2/messages.ts"
 import type { BgpPeerManagerCommand, BgpPeeringStatus } from "../peers/messages.ts"
 import { readArpNdpRequestStats } from "./arrivals.ts"
 import { buildFailedDiagnosticProbeResults } from "./context.ts"
 import type {
-  ArpNdpCounterProbeName,
+  StatisticsOnlyDiagnosticProbeName,
   DiagnosticProbeThreadRequest,
-  ThreadedDiagnosticProbeName,
+  WorkerThreadDiagnosticProbeName,
   RunDiagnosticProbesCommand,
   DiagnosticProbeThreadReply,
 } from "./messages.ts"
@@ -40,7 +40,7 @@ interface ProbeState {
 }
 
 type KnownServiceDetails = Omit<ServiceDiagnosisDetails, "known"> & {
-  readonly known: ServiceToDiagnose
+  readonly known: DiagnosedServiceFacts
   readonly targets: DiagnosticProbeRequestOptions
 }
 
@@ -106,7 +106,7 @@ async function handleRequest(
   context.send(replyTo, { kind: "observed", observations: { service, node: nodeName, atMs, durationMs, answers } })
 }
 
-const isArrivalProbe = (name: DiagnosticProbeName): name is ArpNdpCounterProbeName =>
+const isArrivalProbe = (name: DiagnosticProbeName): name is StatisticsOnlyDiagnosticProbeName =>
   name === "receivedRequests" || name === "clients"
 
 async function runProbes(
@@ -115,7 +115,7 @@ async function runProbes(
   details: KnownServiceDetails,
   context: ActorContext<Message>,
 ): Promise<NodeDiagnosticProbeResults["answers"]> {
-  const others = probeNames.filter((name): name is ThreadedDiagnosticProbeName => !isArrivalProbe(name))
+  const others = probeNames.filter((name): name is WorkerThreadDiagnosticProbeName => !isArrivalProbe(name))
   const [observed, arrived] = await Promise.all([
     observer && others.length > 0 ? observe(config, observer, others, details, context) : undefined,
     readArpNdpRequestStats(config.layer2, probeNames.filter(isArrivalProbe), details, context),
@@ -130,7 +130,7 @@ async function runProbes(
 async function observe(
   { peers, nodeName }: DiagnosticProbeActorConfig,
   observer: ActorRef<DiagnosticProbeThreadRequest>,
-  probeNames: readonly ThreadedDiagnosticProbeName[],
+  probeNames: readonly WorkerThreadDiagnosticProbeName[],
   details: KnownServiceDetails,
   context: ActorContext<Message>,
 ): Promise<NodeDiagnosticProbeResults["answers"]> {

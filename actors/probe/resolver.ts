@@ -5,7 +5,7 @@ import { getIpFamily, type Ip, ipFromBytes, parseIp } from "../../protocols/ip.t
 import { decodeNdpIpMacBinding, buildNeighborSolicitationFrame } from "../../protocols/ndp/claim.ts"
 import { parsePrefix, prefixContains } from "../../protocols/prefix.ts"
 import type { ActorEnvironment } from "../../supervision/environment.ts"
-import { type DiagnosticProbeInterface, type DiagnosticProbeContext, sleepOnActorClock } from "./context.ts"
+import { type InterfaceWithAnnounceEligibility, type DiagnosticProbeContext, sleepOnActorClock } from "./context.ts"
 import type { Result } from "../../common/result.ts"
 
 export interface NeighborReply {
@@ -26,14 +26,14 @@ const unspecified = "0.0.0.0" as Ip
 
 /** Sends ARP or NDP requests on one link and collects the replies. The caller must close it. */
 export class NeighborResolver {
-  readonly #link: DiagnosticProbeInterface
+  readonly #link: InterfaceWithAnnounceEligibility
   readonly #environment: ActorEnvironment
   readonly #budget: DiagnosticProbeContext["budget"]
   readonly #socket: PacketSocket
   readonly replies: NeighborReply[]
 
   constructor(
-    link: DiagnosticProbeInterface,
+    link: InterfaceWithAnnounceEligibility,
     { environment, budget }: DiagnosticProbeContext,
     socket: PacketSocket,
     replies: NeighborReply[],
@@ -80,7 +80,7 @@ export class NeighborResolver {
 
 /** Opens a packet socket for ARP or NDP on one link. The caller must close the resolver. */
 export function openNeighborResolver(
-  link: DiagnosticProbeInterface,
+  link: InterfaceWithAnnounceEligibility,
   family: "ipv4" | "ipv6",
   context: DiagnosticProbeContext,
 ): Result<NeighborResolver, NetworkError> {
@@ -118,7 +118,7 @@ const resolveTimeoutMs = 200
  * @throws {Error} if no request can be sent.
  */
 export async function resolveMac(
-  link: DiagnosticProbeInterface,
+  link: InterfaceWithAnnounceEligibility,
   target: Ip,
   context: DiagnosticProbeContext,
 ): Promise<string | undefined> {
@@ -147,7 +147,7 @@ const maxReplies = 1_000
 
 /** Returns the link's address in the subnet of `target`, if it has one. */
 export const findOwnAddressInSameSubnet = (
-  { addresses }: Pick<DiagnosticProbeInterface, "addresses">,
+  { addresses }: Pick<InterfaceWithAnnounceEligibility, "addresses">,
   target: Ip,
 ): Ip | undefined =>
   addresses

@@ -5,9 +5,9 @@ import { type IpFamily, getIpFamily, type Ip, parseIp, isIpv6LinkLocal } from ".
 import type { BgpSessionReport } from "../session/messages.ts"
 import {
   toProbeFailure,
-  type DiagnosticProbeInterface,
+  type InterfaceWithAnnounceEligibility,
   type DiagnosticProbeContext,
-  toProbeFailureFromErrno,
+  convertErrnoToProbeFailure,
   toProbeSuccess,
   maxNeighborEntriesToRead,
 } from "./context.ts"
@@ -15,7 +15,7 @@ import { findOwnAddressInSameSubnet, resolveMac } from "./resolver.ts"
 
 /** The egress interface and next hop towards a BGP peer. */
 export interface NextHopToBgpPeer {
-  readonly link: DiagnosticProbeInterface
+  readonly link: InterfaceWithAnnounceEligibility
   readonly peer: Ip
   /** The next hop toward the peer. Absent if the peer is directly connected. */
   readonly gateway?: Ip
@@ -33,7 +33,7 @@ export function findNextHopToBgpPeer(
   if (named !== undefined) return toProbeSuccess({ link: named, peer })
   const path = host.reach(peer, transport.vrf)
   if (!path.ok && /^E(NET|HOST)UNREACH$/.test(path.error.code)) return toProbeFailure("no-route", path.error.message)
-  if (!path.ok) return toProbeFailureFromErrno(path.error)
+  if (!path.ok) return convertErrnoToProbeFailure(path.error)
   const link = links.find(({ index }) => index === path.value.interfaceIndex)
   const gateway = path.value.gateway === undefined ? undefined : parseIp(path.value.gateway)
   if (link === undefined) return toProbeFailure("failed", "the interface that leads to the BGP peer no longer exists")
@@ -59,7 +59,11 @@ export async function resolveNextHopMac(
 }
 
 /** Selects a source address: one in the subnet of `target`, or else any that is not link-local. */
-export const selectSourceAddress = (link: DiagnosticProbeInterface, family: IpFamily, target: Ip): Ip | undefined =>
+export const selectSourceAddress = (
+  link: InterfaceWithAnnounceEligibility,
+  family: IpFamily,
+  target: Ip,
+): Ip | undefined =>
   (getIpFamily(target) === family ? findOwnAddressInSameSubnet(link, target) : undefined) ??
   link.addresses
     .filter(({ tentative }) => !tentative)

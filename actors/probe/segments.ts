@@ -1,5 +1,5 @@
 import { type IpFamily, getIpFamily, type Ip, parseIp, isIpv6LinkLocal } from "../../protocols/ip.ts"
-import type { DiagnosticProbeInterface } from "./context.ts"
+import type { InterfaceWithAnnounceEligibility } from "./context.ts"
 import type { AnnouncingNode } from "./messages.ts"
 import { findOwnAddressInSameSubnet } from "./resolver.ts"
 
@@ -13,9 +13,9 @@ const maxLinks = 4
  */
 export function selectDiagnosticProbeInterfaces(
   address: Ip,
-  links: readonly DiagnosticProbeInterface[],
+  links: readonly InterfaceWithAnnounceEligibility[],
   leader: AnnouncingNode | undefined,
-): readonly DiagnosticProbeInterface[] {
+): readonly InterfaceWithAnnounceEligibility[] {
   const family = getIpFamily(address)
   const eligible = links.filter(
     (link) => link.canAnnounce && (family === "ipv4" || link.addresses.some((own) => own.address.includes(":"))),
@@ -24,15 +24,15 @@ export function selectDiagnosticProbeInterfaces(
   const inSubnet = [...named, ...eligible].find((link) => findOwnAddressInSameSubnet(link, address) !== undefined)
   if (inSubnet !== undefined) return [inSubnet]
   if (leader === undefined) return []
-  const shared = named.filter((link) => findAnnouncingNodeIpOnLink(link, family, leader) !== undefined)
+  const shared = named.filter((link) => findAnnouncingNodeIpInLocalSubnet(link, family, leader) !== undefined)
   if (leader.interfaces !== undefined || shared.length === 0) return named.slice(0, maxLinks)
   const unnumbered = named.filter(({ addresses }) => addresses.every((own) => isIpv6LinkLocal(own.address)))
   return [...shared, ...unnumbered].slice(0, maxLinks)
 }
 
 /** Returns the IP address of the announcing node that is in a subnet of this node's interface `link`, if there is one. */
-export const findAnnouncingNodeIpOnLink = (
-  link: Pick<DiagnosticProbeInterface, "addresses">,
+export const findAnnouncingNodeIpInLocalSubnet = (
+  link: Pick<InterfaceWithAnnounceEligibility, "addresses">,
   family: IpFamily,
   leader: AnnouncingNode | undefined,
 ): Ip | undefined =>

@@ -1,4 +1,4 @@
-import type { ReturnRouteForPrefix } from "../../diagnosis/observations.ts"
+import type { ReturnRouteToClientPrefix } from "../../diagnosis/observations.ts"
 import { type Ip, ipFromNumber } from "../../protocols/ip.ts"
 import { getPrefixBounds } from "../../protocols/ip-range.ts"
 import { parsePrefix, type Prefix, prefixContains } from "../../protocols/prefix.ts"
@@ -31,7 +31,9 @@ export function pickAddressInPrefix(
 }
 
 /** Sorts source prefixes longest first, and omits each one that is filtered and routed like its closest covering prefix. */
-export function removeRedundantReturnRoutes(sources: readonly ReturnRouteForPrefix[]): readonly ReturnRouteForPrefix[] {
+export function removeRedundantReturnRoutes(
+  sources: readonly ReturnRouteToClientPrefix[],
+): readonly ReturnRouteToClientPrefix[] {
   const parsed = sources.flatMap((source) => {
     const prefix = parsePrefix(source.prefix)
     return prefix === undefined ? [] : [{ source, prefix }]
@@ -49,5 +51,5 @@ export function removeRedundantReturnRoutes(sources: readonly ReturnRouteForPref
  * Returns true if two client prefixes have the same `rp_filter` result and the same return interface. Dropped prefixes must also
  * have the same gateway. Accepted prefixes need not, so that the Pod subnets of all nodes can be merged.
  */
-const hasSameResult = (a: ReturnRouteForPrefix, b: ReturnRouteForPrefix): boolean =>
+const hasSameResult = (a: ReturnRouteToClientPrefix, b: ReturnRouteToClientPrefix): boolean =>
   a.accepted === b.accepted && a.returnInterface === b.returnInterface && (a.accepted || a.gateway === b.gateway)

@@ -1,8 +1,8 @@
 import { omitUndefined } from "../../common/omit-undefined.ts"
 import type { DiagnosticProbeRequestOptions } from "../../diagnosis/observations.ts"
-import type { ServiceDiagnosisDetails, ServiceToDiagnose } from "../announcer/service-details.ts"
+import type { ServiceDiagnosisDetails, DiagnosedServiceFacts } from "../announcer/service-details.ts"
 import type { BgpSessionReport } from "../session/messages.ts"
-import type { EndpointProbeTarget, AnnouncingNode, ServiceProbeTargets } from "./messages.ts"
+import type { EndpointProbeTarget, AnnouncingNode, ServiceDiagnosticProbeTargets } from "./messages.ts"
 
 /** The maximum number of endpoints to probe. This and the following limits bound a probe's duration and traffic. */
 const maxEndpoints = 512
@@ -11,12 +11,12 @@ const maxPorts = 128
 
 /** Collects the addresses, ports, endpoints and peers that may be probed for one Service. */
 export function buildServiceProbeTargets(
-  known: ServiceToDiagnose,
+  known: DiagnosedServiceFacts,
   { members, nodes }: Pick<ServiceDiagnosisDetails, "members" | "nodes">,
   sessions: readonly BgpSessionReport[],
   nodeName: string,
   targets: DiagnosticProbeRequestOptions,
-): ServiceProbeTargets {
+): ServiceDiagnosticProbeTargets {
   const endpoints = known.endpoints.flatMap(({ addresses, tcpPorts = [], nodeName: node, ready = true }) =>
     addresses.flatMap((address) =>
       tcpPorts.map((port): EndpointProbeTarget => omitUndefined({ address, port, ready, node })),
@@ -37,7 +37,7 @@ export function buildServiceProbeTargets(
 }
 
 function findAnnouncingNode(
-  known: ServiceToDiagnose,
+  known: DiagnosedServiceFacts,
   { leader: node = known.leader, interfaces }: DiagnosticProbeRequestOptions,
   members: ServiceDiagnosisDetails["members"],
   nodes: ServiceDiagnosisDetails["nodes"],

@@ -10,7 +10,7 @@ export interface LastWrittenServiceReport {
   readonly omittedCount: number
 }
 
-export const initialLastWrittenServiceReport: LastWrittenServiceReport = {
+export const neverWrittenServiceReport: LastWrittenServiceReport = {
   findings: [],
   atMs: Number.NEGATIVE_INFINITY,
   omittedCount: 0,

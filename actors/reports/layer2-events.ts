@@ -1,6 +1,6 @@
 import { describeNodeFailureCause } from "../../cluster/liveness/silence.ts"
-import type { Layer2OwnershipEvent } from "../layer2/messages.ts"
-import { describeSplitBrainSeenByGossip } from "./split-texts.ts"
+import type { ServiceIpOwnershipEventMessage } from "../layer2/messages.ts"
+import { describeSplitBrainWithDeadMember } from "./split-texts.ts"
 
 /** A Kubernetes Event for the Services that have `ip`. */
 export interface Layer2KubernetesEvent {
@@ -12,7 +12,7 @@ export interface Layer2KubernetesEvent {
 
 /** Converts a layer 2 event into a Kubernetes Event. Returns undefined for events that are only logged. */
 export function toLayer2KubernetesEvent(
-  { interface: name, mac: own, event }: Layer2OwnershipEvent,
+  { interface: name, mac: own, event }: ServiceIpOwnershipEventMessage,
   node: string,
   handOverReason?: string,
 ): Layer2KubernetesEvent | undefined {
@@ -24,7 +24,7 @@ export function toLayer2KubernetesEvent(
     }
     case "split-brain": {
       const { ip, node: other, mac } = event
-      const message = describeSplitBrainSeenByGossip(node, { ip, node: other, mac, interface: name, ownMac: own })
+      const message = describeSplitBrainWithDeadMember(node, { ip, node: other, mac, interface: name, ownMac: own })
       return { ip, type: "Warning", reason: "splitBrain", message }
     }
     case "conflict": {

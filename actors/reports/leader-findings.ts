@@ -3,15 +3,15 @@ import type { ServiceKey } from "../../config/facts.ts"
 import {
   formatServiceFailureSummary,
   summarizeMissingArpNdpReply,
-  summarizeLostArpNdpReplies,
-  summarizeLostArpNdpRequests,
+  summarizeArpNdpRepliesLostInTransit,
+  summarizeArpNdpRequestsLostInTransit,
   type ServiceFailureSummary,
 } from "../../diagnosis/summary-line.ts"
-import { reachableCondition } from "../../decisions/service-conditions.ts"
-import type { AnnounceableService, Layer2NetworkState } from "./messages.ts"
+import { serviceReachableCondition } from "../../decisions/service-conditions.ts"
+import type { AnnounceableService, GossipAndArpNdpState } from "./messages.ts"
 
 /** This node's ARP and NDP counters for each Service, sampled when the Service was first reported unreachable. */
-export type ArpNdpCounterBaselinesByService = ReadonlyMap<ServiceKey, CounterSample>
+export type ArpNdpCountersAtOutageStart = ReadonlyMap<ServiceKey, CounterSample>
 
 interface CounterSample {
   readonly atMs: number
@@ -25,8 +25,8 @@ const minObservationMs = 20_000
 const perServiceMs = 2_000
 
 /** Returns true if this node announces the Service and other nodes report that they get no reply. */
-export const isServiceReportedUnreachable = (service: AnnounceableService | undefined): boolean =>
-  service?.conditions?.[reachableCondition.type]?.status === reachableCondition.status &&
+export const isServiceUnreachableFromOtherNodes = (service: AnnounceableService | undefined): boolean =>
+  service?.conditions?.[serviceReachableCondition.type]?.status === serviceReachableCondition.status &&
   service.layer2?.interfacesMissing === false
 
 /**
@@ -34,12 +34,12 @@ export const isServiceReportedUnreachable = (service: AnnounceableService | unde
  * whether the requests or the replies are lost.
  */
 export function diagnoseUnreachableServices(
-  previousBaselines: ArpNdpCounterBaselinesByService,
+  previousBaselines: ArpNdpCountersAtOutageStart,
   unreachable: ReadonlyMap<ServiceKey, AnnounceableService>,
-  { counters }: Pick<Layer2NetworkState, "counters">,
+  { counters }: Pick<GossipAndArpNdpState, "counters">,
   self: string,
   nowMs: number,
-): { readonly baselines: ArpNdpCounterBaselinesByService; readonly findings: readonly DetectedServiceProblem[] } {
+): { readonly baselines: ArpNdpCountersAtOutageStart; readonly findings: readonly DetectedServiceProblem[] } {
   const sum = (counts: Readonly<Record<string, number>>, ips: readonly string[]) =>
     ips.reduce((total, ip) => total + (counts[ip] ?? 0), 0)
   const baselines = new Map<ServiceKey, CounterSample>()
@@ -51,7 +51,7 @@ export function diagnoseUnreachableServices(
     const baseline = known !== undefined && known.requests <= now.requests ? known : now
     baselines.set(service, baseline)
     if (nowMs - baseline.atMs < minObservationMs + perServiceMs * unreachable.size) continue
-    const message = conditions?.[reachableCondition.type]?.message ?? ""
+    const message = conditions?.[serviceReachableCondition.type]?.message ?? ""
     const address = ips.find((ip) => message.includes(` ${ip}:`)) ?? ips[0] ?? ""
     const [requests, replies] = [now.requests - baseline.requests, now.replies - baseline.replies]
     const [reason, description] = classifyLoss(address, self, requests, replies)
@@ -66,7 +66,7 @@ function classifyLoss(
   requests: number,
   replies: number,
 ): readonly [ServiceProblemReason, ServiceFailureSummary] {
-  if (requests === 0) return ["RequestsLost", summarizeLostArpNdpRequests(address, self)]
+  if (requests === 0) return ["RequestsLost", summarizeArpNdpRequestsLostInTransit(address, self)]
   if (replies === 0) return ["NotAnswering", summarizeMissingArpNdpReply(address, self)]
-  return ["RepliesLost", summarizeLostArpNdpReplies(address, self, true)]
+  return ["RepliesLost", summarizeArpNdpRepliesLostInTransit(address, self, true)]
 }

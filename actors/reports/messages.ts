@@ -1,7 +1,7 @@
-import type { SplitBrainWitnessConflict } from "../../cluster/witness/messages.ts"
+import type { SplitBrainWitnessClaimConflict } from "../../cluster/witness/messages.ts"
 import type { ServiceFacts, ServiceKey } from "../../config/facts.ts"
 import type { DesiredStateUpdate } from "../../supervision/desired-state.ts"
-import type { Layer2OwnershipEvent } from "../layer2/messages.ts"
+import type { ServiceIpOwnershipEventMessage } from "../layer2/messages.ts"
 import type { DesiredPeersUpdate, BgpSessionReport } from "../session/messages.ts"
 
 /** The messages of the actor that writes the speaker's status objects and Events. None has a reply. */
@@ -10,9 +10,9 @@ export type SpeakerStatusReporterCommand =
   | DesiredPeersUpdate
   /** The state of this node's BGP sessions. */
   | { readonly kind: "sessions"; readonly sessions: readonly BgpSessionReport[] }
-  | Layer2NetworkState
+  | GossipAndArpNdpState
   /** An event from the layer 2 thread, such as an address conflict or an address that moved between nodes. */
-  | Layer2OwnershipEvent
+  | ServiceIpOwnershipEventMessage
 
 /** An update of the Services that this node may announce. */
 export interface AnnounceableServicesUpdate {
@@ -46,7 +46,7 @@ export interface AnnounceableService extends Pick<ServiceFacts, "uid" | "conditi
 }
 
 /** This node's view of the other speakers, ARP and NDP traffic, and address conflicts. It is used to detect Service problems. */
-export interface Layer2NetworkState {
+export interface GossipAndArpNdpState {
   readonly kind: "network-state"
   /** The members that are not dead in gossip. */
   readonly liveMembers: ReadonlySet<string>
@@ -65,7 +65,7 @@ export interface Layer2NetworkState {
   /** The MACs of this node's interfaces. */
   readonly macs: readonly string[]
   /** The addresses that another node also claims, according to the split-brain witness. */
-  readonly conflicts: readonly SplitBrainWitnessConflict[]
+  readonly conflicts: readonly SplitBrainWitnessClaimConflict[]
   /** Why this node moves its addresses to other nodes, such as a drain. Absent in normal operation and during a shutdown. */
   readonly handOverReason?: string
 }

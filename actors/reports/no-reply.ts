@@ -1,12 +1,12 @@
 import type { DetectedServiceProblem } from "../../config/cluster-api.ts"
 import type { ServiceKey } from "../../config/facts.ts"
-import { formatServiceFailureSummary, summarizeLostArpNdpReplies } from "../../diagnosis/summary-line.ts"
-import type { AnnounceableService, Layer2NetworkState } from "./messages.ts"
+import { formatServiceFailureSummary, summarizeArpNdpRepliesLostInTransit } from "../../diagnosis/summary-line.ts"
+import type { AnnounceableService, GossipAndArpNdpState } from "./messages.ts"
 
 /** Returns a problem report for each Service whose announcing node does not reply to ARP or NDP probes. */
 export const findServicesWithoutArpOrNdpReply = (
   services: ReadonlyMap<ServiceKey, AnnounceableService>,
-  { silentLeaders }: Pick<Layer2NetworkState, "silentLeaders">,
+  { silentLeaders }: Pick<GossipAndArpNdpState, "silentLeaders">,
 ): readonly DetectedServiceProblem[] =>
   silentLeaders.size === 0
     ? []
@@ -14,6 +14,6 @@ export const findServicesWithoutArpOrNdpReply = (
         const ip = ips.find((address) => silentLeaders.has(address))
         const leader = ip === undefined ? undefined : silentLeaders.get(ip)
         if (ip === undefined || leader === undefined) return []
-        const message = formatServiceFailureSummary(service, summarizeLostArpNdpReplies(ip, leader, false))
+        const message = formatServiceFailureSummary(service, summarizeArpNdpRepliesLostInTransit(ip, leader, false))
         return [{ service, uid, reason: "NoReply", message }]
       })

@@ -1,26 +1,22 @@
 import { setOrDelete } from "../../common/collections.ts"
-import type { SplitBrainWitnessConflict } from "../../cluster/witness/messages.ts"
+import type { SplitBrainWitnessClaimConflict } from "../../cluster/witness/messages.ts"
 import type { ClusterApi, DetectedServiceProblem } from "../../config/cluster-api.ts"
 import type { ServiceKey } from "../../config/facts.ts"
 import type { Actor, ActorContext } from "../../supervision/actor.ts"
-import type { Layer2OwnershipEvent } from "../layer2/messages.ts"
+import type { ServiceIpOwnershipEventMessage } from "../layer2/messages.ts"
 import {
-  type SplitBrainRecords,
+  type DetectedSplitBrains,
   recordSplitBrain,
-  refreshSplitBrainRecords,
+  refreshDetectedSplitBrains,
   listSplitBrainServiceProblems,
 } from "./split-brains.ts"
 import {
-  type ArpNdpCounterBaselinesByService,
-  isServiceReportedUnreachable,
+  type ArpNdpCountersAtOutageStart,
+  isServiceUnreachableFromOtherNodes,
   diagnoseUnreachableServices,
 } from "./leader-findings.ts"
-import {
-  initialLastWrittenServiceReport,
-  type LastWrittenServiceReport,
-  reportServiceProblemsIfDue,
-} from "./findings.ts"
-import type { AnnounceableService, Layer2NetworkState, SpeakerStatusReporterCommand } from "./messages.ts"
+import { neverWrittenServiceReport, type LastWrittenServiceReport, reportServiceProblemsIfDue } from "./findings.ts"
+import type { AnnounceableService, GossipAndArpNdpState, SpeakerStatusReporterCommand } from "./messages.ts"
 import { AnnouncementStatusTracker } from "./service-statuses.ts"
 import {
   initialBgpSessionOutages,
@@ -44,16 +40,16 @@ interface ReportsState {
   readonly statuses: AnnouncementStatusTracker
   /** The deadline for writing the ServiceL2Status and ServiceBGPStatus objects. Undefined if nothing has changed. */
   readonly writeByMs: number | undefined
-  readonly networkState: Layer2NetworkState
+  readonly networkState: GossipAndArpNdpState
   readonly sessions: BgpSessionOutages
   /** A problem report for each Service that had no established BGP session at the last check (`sessionsCheckedMs`). */
   readonly withoutSession: readonly DetectedServiceProblem[]
   readonly sessionsCheckedMs: number
-  readonly splits: SplitBrainRecords
+  readonly splits: DetectedSplitBrains
   readonly reported: LastWrittenServiceReport
   /** The Services that this node announces and that are reported unreachable. */
   readonly unreachable: Map<ServiceKey, AnnounceableService>
-  readonly baselines: ArpNdpCounterBaselinesByService
+  readonly baselines: ArpNdpCountersAtOutageStart
   readonly startedMs: number
   /** The time at which this actor last checked the Services for problems. */
   readonly checkedMs: number
@@ -61,7 +57,7 @@ interface ReportsState {
   readonly isCheckScheduled: boolean
 }
 
-const initialNetworkState: Layer2NetworkState = {
+const initialNetworkState: GossipAndArpNdpState = {
   kind: "network-state",
   liveMembers: new Set(),
   yielded: [],
@@ -101,7 +97,7 @@ export const speakerStatusReporterActor: Actor<SpeakerStatusReporterConfig, Repo
     withoutSession: [],
     sessionsCheckedMs: Number.NEGATIVE_INFINITY,
     splits: new Map(),
-    reported: initialLastWrittenServiceReport,
+    reported: neverWrittenServiceReport,
     unreachable: new Map(),
     baselines: new Map(),
     startedMs: environment.clock.monotonicMs(),
@@ -115,7 +111,7 @@ export const speakerStatusReporterActor: Actor<SpeakerStatusReporterConfig, Repo
         if (changed === undefined) return state
         for (const key of changed) {
           const service = state.statuses.services?.get(key)
-          setOrDelete(state.unreachable, key, isServiceReportedUnreachable(service) ? service : undefined)
+          setOrDelete(state.unreachable, key, isServiceUnreachableFromOtherNodes(service) ? service : undefined)
         }
         return scheduleCheck(scheduleWrite(state, context), context)
       }
@@ -179,7 +175,7 @@ function writeStatuses(state: ReportsState): ReportsState {
 
 function onLayer2Event(
   state: ReportsState,
-  message: Layer2OwnershipEvent,
+  message: ServiceIpOwnershipEventMessage,
   context: ActorContext<Message>,
 ): ReportsState {
   const { config, networkState } = state
@@ -192,7 +188,7 @@ function onLayer2Event(
 
 function onNetworkState(
   state: ReportsState,
-  networkState: Layer2NetworkState,
+  networkState: GossipAndArpNdpState,
   context: ActorContext<Message>,
 ): ReportsState {
   const { config } = state
@@ -207,7 +203,7 @@ function onNetworkState(
   return scheduleCheck({ ...state, networkState }, context)
 }
 
-const getConflictKey = ({ ip, node, ownEpoch }: SplitBrainWitnessConflict): string =>
+const getConflictKey = ({ ip, node, ownEpoch }: SplitBrainWitnessClaimConflict): string =>
   `${ip} ${node} ${ownEpoch !== undefined}`
 
 /** Records an Event on each Service that has the address. */
@@ -248,7 +244,7 @@ function checkFindings(before: ReportsState, context: ActorContext<Message>): Re
   const state = { ...before, checkedMs: nowMs, isCheckScheduled: false }
   // Wait for the announcer's first update.
   if (services === undefined) return scheduleCheck(state, context)
-  const splits = refreshSplitBrainRecords(state.splits, networkState, config.nodeName, nowMs)
+  const splits = refreshDetectedSplitBrains(state.splits, networkState, config.nodeName, nowMs)
   const own = diagnoseUnreachableServices(state.baselines, state.unreachable, networkState, config.nodeName, nowMs)
   const { baselines } = own
   const findings = [

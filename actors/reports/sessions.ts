@@ -2,7 +2,7 @@ import type { DetectedServiceProblem } from "../../config/cluster-api.ts"
 import type { ServiceKey } from "../../config/facts.ts"
 import { formatServiceFailureSummary } from "../../diagnosis/summary-line.ts"
 import { summarizeBgpSessionDown } from "../../diagnosis/session-error.ts"
-import { reachableCondition } from "../../decisions/service-conditions.ts"
+import { serviceReachableCondition } from "../../decisions/service-conditions.ts"
 import type { DesiredPeersWithoutRoutes, BgpSessionReport } from "../session/messages.ts"
 import type { AnnounceableService } from "./messages.ts"
 
@@ -55,9 +55,9 @@ export function findServicesWithoutBgpSession(
     const { uid, ips, bgp, conditions } = known
     if (bgp?.bgpOnlyNodeCount === undefined) return []
     const carrying = listPeers(known)
-    const present = conditions?.[reachableCondition.type]
+    const present = conditions?.[serviceReachableCondition.type]
     // If the Service's `Reachable` condition already reports a BGP outage (`NoSession`), do not delay reporting it again.
-    const hasCondition = present?.status === reachableCondition.status && present.reason === "NoSession"
+    const hasCondition = present?.status === serviceReachableCondition.status && present.reason === "NoSession"
     const isLost = (peer: DesiredPeersWithoutRoutes[number]) => {
       const sinceMs = missingSinceMs.get(peer.name)
       return sinceMs !== undefined && (hasCondition || nowMs - sinceMs >= reportDelayMs(peer))

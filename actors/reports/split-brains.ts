@@ -1,16 +1,16 @@
 import type { DetectedServiceProblem } from "../../config/cluster-api.ts"
 import type { ServiceKey } from "../../config/facts.ts"
-import type { Layer2OwnershipEvent } from "../layer2/messages.ts"
-import { splitBrainCondition } from "../../decisions/service-conditions.ts"
-import type { AnnounceableService, Layer2NetworkState } from "./messages.ts"
+import type { ServiceIpOwnershipEventMessage } from "../layer2/messages.ts"
+import { serviceSplitBrainCondition } from "../../decisions/service-conditions.ts"
+import type { AnnounceableService, GossipAndArpNdpState } from "./messages.ts"
 import {
   describeSplitBrainSeenByWitness,
-  describeSplitBrainSeenByGossip,
+  describeSplitBrainWithDeadMember,
   type SplitBrainRecord,
 } from "./split-texts.ts"
 
 /** The split brains in which this node and another announce the same address, keyed by reason, address and the other node. */
-export type SplitBrainRecords = ReadonlyMap<string, SplitBrainRecord>
+export type DetectedSplitBrains = ReadonlyMap<string, SplitBrainRecord>
 
 const maxSplits = 4096
 /** The time without new evidence after which a split brain counts as ended. */
@@ -21,15 +21,15 @@ const getSplitKey = ({ reason, ip, node }: Pick<SplitBrainRecord, "reason" | "ip
 
 /** Records a split brain if an event from the layer 2 thread shows that another node announces the same address. */
 export function recordSplitBrain(
-  splitBrains: SplitBrainRecords,
-  { event, interface: name, mac: ownMac }: Layer2OwnershipEvent,
-  { liveMembers }: Layer2NetworkState,
+  splitBrains: DetectedSplitBrains,
+  { event, interface: name, mac: ownMac }: ServiceIpOwnershipEventMessage,
+  { liveMembers }: GossipAndArpNdpState,
   self: string,
   nowMs: number,
-): SplitBrainRecords {
+): DetectedSplitBrains {
   if (event.kind === "split-brain") {
     const { ip, node, mac } = event
-    const message = describeSplitBrainSeenByGossip(self, { ip, node, mac, interface: name, ownMac })
+    const message = describeSplitBrainWithDeadMember(self, { ip, node, mac, interface: name, ownMac })
     return addSplits(splitBrains, [{ ip, node, reason: "GossipSplit", message, lastSeenMs: nowMs }])
   }
   if (event.kind !== "contested" && event.kind !== "yielded") return splitBrains
@@ -40,7 +40,7 @@ export function recordSplitBrain(
     : addSplits(splitBrains, [{ ...before, lastSeenMs: nowMs }])
 }
 
-function addSplits(known: SplitBrainRecords, more: readonly SplitBrainRecord[]): SplitBrainRecords {
+function addSplits(known: DetectedSplitBrains, more: readonly SplitBrainRecord[]): DetectedSplitBrains {
   const splits = new Map(known)
   for (const split of more) {
     const key = getSplitKey(split)
@@ -50,12 +50,12 @@ function addSplits(known: SplitBrainRecords, more: readonly SplitBrainRecord[]):
 }
 
 /** Refreshes the timestamp of each ongoing split brain, and removes those without recent evidence. */
-export function refreshSplitBrainRecords(
-  before: SplitBrainRecords,
-  { conflicts, macs, yielded, liveMembers }: Layer2NetworkState,
+export function refreshDetectedSplitBrains(
+  before: DetectedSplitBrains,
+  { conflicts, macs, yielded, liveMembers }: GossipAndArpNdpState,
   self: string,
   nowMs: number,
-): SplitBrainRecords {
+): DetectedSplitBrains {
   const byWitness = conflicts.flatMap((conflict): readonly SplitBrainRecord[] => {
     if (conflict.ownEpoch === undefined) return []
     const { ip, node } = conflict
@@ -82,9 +82,9 @@ export function refreshSplitBrainRecords(
 
 /** Returns a problem report for each Service with an address that two nodes announce (a split brain). */
 export function listSplitBrainServiceProblems(
-  splitBrains: SplitBrainRecords,
+  splitBrains: DetectedSplitBrains,
   services: ReadonlyMap<ServiceKey, AnnounceableService>,
-  networkState: Layer2NetworkState,
+  networkState: GossipAndArpNdpState,
 ): readonly DetectedServiceProblem[] {
   const yielded = new Set(networkState.yielded)
   if (splitBrains.size === 0 && yielded.size === 0) return []
@@ -103,7 +103,7 @@ function buildFindingFromCondition(
   { conditions, ips }: AnnounceableService,
   yielded: ReadonlySet<string>,
 ): Pick<DetectedServiceProblem, "reason" | "message"> | undefined {
-  const present = conditions?.[splitBrainCondition.type]
-  if (present?.status !== splitBrainCondition.status || !ips.some((ip) => yielded.has(ip))) return undefined
+  const present = conditions?.[serviceSplitBrainCondition.type]
+  if (present?.status !== serviceSplitBrainCondition.status || !ips.some((ip) => yielded.has(ip))) return undefined
   return { reason: "GossipSplit", message: present.message }
 }

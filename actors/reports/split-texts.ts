@@ -1,4 +1,4 @@
-import type { SplitBrainWitnessConflict } from "../../cluster/witness/messages.ts"
+import type { SplitBrainWitnessClaimConflict } from "../../cluster/witness/messages.ts"
 import type { DetectedServiceProblem } from "../../config/cluster-api.ts"
 
 /** A split brain between this node and another. */
@@ -20,7 +20,7 @@ interface ObservedClaim {
 }
 
 /** Builds the Event and condition message for a node that still announces an address although gossip considers it dead. */
-export const describeSplitBrainSeenByGossip = (
+export const describeSplitBrainWithDeadMember = (
   self: string,
   { ip, node, mac, interface: name, ownMac }: ObservedClaim,
 ): string =>
@@ -30,7 +30,7 @@ export const describeSplitBrainSeenByGossip = (
 export const describeSplitBrainSeenByWitness = (
   self: string,
   ownMacs: readonly string[],
-  { ip, node, macs, epoch, ownEpoch }: SplitBrainWitnessConflict,
+  { ip, node, macs, epoch, ownEpoch }: SplitBrainWitnessClaimConflict,
 ): string => {
   const [own, other] = [`node "${self}" (${ownMacs.join(", ")})`, `node "${node}" (${macs.join(", ")})`]
   return `split brain: the witness reports that ${own} and ${other} both announce ${ip}, with claim numbers ${ownEpoch} and ${epoch}. The node with the higher number claimed the address later`

@@ -2,18 +2,18 @@ import { isDeepStrictEqual } from "node:util"
 import {
   type ClusterApi,
   type DesiredServiceConditions,
-  type ReceivedServiceProblemReport,
+  type ServiceReportWithRenewTime,
   speakerReportTtlMs,
 } from "../../config/cluster-api.ts"
 import type { ServiceCondition, ServiceFacts, ServiceKey } from "../../config/facts.ts"
 import type { Actor, ActorContext } from "../../supervision/actor.ts"
 import { type KubernetesWatchMessage, kubernetesWatchActor } from "../api.ts"
 import {
-  splitBrainCondition,
+  serviceSplitBrainCondition,
   type SpeakerProblemReport,
-  type ServiceConditionDefinition,
+  type ServiceProblemToConditionMapping,
   decideServiceCondition,
-  reachableCondition,
+  serviceReachableCondition,
 } from "../../decisions/service-conditions.ts"
 
 export interface ServiceConditionsActorConfig {
@@ -23,7 +23,7 @@ export interface ServiceConditionsActorConfig {
 type Message = KubernetesWatchMessage | { readonly kind: "reconcile" }
 
 interface ReceivedReport {
-  readonly report: ReceivedServiceProblemReport
+  readonly report: ServiceReportWithRenewTime
   readonly atMs: number
   readonly isFresh: boolean
 }
@@ -50,7 +50,7 @@ interface ServiceConditionsState {
   readonly lastSent: Map<string, DesiredServiceConditions["services"]>
 }
 
-const kinds = [splitBrainCondition, reachableCondition]
+const kinds = [serviceSplitBrainCondition, serviceReachableCondition]
 const expiryCheckMs = 5_000
 
 /**
@@ -102,7 +102,7 @@ function updateService(
 
 function onReports(
   state: ServiceConditionsState,
-  reports: readonly ReceivedServiceProblemReport[],
+  reports: readonly ServiceReportWithRenewTime[],
   context: ActorContext<Message>,
 ): void {
   const { received, hasListedReports } = state
@@ -138,7 +138,7 @@ function reconcile(state: ServiceConditionsState, context: ActorContext<Message>
  * condition's definition has no `event`.
  */
 function recordEvents(
-  { type, status, event }: ServiceConditionDefinition,
+  { type, status, event }: ServiceProblemToConditionMapping,
   { services, api }: ServiceConditionsState,
   wanted: DesiredServiceConditions["services"],
   before: DesiredServiceConditions["services"],
@@ -155,7 +155,7 @@ function recordEvents(
 }
 
 function decideConditions(
-  kind: ServiceConditionDefinition,
+  kind: ServiceProblemToConditionMapping,
   { services }: ServiceConditionsState,
   unexpired: readonly ReceivedReport[],
 ): DesiredServiceConditions["services"] {

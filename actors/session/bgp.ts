@@ -6,14 +6,14 @@ import type { ActorRef } from "../../supervision/reference.ts"
 import { type RouterAdvertisersByInterface, reconcileRouterAdvertisers } from "./advertiser.ts"
 import type {
   BgpCommand,
-  BgpReport,
+  BgpBackendStatusReport,
   DesiredBgpPeer,
   KernelRoutesReport,
   BfdStatesByBgpPeer,
   BgpSessionReport,
 } from "./messages.ts"
 import { type KernelRoutesReportMessage, kernelRoutesActor, type KernelRoutesActorMessage } from "./kernel-routes.ts"
-import type { ImportedPeerRoutes } from "./kernel-plan.ts"
+import type { RoutesImportedFromBgpPeer } from "./kernel-plan.ts"
 import type { BgpListenerReportMessage } from "./listener.ts"
 import { type BgpListenersById, reconcileBgpListeners } from "./listeners.ts"
 import { emptyAdvertisedRoutesReport } from "./routes-report.ts"
@@ -43,7 +43,7 @@ type Message =
   | { readonly kind: "peer-started"; readonly name: string }
   | { readonly kind: "peer-exited"; readonly name: string; readonly exit: ActorExit }
   | { readonly kind: "report-due" }
-  | { readonly kind: "subscriber-exited"; readonly subscriber: ActorRef<BgpReport> }
+  | { readonly kind: "subscriber-exited"; readonly subscriber: ActorRef<BgpBackendStatusReport> }
 
 interface PeerEntry {
   readonly ref: ActorRef<BgpPeerActorMessage>
@@ -54,7 +54,7 @@ interface PeerEntry {
   readonly isClosing: boolean
   readonly report?: BgpSessionReport
   /** Routes imported from the peer. Absent if there are none. */
-  readonly imports?: ImportedPeerRoutes
+  readonly imports?: RoutesImportedFromBgpPeer
   /** The reason for the last crash of the peer's actor. It is shown as the session's last error until a newer error occurs. */
   readonly crashReason?: string
 }
@@ -69,7 +69,7 @@ interface BgpState {
   /** The actor that installs imported routes. Absent if this thread does not change the kernel's routing. */
   readonly kernel?: { readonly ref: ActorRef<KernelRoutesActorMessage>; readonly report?: KernelRoutesReport }
   readonly paths: BfdStatesByBgpPeer
-  readonly subscribers: readonly ActorRef<BgpReport>[]
+  readonly subscribers: readonly ActorRef<BgpBackendStatusReport>[]
   readonly lastReportMs: number
   /** The callers that wait for the shutdown to complete. Once this is set, peer updates are ignored. */
   readonly shutdown?: readonly ActorRef<{ readonly kind: "shut-down" }>[]
@@ -197,7 +197,7 @@ const spawnKernel = (context: BgpContext): ActorRef<KernelRoutesActorMessage> =>
 function onImports(
   state: BgpState,
   name: string,
-  imports: ImportedPeerRoutes | undefined,
+  imports: RoutesImportedFromBgpPeer | undefined,
   context: BgpContext,
 ): BgpState {
   const entry = state.peers.get(name)
@@ -333,7 +333,7 @@ function replyIfShutDown(state: BgpState, context: BgpContext): BgpState {
   return { ...state, shutdown: [] }
 }
 
-function subscribe(state: BgpState, subscriber: ActorRef<BgpReport>, context: BgpContext): BgpState {
+function subscribe(state: BgpState, subscriber: ActorRef<BgpBackendStatusReport>, context: BgpContext): BgpState {
   const others = state.subscribers.filter((other) => !isSameRef(other, subscriber))
   context.watch(subscriber, () => ({ kind: "subscriber-exited", subscriber }))
   context.send(subscriber, buildReport(state))
@@ -368,7 +368,7 @@ function publish(state: BgpState, context: BgpContext): BgpState {
 }
 
 /** Builds the report of all BGP sessions. It omits peers that are closing or have not reported their session yet. */
-function buildReport(state: BgpState): BgpReport {
+function buildReport(state: BgpState): BgpBackendStatusReport {
   const sessions: BgpSessionReport[] = []
   for (const { report, isClosing } of state.peers.values())
     if (report !== undefined && !isClosing) sessions.push(report)

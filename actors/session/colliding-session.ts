@@ -27,7 +27,7 @@ const timerNames: Readonly<Record<CollidingSessionTimer, string>> = {
 }
 
 /** A timer message: the hold or keepalive timer of the second connection in a BGP connection collision has expired. */
-export interface CollidingBgpSessionTimerExpiry {
+export interface BgpCollisionTimerExpiredMessage {
   readonly kind: "second-timer"
   readonly timer: CollidingSessionTimer
 }
@@ -46,11 +46,11 @@ export const createCollidingBgpSession = (
  * Passes an event to the state machine of the second connection in a connection collision. Returns the updated session, or
  * undefined if the event has closed it.
  */
-export function stepCollidingBgpSession(
+export function stepCollidingBgpSessionFsm(
   { session: before, connection: number }: CollidingBgpSession,
   event: BgpFsmEvent,
   connection: BgpConnection | undefined,
-  context: ActorContext<CollidingBgpSessionTimerExpiry>,
+  context: ActorContext<BgpCollisionTimerExpiredMessage>,
 ): CollidingBgpSession | undefined {
   const [session, effects] = step(before, event, context.environment.random.u32())
   let isClosed = false
@@ -62,7 +62,7 @@ export function stepCollidingBgpSession(
 function perform(
   effect: BgpFsmEffect,
   connection: BgpConnection | undefined,
-  context: ActorContext<CollidingBgpSessionTimerExpiry>,
+  context: ActorContext<BgpCollisionTimerExpiredMessage>,
 ): boolean {
   switch (effect.kind) {
     case "send":
@@ -79,7 +79,7 @@ function perform(
       return false
     }
     case "cancel-timers":
-      cancelCollidingBgpSessionTimers(context)
+      cancelTimersOfCollidingBgpSession(context)
       return false
     case "connect":
     case "refresh":
@@ -88,6 +88,6 @@ function perform(
   }
 }
 
-export function cancelCollidingBgpSessionTimers({ timers }: ActorContext<CollidingBgpSessionTimerExpiry>): void {
+export function cancelTimersOfCollidingBgpSession({ timers }: ActorContext<BgpCollisionTimerExpiredMessage>): void {
   for (const name of Object.values(timerNames)) timers.cancel(name)
 }

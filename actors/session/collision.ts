@@ -20,10 +20,10 @@ import {
 import { getCurrentBgpConnection, type BgpPeerActorContext, type BgpPeerActorState } from "./peer-state.ts"
 import { listCapabilities } from "./report.ts"
 import {
-  cancelCollidingBgpSessionTimers,
+  cancelTimersOfCollidingBgpSession,
   createCollidingBgpSession,
   type CollidingBgpSession,
-  stepCollidingBgpSession,
+  stepCollidingBgpSessionFsm,
 } from "./colliding-session.ts"
 
 /**
@@ -102,17 +102,17 @@ function adopt(
     ...withAddedBgpConnection(withoutSecond, id, connection),
     second: createCollidingBgpSession(session.config, session.wasEstablished, id),
   }
-  return dispatchCollidingSessionEvent(next, opened, context)
+  return dispatchEventToCollidingBgpSession(next, opened, context)
 }
 
-export function dispatchCollidingSessionEvent(
+export function dispatchEventToCollidingBgpSession(
   state: BgpPeerActorState,
   event: BgpFsmEvent,
   context: BgpPeerActorContext,
 ): BgpPeerActorState {
   const { second: before, ...rest } = state
   if (before === undefined) return state
-  const second = stepCollidingBgpSession(before, event, state.open.get(before.connection), context)
+  const second = stepCollidingBgpSessionFsm(before, event, state.open.get(before.connection), context)
   if (second === undefined) return rest
   const opens = event.kind === "open" ? { ...state.opens, received: listCapabilities(event.open) } : state.opens
   return settleCollision({ ...rest, second, opens }, context)
@@ -135,7 +135,7 @@ function settleCollision(state: BgpPeerActorState, context: BgpPeerActorContext)
 function dropSecond(state: BgpPeerActorState, context: BgpPeerActorContext): BgpPeerActorState {
   const { second, ...rest } = state
   if (second === undefined) return state
-  cancelCollidingBgpSessionTimers(context)
+  cancelTimersOfCollidingBgpSession(context)
   closeCollided(state.open.get(second.connection))
   return rest
 }
@@ -156,7 +156,7 @@ function replaceFirst(
   const isConnecting = before.state === "connect"
   if (isConnecting) getCurrentBgpConnection(state)?.finish()
   else closeCollided(getCurrentBgpConnection(state))
-  cancelCollidingBgpSessionTimers(context)
+  cancelTimersOfCollidingBgpSession(context)
   const { config, failures } = before
   const session: BgpSession = { ...second.session, config, failures }
   const effects: readonly BgpFsmEffect[] = [

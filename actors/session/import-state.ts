@@ -6,7 +6,7 @@ import type { NegotiatedBgpParameters } from "../../protocols/bgp/negotiation.ts
 import { type BgpNotification, createNotification } from "../../protocols/bgp/notification.ts"
 import {
   createAdjRibIn,
-  type RouteImportContext,
+  type BgpRouteImportSessionParameters,
   type RouteImportPolicy,
   type RejectedRouteCounts,
   type AdjRibIn,
@@ -14,14 +14,14 @@ import {
 import { encodeUint16, encodeUint32 } from "../../protocols/bgp/writer.ts"
 import { omitUndefined } from "../../common/omit-undefined.ts"
 import type { IpFamily, Ip } from "../../protocols/ip.ts"
-import type { ImportedPeerRoutes } from "./kernel-plan.ts"
+import type { RoutesImportedFromBgpPeer } from "./kernel-plan.ts"
 import type { RouteImportReport, BgpPeerSettings } from "./messages.ts"
 
 /** The Adj-RIB-In of a peer, with its import policy. Exists while the session is established. */
-export interface RouteImportState {
+export interface BgpRouteImportState {
   readonly settings: PeerRouteImportSettings
   readonly policy: RouteImportPolicy
-  readonly context: RouteImportContext
+  readonly context: BgpRouteImportSessionParameters
   /** The imported routes. Mutated in place. */
   readonly rib: AdjRibIn
   readonly publication: { isDue: boolean }
@@ -31,12 +31,12 @@ export interface RouteImportState {
  * Creates the import state of a session, or returns undefined if route import is not configured. The counters in
  * `rejected` persist across sessions.
  */
-export function createRouteImportState(
+export function createBgpRouteImportState(
   { import: settings, myASN }: BgpPeerSettings,
   local: Ip,
   negotiated: NegotiatedBgpParameters,
   rejected: RejectedRouteCounts,
-): RouteImportState | undefined {
+): BgpRouteImportState | undefined {
   if (settings === undefined) return undefined
   const ranges = settings.prefixes.map((text) => parsePrefixFilter(text))
   return {
@@ -55,12 +55,12 @@ export function createRouteImportState(
 }
 
 /** Returns the routes to install in the kernel, or undefined if there are none. */
-export function collectImportedPeerRoutes(
+export function collectRoutesImportedFromBgpPeer(
   peer: string,
   { interface: device }: BgpPeerSettings,
-  importing: RouteImportState | undefined,
+  importing: BgpRouteImportState | undefined,
   negotiated: NegotiatedBgpParameters | undefined,
-): ImportedPeerRoutes | undefined {
+): RoutesImportedFromBgpPeer | undefined {
   if (importing === undefined || negotiated === undefined || importing.rib.routes.size === 0) return undefined
   const { settings, context, rib } = importing
   return omitUndefined({
@@ -82,7 +82,7 @@ export function buildMaxPrefixesNotification(family: IpFamily, maximum: number):
 
 export const buildRouteImportReport = (
   { maximum }: PeerRouteImportSettings,
-  importing: RouteImportState | undefined,
+  importing: BgpRouteImportState | undefined,
   rejected: RejectedRouteCounts,
 ): RouteImportReport => ({
   accepted: importing?.rib.routes.size ?? 0,

@@ -25,7 +25,7 @@ const maxNextHops = 16
 export const maxRoutingRules = 1_024
 
 /** The routes imported from one peer. */
-export interface ImportedPeerRoutes {
+export interface RoutesImportedFromBgpPeer {
   readonly peer: string
   readonly table: number
   readonly isExternal: boolean
@@ -72,7 +72,7 @@ export const toRoutingRuleKey = ({ from, table, priority, suppressPrefixLength }
 
 /** Selects, for each prefix and table, the best route with a reachable next hop (RFC 4271 §9.1.2, §9.1.2.1). */
 export function planKernelRoutes(
-  imports: readonly ImportedPeerRoutes[],
+  imports: readonly RoutesImportedFromBgpPeer[],
   announced: readonly PolicyRoutingSourcePrefixes[],
   resolveNextHop: NextHopResolver,
 ): KernelRoutingPlan {

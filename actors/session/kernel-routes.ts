@@ -10,7 +10,7 @@ import {
   diffKernelRoutesAndRules,
   type KernelRoutingPlan,
   maxRoutingRules,
-  type ImportedPeerRoutes,
+  type RoutesImportedFromBgpPeer,
   planKernelRoutes,
   type NextHopResolver,
   toKernelRouteKey,
@@ -31,7 +31,7 @@ export type KernelRoutesActorMessage =
   /** Sets all imported routes, and the source prefixes that need policy routing rules. */
   | {
       readonly kind: "desired"
-      readonly imports: readonly ImportedPeerRoutes[]
+      readonly imports: readonly RoutesImportedFromBgpPeer[]
       readonly announced: readonly PolicyRoutingSourcePrefixes[]
     }
   | { readonly kind: "reconcile" }
@@ -44,7 +44,10 @@ interface KernelRoutesState {
   /** Troupe's routes and rules as last known in the kernel. Undefined if they could not be read. */
   installed: { readonly routes: Map<string, KernelRoute>; readonly rules: Map<string, KernelRoutingRule> } | undefined
   desired:
-    | { readonly imports: readonly ImportedPeerRoutes[]; readonly announced: readonly PolicyRoutingSourcePrefixes[] }
+    | {
+        readonly imports: readonly RoutesImportedFromBgpPeer[]
+        readonly announced: readonly PolicyRoutingSourcePrefixes[]
+      }
     | undefined
   plan: KernelRoutingPlan | undefined
   pending: RoutingChange[]

@@ -31,7 +31,7 @@ export function logBgpStateChange(
 }
 
 /** Logs that a session ended before all UPDATEs were sent. The routes are sent again when the session is reestablished. */
-export const logUnsentRoutes = (log: Log, peer: DesiredBgpPeer, error: string): void =>
+export const logBgpUpdateSendFailure = (log: Log, peer: DesiredBgpPeer, error: string): void =>
   log.error("failed to send BGP update", { op: "sendUpdate", ...buildLogFields(peer), error })
 
 /** Maximum number of refused prefixes that are logged individually. */

@@ -13,7 +13,7 @@ export type BgpCommand =
   | { readonly kind: "peers"; readonly peers: readonly DesiredBgpPeer[] }
   /** Tells the BGP backend the current state of each peer's BFD session. */
   | { readonly kind: "paths"; readonly paths: BfdStatesByBgpPeer }
-  | { readonly kind: "subscribe"; readonly subscriber: ActorRef<BgpReport> }
+  | { readonly kind: "subscribe"; readonly subscriber: ActorRef<BgpBackendStatusReport> }
   /** Requests the routes of one peer. The report is empty for an unknown peer. */
   | { readonly kind: "routes"; readonly name: string; readonly replyTo: ActorRef<AdvertisedRoutesReport> }
   /** Closes all sessions, then replies. Sends Cease/Administrative Shutdown unless graceful restart keeps the routes. */
@@ -85,7 +85,7 @@ export interface BgpRouteGroup {
 }
 
 /** The state of all BGP sessions. Sent after each change, at most every 100 ms. */
-export interface BgpReport {
+export interface BgpBackendStatusReport {
   readonly kind: "bgp-report"
   readonly sessions: readonly BgpSessionReport[]
   /** The sockets that listen for inbound BGP connections. Absent if there are none. */

@@ -10,9 +10,9 @@ import {
   markRoutesForRefresh,
 } from "./adj-rib-out.ts"
 import { type BgpConnection, type BgpConnectionHandlers, openBgpConnection } from "./connection.ts"
-import { createRouteImportState, buildMaxPrefixesNotification } from "./import-state.ts"
-import { withdrawImportedRoutes, importRoutesFromPeer } from "./peer-imports.ts"
-import { logBgpStateChange, logUnadvertisableRoutes, logUnsentRoutes } from "./log.ts"
+import { createBgpRouteImportState, buildMaxPrefixesNotification } from "./import-state.ts"
+import { withdrawImportedRoutes, importRoutesFromBgpPeer } from "./peer-imports.ts"
+import { logBgpStateChange, logUnadvertisableRoutes, logBgpUpdateSendFailure } from "./log.ts"
 import { getCurrentBgpConnection, type BgpPeerActorContext, type BgpPeerActorState } from "./peer-state.ts"
 import { listCapabilities, extractLastNotification } from "./report.ts"
 import { needsNextHopFromInterface, shouldReplaceNextHop } from "./next-hops.ts"
@@ -37,7 +37,7 @@ export function stepBgpSession(
   )
   const exceededFamily =
     event.kind === "update" && event.update !== undefined
-      ? importRoutesFromPeer(next, event.update, context)
+      ? importRoutesFromBgpPeer(next, event.update, context)
       : undefined
   return exceededFamily === undefined ? next : stopForPrefixLimit(exceededFamily, next, context)
 }
@@ -135,7 +135,7 @@ function onStateChanged(
   if (effect.to === "established") return establish(next, context)
   if (effect.from !== "established") return next
   if (state.desired !== undefined && state.ribOut?.pending !== undefined) {
-    logUnsentRoutes(context.log, state.desired, next.lastError ?? "session ended")
+    logBgpUpdateSendFailure(context.log, state.desired, next.lastError ?? "session ended")
   }
   for (const timer of ["pump", "next-hops", "route-refresh ipv4", "route-refresh ipv6"]) context.timers.cancel(timer)
   const { ribOut: _, ...rest } = next
@@ -165,7 +165,7 @@ function establish(state: BgpPeerActorState, context: BgpPeerActorContext): BgpP
   if (needsNextHopFromInterface(desired.session, local))
     context.timers.set("next-hops", nextHopCheckMs, { kind: "next-hops" })
   const ribOut = createAdjRibOut(routeContext, negotiated.endOfRib ? negotiated.families : [])
-  const importing = createRouteImportState(desired.session, local, negotiated, state.rejected)
+  const importing = createBgpRouteImportState(desired.session, local, negotiated, state.rejected)
   return advertiseRoutes(omitUndefined({ ...state, cause: undefined, ribOut, importing }), context)
 }
 

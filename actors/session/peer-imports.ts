@@ -4,7 +4,7 @@ import { applyUpdateToAdjRibIn } from "../../protocols/bgp/rib-in.ts"
 import type { ReceivedBgpUpdate } from "../../protocols/bgp/update.ts"
 import { omitUndefined } from "../../common/omit-undefined.ts"
 import type { IpFamily } from "../../protocols/ip.ts"
-import { collectImportedPeerRoutes } from "./import-state.ts"
+import { collectRoutesImportedFromBgpPeer } from "./import-state.ts"
 import { logPrefixLimitExceeded } from "./log.ts"
 import { getCurrentBgpConnection, type BgpPeerActorContext, type BgpPeerActorState } from "./peer-state.ts"
 
@@ -14,7 +14,7 @@ const debounceMs = 20
 const refreshDelayMs = 2_000
 
 /** Stores the routes of an UPDATE. If the session must end because of the prefix limit, returns the offending family. */
-export function importRoutesFromPeer(
+export function importRoutesFromBgpPeer(
   state: BgpPeerActorState,
   update: ReceivedBgpUpdate,
   context: BgpPeerActorContext,
@@ -33,11 +33,14 @@ export function importRoutesFromPeer(
   return settings.beyondMaximum === "shutdown" ? exceeded : undefined
 }
 
-export function publishImportedRoutes(state: BgpPeerActorState, context: BgpPeerActorContext): BgpPeerActorState {
+export function sendImportedBgpRoutesToParent(
+  state: BgpPeerActorState,
+  context: BgpPeerActorContext,
+): BgpPeerActorState {
   const { importing, desired, session, config } = state
   if (desired === undefined || importing === undefined) return state
   importing.publication.isDue = false
-  const imports = collectImportedPeerRoutes(config.name, desired.session, importing, session?.negotiated)
+  const imports = collectRoutesImportedFromBgpPeer(config.name, desired.session, importing, session?.negotiated)
   context.send(config.parent, omitUndefined({ kind: "imports", name: config.name, imports }))
   const hasCapacity = importing.rib.isOverLimit && importing.rib.routes.size < importing.settings.maximum
   if (hasCapacity) context.timers.set("request-refresh", refreshDelayMs, { kind: "request-refresh" })

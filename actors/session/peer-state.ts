@@ -8,9 +8,9 @@ import type { TcpConnectOptions } from "../../supervision/environment.ts"
 import type { AdjRibOut } from "./adj-rib-out.ts"
 import type { BgpConnection } from "./connection.ts"
 import type { BgpSentAndReceivedCounters } from "./counters.ts"
-import type { RouteImportState } from "./import-state.ts"
+import type { BgpRouteImportState } from "./import-state.ts"
 import type { InboundBgpConnection } from "./incoming.ts"
-import type { ImportedPeerRoutes } from "./kernel-plan.ts"
+import type { RoutesImportedFromBgpPeer } from "./kernel-plan.ts"
 import type {
   DesiredBgpPeer,
   LastBgpNotification,
@@ -19,7 +19,7 @@ import type {
   AdvertisedRoutesReport,
   BgpSessionReport,
 } from "./messages.ts"
-import type { CollidingBgpSession, CollidingBgpSessionTimerExpiry } from "./colliding-session.ts"
+import type { CollidingBgpSession, BgpCollisionTimerExpiredMessage } from "./colliding-session.ts"
 import type { BgpConnectBackoff } from "./settings.ts"
 
 export interface BgpPeerActorConfig {
@@ -36,7 +36,7 @@ export type BgpPeerActorEvent =
   /** The reply to `close`, sent when all connections are closed. */
   | { readonly kind: "closed"; readonly name: string }
   /** All routes imported from the peer. `imports` is absent if there are none. */
-  | { readonly kind: "imports"; readonly name: string; readonly imports?: ImportedPeerRoutes }
+  | { readonly kind: "imports"; readonly name: string; readonly imports?: RoutesImportedFromBgpPeer }
 
 type BgpPeerActorCommand =
   /** Replaces the BGP peer's desired settings and routes. If `close` has ended the session, the session starts again. */
@@ -51,7 +51,7 @@ type BgpPeerActorCommand =
 
 export type BgpPeerActorMessage =
   | BgpPeerActorCommand
-  | CollidingBgpSessionTimerExpiry
+  | BgpCollisionTimerExpiredMessage
   /** The peer has opened a connection to this node. */
   | { readonly kind: "incoming"; readonly incoming: InboundBgpConnection }
   /** The status of the socket that accepts this peer's connections. `error` is set if the peer cannot connect. */
@@ -91,7 +91,7 @@ export interface BgpPeerActorState {
   readonly open: ReadonlyMap<number, BgpConnection>
   readonly connections: number
   readonly ribOut?: AdjRibOut
-  readonly importing?: RouteImportState
+  readonly importing?: BgpRouteImportState
   /** The number of received routes that were rejected, by reason, across all sessions with this peer. Mutated in place. */
   readonly rejected: RejectedRouteCounts
   /** Routes that are advertised with GRACEFUL_SHUTDOWN before they are withdrawn (RFC 8326 §4). */

@@ -7,7 +7,7 @@ import type {
   AdvertisedRoutesForPrefix,
   BgpRouteGroup,
 } from "./messages.ts"
-import { patchRouteGroups, groupRoutesForPeer } from "./route-groups.ts"
+import { applyPrefixChangesToRouteGroups, groupRoutesForPeer } from "./route-groups.ts"
 
 /**
  * A BGP peer's routes are grouped by path attributes. Up to this many changed prefixes, the groups are updated incrementally.
@@ -41,7 +41,11 @@ export class DesiredBgpPeerTable {
       const routes =
         groups === undefined
           ? groupRoutesForPeer(peer.name, [...entries.values()].flat())
-          : patchRouteGroups(groups, groupRoutesForPeer(peer.name, removed), groupRoutesForPeer(peer.name, added))
+          : applyPrefixChangesToRouteGroups(
+              groups,
+              groupRoutesForPeer(peer.name, removed),
+              groupRoutesForPeer(peer.name, added),
+            )
       return { ...peer, routes }
     })
     return this.#peers.map((peer) => ({ ...peer, routes: withDefaultLocalPref(peer, peer.routes) }))

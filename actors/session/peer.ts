@@ -10,13 +10,13 @@ import type { DesiredBgpPeer } from "./messages.ts"
 import { selectBgpCapabilities } from "./offer.ts"
 import { convertBfdChangeToBgpEvents } from "./path.ts"
 import { advertiseRoutes, recheckNextHops, handleRouteRefresh, sendPendingBgpUpdates } from "./peer-effects.ts"
-import { requestRouteRefresh, publishImportedRoutes } from "./peer-imports.ts"
+import { requestRouteRefresh, sendImportedBgpRoutesToParent } from "./peer-imports.ts"
 import type { BgpPeerActorConfig, BgpPeerActorContext, BgpPeerActorMessage, BgpPeerActorState } from "./peer-state.ts"
 import { buildBgpSessionReport } from "./report.ts"
 import { buildAdvertisedRoutesReport } from "./routes-report.ts"
-import { markRoutesForGracefulShutdown, markRemovedRoutesForShutdown } from "./routes.ts"
+import { markRoutesForGracefulShutdown, markRemovedRoutesForGracefulShutdown } from "./routes.ts"
 import { validateAndConvertBgpSettings, hasSameTcpAuthKeys, hasSameBgpPeerAddress } from "./settings.ts"
-import { dispatchBgpSessionEvent, dispatchCollidingSessionEvent, onInboundConnection } from "./collision.ts"
+import { dispatchBgpSessionEvent, dispatchEventToCollidingBgpSession, onInboundConnection } from "./collision.ts"
 
 /*
  *           desired, close                       events of the session
@@ -74,7 +74,7 @@ function handle(
       return advertiseRoutes(rest, context)
     }
     case "publish-imports":
-      return publishImportedRoutes(state, context)
+      return sendImportedBgpRoutesToParent(state, context)
     case "route-refresh":
       state.ribOut?.lastRefresh.delete(message.family)
       return handleRouteRefresh(state, message.family, context)
@@ -87,7 +87,7 @@ function handle(
     case "listening":
       return omitUndefined({ ...state, listenError: message.error })
     case "second-timer":
-      return dispatchCollidingSessionEvent(state, { kind: `${message.timer}-timer` }, context)
+      return dispatchEventToCollidingBgpSession(state, { kind: `${message.timer}-timer` }, context)
     case "timer":
       return dispatchBgpSessionEvent(state, { kind: `${message.timer}-timer` }, context)
     case "received":
@@ -98,7 +98,7 @@ function handle(
           next.connection === message.connection
             ? dispatchBgpSessionEvent(next, event, context)
             : next.second?.connection === message.connection
-              ? dispatchCollidingSessionEvent(next, event, context)
+              ? dispatchEventToCollidingBgpSession(next, event, context)
               : next,
         state,
       )
@@ -163,7 +163,7 @@ function withGracefulShutdown(
   const { desired, ribOut, config } = state
   const removed =
     desired?.isDrained === true && ribOut !== undefined && config.drainMs > 0
-      ? markRemovedRoutesForShutdown([...before.routes, ...(known ?? [])], desired.routes)
+      ? markRemovedRoutesForGracefulShutdown([...before.routes, ...(known ?? [])], desired.routes)
       : []
   if (removed.length === 0) {
     context.timers.cancel("graceful-shutdown")

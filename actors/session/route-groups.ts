@@ -36,7 +36,7 @@ const toGroupKey = ({ localPref, communities, med, prepend }: Attributes): strin
  * Removes the prefixes in `removed` from the route groups, and adds the prefixes in `added`. Unchanged groups are returned as
  * the same objects.
  */
-export function patchRouteGroups(
+export function applyPrefixChangesToRouteGroups(
   groups: readonly BgpRouteGroup[],
   removed: readonly BgpRouteGroup[],
   added: readonly BgpRouteGroup[],

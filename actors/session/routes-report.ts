@@ -1,4 +1,4 @@
-import { groupSentAndPendingRoutes } from "../../protocols/bgp/rib-view.ts"
+import { splitRoutesIntoSentAndPending } from "../../protocols/bgp/rib-view.ts"
 import type { IpFamily } from "../../protocols/ip.ts"
 import type { AdjRibOut } from "./adj-rib-out.ts"
 import type { DesiredBgpPeer, AdvertisedRoutesReport } from "./messages.ts"
@@ -27,7 +27,7 @@ export function buildAdvertisedRoutesReport(
     nextHops: Object.fromEntries(
       hops.flatMap(([family, hop]) => (hop.kind === "reachable" ? [[family, hop.nextHop] as const] : [])),
     ),
-    groups: groupSentAndPendingRoutes(desired.routes, ribOut?.sent ?? new Map(), isSkipped),
+    groups: splitRoutesIntoSentAndPending(desired.routes, ribOut?.sent ?? new Map(), isSkipped),
     refused: ribOut?.refused ?? [],
   }
 }

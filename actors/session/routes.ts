@@ -41,7 +41,7 @@ export const markRoutesForGracefulShutdown = (group: BgpRouteGroup): BgpRouteGro
 })
 
 /** Returns the advertised routes that are no longer desired, marked with GRACEFUL_SHUTDOWN. */
-export function markRemovedRoutesForShutdown(
+export function markRemovedRoutesForGracefulShutdown(
   before: readonly BgpRouteGroup[],
   wanted: readonly BgpRouteGroup[],
 ): readonly BgpRouteGroup[] {

@@ -35,7 +35,7 @@ export interface DaemonSelectionOptions extends ClusterSelectionOptions {
 }
 
 /** The controllers and speakers that the options select. `lab` is set if they run in a `troupe lab`. */
-export interface DaemonDiscoveryResult {
+export interface SelectedControllersAndSpeakers {
   readonly daemons: readonly Daemon[]
   /** One message for each Pod that is not running. */
   readonly missing: readonly string[]
@@ -49,7 +49,7 @@ export interface DaemonDiscoveryResult {
  */
 export async function withSelectedDaemons<T>(
   options: DaemonSelectionOptions,
-  use: (found: DaemonDiscoveryResult) => Promise<T>,
+  use: (found: SelectedControllersAndSpeakers) => Promise<T>,
 ): Promise<T> {
   const { socket, address, node } = options
   if (socket !== undefined || address !== undefined) {
@@ -96,7 +96,7 @@ export const findDaemons = async (
   cluster: ApiServerClient,
   selection: SelectedKubernetesCluster,
   options: DaemonSelectionOptions,
-): Promise<DaemonDiscoveryResult> =>
+): Promise<SelectedControllersAndSpeakers> =>
   selection.lab === undefined
     ? listClusterDaemons(cluster, options)
     : { daemons: listLabDaemons(selection.lab), missing: [], lab: selection.lab }
@@ -104,7 +104,7 @@ export const findDaemons = async (
 async function listClusterDaemons(
   cluster: ApiServerClient,
   { troupeNamespace: namespace = defaultTroupeNamespace, node }: DaemonSelectionOptions,
-): Promise<DaemonDiscoveryResult> {
+): Promise<SelectedControllersAndSpeakers> {
   const location = `namespace ${namespace} of ${cluster.context || cluster.server}`
   const listed = await listApiCollection(cluster, podCollection(namespace, ""))
   if ("failure" in listed) throw new UserError(`cannot list the Pods of ${location}: ${listed.failure}`)

@@ -4,7 +4,7 @@ import type { DrainStatus } from "../../actors/announcer/drain-messages.ts"
 import type { ServiceAnnouncementStatus, SpeakerStatus, SpeakerStatusQuery } from "../../actors/announcer/messages.ts"
 import type { CapturedFrames } from "../../actors/capture/messages.ts"
 import type { DeadNodeDetectionStatus } from "../../actors/dead-nodes/messages.ts"
-import type { FetchedDaemonHistory } from "../../actors/history/merge.ts"
+import type { DaemonHistoryWithRequestTimes } from "../../actors/history/merge.ts"
 import type { DebugHistoryResponse } from "../../actors/history/messages.ts"
 import type { AdvertisedRoutesReport } from "../../actors/session/messages.ts"
 import { omitUndefined } from "../../common/omit-undefined.ts"
@@ -130,7 +130,7 @@ export async function fetchCapturedFrames(
 }
 
 /** Selects entries of a daemon's history. */
-export interface HistoryFetchOptions {
+export interface DaemonEventHistoryQuery {
   /** Addresses, Services, nodes or BGPPeers to filter by. An empty list selects all entries. */
   readonly subjects: readonly string[]
   /** If true, the response also has the inputs of each allocation and announcement decision, which are needed to replay it. */
@@ -146,8 +146,8 @@ export interface HistoryFetchOptions {
 /** Reads a daemon's history. */
 export async function fetchHistory(
   endpoint: DaemonDebugEndpoint,
-  { subjects, includesFacts = false, sinceMs, after, waitSeconds = 0, signal }: HistoryFetchOptions,
-): Promise<FetchedDaemonHistory & { readonly history: DebugHistoryResponse }> {
+  { subjects, includesFacts = false, sinceMs, after, waitSeconds = 0, signal }: DaemonEventHistoryQuery,
+): Promise<DaemonHistoryWithRequestTimes & { readonly history: DebugHistoryResponse }> {
   const query = new URLSearchParams()
   for (const name of subjects) query.append("subject", name)
   if (includesFacts) query.set("facts", "true")

@@ -1,7 +1,7 @@
-import { findEffectiveServiceAddressPool } from "../../decisions/announcement/service-pool.ts"
+import { findPoolForServiceAddresses } from "../../decisions/announcement/service-pool.ts"
 import type { SpeakerStatus } from "../../actors/announcer/messages.ts"
 import type { ServiceFacts, ServiceKey } from "../../config/facts.ts"
-import type { Pool } from "../../config/snapshot.ts"
+import type { ValidatedAddressPool } from "../../config/snapshot.ts"
 import type {
   AllocationPreview,
   ServiceAnnouncingNodes,
@@ -23,18 +23,18 @@ import { type Ip, parseIp } from "../../protocols/ip.ts"
 import { selectDaemonPods } from "../connect/pods.ts"
 import { type ClusterFacts, buildClusterFacts } from "../manifests/facts.ts"
 import { type KubernetesObjectMap } from "../manifests/objects.ts"
-import { type ReportedBgpSession, readSpeakerReportedStatus } from "../manifests/reported-status.ts"
+import { type SpeakerReportedBgpSession, readReportedSessionsAndAnnouncers } from "../manifests/reported-status.ts"
 import { AllocationSimulator } from "../planning/allocation.ts"
 import {
   predictAnnouncements,
   compileSpeakerConfiguration,
   type AnnouncingNodePredictionInputs,
 } from "../planning/announcements.ts"
-import { buildReportedAnnouncementState } from "../planning/live-state.ts"
+import { buildSpeakerStatusLookup } from "../planning/live-state.ts"
 import type { DebugHistoryResponse } from "../../actors/history/messages.ts"
 import { listServiceAddresses, deduplicate } from "../../diagnosis/text.ts"
 import { listSuspectOrDeadMembers } from "../status/checks.ts"
-import { findGossipPartitions, applyActualLayer2Announcer } from "./speaker-views.ts"
+import { findGossipPartitions, correctPredictedLayer2Leader } from "./speaker-views.ts"
 import { findDisruptionsInHistories } from "./disruptions.ts"
 import { getServiceKey } from "../connect/select-services.ts"
 
@@ -72,8 +72,8 @@ export function buildServiceDiagnosisInputs(gathered: ObservedClusterState): Ser
   const allocation = new AllocationSimulator({ loadBalancerClass, namespace: installNamespace, objects })
   const poolErrors = allocation.start(facts.services.values(), facts.configuration)
   const active = compileSpeakerConfiguration(facts, installNamespace)
-  const live = buildReportedAnnouncementState(statuses)
-  const { sessions } = readSpeakerReportedStatus(objects.values())
+  const live = buildSpeakerStatusLookup(statuses)
+  const { sessions } = readReportedSessionsAndAnnouncers(objects.values())
   const speakers = filterReadySpeakers(facts.speakers, objects)
   const disruptions = findDisruptionsInHistories(gathered.histories ?? [])
   const listKind = (kind: string) => objects.values().filter((object) => object["kind"] === kind)
@@ -105,11 +105,11 @@ export function buildServiceDiagnosisInputs(gathered: ObservedClusterState): Ser
     return { kind: "decided", verdict: allocation.preview(service) }
   }
 
-  function findPool({ ingress, labels }: ServiceFacts): Pool | undefined {
+  function findPool({ ingress, labels }: ServiceFacts): ValidatedAddressPool | undefined {
     const ips = ingress.flatMap(({ ip }) => parseIp(ip) ?? [])
     return ips.length === 0 || active.clusterWide === undefined
       ? undefined
-      : findEffectiveServiceAddressPool(ips, active.clusterWide, labels)
+      : findPoolForServiceAddresses(ips, active.clusterWide, labels)
   }
 
   return {
@@ -129,7 +129,7 @@ export function buildServiceDiagnosisInputs(gathered: ObservedClusterState): Ser
       })
       const elected = predictAnnouncements(service, endpoints, active, speakerContext)
       const pool = findPool(service)
-      const announcement = applyActualLayer2Announcer(elected, service, pool, statuses)
+      const announcement = correctPredictedLayer2Leader(elected, service, pool, statuses)
       const known = listSessions(announcement, statuses, sessions)
       const spec = getObjectAt(manifests.get(key), "spec")
       const ownSlices = slices.get(key) ?? []
@@ -186,7 +186,7 @@ function filterReadySpeakers(
 function listSessions(
   { bgp }: ServiceAnnouncingNodes,
   statuses: readonly SpeakerStatus[],
-  written: readonly ReportedBgpSession[],
+  written: readonly SpeakerReportedBgpSession[],
 ): readonly NodeBgpSession[] {
   const pairs = new Set(bgp.flatMap(({ node, peers }) => peers.map((peer) => `${node}\n${peer}`)))
   return [...pairs].flatMap((pair): readonly NodeBgpSession[] => {

@@ -1,12 +1,12 @@
 import { omitUndefined } from "../../common/omit-undefined.ts"
 import { UserError } from "../../common/user-error.ts"
 import type { ServiceKey } from "../../config/facts.ts"
-import { flappingWindowMs } from "../../diagnosis/flapping.ts"
+import { serviceFlapDetectionWindowMs } from "../../diagnosis/flapping.ts"
 import type { ApiServerClient } from "../../kubernetes/client/cluster.ts"
 import { getMetallbConfigApiCollections } from "../../kubernetes/client/facts/configuration.ts"
 import type { Ip } from "../../protocols/ip.ts"
 import type { SelectedKubernetesCluster } from "../connect/cluster.ts"
-import { type Daemon, findDaemons, type DaemonDiscoveryResult } from "../connect/daemons.ts"
+import { type Daemon, findDaemons, type SelectedControllersAndSpeakers } from "../connect/daemons.ts"
 import { selectDaemonPods } from "../connect/pods.ts"
 import { fetchDaemonHistories } from "../history.ts"
 import { listApiCollection, listClusterObjects } from "../manifests/cluster.ts"
@@ -30,7 +30,7 @@ export interface ClusterStateQueryOptions {
 }
 
 /** The cluster state that `troupe diagnose` has read, the speakers that can run probes, and a list of what it could not read. */
-export interface DiagnosisClusterState extends ObservedClusterState {
+export interface ClusterStateGatheredForDiagnosis extends ObservedClusterState {
   readonly speakers: readonly Daemon[]
   /** Describes each daemon whose Pod is not running. */
   readonly missing: readonly string[]
@@ -48,7 +48,7 @@ export async function gatherClusterState(
   cluster: ApiServerClient,
   selection: SelectedKubernetesCluster,
   { installNamespace, lbClass, client, service }: ClusterStateQueryOptions,
-): Promise<DiagnosisClusterState> {
+): Promise<ClusterStateGatheredForDiagnosis> {
   const [listed, found, misplaced] = await Promise.all([
     listClusterObjects(cluster, installNamespace, "everything", listSpeakerStatusCollections(installNamespace)),
     findDaemons(cluster, selection, { troupeNamespace: installNamespace }).catch(toMissingDaemons),
@@ -59,7 +59,7 @@ export async function gatherClusterState(
     readSpeakerStatuses(speakers, (daemon) =>
       service === undefined ? { services: speakers.indexOf(daemon) < maxFullStatuses ? "all" : "none" } : { service },
     ),
-    fetchDaemonHistories(found.daemons, { subjects: [], sinceMs: Date.now() - flappingWindowMs }),
+    fetchDaemonHistories(found.daemons, { subjects: [], sinceMs: Date.now() - serviceFlapDetectionWindowMs }),
   ])
   const hasControllerPod =
     found.lab === undefined &&
@@ -100,7 +100,7 @@ export async function gatherClusterState(
 const isRelevant = (resource: string, hasStatuses: boolean): boolean =>
   resource !== "servicecidrs" && !(hasStatuses && resource === "bgpsessionstates")
 
-function toMissingDaemons(thrown: unknown): DaemonDiscoveryResult {
+function toMissingDaemons(thrown: unknown): SelectedControllersAndSpeakers {
   if (!(thrown instanceof UserError)) throw thrown
   return { daemons: [], missing: [thrown.message] }
 }

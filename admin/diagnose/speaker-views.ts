@@ -1,7 +1,7 @@
 import type { SpeakerStatus } from "../../actors/announcer/messages.ts"
 import type { ServiceFacts } from "../../config/facts.ts"
-import { matchesAnySelectorOrIsEmpty } from "../../config/selector.ts"
-import type { Pool } from "../../config/snapshot.ts"
+import { hasNoSelectorsOrMatchesAny } from "../../config/selector.ts"
+import type { ValidatedAddressPool } from "../../config/snapshot.ts"
 import { mergeAdvertisementInterfaces } from "../../decisions/announcement/interfaces.ts"
 import type { ServiceAnnouncingNodes, DiagnosisInput } from "../../diagnosis/input.ts"
 import { listServiceAddresses } from "../../diagnosis/text.ts"
@@ -24,10 +24,10 @@ export function findGossipPartitions(statuses: readonly SpeakerStatus[]): Diagno
  * differ after missed heartbeats have caused a failover, and during a gossip partition. If several nodes answer, selects the node
  * in the larger partition.
  */
-export function applyActualLayer2Announcer(
+export function correctPredictedLayer2Leader(
   announced: ServiceAnnouncingNodes,
   service: ServiceFacts,
-  pool: Pool | undefined,
+  pool: ValidatedAddressPool | undefined,
   statuses: readonly SpeakerStatus[],
 ): ServiceAnnouncingNodes {
   const [address] = listServiceAddresses({ service })
@@ -41,7 +41,7 @@ export function applyActualLayer2Announcer(
   const node = claimants.toSorted((a, b) => listAliveMembers(b).length - listAliveMembers(a).length)[0]?.node
   if (node === undefined || announced.layer2 === undefined || node === announced.layer2.node) return announced
   const covering = pool?.l2Advertisements.filter(
-    ({ nodes, serviceSelectors }) => nodes.has(node) && matchesAnySelectorOrIsEmpty(serviceSelectors, service.labels),
+    ({ nodes, serviceSelectors }) => nodes.has(node) && hasNoSelectorsOrMatchesAny(serviceSelectors, service.labels),
   )
   return {
     ...announced,

@@ -40,7 +40,7 @@ function formatByReason(
 }
 
 /** Describes the broken Services, with one line for each cause. */
-export const formatDiagnosisFailures = (diagnoses: readonly Diagnosis[]): readonly string[] =>
+export const formatBrokenServicesByCause = (diagnoses: readonly Diagnosis[]): readonly string[] =>
   formatByReason(
     diagnoses.filter(({ state }) => state === "broken"),
     "are broken",
@@ -54,7 +54,7 @@ export function describeDiagnoses(diagnoses: readonly Diagnosis[], width: number
   const details = isVerbose
     ? diagnoses.map((diagnosis) => `${describeDiagnosis(diagnosis, width, true)}\n`)
     : [
-        ...formatDiagnosisFailures(diagnoses),
+        ...formatBrokenServicesByCause(diagnoses),
         ...formatByReason(
           unknown,
           "were not fully tested",

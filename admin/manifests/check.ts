@@ -14,7 +14,7 @@ import {
   type KubernetesObjectId,
 } from "./objects.ts"
 import type { ManifestObjectInFile, ParsedManifests } from "./parse.ts"
-import type { ManifestTemplateOrPatch } from "./unrendered.ts"
+import type { UnrenderedManifest } from "./unrendered.ts"
 import { findConfigurationWarnings } from "./warnings.ts"
 
 /** An error or warning of `troupe config check`. */
@@ -50,7 +50,7 @@ export interface ManifestCheckOptions {
   /** True if the objects to validate include every object that MetalLB resources can refer to, such as Secrets. */
   readonly isComplete: boolean
   /** Patches and templates, which cannot be checked fully. If there are any, references to missing objects are not reported. */
-  readonly unrendered?: readonly ManifestTemplateOrPatch[]
+  readonly unrendered?: readonly UnrenderedManifest[]
 }
 
 /** An object with its source location. Objects from the cluster have no file. */

@@ -15,7 +15,7 @@ import { type ClusterSelectionOptions, withClusterClient } from "../connect/clus
 import { controllerConfigMapCollection } from "../../kubernetes/client/config-map-store.ts"
 
 /** The objects that were read from a cluster. */
-export interface ClusterObjects {
+export interface ListedKubernetesObjects {
   /** The default namespace of the kubeconfig's context. */
   readonly namespace: string
   readonly objects: readonly JsonObject[]
@@ -44,14 +44,14 @@ export const connectAndListClusterObjects = (
   installNamespace: string,
   scope: "everything" | "configuration",
   extraCollections: readonly ApiResourceCollection[] = [],
-): Promise<ClusterObjects> =>
+): Promise<ListedKubernetesObjects> =>
   withClusterClient(options, (cluster) => listClusterObjects(cluster, installNamespace, scope, extraCollections))
 
 /**
  * Returns the API collections to read in order to predict address allocation and announcements. The `essential` collections are
  * required, and the `useful` ones are optional.
  */
-export function listApiCollectionsForServiceDryRun(installNamespace: string, scope: "everything" | "configuration") {
+export function listApiResourcesToReadForDryRun(installNamespace: string, scope: "everything" | "configuration") {
   const resources = Object.values(getMetallbConfigApiCollections(installNamespace))
   return scope === "everything"
     ? {
@@ -70,8 +70,8 @@ export async function listClusterObjects(
   installNamespace: string,
   scope: "everything" | "configuration",
   extraCollections: readonly ApiResourceCollection[] = [],
-): Promise<ClusterObjects> {
-  const { essential, useful: optional } = listApiCollectionsForServiceDryRun(installNamespace, scope)
+): Promise<ListedKubernetesObjects> {
+  const { essential, useful: optional } = listApiResourcesToReadForDryRun(installNamespace, scope)
   const useful = [...optional, ...extraCollections]
   const listAll = (collections: readonly ApiResourceCollection[]) =>
     Promise.all(collections.map((collection) => listApiCollection(cluster, collection)))

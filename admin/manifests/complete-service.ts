@@ -15,7 +15,7 @@ export type ClusterIpFamilies = readonly ["IPv4" | "IPv6"] | readonly ["IPv4" | 
  * Infers the cluster's IP families, primary first, from ServiceCIDRs, Pod CIDRs and cluster IPs. `isCertain` is false if
  * single-stack is only assumed.
  */
-export function inferClusterFamilies(objects: KubernetesObjectMap): {
+export function inferClusterIpFamilies(objects: KubernetesObjectMap): {
   readonly families: ClusterIpFamilies
   readonly isCertain: boolean
 } {

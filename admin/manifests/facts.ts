@@ -5,8 +5,8 @@ import type {
   EndpointFacts,
   NamespaceFacts,
   NodeFacts,
-  ResourceFacts,
-  SecretFacts,
+  CustomResourceFacts,
+  KubernetesSecretFacts,
   ServiceFacts,
   ServiceKey,
 } from "../../config/facts.ts"
@@ -17,7 +17,7 @@ import { parseConfigurationResource } from "../../kubernetes/client/facts/resour
 import { createPasswordSecretParser } from "../../kubernetes/client/facts/secret.ts"
 import { toServiceFacts } from "../../kubernetes/client/facts/service.ts"
 import { type JsonObject, getObjectAt, asStringMap, asString } from "../../kubernetes/client/json.ts"
-import { convertBGPPeer } from "../../kubernetes/resources/convert.ts"
+import { convertBGPPeerToApiVersion } from "../../kubernetes/resources/convert.ts"
 import { hasIgnoreExcludeLbFlag } from "./load-balancer-class.ts"
 import {
   getKubernetesObjectId,
@@ -50,7 +50,7 @@ export function buildClusterFacts(
   const endpoints = new Map<ServiceKey, EndpointSliceEntry[]>()
   const nodes = new Map<string, NodeFacts>()
   const namespaces: NamespaceFacts[] = []
-  const secrets: SecretFacts[] = []
+  const secrets: KubernetesSecretFacts[] = []
   const speakers = new Set<string>()
   const readSecret = createPasswordSecretParser()
   for (const object of objects.values()) {
@@ -88,14 +88,14 @@ type Resources = Omit<ConfigurationFacts, "nodes" | "namespaces" | "passwordSecr
 
 function readResources(objects: KubernetesObjectMap, installNamespace: string) {
   const unreadable: { readonly id: KubernetesObjectId; readonly text: string }[] = []
-  const found: Record<string, ResourceFacts[]> = {}
+  const found: Record<string, CustomResourceFacts[]> = {}
   for (const [list, { kind }] of Object.entries(getMetallbConfigApiCollections(installNamespace))) {
-    const all: ResourceFacts[] = []
+    const all: CustomResourceFacts[] = []
     found[list] = all
     for (const object of objects.values()) {
       const id = getKubernetesObjectId(object, installNamespace)
       if (!isMetalLBResource(object) || id.kind !== kind || id.namespace !== installNamespace) continue
-      const current = kind === "BGPPeer" ? convertBGPPeer(object, "v1beta2") : object
+      const current = kind === "BGPPeer" ? convertBGPPeerToApiVersion(object, "v1beta2") : object
       const facts = parseConfigurationResource(current, kind)
       if (facts.ok) all.push(facts.value)
       else unreadable.push({ id, text: facts.error.map(({ path, rule }) => `${path} ${rule}`).join("; ") })

@@ -13,7 +13,7 @@ import {
 import { isObject, type JsonObject, parseJson } from "../../kubernetes/client/json.ts"
 
 /** The content of a file or of standard input. */
-export interface ManifestSource {
+export interface ManifestFileContent {
   readonly name: string
   readonly text: string
 }
@@ -50,7 +50,7 @@ export const unrenderedTemplateMessage =
 const maxObjects = 100_000
 
 /** Parses YAML or JSON documents and flattens Lists. Returns errors with their line. Never throws. */
-export function parseManifests(sources: readonly ManifestSource[]): ParsedManifests {
+export function parseManifests(sources: readonly ManifestFileContent[]): ParsedManifests {
   const manifests: ManifestObjectInFile[] = []
   const errors: ManifestFileError[] = []
   for (const source of sources) parseSource(source, manifests, errors)
@@ -60,7 +60,7 @@ export function parseManifests(sources: readonly ManifestSource[]): ParsedManife
 type LineFinder = (path: string) => number
 
 function parseSource(
-  { name: file, text }: ManifestSource,
+  { name: file, text }: ManifestFileContent,
   manifests: ManifestObjectInFile[],
   errors: ManifestFileError[],
 ): void {

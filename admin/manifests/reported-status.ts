@@ -10,13 +10,13 @@ import { type JsonObject, getObjectAt, asString, asStringArray } from "../../kub
  * The BGP sessions and announcements that speakers report in status resources. They reflect the configuration that the speakers
  * use, which may be older than the one in the cluster.
  */
-export interface SpeakerReportedStatus {
-  readonly sessions: readonly ReportedBgpSession[]
-  readonly announced: ReadonlyMap<ServiceKey, ReportedServiceAnnouncers>
+export interface ReportedSessionsAndAnnouncers {
+  readonly sessions: readonly SpeakerReportedBgpSession[]
+  readonly announced: ReadonlyMap<ServiceKey, NodesReportingServiceAnnouncement>
 }
 
 /** A BGP session as its BGPSessionState reports it. */
-export interface ReportedBgpSession {
+export interface SpeakerReportedBgpSession {
   readonly node: string
   /** Name of the BGPPeer. */
   readonly peer: string
@@ -27,7 +27,7 @@ export interface ReportedBgpSession {
 }
 
 /** The nodes that report announcing a Service. */
-export interface ReportedServiceAnnouncers {
+export interface NodesReportingServiceAnnouncement {
   /** Nodes that answer ARP and NDP: usually one. */
   readonly layer2: readonly string[]
   readonly bgp: readonly { readonly node: string; readonly peers: readonly string[] }[]
@@ -41,9 +41,9 @@ export const listSpeakerStatusCollections = (installNamespace: string): readonly
 ]
 
 /** Collects sessions and announcements from status objects. Other kinds are ignored. */
-export function readSpeakerReportedStatus(objects: Iterable<JsonObject>): SpeakerReportedStatus {
-  const sessions: ReportedBgpSession[] = []
-  const announced = new Map<ServiceKey, ReportedServiceAnnouncers>()
+export function readReportedSessionsAndAnnouncers(objects: Iterable<JsonObject>): ReportedSessionsAndAnnouncers {
+  const sessions: SpeakerReportedBgpSession[] = []
+  const announced = new Map<ServiceKey, NodesReportingServiceAnnouncement>()
   for (const object of objects) {
     const { kind } = object
     if (kind === "BGPSessionState") sessions.push(readSession(getObjectAt(object, "status")))
@@ -58,7 +58,7 @@ export function readSpeakerReportedStatus(objects: Iterable<JsonObject>): Speake
 
 interface ServiceEntry {
   readonly key: ServiceKey
-  readonly reported: ReportedServiceAnnouncers
+  readonly reported: NodesReportingServiceAnnouncement
 }
 
 /** Caches parsed status objects by identity. The dashboard rereads up to ten thousand objects after each change. */
@@ -69,7 +69,7 @@ function readAnnouncement(object: JsonObject): ServiceEntry {
   if (before !== undefined) return before
   const { node: name, serviceNamespace, serviceName, peers } = getObjectAt(object, "status")
   const node = asString(name)
-  const reported: ReportedServiceAnnouncers =
+  const reported: NodesReportingServiceAnnouncement =
     object["kind"] === "ServiceL2Status"
       ? { layer2: [node], bgp: [] }
       : { layer2: [], bgp: [{ node, peers: asStringArray(peers) }] }
@@ -78,12 +78,15 @@ function readAnnouncement(object: JsonObject): ServiceEntry {
   return entry
 }
 
-const mergeAnnouncements = (a: ReportedServiceAnnouncers, b: ReportedServiceAnnouncers): ReportedServiceAnnouncers => ({
+const mergeAnnouncements = (
+  a: NodesReportingServiceAnnouncement,
+  b: NodesReportingServiceAnnouncement,
+): NodesReportingServiceAnnouncement => ({
   layer2: [...a.layer2, ...b.layer2].sort(),
   bgp: [...a.bgp, ...b.bgp],
 })
 
-const readSession = (status: JsonObject): ReportedBgpSession => ({
+const readSession = (status: JsonObject): SpeakerReportedBgpSession => ({
   node: asString(status["node"]),
   peer: asString(status["peerName"]),
   address: asString(status["peer"]),

@@ -2,8 +2,8 @@ import fs from "node:fs"
 import path from "node:path"
 import { UserError } from "../../common/user-error.ts"
 import { describeSystemError } from "../../common/output.ts"
-import { parseManifests, type ManifestSource } from "./parse.ts"
-import { type ManifestsWithPatchesAndTemplates, separateUnrenderedManifests } from "./unrendered.ts"
+import { parseManifests, type ManifestFileContent } from "./parse.ts"
+import { type ManifestsWithPatchesAndTemplates, separateManifestPatchesAndTemplates } from "./unrendered.ts"
 
 const maxBytes = 64 * 1024 * 1024
 const maxFiles = 10_000
@@ -12,8 +12,11 @@ const maxFiles = 10_000
  * Reads files and directories as `kubectl -f` does. `-` is standard input.
  * @throws {UserError} if a path cannot be read or a size limit is exceeded.
  */
-export async function readManifestSources(paths: readonly string[], isRecursive: boolean): Promise<ManifestSource[]> {
-  const sources: ManifestSource[] = []
+export async function readManifestFileContents(
+  paths: readonly string[],
+  isRecursive: boolean,
+): Promise<ManifestFileContent[]> {
+  const sources: ManifestFileContent[] = []
   let left = maxBytes
   for (const file of paths.flatMap((argument) => listFiles(argument, isRecursive))) {
     const name = file === "-" ? "standard input" : file
@@ -34,17 +37,17 @@ export async function loadManifests(
   paths: readonly string[],
   isRecursive: boolean,
 ): Promise<ManifestsWithPatchesAndTemplates> {
-  const sources = await readManifestSources(paths, isRecursive)
+  const sources = await readManifestFileContents(paths, isRecursive)
   const candidates = sources.flatMap(({ name }) =>
     ["kustomization.yaml", "kustomization.yml", "../kustomization.yaml"].map((file) =>
       path.join(path.dirname(name), file),
     ),
   )
-  const nearby = await readManifestSources(
+  const nearby = await readManifestFileContents(
     [...new Set(candidates)].filter((file) => fs.existsSync(file)),
     false,
   )
-  return separateUnrenderedManifests(parseManifests(sources), parseManifests(nearby).manifests)
+  return separateManifestPatchesAndTemplates(parseManifests(sources), parseManifests(nearby).manifests)
 }
 
 /**

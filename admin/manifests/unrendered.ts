@@ -20,14 +20,14 @@ import {
 } from "./parse.ts"
 
 /** A kustomize patch, or a document with variables, that must be rendered before it is applied. `text` tells the user how. */
-export interface ManifestTemplateOrPatch extends ManifestFileError {
+export interface UnrenderedManifest extends ManifestFileError {
   /** The schema errors that would remain even after the patch is applied or the variables are substituted. */
   readonly errors: readonly ManifestFileError[]
 }
 
 /** Parsed manifests, split into complete objects and documents that must be rendered first, such as kustomize patches. */
 export interface ManifestsWithPatchesAndTemplates extends ParsedManifests {
-  readonly unrendered: readonly ManifestTemplateOrPatch[]
+  readonly unrendered: readonly UnrenderedManifest[]
   /** The namespace of the MetalLB resources. Undefined if no file names one. */
   readonly namespace: string | undefined
 }
@@ -42,7 +42,7 @@ const needsRendering = ({ text }: ManifestFileError): boolean =>
  * Separates complete objects from documents that must be rendered first: patches, templates and objects with variables. The
  * kustomization files near the manifests are used to recognize patches.
  */
-export function separateUnrenderedManifests(
+export function separateManifestPatchesAndTemplates(
   { manifests, errors: parseErrors }: ParsedManifests,
   nearbyKustomizations: readonly ManifestObjectInFile[] = [],
 ): ManifestsWithPatchesAndTemplates {
@@ -51,9 +51,7 @@ export function separateUnrenderedManifests(
     kustomizations.flatMap((kustomization) => listReferencedFiles(kustomization, "patches", "patchesStrategicMerge")),
   )
   const complete: ManifestObjectInFile[] = []
-  const unrendered: ManifestTemplateOrPatch[] = parseErrors
-    .filter(needsRendering)
-    .map((patch) => ({ ...patch, errors: [] }))
+  const unrendered: UnrenderedManifest[] = parseErrors.filter(needsRendering).map((patch) => ({ ...patch, errors: [] }))
   for (const manifest of manifests) {
     const { file, object, findLine } = manifest
     const schemaErrors = validateMetallbResource(object).errors

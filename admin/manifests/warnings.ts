@@ -1,5 +1,5 @@
 import { troupeAnnotationsByKind } from "../../config/annotations.ts"
-import type { ConfigurationFacts, LabelSelector, ResourceFacts } from "../../config/facts.ts"
+import type { ConfigurationFacts, LabelSelector, CustomResourceFacts } from "../../config/facts.ts"
 import type { ConfigurationKind } from "../../config/validation-error.ts"
 import { matchesAnySelector } from "../../config/selector.ts"
 import { findAddressPoolWarnings } from "./pool-warnings.ts"
@@ -71,7 +71,7 @@ export function* findConfigurationWarnings(facts: ConfigurationFacts): Iterable<
 /** Finds annotations that have Troupe's prefix but are not defined. */
 function* findUnknownAnnotations(
   kind: ConfigurationKind,
-  all: readonly ResourceFacts<unknown>[],
+  all: readonly CustomResourceFacts<unknown>[],
 ): Iterable<ConfigurationWarning> {
   const known = Object.keys(troupeAnnotationsByKind[kind] ?? {})
   for (const { name, annotations = {} } of all)

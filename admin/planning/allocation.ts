@@ -8,18 +8,18 @@ import { parseAddressRetentionRecords, addressRetentionConfigMapName } from "../
 import { compileConfiguration, omitSpeakerOnlyConfiguration } from "../../config/compile.ts"
 import type { ConfigurationFacts, ServiceFacts, ServiceKey } from "../../config/facts.ts"
 import type { ValidationError } from "../../config/validation-error.ts"
-import type { Pool } from "../../config/snapshot.ts"
+import type { ValidatedAddressPool } from "../../config/snapshot.ts"
 import { AllocationTable } from "../../decisions/allocation/allocation-table.ts"
 import { groupByPermittedPool } from "../../decisions/allocation/assign.ts"
 import { decideAllocation, hasReleasedAddressOrPort } from "../../decisions/allocation/decide.ts"
-import { buildDesiredServiceStatus, applyPendingStatusWrite } from "../../decisions/allocation/pending-write.ts"
+import { buildDesiredServiceStatus, applyPendingServiceStatusWrite } from "../../decisions/allocation/pending-write.ts"
 import {
   findNodeAndPeerAddressesInUse,
   findServiceAddressesNotFromPools,
 } from "../../decisions/allocation/addresses-in-use.ts"
 import type { AllocationVerdict } from "../../decisions/allocation/outcome.ts"
 import { ServiceReconcileQueue } from "../../decisions/allocation/reconcile-queue.ts"
-import { parseCurrentAddresses } from "../../decisions/allocation/request.ts"
+import { parseServiceStatusAddresses } from "../../decisions/allocation/request.ts"
 import { AddressReservationTracker } from "../../decisions/allocation/reservations.ts"
 import { asStringMap } from "../../kubernetes/client/json.ts"
 import { toKubernetesObjectKey, type KubernetesObjectMap } from "../manifests/objects.ts"
@@ -57,7 +57,7 @@ export class AllocationSimulator {
   readonly #options: SimulationOptions
   readonly #reservations: AddressReservationTracker
   readonly #queue: ServiceReconcileQueue
-  #pools: ReadonlyMap<string, Pool> | undefined
+  #pools: ReadonlyMap<string, ValidatedAddressPool> | undefined
   #table = new AllocationTable(new Map())
 
   constructor(options: SimulationOptions) {
@@ -134,7 +134,7 @@ export class AllocationSimulator {
       const verdict = this.#decide(entry.facts)
       entry.last = verdict
       entry.facts = applyVerdict(entry.facts, verdict)
-      this.#reservations.retention.update(entry.facts, parseCurrentAddresses(entry.facts), pools, nowMs)
+      this.#reservations.retention.update(entry.facts, parseServiceStatusAddresses(entry.facts), pools, nowMs)
       results.push({ key, verdict })
       if (hasReleasedAddressOrPort(before, this.#table.getAssignment(key))) this.#requeueWaiting()
     }
@@ -152,7 +152,7 @@ export class AllocationSimulator {
   }
 
   /** The active pools by name. Undefined until a configuration is valid. */
-  get pools(): ReadonlyMap<string, Pool> | undefined {
+  get pools(): ReadonlyMap<string, ValidatedAddressPool> | undefined {
     return this.#pools
   }
 
@@ -176,7 +176,7 @@ export class AllocationSimulator {
   }
 
   /** Switches to new pools. Keeps the existing address assignments, and queues every Service for a reconcile. */
-  #replacePools(pools: ReadonlyMap<string, Pool>): void {
+  #replacePools(pools: ReadonlyMap<string, ValidatedAddressPool>): void {
     const before = this.#table
     this.#table = new AllocationTable(pools)
     this.#pools = pools
@@ -197,5 +197,5 @@ export class AllocationSimulator {
 
 function applyVerdict(facts: ServiceFacts, { decision }: AllocationVerdict): ServiceFacts {
   const desired = decision.hasChanged ? buildDesiredServiceStatus(facts, facts, decision, false) : undefined
-  return desired === undefined ? facts : applyPendingStatusWrite(facts, { desired })
+  return desired === undefined ? facts : applyPendingServiceStatusWrite(facts, { desired })
 }

@@ -3,14 +3,14 @@ import {
   describeLayer2AnnouncementReason,
   type Layer2AnnouncementReason,
 } from "../../decisions/announcement/layer2-reasons.ts"
-import { describeCommonAnnouncementReason } from "../../decisions/announcement/service.ts"
+import { describeBgpAndLayer2DecisionReason } from "../../decisions/announcement/service.ts"
 import type { ServiceAnnouncingNodes } from "../../diagnosis/input.ts"
 import { omitUndefined } from "../../common/omit-undefined.ts"
 import { listBgpAnnouncementReasons, listLayer2AnnouncementReasons } from "../../diagnosis/steps/unannounced/reasons.ts"
 import { deduplicate } from "../../diagnosis/text.ts"
 
 /** How new manifests would change one Service's announcing node (layer 2) and BGP routes. `changes` is true if either differs. */
-export interface AnnouncementChange {
+export interface PlannedServiceAnnouncementChange {
   readonly changes: boolean
   readonly layer2: { readonly before?: string; readonly after?: string; readonly reasons: readonly string[] }
   readonly bgp: {
@@ -31,7 +31,7 @@ export interface PlannedBgpRoute {
 export function compareAnnouncements(
   before: ServiceAnnouncingNodes,
   after: ServiceAnnouncingNodes,
-): AnnouncementChange {
+): PlannedServiceAnnouncementChange {
   const starts = subtractRoutes(after.bgp, before.bgp)
   const stops = subtractRoutes(before.bgp, after.bgp)
   const [oldLeader, newLeader] = [before.layer2?.node, after.layer2?.node]
@@ -97,5 +97,5 @@ function describeRejection({ verdicts }: ServiceAnnouncingNodes, node: string): 
   const verdict = verdicts.get(node)
   return verdict === undefined || verdict.decision.kind === "considered"
     ? undefined
-    : verdict.reasons.map(describeCommonAnnouncementReason)
+    : verdict.reasons.map(describeBgpAndLayer2DecisionReason)
 }

@@ -3,19 +3,19 @@ import { decideServiceAnnouncement, type ServiceAnnouncementVerdict } from "../.
 import {
   type ServiceWithEndpoints,
   findServicesSharingAddresses,
-  buildSharedAddressElection,
+  buildSharedAddressElectionInput,
 } from "../../decisions/announcement/shared-address.ts"
 import { ObjectNamesByKeyIndex } from "../../common/collections.ts"
 import { type Ip, parseIp } from "../../protocols/ip.ts"
 import { compileConfiguration } from "../../config/compile.ts"
 import type { ConfigurationFacts, EndpointFacts, NodeFacts, ServiceFacts } from "../../config/facts.ts"
 import type { ValidationError } from "../../config/validation-error.ts"
-import { matchesAnySelectorOrIsEmpty } from "../../config/selector.ts"
+import { hasNoSelectorsOrMatchesAny } from "../../config/selector.ts"
 import type { ConfigurationSnapshot } from "../../config/snapshot.ts"
 import type { ServiceAnnouncingNodes } from "../../diagnosis/input.ts"
 import { omitUndefined } from "../../common/omit-undefined.ts"
 import type { ClusterFacts } from "../manifests/facts.ts"
-import type { ReportedAnnouncementState } from "./live-state.ts"
+import type { SpeakerStatusLookup } from "./live-state.ts"
 import { listElectionCandidates } from "../../diagnosis/steps/unannounced/reasons.ts"
 
 /** The configuration that each node's speaker is expected to use. */
@@ -110,7 +110,7 @@ export interface AnnouncingNodePredictionInputs {
   readonly speakers: ReadonlySet<string> | "off"
   readonly loadBalancerClass: string
   /** The state that running speakers reported. Absent if none was queried. */
-  readonly live?: ReportedAnnouncementState
+  readonly live?: SpeakerStatusLookup
 }
 
 /** An empty result, in which no node announces the Service. It is used for a Service that does not exist. */
@@ -135,7 +135,7 @@ export function predictAnnouncements(
   const group = [{ service, endpoints }, ...listSharers(service)]
   const decide = (on: SpeakerClusterView) =>
     decideServiceAnnouncement(service, endpoints, on, {
-      shared: on.speakers === "unknown" ? undefined : buildSharedAddressElection(group, on),
+      shared: on.speakers === "unknown" ? undefined : buildSharedAddressElectionInput(group, on),
     })
   const decideOn = (nodeName: string, snapshot: ConfigurationSnapshot, shouldElect: boolean) =>
     speakerContext.live?.getVerdict(nodeName, service.key) ??
@@ -200,5 +200,5 @@ function buildClusterView(
 /** Returns the names of the BGPPeers that select the node. */
 const listNodePeers = (snapshot: ConfigurationSnapshot, node: NodeFacts | undefined): readonly string[] =>
   snapshot.peers
-    .filter(({ nodeSelectors }) => matchesAnySelectorOrIsEmpty(nodeSelectors, node?.labels ?? {}))
+    .filter(({ nodeSelectors }) => hasNoSelectorsOrMatchesAny(nodeSelectors, node?.labels ?? {}))
     .map(({ name }) => name)

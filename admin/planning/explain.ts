@@ -15,19 +15,19 @@ import {
 import { describeBgpAnnouncementReason } from "../../decisions/announcement/bgp.ts"
 import { describeLayer2AnnouncementReason } from "../../decisions/announcement/layer2-reasons.ts"
 import {
-  describeCommonAnnouncementReason,
+  describeBgpAndLayer2DecisionReason,
   type ServiceAnnouncementVerdict,
 } from "../../decisions/announcement/service.ts"
 import type { ServiceFacts, ServiceKey } from "../../config/facts.ts"
 import type { ValidationError } from "../../config/validation-error.ts"
-import type { Pool } from "../../config/snapshot.ts"
+import type { ValidatedAddressPool } from "../../config/snapshot.ts"
 import { omitUndefined } from "../../common/omit-undefined.ts"
 import { type ClusterFacts, buildClusterFacts } from "../manifests/facts.ts"
 import { formatKubernetesObjectId, type KubernetesObjectMap } from "../manifests/objects.ts"
 import {
-  type SpeakerReportedStatus,
-  type ReportedBgpSession,
-  readSpeakerReportedStatus,
+  type ReportedSessionsAndAnnouncers,
+  type SpeakerReportedBgpSession,
+  readReportedSessionsAndAnnouncers,
 } from "../manifests/reported-status.ts"
 import { toSingleLine } from "../../common/plain-text.ts"
 import { findAnnotationWarnings } from "../../diagnosis/annotations.ts"
@@ -35,7 +35,7 @@ import { listElectionCandidates, listLayer2AnnouncementReasons } from "../../dia
 import { isBgpSessionEstablished } from "../status/session-states.ts"
 import { AllocationSimulator } from "./allocation.ts"
 import { predictAnnouncements, type ActiveSpeakerConfiguration, compileSpeakerConfiguration } from "./announcements.ts"
-import type { ReportedAnnouncementState } from "./live-state.ts"
+import type { SpeakerStatusLookup } from "./live-state.ts"
 import { listServiceAddresses } from "../../diagnosis/text.ts"
 
 /** The result of `troupe explain` for one Service. */
@@ -84,7 +84,7 @@ export interface ExplainServiceOptions {
   readonly installNamespace: string
   readonly loadBalancerClass: string
   /** The announcement state that the running speakers reported. Absent if no speaker was queried. */
-  readonly live?: ReportedAnnouncementState
+  readonly live?: SpeakerStatusLookup
 }
 
 /** Explains a Service's addresses and announcements. Returns undefined if the Service does not exist. */
@@ -103,7 +103,7 @@ export function createServiceExplainer(
   const allocation = new AllocationSimulator({ ...options, namespace: options.installNamespace, objects })
   const errors = allocation.start(facts.services.values(), facts.configuration)
   const active = compileSpeakerConfiguration(facts, options.installNamespace)
-  const reported = readSpeakerReportedStatus(objects.values())
+  const reported = readReportedSessionsAndAnnouncers(objects.values())
   return (key) => {
     const service = facts.services.get(key)
     return service && explainOne(service, { facts, allocation, errors, active, reported }, options)
@@ -115,7 +115,7 @@ interface ExplainContext {
   readonly allocation: AllocationSimulator
   readonly errors: readonly ValidationError[]
   readonly active: ActiveSpeakerConfiguration
-  readonly reported: SpeakerReportedStatus
+  readonly reported: ReportedSessionsAndAnnouncers
 }
 
 function explainOne(
@@ -205,7 +205,11 @@ function explainAllocation(
 }
 
 /** Describes whether each pool could give the Service a new address, in the order in which the allocator tries them. */
-function explainPools(service: ServiceFacts, pools: ReadonlyMap<string, Pool>, reasons: readonly AllocationReason[]) {
+function explainPools(
+  service: ServiceFacts,
+  pools: ReadonlyMap<string, ValidatedAddressPool>,
+  reasons: readonly AllocationReason[],
+) {
   const { pinned, open } = rankPoolsForAutoAssignment(service, pools)
   const tried = [...pinned, ...open]
   const order = [...tried, ...[...pools.values()].filter((pool) => !tried.includes(pool))]
@@ -240,7 +244,7 @@ function explainAnnouncements(
   service: ServiceFacts,
   facts: ClusterFacts,
   active: ActiveSpeakerConfiguration,
-  reported: SpeakerReportedStatus,
+  reported: ReportedSessionsAndAnnouncers,
   { loadBalancerClass, live }: ExplainServiceOptions,
 ): ServiceExplanation["announcements"] {
   const { nodes, speakers, endpoints } = facts
@@ -298,10 +302,10 @@ function explainAnnouncements(
 
 /** Returns the node's BGP sessions that should advertise these routes but are not established. */
 const listDownSessions = (
-  { sessions }: SpeakerReportedStatus,
+  { sessions }: ReportedSessionsAndAnnouncers,
   node: string,
   routes: readonly { readonly peers: readonly string[] }[],
-): readonly ReportedBgpSession[] =>
+): readonly SpeakerReportedBgpSession[] =>
   sessions.filter(
     (session) =>
       session.node === node &&
@@ -309,7 +313,7 @@ const listDownSessions = (
       routes.some(({ peers }) => peers.includes(session.peer)),
   )
 
-const describeDownSession = ({ peer, state, lastError }: ReportedBgpSession): string =>
+const describeDownSession = ({ peer, state, lastError }: SpeakerReportedBgpSession): string =>
   `BGP session to ${peer} is down (state ${state})${lastError === "" ? "" : `: ${lastError}`} (troupe status bgp ${peer})`
 
 /** Explains why a node does or does not announce a Service by layer 2. Omits the details of the election. */
@@ -318,7 +322,7 @@ function describeLayer2Reasons(
   isLeader: boolean,
   leader: string | undefined,
 ): readonly string[] {
-  if (verdict.decision.kind !== "considered") return verdict.reasons.map(describeCommonAnnouncementReason)
+  if (verdict.decision.kind !== "considered") return verdict.reasons.map(describeBgpAndLayer2DecisionReason)
   const own = verdict.decision.layer2.reasons.filter(
     ({ rule }) => rule !== "election" && (leader === undefined || rule !== "candidate-excluded"),
   )
@@ -326,7 +330,7 @@ function describeLayer2Reasons(
 }
 
 function describeBgpReasons(verdict: ServiceAnnouncementVerdict, peers: number): readonly string[] {
-  if (verdict.decision.kind !== "considered") return verdict.reasons.map(describeCommonAnnouncementReason)
+  if (verdict.decision.kind !== "considered") return verdict.reasons.map(describeBgpAndLayer2DecisionReason)
   const { decision, reasons } = verdict.decision.bgp
   if (decision.kind === "withhold") return reasons.map(describeBgpAnnouncementReason)
   return [peers === 0 ? "there is no BGPPeer for this node" : "none of the advertisement's BGPPeers selects this node"]

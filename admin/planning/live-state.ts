@@ -3,7 +3,7 @@ import type { ServiceAnnouncementVerdict } from "../../decisions/announcement/se
 import type { ServiceKey } from "../../config/facts.ts"
 
 /** The state that running speakers report. It takes precedence over predictions from the API objects. */
-export interface ReportedAnnouncementState {
+export interface SpeakerStatusLookup {
   /**
    * Returns whether a node's speaker announces a Service, and why. Returns undefined if the speaker was not queried or does not
    * know the Service.
@@ -16,9 +16,7 @@ export interface ReportedAnnouncementState {
 }
 
 /** Indexes speaker statuses by node. Returns undefined if there are none. */
-export function buildReportedAnnouncementState(
-  statuses: readonly SpeakerStatus[],
-): ReportedAnnouncementState | undefined {
+export function buildSpeakerStatusLookup(statuses: readonly SpeakerStatus[]): SpeakerStatusLookup | undefined {
   if (statuses.length === 0) return undefined
   const byNode = new Map(
     statuses.map(({ node, services, sessions }) => [

@@ -7,7 +7,7 @@ import { type JsonObject, getObjectAt } from "../../kubernetes/client/json.ts"
 import { omitUndefined } from "../../common/omit-undefined.ts"
 import { simulateKubectlApply, hasSameObjectContent } from "../manifests/apply.ts"
 import { checkMetallbResourceNamespace, validateMetallbResource } from "../manifests/check-object.ts"
-import { type ClusterIpFamilies, applyServiceDefaults, inferClusterFamilies } from "../manifests/complete-service.ts"
+import { type ClusterIpFamilies, applyServiceDefaults, inferClusterIpFamilies } from "../manifests/complete-service.ts"
 import { type ClusterFacts, buildClusterFacts } from "../manifests/facts.ts"
 import {
   getKubernetesObjectId,
@@ -25,11 +25,11 @@ import {
   noServiceAnnouncers,
   type AnnouncingNodePredictionInputs,
 } from "./announcements.ts"
-import { type AnnouncementChange, compareAnnouncements } from "./announcement-change.ts"
+import { type PlannedServiceAnnouncementChange, compareAnnouncements } from "./announcement-change.ts"
 import { listServiceAddresses } from "../../diagnosis/text.ts"
 
 /** The settings of the Troupe installation that `troupe plan` simulates. */
-export interface ManifestPlanOptions {
+export interface ManifestChangePlanOptions {
   /** The namespace in which Troupe is installed. */
   readonly installNamespace: string
   readonly loadBalancerClass: string
@@ -68,7 +68,7 @@ export interface PlannedServiceChange {
     readonly reasons: readonly string[]
   }
   readonly pool?: string
-  readonly announcements: AnnouncementChange
+  readonly announcements: PlannedServiceAnnouncementChange
   readonly notes: readonly string[]
 }
 
@@ -76,7 +76,7 @@ export interface PlannedServiceChange {
 export function planManifestChanges(
   present: KubernetesObjectMap,
   manifests: readonly ManifestObjectInFile[],
-  options: ManifestPlanOptions,
+  options: ManifestChangePlanOptions,
 ): ManifestChangePlan {
   const { installNamespace } = options
   const current = buildClusterFacts(present, installNamespace)
@@ -163,7 +163,7 @@ function applyAll(
   manifests: readonly ManifestObjectInFile[],
   installNamespace: string,
 ): AppliedManifests {
-  const { families, isCertain } = inferClusterFamilies(present)
+  const { families, isCertain } = inferClusterIpFamilies(present)
   const objects = new Map(present)
   const steps: { key: string; object: JsonObject }[] = []
   const changes: PlannedObjectChange[] = []
@@ -240,7 +240,7 @@ function createComparer(
   after: ActiveSpeakerConfiguration,
   allocation: AllocationSimulator,
   reconciles: readonly SimulatedServiceAllocation[],
-  { loadBalancerClass }: ManifestPlanOptions,
+  { loadBalancerClass }: ManifestChangePlanOptions,
 ): (key: ServiceKey) => PlannedServiceChange | undefined {
   const reconcilesByService = Map.groupBy(reconciles, ({ key }) => key)
   const toSpeakerContext = ({ nodes, speakers }: ClusterFacts): AnnouncingNodePredictionInputs => ({
@@ -325,7 +325,7 @@ function findOrderDependence(
   current: ClusterFacts,
   applying: AppliedManifests,
   stepwise: AllocationSimulator,
-  options: ManifestPlanOptions,
+  options: ManifestChangePlanOptions,
 ): readonly string[] {
   const last = applying.steps.findLast(({ object }) => object["kind"] !== "Service")
   if (applying.steps.length < 2) return []

@@ -2,9 +2,9 @@ import { diagnose } from "../../diagnosis/diagnose.ts"
 import type { DiagnosticCheckOutcome } from "../../diagnosis/summary.ts"
 import { describeGossipPartitions } from "../../diagnosis/warnings.ts"
 import { pluralize } from "../../diagnosis/text.ts"
-import type { DiagnosisClusterState } from "../diagnose/gather.ts"
+import type { ClusterStateGatheredForDiagnosis } from "../diagnose/gather.ts"
 import { buildServiceDiagnosisInputs } from "../diagnose/diagnosis-index.ts"
-import { formatDiagnosisFailures } from "../diagnose/text.ts"
+import { formatBrokenServicesByCause } from "../diagnose/text.ts"
 import { checkSpeakerHealth } from "./checks.ts"
 
 const controllerChecks = {
@@ -17,7 +17,7 @@ const controllerChecks = {
  * Checks the health of the Services, the configuration, the controller and the speakers. The returned `scope` lists what was
  * checked, for the summary line.
  */
-export function checkClusterHealth(gathered: DiagnosisClusterState): {
+export function checkClusterHealth(gathered: ClusterStateGatheredForDiagnosis): {
   readonly scope: string
   readonly checks: readonly DiagnosticCheckOutcome[]
 } {
@@ -29,7 +29,7 @@ export function checkClusterHealth(gathered: DiagnosisClusterState): {
     .filter(({ state }) => state !== "unmanaged")
   const isReportedBySpeakers = statuses.some(({ configuration }) => configuration.errors.length > 0)
   const failures = [
-    ...formatDiagnosisFailures(diagnoses),
+    ...formatBrokenServicesByCause(diagnoses),
     ...(isReportedBySpeakers ? [] : configurationErrors.map((error) => `the configuration is invalid (${error})`)),
     ...(gossipPartitions.length === 0 ? [] : [describeGossipPartitions(gossipPartitions)]),
     ...missing,

@@ -1,4 +1,4 @@
-import type { ServiceDrainProgress, DrainStatus } from "../../actors/announcer/drain-messages.ts"
+import type { NodeDrainProgressForService, DrainStatus } from "../../actors/announcer/drain-messages.ts"
 import { describeNodeIneligibleReason } from "../../decisions/announcement/node-eligibility.ts"
 import { formatTable } from "../table.ts"
 
@@ -18,7 +18,7 @@ export function describeDrainStatus({ node, ineligibleReason, services, routes, 
   return [`${node} ${state}: ${reason}`, ...(rows.length === 0 ? [] : [formatTable(rows)]), ...left].join("\n")
 }
 
-function describe({ state, to, isOnlyCandidate }: ServiceDrainProgress): string {
+function describe({ state, to, isOnlyCandidate }: NodeDrainProgressForService): string {
   switch (state) {
     case "announced":
       return isOnlyCandidate

@@ -8,7 +8,7 @@ import {
 } from "../schema/shape.ts"
 import { FieldPathSet } from "./set.ts"
 
-export interface ChangedFieldPaths {
+export interface KubeObjectFieldDiff {
   readonly added: FieldPathSet
   readonly removed: FieldPathSet
   readonly modified: FieldPathSet
@@ -22,7 +22,7 @@ export function findChangedFields(
   schema: OpenApiSchema | undefined,
   before: unknown,
   after: unknown,
-): ChangedFieldPaths {
+): KubeObjectFieldDiff {
   const result = { added: new FieldPathSet(), removed: new FieldPathSet(), modified: new FieldPathSet() }
   walk(schema, before, after, [], result)
   return result
@@ -33,7 +33,7 @@ function walk(
   old: unknown,
   now: unknown,
   path: readonly string[],
-  out: ChangedFieldPaths,
+  out: KubeObjectFieldDiff,
 ): void {
   if (old === undefined || old === null) {
     if (now !== undefined && now !== null) insertAll(schema, now, path, out.added)

@@ -2,7 +2,7 @@ import { omitUndefined } from "../../common/omit-undefined.ts"
 import type { ServedCrdVersion, ServedCrd, OpenApiSchema } from "../definition.ts"
 import type { KubeObject } from "../object.ts"
 import { metadataSchema } from "../schema/shape.ts"
-import type { ServedResourceKind, KindApiServerRules } from "./kind.ts"
+import type { ServedResourceKind, ApiServerRulesForKind } from "./kind.ts"
 import { enforceStatusSubresource } from "./rules.ts"
 
 /** Converts an object to another version of its resource. The caller sets `apiVersion`. */
@@ -58,7 +58,7 @@ function createCustomKind(
       { name: "Age", type: "date", jsonPath: ".metadata.creationTimestamp" },
     ],
     deprecationWarning: version.deprecated === true ? warning : undefined,
-    rules: omitUndefined<KindApiServerRules>({
+    rules: omitUndefined<ApiServerRulesForKind>({
       hasGeneration: true,
       needsResourceVersion: true,
       hasStatusSubresource: hasStatus,

@@ -1,6 +1,6 @@
 import { type StatusCause, type KubeObject, getStringAt } from "../object.ts"
 import { invalidValueFieldError } from "../status.ts"
-import type { KindApiServerRules } from "./kind.ts"
+import type { ApiServerRulesForKind } from "./kind.ts"
 
 // Events are stored as core v1. `events.k8s.io/v1` serves the same objects with other field names.
 
@@ -35,7 +35,7 @@ function validate(event: KubeObject): StatusCause[] {
 
 const selectReferenceField = (field: string) => (event: KubeObject) => getStringAt(event, "involvedObject", field)
 
-export const coreEventApiServerRules: KindApiServerRules = {
+export const apiServerRulesForCoreEvents: ApiServerRulesForKind = {
   prepare: (event) => {
     event["involvedObject"] ??= {}
     event["source"] ??= {}
@@ -59,10 +59,10 @@ export const coreEventApiServerRules: KindApiServerRules = {
   },
 }
 
-export const eventsV1EventApiServerRules: KindApiServerRules = {
-  ...coreEventApiServerRules,
+export const apiServerRulesForEventsV1: ApiServerRulesForKind = {
+  ...apiServerRulesForCoreEvents,
   selectable: {
-    ...coreEventApiServerRules.selectable,
+    ...apiServerRulesForCoreEvents.selectable,
     ...Object.fromEntries(
       ["kind", "namespace", "name", "uid"].map((field) => [`regarding.${field}`, selectReferenceField(field)]),
     ),

@@ -28,14 +28,14 @@ export interface ServedResourceKind {
   /** The `additionalPrinterColumns` of a custom resource. They replace `columns`. */
   readonly printerColumns?: readonly AdditionalPrinterColumn[]
   readonly deprecationWarning?: string
-  readonly rules: KindApiServerRules
+  readonly rules: ApiServerRulesForKind
 }
 
 /**
  * The defaults, validation and other behavior of one resource kind, like a REST strategy in kube-apiserver. The behavior that all
  * kinds share is in `resources.ts`.
  */
-export interface KindApiServerRules {
+export interface ApiServerRulesForKind {
   /** Fills in the kind's default values. It modifies the object, and runs before `managedFields` is updated. */
   readonly applyDefaults?: (object: KubeObject) => void
   /** Sets server-controlled fields in place, before validation. `old` is set for updates. */

@@ -16,7 +16,7 @@ import {
   forbiddenFieldError,
 } from "../status.ts"
 import { validateCrd } from "./definition-validation.ts"
-import type { KindApiServerRules } from "./kind.ts"
+import type { ApiServerRulesForKind } from "./kind.ts"
 
 // This file has the defaults and validation of the simpler built-in kinds. Services and Events have their own files.
 
@@ -32,7 +32,7 @@ export function enforceStatusSubresource(object: KubeObject, old: KubeObject | u
   else object[half] = cloneJson(before)
 }
 
-export const namespaceApiServerRules: KindApiServerRules = {
+export const apiServerRulesForNamespaces: ApiServerRulesForKind = {
   names: "label",
   hasStatusSubresource: true,
   shouldReturnDeletedObject: true,
@@ -69,7 +69,7 @@ const emptyNodeInfo = Object.fromEntries(
 )
 export const emptyNodeStatus = { daemonEndpoints: { kubeletEndpoint: { Port: 0 } }, nodeInfo: emptyNodeInfo }
 
-export const nodeApiServerRules: KindApiServerRules = {
+export const apiServerRulesForNodes: ApiServerRulesForKind = {
   hasStatusSubresource: true,
   prepare: (node, old, subresource) => {
     node.spec ??= {}
@@ -95,7 +95,7 @@ function isReady(node: KubeObject): boolean {
   )
 }
 
-export const podApiServerRules: KindApiServerRules = {
+export const apiServerRulesForPods: ApiServerRulesForKind = {
   hasStatusSubresource: true,
   shouldReturnDeletedObject: true,
   prepare: (pod, old, subresource) => {
@@ -141,9 +141,9 @@ function checkKeys(object: KubeObject, old: KubeObject | undefined): StatusCause
   return out
 }
 
-export const configMapApiServerRules: KindApiServerRules = { validate: checkKeys }
+export const apiServerRulesForConfigMaps: ApiServerRulesForKind = { validate: checkKeys }
 
-export const secretApiServerRules: KindApiServerRules = {
+export const apiServerRulesForSecrets: ApiServerRulesForKind = {
   applyDefaults: (secret) => {
     secret["type"] ??= "Opaque"
     const plain = secret["stringData"]
@@ -168,9 +168,9 @@ export const secretApiServerRules: KindApiServerRules = {
   selectable: { type: (secret) => getStringAt(secret, "type") },
 }
 
-export const serviceAccountApiServerRules: KindApiServerRules = { shouldReturnDeletedObject: true }
+export const apiServerRulesForServiceAccounts: ApiServerRulesForKind = { shouldReturnDeletedObject: true }
 
-export const endpointSliceApiServerRules: KindApiServerRules = {
+export const apiServerRulesForEndpointSlices: ApiServerRulesForKind = {
   hasGeneration: true,
   applyDefaults: (slice) => {
     for (const port of getArrayAt(slice, "ports")) {
@@ -197,7 +197,7 @@ export const endpointSliceApiServerRules: KindApiServerRules = {
   },
 }
 
-export const leaseApiServerRules: KindApiServerRules = {
+export const apiServerRulesForLeases: ApiServerRulesForKind = {
   canCreateOnUpdate: true,
   needsResourceVersion: true,
   validate: (lease) => {
@@ -214,7 +214,7 @@ export const leaseApiServerRules: KindApiServerRules = {
   },
 }
 
-export const crdApiServerRules: KindApiServerRules = {
+export const apiServerRulesForCrds: ApiServerRulesForKind = {
   hasGeneration: true,
   hasStatusSubresource: true,
   applyDefaults: (definition) => {
@@ -251,7 +251,7 @@ export const crdApiServerRules: KindApiServerRules = {
  * The behavior of kinds that have `metadata.generation` and a status subresource, such as Deployment, Ingress and
  * PersistentVolume. The embedded API server only stores these objects. No controller acts on them.
  */
-export const workloadApiServerBehavior: KindApiServerRules = {
+export const generationAndStatusApiServerRules: ApiServerRulesForKind = {
   hasGeneration: true,
   hasStatusSubresource: true,
   prepare: enforceStatusSubresource,

@@ -164,7 +164,7 @@ export const coreEventSchema = kind({
   reportingInstance: text,
 })
 
-export const eventsV1EventSchema = kind({
+export const schemaForEventsV1 = kind({
   regarding: reference,
   reason: text,
   note: text,

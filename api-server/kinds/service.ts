@@ -12,7 +12,7 @@ import {
 } from "../object.ts"
 import { ApiError, duplicateValueFieldError, invalidValueFieldError } from "../status.ts"
 import type { ClusterIpAndNodePortAllocator } from "./allocator.ts"
-import type { KindApiServerRules } from "./kind.ts"
+import type { ApiServerRulesForKind } from "./kind.ts"
 import { validateService, isServiceExternallyAccessible, isHeadlessService } from "./service-validation.ts"
 
 // This file implements the defaults of Services and their cluster IP and node port allocation, as in kube-apiserver.
@@ -33,7 +33,7 @@ const hasSelector = (service: KubeObject): boolean => {
 }
 
 /** Returns the defaults, validation and allocation for Services. Cluster IPs and node ports come from `allocator`. */
-export function createServiceApiServerRules(allocator: ClusterIpAndNodePortAllocator): KindApiServerRules {
+export function createApiServerRulesForServices(allocator: ClusterIpAndNodePortAllocator): ApiServerRulesForKind {
   return {
     applyDefaults,
     prepare,

@@ -4,7 +4,7 @@ import type { ApiServerClient } from "../../kubernetes/client/cluster.ts"
 import { readStreamTail } from "../../admin/connect/log-text.ts"
 
 /** A controller or speaker, with the clients that can reach its debug endpoint. The preferred client comes first. */
-export interface DaemonWithDebugEndpointClients {
+export interface DaemonDebugConnectionMethods {
   readonly name: string
   readonly transports: readonly DebugEndpointClient[]
 }
@@ -67,7 +67,7 @@ async function addStatusPages(
 export async function collectDaemonDebugFiles({
   name,
   transports,
-}: DaemonWithDebugEndpointClients): Promise<DaemonDebugFiles> {
+}: DaemonDebugConnectionMethods): Promise<DaemonDebugFiles> {
   const failures: string[] = []
   for (const transport of transports) {
     const files: Record<string, string> = {}
@@ -95,19 +95,19 @@ export async function collectDaemonDebugFiles({
 }
 
 /** Connects to a daemon's debug socket on this machine. */
-export const createDebugSocketTransport = (socketPath: string): DebugEndpointClient => ({
+export const createUnixSocketDebugClient = (socketPath: string): DebugEndpointClient => ({
   name: `debug socket ${socketPath}`,
   get: (path) => request({ socketPath, path }),
 })
 
 /** Connects directly to a daemon's health port. */
-export const createHealthPortTransport = (host: string, port: number): DebugEndpointClient => ({
+export const createHealthPortDebugClient = (host: string, port: number): DebugEndpointClient => ({
   name: `${host}:${port}`,
   get: (path) => request({ host, port, path }),
 })
 
 /** Connects to a Pod's health port by port forwarding, which needs `create pods/portforward`. */
-export const createPortForwardTransport = (
+export const createPortForwardDebugClient = (
   cluster: Pick<ApiServerClient, "forward">,
   namespace: string,
   pod: string,
@@ -128,7 +128,7 @@ export const createPortForwardTransport = (
 })
 
 /** Connects to a Pod's health port through the API server's proxy, which needs `get pods/proxy`. */
-export const createPodProxyTransport = (
+export const createPodProxyDebugClient = (
   cluster: Pick<ApiServerClient, "open">,
   namespace: string,
   pod: string,

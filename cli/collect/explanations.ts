@@ -1,5 +1,5 @@
 import { type JsonObject, asArray, getObjectAt } from "../../kubernetes/client/json.ts"
-import { describeServiceExplanation } from "../commands/explain.ts"
+import { formatServiceExplanation } from "../commands/explain.ts"
 import { createKubernetesObjectMap } from "../../admin/manifests/objects.ts"
 import { createServiceExplainer, type ExplainServiceOptions } from "../../admin/planning/explain.ts"
 import { getServiceKey } from "../../admin/connect/select-services.ts"
@@ -8,7 +8,7 @@ import { getServiceKey } from "../../admin/connect/select-services.ts"
 const limit = 200
 
 /** Returns the output of `troupe explain` for each LoadBalancer Service, starting with those without an address. */
-export function explainAllServices(
+export function collectExplainCommandOutputs(
   clusterObjects: readonly JsonObject[],
   options: ExplainServiceOptions,
 ): {
@@ -31,7 +31,7 @@ export function explainAllServices(
     const explain = createServiceExplainer(createKubernetesObjectMap(clusterObjects, options.installNamespace), options)
     for (const { key } of services.slice(0, limit)) {
       const explanation = explain(key)
-      if (explanation) files.push({ name: `${key}.txt`, content: `${describeServiceExplanation(explanation)}\n` })
+      if (explanation) files.push({ name: `${key}.txt`, content: `${formatServiceExplanation(explanation)}\n` })
     }
   } catch (error) {
     // Record the error and continue, so that invalid objects do not prevent the rest of the support archive from being written.

@@ -1,6 +1,6 @@
 import type { TroupeCommand } from "../command.ts"
 import {
-  addNoOpNamespaceFlags,
+  addKubectlCompatNamespaceFlags,
   addDaemonSelectionOptions,
   createOutputOption,
   daemonSelectionHelpText,
@@ -8,7 +8,7 @@ import {
 
 /** Adds `troupe actors`. */
 export function addActorsCommand(program: TroupeCommand, exit: (code: number) => void): void {
-  const actors = addNoOpNamespaceFlags(addDaemonSelectionOptions(program.command("actors")))
+  const actors = addKubectlCompatNamespaceFlags(addDaemonSelectionOptions(program.command("actors")))
     .description("Show the actor tree of each daemon")
     .addOption(createOutputOption())
     .notes(`${daemonSelectionHelpText}

@@ -4,11 +4,11 @@ import { type DebugActorTreeResponse, fetchActorTree, killActor } from "../../ad
 import { exitCode } from "../../common/exit-code.ts"
 import { printError, print } from "../../common/output.ts"
 import { type DaemonSelectionOptions, withSelectedDaemons } from "../../admin/connect/daemons.ts"
-import type { OutputFormat } from "../connect-options.ts"
+import type { CliOutputFormat } from "../connect-options.ts"
 import { isStructuredOutput, printJsonOrYaml } from "../output.ts"
 
 export interface ActorsCommandOptions extends DaemonSelectionOptions {
-  readonly output: OutputFormat
+  readonly output: CliOutputFormat
 }
 
 /**

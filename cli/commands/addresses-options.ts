@@ -1,10 +1,10 @@
 import type { TroupeCommand } from "../command.ts"
-import { addNoOpNamespaceFlags, addClusterAndNamespaceOptions } from "../connect-options.ts"
+import { addKubectlCompatNamespaceFlags, addClusterAndNamespaceOptions } from "../connect-options.ts"
 
 /** Adds `troupe addresses export` and `troupe addresses import`. */
 export function addAddressesCommands(program: TroupeCommand, exit: (code: number) => void): void {
   const addresses = program.command("addresses").description("Back up and restore the addresses of Services")
-  addNoOpNamespaceFlags(
+  addKubectlCompatNamespaceFlags(
     addClusterAndNamespaceOptions(
       addresses.command("export").description("Print the addresses of existing and recently deleted Services"),
     ),
@@ -15,7 +15,7 @@ Also works in a cluster that runs MetalLB.
 
 Exit code: 0 exported; 1 the cluster could not be read.`)
     .action(async (options) => exit(await (await import("./addresses.ts")).runAddressesExportCommand(options)))
-  addNoOpNamespaceFlags(
+  addKubectlCompatNamespaceFlags(
     addClusterAndNamespaceOptions(
       addresses.command("import").description("Reserve the addresses in an export file for their Services"),
     ),

@@ -1,6 +1,6 @@
-import { exportAssignedAndRetainedIps, importIpsAsRetainedForServices } from "../../admin/addresses.ts"
+import { exportAssignedAndRetainedIps, importAddressRetentionRecords } from "../../admin/addresses.ts"
 import { type ClusterSelectionOptions, withClusterClient } from "../../admin/connect/cluster.ts"
-import { readManifestSources } from "../../admin/manifests/sources.ts"
+import { readManifestFileContents } from "../../admin/manifests/sources.ts"
 import { exitCode } from "../../common/exit-code.ts"
 import { print } from "../../common/output.ts"
 import { UserError } from "../../common/user-error.ts"
@@ -29,7 +29,7 @@ export async function runAddressesExportCommand(options: AddressesOptions): Prom
 export async function runAddressesImportCommand(
   options: AddressesOptions & { readonly filename: string },
 ): Promise<number> {
-  const [source] = await readManifestSources([options.filename], false)
+  const [source] = await readManifestFileContents([options.filename], false)
   const { name, text } = source ?? { name: options.filename, text: "" }
   const { records, invalidLines } = parseAddressRetentionRecords(text)
   if (invalidLines.length > 0)
@@ -38,7 +38,7 @@ export async function runAddressesImportCommand(
     )
   if (records.size === 0) throw new UserError(`${name} contains no assignments.`)
   const skipped = await withClusterClient(options, (cluster) =>
-    importIpsAsRetainedForServices(cluster, options.troupeNamespace, records, Date.now()),
+    importAddressRetentionRecords(cluster, options.troupeNamespace, records, Date.now()),
   )
   print([...skipped, `Imported ${records.size - skipped.length} of ${records.size} assignments.`].join("\n"))
   return skipped.length === 0 ? exitCode.ok : exitCode.failed

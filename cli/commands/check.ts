@@ -17,11 +17,11 @@ import { listApiCollection } from "../../admin/manifests/cluster.ts"
 import { type MigrationFinding, formatMigrationFindingSection } from "../migrate/finding.ts"
 import { print } from "../../common/output.ts"
 import { type ClusterSelectionOptions, withClusterClient } from "../../admin/connect/cluster.ts"
-import type { OutputFormat } from "../connect-options.ts"
+import type { CliOutputFormat } from "../connect-options.ts"
 import { isStructuredOutput, printJsonOrYaml } from "../output.ts"
 
 export interface PreInstallCheckOptions extends ClusterSelectionOptions {
-  readonly output: OutputFormat
+  readonly output: CliOutputFormat
 }
 
 const wanted: readonly ApiResourceCollection[] = [

@@ -1,10 +1,10 @@
 import { apiGroup } from "../../common/api-group.ts"
 import type { TroupeCommand } from "../command.ts"
-import { addNoOpNamespaceFlags, addClusterAndNamespaceOptions } from "../connect-options.ts"
+import { addKubectlCompatNamespaceFlags, addClusterAndNamespaceOptions } from "../connect-options.ts"
 
 /** Adds `troupe cleanup`. */
 export function addCleanupCommand(program: TroupeCommand, exit: (code: number) => void): void {
-  addNoOpNamespaceFlags(addClusterAndNamespaceOptions(program.command("cleanup")), "refuse")
+  addKubectlCompatNamespaceFlags(addClusterAndNamespaceOptions(program.command("cleanup")), "refuse")
     .description("List or remove what an uninstalled Troupe left behind")
     .option("--yes", "Remove it")
     .notes(`

@@ -1,9 +1,9 @@
 import type { TroupeCommand } from "../command.ts"
-import { addNoOpNamespaceFlags, addClusterAndNamespaceOptions } from "../connect-options.ts"
+import { addKubectlCompatNamespaceFlags, addClusterAndNamespaceOptions } from "../connect-options.ts"
 
 /** Adds `troupe collect`. */
 export function addCollectCommand(program: TroupeCommand, exit: (code: number) => void): void {
-  addNoOpNamespaceFlags(addClusterAndNamespaceOptions(program.command("collect")))
+  addKubectlCompatNamespaceFlags(addClusterAndNamespaceOptions(program.command("collect")))
     .description("Create a support archive, without secrets")
     .option("--out <file>", "Output file, or - (default: troupe-collect-<time>.tar.gz)")
     .option("--since <duration>", "Collect only logs newer than this duration, such as 90m (default: all)")

@@ -12,13 +12,13 @@ import { omitUndefined } from "../../common/omit-undefined.ts"
 import { type SupportArchive, startSupportArchive } from "../collect/archive.ts"
 import {
   collectDaemonDebugFiles,
-  createHealthPortTransport,
-  createPortForwardTransport,
-  createPodProxyTransport,
-  createDebugSocketTransport,
-  type DaemonWithDebugEndpointClients,
+  createHealthPortDebugClient,
+  createPortForwardDebugClient,
+  createPodProxyDebugClient,
+  createUnixSocketDebugClient,
+  type DaemonDebugConnectionMethods,
 } from "../collect/daemons.ts"
-import { explainAllServices } from "../collect/explanations.ts"
+import { collectExplainCommandOutputs } from "../collect/explanations.ts"
 import { readHostNetworkState } from "../collect/local.ts"
 import { readStreamTail, prependTruncationNote } from "../../admin/connect/log-text.ts"
 import { type DaemonPod, selectDaemonPods, readContainerLog } from "../../admin/connect/pods.ts"
@@ -126,10 +126,10 @@ async function collectAll(
   const daemons = [
     ...(options.socket ?? []).map((path) => ({
       name: getSocketName(path),
-      transports: [createDebugSocketTransport(path)],
+      transports: [createUnixSocketDebugClient(path)],
     })),
     ...(lab === undefined ? [] : listLabDaemons(context, lab)),
-    ...(options.local ? [{ name: "local", transports: [createHealthPortTransport("127.0.0.1", 17472)] }] : []),
+    ...(options.local ? [{ name: "local", transports: [createHealthPortDebugClient("127.0.0.1", 17472)] }] : []),
     ...(cluster && lab === undefined
       ? pods.filter(({ isRunning }) => isRunning).map(createPodConnector(cluster, namespace))
       : []),
@@ -213,7 +213,7 @@ async function addObjects(context: CollectContext, file: string, items: readonly
 
 async function addExplanations(context: CollectContext, all: readonly JsonObject[]): Promise<void> {
   const { namespace: installNamespace } = context
-  const result = explainAllServices(all, {
+  const result = collectExplainCommandOutputs(all, {
     installNamespace,
     loadBalancerClass: findLoadBalancerClass(all, installNamespace),
   })
@@ -251,12 +251,12 @@ const createSecretRecorder =
   (secret: string, isCertain: boolean): void =>
     scrubber.add(secret, isCertain)
 
-function listLabDaemons({ errors }: CollectContext, directory: string): readonly DaemonWithDebugEndpointClients[] {
+function listLabDaemons({ errors }: CollectContext, directory: string): readonly DaemonDebugConnectionMethods[] {
   const sockets = listFiles(directory, ".debug.sock")
   if (sockets.length === 0) errors.push(`daemons: no debug socket was found in the lab directory ${directory}`)
   return sockets.map((file) => ({
     name: getSocketName(file),
-    transports: [createDebugSocketTransport(`${directory}/${file}`)],
+    transports: [createUnixSocketDebugClient(`${directory}/${file}`)],
   }))
 }
 
@@ -279,15 +279,15 @@ function listFiles(directory: string, ending: string): readonly string[] {
  */
 const createPodConnector =
   (cluster: ApiServerClient, namespace: string) =>
-  ({ name, component, healthPort }: DaemonPod): DaemonWithDebugEndpointClients => ({
+  ({ name, component, healthPort }: DaemonPod): DaemonDebugConnectionMethods => ({
     name,
     transports: [
-      createPortForwardTransport(cluster, namespace, name, healthPort),
-      ...(component === "controller" ? [createPodProxyTransport(cluster, namespace, name, healthPort)] : []),
+      createPortForwardDebugClient(cluster, namespace, name, healthPort),
+      ...(component === "controller" ? [createPodProxyDebugClient(cluster, namespace, name, healthPort)] : []),
     ],
   })
 
-async function addDaemon(context: CollectContext, daemon: DaemonWithDebugEndpointClients): Promise<void> {
+async function addDaemon(context: CollectContext, daemon: DaemonDebugConnectionMethods): Promise<void> {
   const { files, failures } = await collectDaemonDebugFiles(daemon)
   for (const [file, content] of Object.entries(files))
     await add(context, `daemons/${daemon.name}/${file}`, redactAndRecord(context, content))

@@ -15,7 +15,7 @@ import type { ManifestObjectInFile } from "../../admin/manifests/parse.ts"
 import { loadManifests } from "../../admin/manifests/sources.ts"
 import { printError, print } from "../../common/output.ts"
 import type { ClusterSelectionOptions } from "../../admin/connect/cluster.ts"
-import type { OutputFormat } from "../connect-options.ts"
+import type { CliOutputFormat } from "../connect-options.ts"
 import { isStructuredOutput, printJsonOrYaml } from "../output.ts"
 import { defaultTroupeNamespace, findTroupeNamespace } from "../../admin/connect/troupe-namespace.ts"
 
@@ -24,7 +24,7 @@ export interface ConfigCheckOptions extends ClusterSelectionOptions {
   readonly recursive?: boolean
   readonly troupeNamespace?: string
   readonly mode: BgpMode
-  readonly output: OutputFormat
+  readonly output: CliOutputFormat
 }
 
 /**

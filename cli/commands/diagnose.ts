@@ -4,12 +4,12 @@ import { print } from "../../common/output.ts"
 import type { Diagnosis } from "../../diagnosis/diagnosis.ts"
 import { summarizeDiagnosticChecks } from "../../diagnosis/summary.ts"
 import { isStructuredOutput, printJsonOrYaml } from "../output.ts"
-import type { OutputFormat } from "../connect-options.ts"
-import { parseTimeoutMs, repeatCheckUntilOk, type WaitFlagOptions } from "../waiting.ts"
+import type { CliOutputFormat } from "../connect-options.ts"
+import { parseTimeoutMs, repeatCheckUntilOk, type WaitAndTimeoutCliOptions } from "../waiting.ts"
 
-export interface DiagnoseCommandOptions extends ServiceDiagnosisRequest, Partial<WaitFlagOptions> {
+export interface DiagnoseCommandOptions extends ServiceDiagnosisRequest, Partial<WaitAndTimeoutCliOptions> {
   readonly verbose?: boolean
-  readonly output: OutputFormat
+  readonly output: CliOutputFormat
 }
 
 /**

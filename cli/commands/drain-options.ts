@@ -1,7 +1,7 @@
 import { parseResourceArgument } from "../../admin/connect/target.ts"
 import { apiGroup } from "../../common/api-group.ts"
 import type { TroupeCommand } from "../command.ts"
-import { addNoOpNamespaceFlags, addDaemonSelectionOptions, createOutputOption } from "../connect-options.ts"
+import { addKubectlCompatNamespaceFlags, addDaemonSelectionOptions, createOutputOption } from "../connect-options.ts"
 
 const codes =
   "Exit code: 0 the change took effect or, without --wait, has started; 2 --wait timed out; 1 the change was refused, or the speaker did not respond."
@@ -13,7 +13,7 @@ const parseNodeName = (words: readonly string[]): string | undefined =>
 /** Adds `troupe drain` and `troupe undrain`. */
 export function addDrainCommands(program: TroupeCommand, exit: (code: number) => void): void {
   const addCommonOptions = (command: TroupeCommand): TroupeCommand =>
-    addNoOpNamespaceFlags(addDaemonSelectionOptions(command))
+    addKubectlCompatNamespaceFlags(addDaemonSelectionOptions(command))
       .option("--wait", "Wait until the change has taken effect")
       .option("--timeout <duration>", "Time limit for --wait", "30s")
       .addOption(createOutputOption())

@@ -6,18 +6,18 @@ import { exitCode } from "../../common/exit-code.ts"
 import { printError, print } from "../../common/output.ts"
 import { withClusterClient } from "../../admin/connect/cluster.ts"
 import { type Daemon, type DaemonSelectionOptions, withSelectedDaemons } from "../../admin/connect/daemons.ts"
-import type { OutputFormat } from "../connect-options.ts"
+import type { CliOutputFormat } from "../connect-options.ts"
 import { describeDrainStatus } from "../../admin/status/drain.ts"
-import { parseTimeoutMs, type WaitFlagOptions } from "../waiting.ts"
+import { parseTimeoutMs, type WaitAndTimeoutCliOptions } from "../waiting.ts"
 import { setDrainTaint } from "./drain-taint.ts"
 import { isStructuredOutput, printJsonOrYaml } from "../output.ts"
 import { omitUndefined } from "../../common/omit-undefined.ts"
 
-export interface DrainOptions extends DaemonSelectionOptions, WaitFlagOptions {
+export interface DrainOptions extends DaemonSelectionOptions, WaitAndTimeoutCliOptions {
   readonly undo?: boolean
   readonly force?: boolean
   readonly status?: boolean
-  readonly output: OutputFormat
+  readonly output: CliOutputFormat
 }
 
 const pollMs = 100
@@ -60,7 +60,7 @@ export async function runDrainCommand(nodeName: string | undefined, options: Dra
 async function printAllStatuses(
   daemons: readonly Daemon[],
   missing: readonly string[],
-  output: OutputFormat,
+  output: CliOutputFormat,
 ): Promise<number> {
   const speakers = daemons.filter(({ component }) => component !== "controller")
   const all = await Promise.all(speakers.map(({ at }) => requestDrain(at, "status", false)))

@@ -4,11 +4,11 @@ import { fetchDeadNodes } from "../../admin/connect/debug-client.ts"
 import { exitCode } from "../../common/exit-code.ts"
 import { print } from "../../common/output.ts"
 import { type DaemonSelectionOptions, withSelectedDaemons } from "../../admin/connect/daemons.ts"
-import type { OutputFormat } from "../connect-options.ts"
+import type { CliOutputFormat } from "../connect-options.ts"
 import { isStructuredOutput, printJsonOrYaml } from "../output.ts"
 
 export interface ExplainNodeOptions extends DaemonSelectionOptions {
-  readonly output: OutputFormat
+  readonly output: CliOutputFormat
 }
 
 /**

@@ -9,11 +9,11 @@ import { print } from "../../common/output.ts"
 import { findLoadBalancerClass } from "../../admin/manifests/load-balancer-class.ts"
 import { listSpeakerStatusCollections } from "../../admin/manifests/reported-status.ts"
 import { explainService, type ServiceExplanation } from "../../admin/planning/explain.ts"
-import { buildReportedAnnouncementState } from "../../admin/planning/live-state.ts"
+import { buildSpeakerStatusLookup } from "../../admin/planning/live-state.ts"
 import { selectCluster } from "../../admin/connect/cluster.ts"
 import { type ServiceFilterOptions, selectServices, getServiceKey } from "../../admin/connect/select-services.ts"
 import { type Daemon, withSelectedDaemons } from "../../admin/connect/daemons.ts"
-import type { OutputFormat } from "../connect-options.ts"
+import type { CliOutputFormat } from "../connect-options.ts"
 import { type CurrentClusterObjects, readObjectsFromClusterOrFiles, type ClusterOrFilesOptions } from "./plan.ts"
 import { isStructuredOutput, printJsonOrYaml } from "../output.ts"
 
@@ -21,7 +21,7 @@ export interface ExplainCommandOptions extends ClusterOrFilesOptions, ServiceFil
   readonly troupeNamespace: string
   readonly lbClass?: string
   readonly socket?: readonly string[]
-  readonly output: OutputFormat
+  readonly output: CliOutputFormat
 }
 
 /** One speaker's reported state for the Service. */
@@ -52,7 +52,7 @@ export async function runExplainServiceCommand(
   const all: FullExplanation[] = []
   for (const key of keys) all.push(await explainOne(key, present, options))
   if (isStructuredOutput(output)) printJsonOrYaml(output, name !== undefined && all.length === 1 ? all[0] : all)
-  else print(all.map(describeServiceExplanation).join("\n\n"))
+  else print(all.map(formatServiceExplanation).join("\n\n"))
   return all.every(isServed) ? exitCode.ok : exitCode.failed
 }
 
@@ -65,7 +65,7 @@ async function explainOne(
   const responses = await querySpeakers(options, key)
   const loadBalancerClass = options.lbClass ?? findLoadBalancerClass(objects.values(), installNamespace)
   const statuses = responses.flatMap((response) => ("status" in response ? [response.status] : []))
-  const live = buildReportedAnnouncementState(statuses)
+  const live = buildSpeakerStatusLookup(statuses)
   const explanation = explainService(objects, key, omitUndefined({ installNamespace, loadBalancerClass, live }))
   if (explanation === undefined) throw new UserError(`Service ${key} not found.`)
   const reports = responses.map((response) => ("status" in response ? toSpeakerReport(response.status, key) : response))
@@ -147,7 +147,7 @@ type FullExplanation = ServiceExplanation & {
 }
 
 /** Formats the explanation of one Service as text. */
-export function describeServiceExplanation(explanation: FullExplanation): string {
+export function formatServiceExplanation(explanation: FullExplanation): string {
   const { problem, service, addresses, pool, request, allocation, sharesWith, announcements, notes } = explanation
   const { live = [] } = explanation
   const assignment = addresses.length === 0 ? "has no address" : `has ${addresses.join(", ")}`

@@ -25,7 +25,7 @@ import { getMetallbConfigApiCollections } from "../../kubernetes/client/facts/co
 import type { JsonObject } from "../../kubernetes/client/json.ts"
 import { parseIp } from "../../protocols/ip.ts"
 import { buildClusterViewModel } from "../../ui/model/build-view-model.ts"
-import type { OutputFormat } from "../connect-options.ts"
+import type { CliOutputFormat } from "../connect-options.ts"
 import { isStructuredOutput, printJsonOrYaml } from "../output.ts"
 import { tableBuildersByResourceType } from "./get-tables.ts"
 
@@ -33,7 +33,7 @@ export interface GetCommandOptions extends ClusterSelectionOptions, ServiceFilte
   readonly troupeNamespace: string
   readonly lbClass?: string
   readonly headers: boolean
-  readonly output: OutputFormat
+  readonly output: CliOutputFormat
 }
 
 const types: readonly CliResourceType[] = ["service", "pool", "peer", "node"]

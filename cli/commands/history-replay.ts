@@ -1,22 +1,18 @@
-import {
-  type DecisionChangedOnReplay,
-  type RecordedDecisionsReplayResult,
-  replayDecisions,
-} from "../../actors/history/replay.ts"
+import { type HistoryReplayMismatch, type HistoryReplayResult, replayDecisions } from "../../actors/history/replay.ts"
 import { describeHistoryEntry } from "../../actors/history/describe.ts"
 import { UserError } from "../../common/user-error.ts"
 import { exitCode } from "../../common/exit-code.ts"
 import { fetchDaemonHistories } from "../../admin/history.ts"
-import { type HistoryRecording, readHistoryRecording, parseRecordedHistoryEntries } from "../history/recordings.ts"
+import { type SavedDaemonHistory, readSavedDaemonHistory, parseRecordedHistoryEntries } from "../history/recordings.ts"
 import { formatLocalTime } from "../history/time.ts"
 import { printError, print, describeSystemError } from "../../common/output.ts"
 import { type DaemonSelectionOptions, withSelectedDaemons } from "../../admin/connect/daemons.ts"
-import type { OutputFormat } from "../connect-options.ts"
+import type { CliOutputFormat } from "../connect-options.ts"
 import { formatTable } from "../../admin/table.ts"
 import { isStructuredOutput, printJsonOrYaml } from "../output.ts"
 
 interface ReplayOptions extends DaemonSelectionOptions {
-  readonly output: OutputFormat
+  readonly output: CliOutputFormat
 }
 
 /**
@@ -25,12 +21,12 @@ interface ReplayOptions extends DaemonSelectionOptions {
  */
 export async function runHistoryReplayCommand(files: readonly string[], options: ReplayOptions): Promise<number> {
   const { recordings, silent } =
-    files.length > 0 ? { recordings: files.map(readHistoryRecording), silent: [] } : await fetchRecordings(options)
+    files.length > 0 ? { recordings: files.map(readSavedDaemonHistory), silent: [] } : await fetchRecordings(options)
   const replays = recordings.map((recording) => ({ by: recording.name, ...replayRecording(recording) }))
   const differences = replays
     .flatMap(({ by, nodeName = by, differences: own }) => own.map((difference) => ({ by: nodeName, ...difference })))
     .toSorted((a, b) => a.was.atMs - b.was.atMs)
-  const count = (select: (replay: RecordedDecisionsReplayResult) => number) =>
+  const count = (select: (replay: HistoryReplayResult) => number) =>
     replays.reduce((sum, replay) => sum + select(replay), 0)
   const [same, unknown] = [count((replay) => replay.same), count((replay) => replay.unknown)]
   if (isStructuredOutput(options.output)) printJsonOrYaml(options.output, { same, unknown, differences })
@@ -48,13 +44,13 @@ async function fetchRecordings(options: ReplayOptions) {
   return withSelectedDaemons(options, async ({ daemons, missing }) => {
     const { responses, silent } = await fetchDaemonHistories(daemons, { subjects: [], includesFacts: true })
     const recordings = responses.map(
-      ({ history: { name, entries } }): HistoryRecording => ({ name, entries: parseRecordedHistoryEntries(entries) }),
+      ({ history: { name, entries } }): SavedDaemonHistory => ({ name, entries: parseRecordedHistoryEntries(entries) }),
     )
     return { recordings, silent: [...missing, ...silent] }
   })
 }
 
-function replayRecording({ name, entries }: HistoryRecording): RecordedDecisionsReplayResult {
+function replayRecording({ name, entries }: SavedDaemonHistory): HistoryReplayResult {
   try {
     return replayDecisions(entries)
   } catch (thrown) {
@@ -66,12 +62,12 @@ function replayRecording({ name, entries }: HistoryRecording): RecordedDecisions
   }
 }
 
-const formatDifference = ({ by, was, now }: DecisionChangedOnReplay & { readonly by: string }) => [
+const formatDifference = ({ by, was, now }: HistoryReplayMismatch & { readonly by: string }) => [
   [formatLocalTime(was.atMs), by, "then", describeHistoryEntry(was)],
   ["", "", "now", describeNow(now)],
 ]
 
-function describeNow(now: DecisionChangedOnReplay["now"]): string {
+function describeNow(now: HistoryReplayMismatch["now"]): string {
   if ("type" in now && now.type === "unchanged") return `changes nothing${now.reason ? `: ${now.reason}` : ""}`
   if ("type" in now) return describeHistoryEntry(now)
   if (now.kind === "release") return "releases the Service's addresses before assigning new ones"

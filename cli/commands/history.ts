@@ -1,10 +1,10 @@
-import { mergeHistories, type HistoryEntryWithSource } from "../../actors/history/merge.ts"
+import { mergeHistories, type HistoryEntryWithSourceDaemon } from "../../actors/history/merge.ts"
 import { reconstructStateFromHistory } from "../../actors/history/historical-state.ts"
 import { parseIp } from "../../protocols/ip.ts"
 import { UserError } from "../../common/user-error.ts"
 import { exitCode } from "../../common/exit-code.ts"
 import {
-  listHistorySearchTerms,
+  listNameAndServiceIpsInHistory,
   fetchDaemonHistories,
   type DaemonHistoryFetchResults,
   filterHistoryByService,
@@ -14,7 +14,7 @@ import { describePastAnnouncements, formatHistoryEntries } from "../history/text
 import { parseTimeMs, parseSinceMs, formatLocalTime } from "../history/time.ts"
 import { printError, print } from "../../common/output.ts"
 import { type Daemon, type DaemonSelectionOptions, withSelectedDaemons } from "../../admin/connect/daemons.ts"
-import type { OutputFormat } from "../connect-options.ts"
+import type { CliOutputFormat } from "../connect-options.ts"
 import { isStructuredOutput, printJsonOrYamlStreamItem, printJsonOrYaml } from "../output.ts"
 import { withClusterClient } from "../../admin/connect/cluster.ts"
 import type { CliResourceArgument } from "../../admin/connect/target.ts"
@@ -25,7 +25,7 @@ export interface HistoryCommandOptions extends DaemonSelectionOptions, ServiceFi
   readonly since: string
   readonly at?: string
   readonly follow?: boolean
-  readonly output: OutputFormat
+  readonly output: CliOutputFormat
 }
 
 /**
@@ -75,7 +75,7 @@ async function resolveSubjects(
 }
 
 interface QueryResult extends DaemonHistoryFetchResults {
-  readonly entries: readonly HistoryEntryWithSource[]
+  readonly entries: readonly HistoryEntryWithSourceDaemon[]
   /** The names that the user filtered the history by. For a Service, its IP addresses are included too. */
   readonly subjects: readonly string[]
 }
@@ -87,7 +87,7 @@ async function queryHistories(
 ): Promise<QueryResult> {
   const first = await fetchDaemonHistories(daemons, { subjects, ...since })
   const entries = mergeHistories(first.responses)
-  const more = [...new Set(subjects.flatMap((name) => listHistorySearchTerms(name, entries)))]
+  const more = [...new Set(subjects.flatMap((name) => listNameAndServiceIpsInHistory(name, entries)))]
   if (more.length === subjects.length) return { ...first, entries, subjects }
   const second = await fetchDaemonHistories(daemons, { subjects: more, ...since })
   const all = mergeHistories(second.responses)
@@ -96,10 +96,10 @@ async function queryHistories(
 }
 
 function printHistoricalState(
-  entries: readonly HistoryEntryWithSource[],
+  entries: readonly HistoryEntryWithSourceDaemon[],
   atMs: number,
   responses: DaemonHistoryFetchResults["responses"],
-  output: OutputFormat,
+  output: CliOutputFormat,
 ): void {
   const state = reconstructStateFromHistory(entries, atMs)
   const incomplete = responses.filter(({ history: { completeSinceMs = 0 } }) => completeSinceMs > atMs)

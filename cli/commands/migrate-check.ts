@@ -22,12 +22,12 @@ import {
 import { detectInstallation } from "../migrate/installed.ts"
 import { print } from "../../common/output.ts"
 import { type ClusterSelectionOptions, withClusterClient } from "../../admin/connect/cluster.ts"
-import type { OutputFormat } from "../connect-options.ts"
+import type { CliOutputFormat } from "../connect-options.ts"
 import { isStructuredOutput, printJsonOrYaml } from "../output.ts"
 
 export interface MigrateCheckOptions extends ClusterSelectionOptions {
   readonly troupeNamespace: string
-  readonly output: OutputFormat
+  readonly output: CliOutputFormat
 }
 
 /**

@@ -1,7 +1,7 @@
 import { stringify } from "yaml"
 import { UserError } from "../../common/user-error.ts"
 import { exitCode } from "../../common/exit-code.ts"
-import { readManifestSources } from "../../admin/manifests/sources.ts"
+import { readManifestFileContents } from "../../admin/manifests/sources.ts"
 import { printError, writeOutputFile } from "../../common/output.ts"
 import type { JsonObject } from "../../kubernetes/client/json.ts"
 import { convertLegacyConfigMap } from "../migrate/configmap.ts"
@@ -17,7 +17,7 @@ export interface MigrateConfigMapOptions {
  * @throws {UserError} if the input cannot be read or converted.
  */
 export async function runMigrateConfigMapCommand(options: MigrateConfigMapOptions): Promise<number> {
-  const [source] = await readManifestSources([options.filename], false)
+  const [source] = await readManifestFileContents([options.filename], false)
   const migrated = convertLegacyConfigMap(source?.text ?? "", options.onlyData ?? false)
   if (!migrated.ok) throw new UserError(`failed to generate resources: ${migrated.error}`)
   for (const change of migrated.value.changes) printError(change)

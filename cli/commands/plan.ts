@@ -8,12 +8,12 @@ import {
   type KubernetesObjectMap,
 } from "../../admin/manifests/objects.ts"
 import { type ManifestFileError, parseManifests, type ManifestObjectInFile } from "../../admin/manifests/parse.ts"
-import { loadManifests, readManifestSources } from "../../admin/manifests/sources.ts"
+import { loadManifests, readManifestFileContents } from "../../admin/manifests/sources.ts"
 import { print } from "../../common/output.ts"
 import type { PlannedBgpRoute } from "../../admin/planning/announcement-change.ts"
 import { planManifestChanges, type ManifestChangePlan, type PlannedServiceChange } from "../../admin/planning/plan.ts"
 import type { ClusterSelectionOptions } from "../../admin/connect/cluster.ts"
-import type { OutputFormat } from "../connect-options.ts"
+import type { CliOutputFormat } from "../connect-options.ts"
 import { isStructuredOutput, printJsonOrYaml } from "../output.ts"
 import { defaultTroupeNamespace, findTroupeNamespace } from "../../admin/connect/troupe-namespace.ts"
 import { type JsonObject, getObjectAt } from "../../kubernetes/client/json.ts"
@@ -31,7 +31,7 @@ export interface PlanCommandOptions extends ClusterOrFilesOptions {
   readonly recursive?: boolean
   readonly lbClass?: string
   readonly exitCode?: boolean
-  readonly output: OutputFormat
+  readonly output: CliOutputFormat
 }
 
 /**
@@ -77,7 +77,7 @@ function throwFirst([error]: readonly ManifestFileError[]): void {
 }
 
 async function readState(files: readonly string[]): Promise<readonly JsonObject[]> {
-  const { manifests, errors } = parseManifests(await readManifestSources(files, true))
+  const { manifests, errors } = parseManifests(await readManifestFileContents(files, true))
   throwFirst(errors)
   return manifests.map(({ object }) => object)
 }

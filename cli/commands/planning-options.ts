@@ -6,7 +6,7 @@ import type { TroupeCommand } from "../command.ts"
 import {
   clusterSelectionFlags,
   addClusterSelectionOptions,
-  addNoOpNamespaceFlags,
+  addKubectlCompatNamespaceFlags,
   serviceArgumentHelpText,
   addClusterAndNamespaceOptions,
   createLoadBalancerClassOption,
@@ -26,7 +26,7 @@ const createStateOption = () =>
 /** Adds `troupe config check`, `troupe plan`, `troupe explain` and `troupe migrate`. */
 export function addDryRunCommands(program: TroupeCommand, exit: (code: number) => void): void {
   const config = program.command("config").description("Validate the configuration")
-  addNoOpNamespaceFlags(addClusterSelectionOptions(config.command("check")))
+  addKubectlCompatNamespaceFlags(addClusterSelectionOptions(config.command("check")))
     .description("Validate manifests or the resources in a cluster")
     .addOption(createFilesOption("Files, directories, or - (default: the cluster's resources)"))
     .addOption(createRecursiveOption())
@@ -94,7 +94,7 @@ Exit code: 0 the Service is announced, or the node is alive; 2 the Service is pe
     })
 
   const migrate = program.command("migrate").description("Prepare a migration from MetalLB")
-  addNoOpNamespaceFlags(addClusterAndNamespaceOptions(migrate.command("check")))
+  addKubectlCompatNamespaceFlags(addClusterAndNamespaceOptions(migrate.command("check")))
     .description("Show what changes when Troupe replaces the installed MetalLB")
     .addOption(createOutputOption())
     .notes(`

@@ -1,6 +1,6 @@
 import type { TroupeCommand } from "../command.ts"
 import {
-  addNoOpNamespaceFlags,
+  addKubectlCompatNamespaceFlags,
   addDaemonSelectionOptions,
   createOutputOption,
   daemonSelectionHelpText,
@@ -8,7 +8,7 @@ import {
 
 /** Adds `troupe version` and `troupe completion`. */
 export function addVersionAndCompletionCommands(program: TroupeCommand, exit: (code: number) => void): void {
-  addNoOpNamespaceFlags(addDaemonSelectionOptions(program.command("version")))
+  addKubectlCompatNamespaceFlags(addDaemonSelectionOptions(program.command("version")))
     .description("Show the versions of this command and the daemons")
     .option("--client", "Show only the client version, without contacting the daemons")
     .addOption(createOutputOption())

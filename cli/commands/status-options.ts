@@ -1,7 +1,7 @@
 import { Option } from "commander"
 import type { TroupeCommand } from "../command.ts"
 import {
-  addNoOpNamespaceFlags,
+  addKubectlCompatNamespaceFlags,
   addDaemonSelectionOptions,
   createOutputOption,
   addWaitOptions,
@@ -16,7 +16,7 @@ export function addStatusCommands(program: TroupeCommand, exit: (code: number) =
   const addCommonOptions = (command: TroupeCommand): TroupeCommand =>
     addWaitOptions(addDaemonSelectionOptions(command)).addOption(createOutputOption())
 
-  const status = addNoOpNamespaceFlags(addCommonOptions(program.command("status")))
+  const status = addKubectlCompatNamespaceFlags(addCommonOptions(program.command("status")))
     .description("Show the health of the installation")
     .notes(`${daemonSelectionHelpText}
 ${codes}`)

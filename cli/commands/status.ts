@@ -8,7 +8,7 @@ import { printError, print } from "../../common/output.ts"
 import { selectCluster, withClusterClient } from "../../admin/connect/cluster.ts"
 import { type DaemonSelectionOptions, areAllDaemonsSelected, withSelectedDaemons } from "../../admin/connect/daemons.ts"
 import { isStructuredOutput, printJsonOrYaml } from "../output.ts"
-import type { OutputFormat } from "../connect-options.ts"
+import type { CliOutputFormat } from "../connect-options.ts"
 import {
   describeBgpSession,
   describeBgpSessions,
@@ -28,10 +28,10 @@ import { checkSpeakerHealth } from "../../admin/status/checks.ts"
 import { checkClusterHealth } from "../../admin/status/cluster.ts"
 import { readSpeakerStatuses, type SpeakerStatusesAndErrors } from "../../admin/status/read.ts"
 import { type DiagnosticCheckOutcome, summarizeDiagnosticChecks } from "../../diagnosis/summary.ts"
-import { repeatCheckUntilOk, type WaitFlagOptions } from "../waiting.ts"
+import { repeatCheckUntilOk, type WaitAndTimeoutCliOptions } from "../waiting.ts"
 
-export interface StatusCommandOptions extends DaemonSelectionOptions, WaitFlagOptions {
-  readonly output: OutputFormat
+export interface StatusCommandOptions extends DaemonSelectionOptions, WaitAndTimeoutCliOptions {
+  readonly output: CliOutputFormat
 }
 
 interface Report {

@@ -5,14 +5,14 @@ import { exitCode } from "../../common/exit-code.ts"
 import { printError, print } from "../../common/output.ts"
 import { selectCluster } from "../../admin/connect/cluster.ts"
 import { type Daemon, type DaemonSelectionOptions, withSelectedDaemons } from "../../admin/connect/daemons.ts"
-import type { OutputFormat } from "../connect-options.ts"
+import type { CliOutputFormat } from "../connect-options.ts"
 import { formatTable } from "../../admin/table.ts"
 import { findDefaultKubeconfig } from "../../kubernetes/client/default-config.ts"
 import { isStructuredOutput, printJsonOrYaml } from "../output.ts"
 
 export interface VersionCommandOptions extends DaemonSelectionOptions {
   readonly client?: boolean
-  readonly output: OutputFormat
+  readonly output: CliOutputFormat
 }
 
 interface RunningVersion {

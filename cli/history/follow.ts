@@ -1,7 +1,7 @@
 import { mergeHistories } from "../../actors/history/merge.ts"
 import { printError, print } from "../../common/output.ts"
-import type { OutputFormat } from "../connect-options.ts"
-import { tryFetchHistory, type DaemonHistoryResponse } from "../../admin/history.ts"
+import type { CliOutputFormat } from "../connect-options.ts"
+import { tryFetchHistory, type FetchedHistoryWithDaemon } from "../../admin/history.ts"
 import { formatHistoryEntries } from "./text.ts"
 import { isStructuredOutput, printJsonOrYamlStreamItem } from "../output.ts"
 
@@ -12,18 +12,18 @@ const gatherMs = 200
 
 /** Long-polls the histories of these daemons, and prints new entries until the process ends. */
 export async function followHistoryEntries(
-  responses: readonly DaemonHistoryResponse[],
+  responses: readonly FetchedHistoryWithDaemon[],
   subjects: readonly string[],
-  output: OutputFormat,
+  output: CliOutputFormat,
 ): Promise<void> {
-  let gathered: DaemonHistoryResponse[] = []
+  let gathered: FetchedHistoryWithDaemon[] = []
   const show = () => {
     const entries = mergeHistories(gathered)
     gathered = []
     if (isStructuredOutput(output)) for (const entry of entries) printJsonOrYamlStreamItem(output, entry)
     else print(formatHistoryEntries(entries))
   }
-  async function follow({ daemon, history }: DaemonHistoryResponse): Promise<never> {
+  async function follow({ daemon, history }: FetchedHistoryWithDaemon): Promise<never> {
     let after = history.next
     let isErrorReported = false
     for (;;) {

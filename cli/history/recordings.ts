@@ -1,22 +1,22 @@
 import fs from "node:fs"
 import { type HistoryEntry, parseHistoryEntry } from "../../actors/history/entry.ts"
-import { type DecisionInputHistoryRecord, isDecisionInputHistoryRecord } from "../../actors/history/facts.ts"
+import { type DecisionInputSnapshot, isDecisionInputHistoryRecord } from "../../actors/history/facts.ts"
 import type { DebugHistoryResponse } from "../../actors/history/messages.ts"
 import { UserError } from "../../common/user-error.ts"
 import { describeSystemError } from "../../common/output.ts"
 import { parseJson } from "../../kubernetes/client/json.ts"
 
 /** The history entries that one controller or speaker process recorded. */
-export interface HistoryRecording {
+export interface SavedDaemonHistory {
   readonly name: string
-  readonly entries: readonly (HistoryEntry | DecisionInputHistoryRecord)[]
+  readonly entries: readonly (HistoryEntry | DecisionInputSnapshot)[]
 }
 
 /**
  * Reads a file of `--history-dir`, or a `history.json` of `troupe collect`.
  * @throws {UserError} if it is unreadable or has no entries.
  */
-export function readHistoryRecording(file: string): HistoryRecording {
+export function readSavedDaemonHistory(file: string): SavedDaemonHistory {
   let text: string
   try {
     text = fs.readFileSync(file, "utf8")
@@ -32,8 +32,8 @@ export function readHistoryRecording(file: string): HistoryRecording {
 }
 
 /**
- * Parses the JSON values of a history file. Keeps the history entries and the `DecisionInputHistoryRecord`s, which are needed to
+ * Parses the JSON values of a history file. Keeps the history entries and the `DecisionInputSnapshot`s, which are needed to
  * replay decisions. Drops all other values.
  */
-export const parseRecordedHistoryEntries = (values: readonly unknown[]): HistoryRecording["entries"] =>
+export const parseRecordedHistoryEntries = (values: readonly unknown[]): SavedDaemonHistory["entries"] =>
   values.flatMap((value) => (isDecisionInputHistoryRecord(value) ? value : (parseHistoryEntry(value) ?? [])))

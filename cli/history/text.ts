@@ -1,11 +1,11 @@
-import type { HistoryEntryWithSource } from "../../actors/history/merge.ts"
+import type { HistoryEntryWithSourceDaemon } from "../../actors/history/merge.ts"
 import type { AnnouncementsAtPointInTime } from "../../actors/history/historical-state.ts"
 import { describeHistoryEntry, formatHistoryEntrySource } from "../../actors/history/describe.ts"
 import { formatTable } from "../../admin/table.ts"
 import { formatLocalTime } from "./time.ts"
 
 /** Formats history entries as a table of local time, daemon and description. */
-export const formatHistoryEntries = (entries: readonly HistoryEntryWithSource[]): string =>
+export const formatHistoryEntries = (entries: readonly HistoryEntryWithSourceDaemon[]): string =>
   formatTable(
     entries.map((entry) => [formatLocalTime(entry.atMs), formatHistoryEntrySource(entry), describeHistoryEntry(entry)]),
   )

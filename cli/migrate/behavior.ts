@@ -10,7 +10,7 @@ import type { DaemonFlagsAndEnv } from "./settings.ts"
 import type { WorkloadToMigrate } from "./workloads.ts"
 
 /** The installed MetalLB and the cluster's objects, which `checkMigrationBehaviorChanges` examines. */
-export interface MigrationBehaviorChangeCheckInput {
+export interface MetallbClusterToMigrate {
   readonly installed: MetallbOrTroupeInstallation
   readonly objects: readonly JsonObject[]
   readonly facts: ClusterFacts
@@ -30,7 +30,7 @@ interface BehaviorChange {
 }
 
 /** Lists how migrating from MetalLB changes behavior for this cluster's objects, and which Services stop being announced. */
-export function* checkMigrationBehaviorChanges(input: MigrationBehaviorChangeCheckInput): Iterable<MigrationFinding> {
+export function* checkMigrationBehaviorChanges(input: MetallbClusterToMigrate): Iterable<MigrationFinding> {
   const { installed, speaker } = input
   if (!isInstallationOlderThan(installed, "0.17.0") || isInstallationOlderThan(installed, "0.13.0"))
     yield createMigrationFinding(
@@ -55,7 +55,7 @@ const ignoresExcludeLabel = (settings: DaemonFlagsAndEnv): boolean =>
 
 /** Predicts which Services at least one node announces if the speakers run with the flags and environment in `settings`. */
 function predictAnnouncedServices(
-  { facts, installed }: MigrationBehaviorChangeCheckInput,
+  { facts, installed }: MetallbClusterToMigrate,
   settings: DaemonFlagsAndEnv,
   ignoresLabel: boolean,
 ): ReadonlyMap<string, ServiceAnnouncingNodes> {
@@ -79,7 +79,7 @@ function predictAnnouncedServices(
 }
 
 function listBehaviorChanges(
-  input: MigrationBehaviorChangeCheckInput,
+  input: MetallbClusterToMigrate,
   announcedBefore: ReadonlyMap<string, ServiceAnnouncingNodes>,
   startsExcluding: boolean,
 ): readonly BehaviorChange[] {

@@ -17,7 +17,7 @@ import { checkHelmUpgradeDeletions } from "./deletions.ts"
 import { checkAlertRulesForLostMetrics, checkPrometheusScrapeChanges } from "./monitoring.ts"
 import {
   checkResourceLimits,
-  checkLostPodCustomizations,
+  findPodSettingsLostInMigration,
   readWorkloadsToMigrate,
   checkDaemonSettingChanges,
 } from "./workloads.ts"
@@ -97,7 +97,7 @@ function* checkInstallation(
   const serviceCount = objects.filter((object) => getObjectAt(object, "spec")["type"] === "LoadBalancer").length
   for (const workload of readWorkloadsToMigrate(objects, installed, release)) {
     yield* checkDaemonSettingChanges(workload, release)
-    if (release !== undefined || by === "manifests") yield* checkLostPodCustomizations(workload, release)
+    if (release !== undefined || by === "manifests") yield* findPodSettingsLostInMigration(workload, release)
     yield* checkResourceLimits(workload, serviceCount, release)
     yield* checkPrometheusScrapeChanges(workload, installed, release)
     if (workload.component === "speaker")

@@ -14,7 +14,7 @@ import { LegacyConfigMapNameSanitizer } from "./names.ts"
 import { LegacyConfigConversionError, LegacyMetallbConfigSection } from "./read.ts"
 import { convertLegacyConfigToResources } from "./resources.ts"
 
-export interface LegacyConfigMapConversion {
+export interface LegacyConfigMapConversionResult {
   /** The generated custom resources, in the order in which they are printed. */
   readonly resources: readonly JsonObject[]
   /** One message for each pool or BFD profile that was renamed to give it a valid Kubernetes name. */
@@ -27,7 +27,10 @@ export interface LegacyConfigMapConversion {
  * Converts the legacy ConfigMap of MetalLB (before 0.13) to custom resources. Errors are worded as in MetalLB's converter. If
  * `isDataOnly` is true, `text` is only the ConfigMap's `data.config` value.
  */
-export function convertLegacyConfigMap(text: string, isDataOnly: boolean): Result<LegacyConfigMapConversion, string> {
+export function convertLegacyConfigMap(
+  text: string,
+  isDataOnly: boolean,
+): Result<LegacyConfigMapConversionResult, string> {
   try {
     const { config, namespace } = isDataOnly ? { config: text, namespace: "" } : findConfig(text)
     const installNamespace = namespace || "metallb-system"

@@ -79,7 +79,10 @@ export interface HelmChartInput {
  * Predicts the flags and environment variables that Troupe's chart gives a daemon when rendered with MetalLB's Helm values.
  * Without `chart`, returns those of the plain manifests. A test compares the result with Helm's output.
  */
-export function predictDaemonSettings(component: MetallbComponent, chart?: HelmChartInput): DaemonFlagsAndEnv {
+export function predictDaemonSettingsAfterMigration(
+  component: MetallbComponent,
+  chart?: HelmChartInput,
+): DaemonFlagsAndEnv {
   const readValue = (key: string): string => {
     const found = key.split(".").reduce<unknown>((at, name) => getObjectAt(at)[name], chart?.values)
     return typeof found === "number" || found === true ? String(found) : asString(found)

@@ -12,7 +12,7 @@ import type { HelmRelease } from "./release.ts"
 import {
   getDaemonSettingOrDefault,
   findDaemonFlag,
-  predictDaemonSettings,
+  predictDaemonSettingsAfterMigration,
   readDaemonSettings,
   type DaemonFlagsAndEnv,
   getHelmValueKeysByFlag,
@@ -63,7 +63,7 @@ export function readWorkloadsToMigrate(
       chartName: release.subchartPath.at(-1) ?? "metallb",
       values: release.values,
     }
-    return { ...workload, after: new Map([...addedManually, ...predictDaemonSettings(component, chart)]) }
+    return { ...workload, after: new Map([...addedManually, ...predictDaemonSettingsAfterMigration(component, chart)]) }
   })
 }
 
@@ -136,7 +136,7 @@ export function* checkDaemonSettingChanges(
 }
 
 /** Lists the customized fields of a Pod template that Troupe's manifests or chart would remove. */
-export function* checkLostPodCustomizations(
+export function* findPodSettingsLostInMigration(
   { component, live, applied }: WorkloadToMigrate,
   release: HelmRelease | undefined,
 ): Iterable<MigrationFinding> {

@@ -1,8 +1,8 @@
 import type { Ip } from "../../protocols/ip.ts"
 import type { FailureDetector } from "./detector.ts"
 import type { AddressOwnershipTracker } from "./ownership.ts"
-import { addressDefendIntervalMs, speakerStallFailoverGraceMs } from "./settings.ts"
-import type { ArpNdpAddressClaim, SegmentSpeakerLivenessContext } from "./state.ts"
+import { addressDefendIntervalMs, pausedSpeakerGracePeriodMs } from "./settings.ts"
+import type { ArpNdpAddressClaim, SpeakerLivenessMonitorContext } from "./state.ts"
 
 /** A conflict in which another host has recently sent ARP or NDP packets for an address of this node. */
 interface Dispute {
@@ -33,7 +33,7 @@ const lookupValidMs = 60_000
  */
 export class AddressConflictHandler {
   dueMs = Infinity
-  readonly #context: SegmentSpeakerLivenessContext
+  readonly #context: SpeakerLivenessMonitorContext
   readonly #detector: FailureDetector
   readonly #ownership: AddressOwnershipTracker
   readonly #disputes = new Map<Ip, Dispute>()
@@ -42,7 +42,7 @@ export class AddressConflictHandler {
   /** A cache of member names by MAC, built on demand. */
   #names: Map<string, string> | undefined
 
-  constructor(context: SegmentSpeakerLivenessContext, detector: FailureDetector, ownership: AddressOwnershipTracker) {
+  constructor(context: SpeakerLivenessMonitorContext, detector: FailureDetector, ownership: AddressOwnershipTracker) {
     this.#context = context
     this.#detector = detector
     this.#ownership = ownership
@@ -115,7 +115,7 @@ export class AddressConflictHandler {
     const isReplaced = peer?.failure !== undefined && this.#isAhead(name, ip) && this.#ownership.isTakenOver(ip)
     // An announcement from a peer that was declared down means that the network probably filters the peer's heartbeats. The
     // exception is a peer whose heartbeats do arrive: it can send but not receive, so it still counts as down.
-    if (isReplaced && !peer.isFiltered && this.#context.host.nowMs() - peer.lastSeenMs > speakerStallFailoverGraceMs) {
+    if (isReplaced && !peer.isFiltered && this.#context.host.nowMs() - peer.lastSeenMs > pausedSpeakerGracePeriodMs) {
       peer.isFiltered = true
       // Monitor the peer by TCP probes instead. Its speaker may just be restarting, and if it fails again, this node must notice.
       this.#detector.forwarding.track(peer)

@@ -1,22 +1,22 @@
 import type { Heartbeat, HeartbeatSuspectedNode } from "../../protocols/heartbeat/message.ts"
 import {
-  computePeerSilenceTimeoutMs,
+  computeHeartbeatSilenceTimeoutMs,
   type MissedHeartbeatEvidence,
-  diagnosePeerFailureCause,
+  diagnoseNodeFailureFromHeartbeats,
   computeHeartbeatPingRetryIntervalMs,
 } from "./silence.ts"
 import { NodeAliveAfterSpeakerFailureTracker } from "./forwarding.ts"
 import { HeartbeatSendQueue } from "./outbox.ts"
-import { MonitoredPeerSpeaker, type PeerNodeFailureEvidence } from "./peer.ts"
+import { RemoteSpeakerLivenessState, type PeerNodeFailureEvidence } from "./peer.ts"
 import {
-  heartbeatIntervalMs,
-  processPauseThresholdMs,
+  layer2HeartbeatIntervalMs,
+  timerDelayIndicatingPauseMs,
   minMissedPingsForFailure,
   minHeartbeatAckTimeoutMs,
   heartbeatMonitorsPerNode,
-  speakerStallFailoverGraceMs,
+  pausedSpeakerGracePeriodMs,
 } from "./settings.ts"
-import type { PeerSpeakerGossipInfo, SegmentSpeakerLivenessContext } from "./state.ts"
+import type { PeerSpeakerGossipInfo, SpeakerLivenessMonitorContext } from "./state.ts"
 
 /**
  * The callbacks through which a `FailureDetector` reports that other speakers have failed or recovered, and gets the claims to
@@ -34,7 +34,7 @@ export interface FailureDetectorListener {
   /** Called for each ack that answers a recent ping. */
   onAck(ack: Heartbeat): void
   /** Called when a peer has appeared, failed or recovered. */
-  onPeerChange(peer: MonitoredPeerSpeaker): void
+  onPeerChange(peer: RemoteSpeakerLivenessState): void
   /** Called when this node is back after it was isolated or declared down. Clients may have switched to another node. */
   onRejoin(): void
 }
@@ -58,32 +58,32 @@ const portProbeIntervalMs = 10_000
 
 /** Finds out which other speakers are down on one segment. README.md describes the protocol. */
 export class FailureDetector {
-  readonly peers = new Map<string, MonitoredPeerSpeaker>()
+  readonly peers = new Map<string, RemoteSpeakerLivenessState>()
   readonly forwarding: NodeAliveAfterSpeakerFailureTracker
   /** This node ignores heartbeat pings until this time. That forces other nodes to take over after a hand-over has timed out. */
   mutedUntilMs = 0
-  readonly #context: SegmentSpeakerLivenessContext
+  readonly #context: SpeakerLivenessMonitorContext
   readonly #listener: FailureDetectorListener
   readonly #options: FailureDetectorOptions
   readonly #outbox: HeartbeatSendQueue
   /** The peer speakers to ping once the heartbeat rate limit has spare capacity, in the order in which they were queued. */
-  readonly #deferred = new Set<MonitoredPeerSpeaker>()
+  readonly #deferred = new Set<RemoteSpeakerLivenessState>()
   /** Peers with an unanswered ping that are not down yet. */
-  readonly #suspects = new Set<MonitoredPeerSpeaker>()
+  readonly #suspects = new Set<RemoteSpeakerLivenessState>()
   /** The other speakers that have been seen on this segment and are not down, in name order, starting after this node. */
-  #ring: MonitoredPeerSpeaker[] = []
+  #ring: RemoteSpeakerLivenessState[] = []
   /** The speakers that this node monitors with heartbeat pings. */
-  #subjects: readonly MonitoredPeerSpeaker[] = []
+  #subjects: readonly RemoteSpeakerLivenessState[] = []
   /** The peers that monitor this node. */
-  #monitors: readonly MonitoredPeerSpeaker[] = []
+  #monitors: readonly RemoteSpeakerLivenessState[] = []
   /** True if this thread was paused while no speaker answered its heartbeats. The next ack then ends this node's isolation. */
   #wasIsolatedBeforePause = false
   #nextRoundMs = Infinity
   #nextHelloMs = 0
-  #helloIntervalMs = heartbeatIntervalMs
+  #helloIntervalMs = layer2HeartbeatIntervalMs
 
   constructor(
-    context: SegmentSpeakerLivenessContext,
+    context: SpeakerLivenessMonitorContext,
     listener: FailureDetectorListener,
     options: FailureDetectorOptions,
   ) {
@@ -157,7 +157,7 @@ export class FailureDetector {
     const peer = this.#ring.length > 0 ? this.#getPeer(name) : this.peers.get(name)
     if (peer === undefined) return
     const pauseMs =
-      peer.suspicion === undefined && peer.failure === undefined ? minHeartbeatAckTimeoutMs : heartbeatIntervalMs
+      peer.suspicion === undefined && peer.failure === undefined ? minHeartbeatAckTimeoutMs : layer2HeartbeatIntervalMs
     if (this.#context.host.nowMs() - peer.pingedMs < pauseMs) return
     if (when === "now") this.#ping(peer)
     else this.#defer(peer)
@@ -175,7 +175,7 @@ export class FailureDetector {
     const lateMs = nowMs - this.dueMs
     this.#outbox.flush()
     if (!config.liveness) return
-    if (lateMs > processPauseThresholdMs && this.#ring.length > 0) {
+    if (lateMs > timerDelayIndicatingPauseMs && this.#ring.length > 0) {
       counts.pauses++
       this.#wasIsolatedBeforePause ||= this.responsive.length === 0
       host.report({ kind: "paused", lateMs })
@@ -231,7 +231,8 @@ export class FailureDetector {
   }
 
   #pingRound(nowMs: number): void {
-    this.#nextRoundMs = nowMs + heartbeatIntervalMs - ((nowMs + this.#options.clockOffsetMs) % heartbeatIntervalMs)
+    this.#nextRoundMs =
+      nowMs + layer2HeartbeatIntervalMs - ((nowMs + this.#options.clockOffsetMs) % layer2HeartbeatIntervalMs)
     for (const peer of this.#subjects) this.#ping(peer)
     // If a peer that monitors this node has broadcast a hello since it was last pinged, ping it so that it discovers this node.
     for (const peer of this.#monitors) if (peer.helloMs > peer.pingedMs) this.#defer(peer)
@@ -253,11 +254,11 @@ export class FailureDetector {
   }
 
   #scheduleHello(): void {
-    this.#helloIntervalMs = heartbeatIntervalMs
+    this.#helloIntervalMs = layer2HeartbeatIntervalMs
     this.#nextHelloMs = Math.min(this.#nextHelloMs, this.#context.host.nowMs())
   }
 
-  #defer(peer: MonitoredPeerSpeaker): void {
+  #defer(peer: RemoteSpeakerLivenessState): void {
     this.#deferred.add(peer)
     this.#pingDeferred()
   }
@@ -274,7 +275,7 @@ export class FailureDetector {
     }
   }
 
-  #ping(peer: MonitoredPeerSpeaker): void {
+  #ping(peer: RemoteSpeakerLivenessState): void {
     const { host, counts } = this.#context
     const nowMs = host.nowMs()
     if (peer.failure === undefined && (peer.suspicion?.pings ?? 0) === 0) {
@@ -303,12 +304,12 @@ export class FailureDetector {
     if (isOverdue && pings > 2 && peer.cause === undefined && this.#isRelevant(peer)) this.#probePort(peer)
   }
 
-  #probePort({ name }: MonitoredPeerSpeaker): void {
+  #probePort({ name }: RemoteSpeakerLivenessState): void {
     const member = this.#context.members.get(name)
     if (member !== undefined) this.#context.host.probePort(member)
   }
 
-  #acknowledge(ping: Heartbeat, sender: MonitoredPeerSpeaker | undefined): void {
+  #acknowledge(ping: Heartbeat, sender: RemoteSpeakerLivenessState | undefined): void {
     const nowMs = this.#context.host.nowMs()
     if (nowMs < this.mutedUntilMs) return
     const suspects: HeartbeatSuspectedNode[] = []
@@ -317,7 +318,7 @@ export class FailureDetector {
       if (peer === undefined) continue
       // Another node asks whether this node can reach the peer. Ping the peer only if the question is repeated, because one late
       // ack is enough to make that node ask once.
-      const isRepeated = nowMs - peer.queriedMs < 2 * heartbeatIntervalMs
+      const isRepeated = nowMs - peer.queriedMs < 2 * layer2HeartbeatIntervalMs
       peer.queriedMs = nowMs
       if (peer.failure !== undefined) suspects.push({ name, cause: peer.failure.cause, isConfirmed: true })
       else if (peer.cause !== undefined) suspects.push({ name, cause: peer.cause })
@@ -328,7 +329,7 @@ export class FailureDetector {
     this.#send("ack", ping.mac, { to, session, sentMs, downCount, suspects, ...this.#listener.buildAckPayload(ping) })
   }
 
-  #onAck(peer: MonitoredPeerSpeaker, ack: Heartbeat): void {
+  #onAck(peer: RemoteSpeakerLivenessState, ack: Heartbeat): void {
     const nowMs = this.#context.host.nowMs()
     if (ack.session !== this.#options.session || ack.sentMs <= peer.ackedMs || nowMs - ack.sentMs > maxAgeMs) return
     const { isResponsive: wasResponsive, cause } = peer
@@ -365,7 +366,7 @@ export class FailureDetector {
    * Handles an alert in which the node `monitor` reports that a third node is down. Pings the third node. May also ping
    * `monitor` to ask it to confirm the failure.
    */
-  #onAlert(monitor: MonitoredPeerSpeaker, [suspect]: readonly HeartbeatSuspectedNode[]): void {
+  #onAlert(monitor: RemoteSpeakerLivenessState, [suspect]: readonly HeartbeatSuspectedNode[]): void {
     const peer = suspect && this.peers.get(suspect.name)
     if (peer === undefined || peer.failure !== undefined || !this.#isRelevant(peer)) return
     this.probe(peer.name)
@@ -390,7 +391,7 @@ export class FailureDetector {
   }
 
   /** Pings a suspected peer again, and declares it down when it has been silent long enough and the failure is confirmed. */
-  #investigate(peer: MonitoredPeerSpeaker, suspicion: PeerNodeFailureEvidence, nowMs: number): void {
+  #investigate(peer: RemoteSpeakerLivenessState, suspicion: PeerNodeFailureEvidence, nowMs: number): void {
     if (suspicion.hasLinkTestFailed === true && this.#context.host.receivedMs() >= (suspicion.linkTestMs ?? 0)) {
       // This node's own link was down and is back. Stop suspecting the other speakers, and announce this node's addresses again,
       // because another speaker may have taken them over.
@@ -405,7 +406,7 @@ export class FailureDetector {
       port: peer.isPortOpen ? (suspicion.port ?? "no-answer") : "unknown",
       wasSeen: peer.mac !== undefined,
     }
-    const verdict = suspicion.cause === undefined ? diagnosePeerFailureCause(evidence) : undefined
+    const verdict = suspicion.cause === undefined ? diagnoseNodeFailureFromHeartbeats(evidence) : undefined
     if (verdict !== undefined) {
       suspicion.cause = verdict
       if (isSubject) this.#send("alert", undefined, { suspects: [{ name: peer.name }] })
@@ -430,8 +431,9 @@ export class FailureDetector {
     if (cause !== undefined && !this.#isRelevant(peer) && nowMs - peer.queriedMs > maxAgeMs)
       return this.#endSuspicion(peer)
     const isRetry = suspicion.pings < minMissedPingsForFailure
-    const isRecent = evidence.silentMs < computePeerSilenceTimeoutMs(evidence) + speakerStallFailoverGraceMs
-    suspicion.dueMs = nowMs + (isRecent ? computeHeartbeatPingRetryIntervalMs(evidence.timeoutMs) : heartbeatIntervalMs)
+    const isRecent = evidence.silentMs < computeHeartbeatSilenceTimeoutMs(evidence) + pausedSpeakerGracePeriodMs
+    suspicion.dueMs =
+      nowMs + (isRecent ? computeHeartbeatPingRetryIntervalMs(evidence.timeoutMs) : layer2HeartbeatIntervalMs)
     const monitor = suspicion.monitors?.[(this.#options.session + suspicion.pings) % suspicion.monitors.length]
     if (isRetry && (isSubject || monitor !== undefined)) this.#ping(peer)
     else if (isRetry || (!isSubject && nowMs - peer.pingedMs >= evidence.silentMs / 4)) this.#defer(peer)
@@ -447,7 +449,7 @@ export class FailureDetector {
    * no such evidence.
    */
   #findConfirmation(
-    peer: MonitoredPeerSpeaker,
+    peer: RemoteSpeakerLivenessState,
     suspicion: PeerNodeFailureEvidence,
     { silentMs, timeoutMs }: MissedHeartbeatEvidence,
   ): string | undefined {
@@ -457,13 +459,13 @@ export class FailureDetector {
     const member = members.get(peer.name)
     if (member?.state !== "alive") return `${peer.name} is not a live gossip member`
     const isOnlyPeer = this.#ring.length === 1 && this.#ring[0] === peer && peer.ackedMs > -Infinity
-    if (cause !== "process-dead" && !(isOnlyPeer && silentMs >= speakerStallFailoverGraceMs)) return undefined
+    if (cause !== "process-dead" && !(isOnlyPeer && silentMs >= pausedSpeakerGracePeriodMs)) return undefined
     // Test this node's own link before declaring another speaker down. A node that receives no packets must not take over.
     if (linkTestMs !== undefined && host.receivedMs() >= linkTestMs)
       return "this node's own link works, because it receives ARP or NDP packets"
     if (
       linkTestMs === undefined ||
-      host.nowMs() - linkTestMs >= Math.max(speakerStallFailoverGraceMs, timeoutMs, silentMs / 8)
+      host.nowMs() - linkTestMs >= Math.max(pausedSpeakerGracePeriodMs, timeoutMs, silentMs / 8)
     ) {
       suspicion.hasLinkTestFailed = linkTestMs !== undefined
       suspicion.linkTestMs = host.nowMs()
@@ -472,17 +474,17 @@ export class FailureDetector {
     return undefined
   }
 
-  #endSuspicion(peer: MonitoredPeerSpeaker): void {
+  #endSuspicion(peer: RemoteSpeakerLivenessState): void {
     peer.suspicion = undefined
     this.#suspects.delete(peer)
   }
 
-  #retestPort(peer: MonitoredPeerSpeaker): void {
+  #retestPort(peer: RemoteSpeakerLivenessState): void {
     peer.isPortOpen = false
     peer.nextPortProbeMs = 0
   }
 
-  #isRelevant(peer: MonitoredPeerSpeaker): boolean {
+  #isRelevant(peer: RemoteSpeakerLivenessState): boolean {
     return this.#subjects.includes(peer) || this.#listener.dependsOn(peer.name)
   }
 
@@ -490,9 +492,9 @@ export class FailureDetector {
    * Returns how long to wait for a speaker's heartbeat ack. For a speaker that this node does not monitor, the timeout of a
    * monitored speaker serves as an estimate.
    */
-  #getTimeoutMs(peer: MonitoredPeerSpeaker): number {
+  #getTimeoutMs(peer: RemoteSpeakerLivenessState): number {
     if (peer.ackedMs === -Infinity && peer.mac !== undefined && this.#subjects.includes(peer))
-      return heartbeatIntervalMs
+      return layer2HeartbeatIntervalMs
     return this.#subjects.includes(peer) ? peer.timeoutMs : (this.#subjects.at(-1) ?? peer).timeoutMs
   }
 
@@ -500,14 +502,14 @@ export class FailureDetector {
    * Returns the heartbeat state of another speaker. Missing state is created only if heartbeats are enabled and the speaker is a
    * gossip member, so the map stays bounded.
    */
-  #getPeer(name: string): MonitoredPeerSpeaker | undefined {
+  #getPeer(name: string): RemoteSpeakerLivenessState | undefined {
     const { config, members } = this.#context
     if (!this.peers.has(name) && config.liveness && members.has(name))
-      this.peers.set(name, new MonitoredPeerSpeaker(name))
+      this.peers.set(name, new RemoteSpeakerLivenessState(name))
     return this.peers.get(name)
   }
 
-  #onChange(peer: MonitoredPeerSpeaker): void {
+  #onChange(peer: RemoteSpeakerLivenessState): void {
     if (this.#ring.length === 0) this.#scheduleHello()
     const { self } = this.#context.config
     let [low, high] = [0, this.#ring.length]

@@ -1,6 +1,6 @@
-import type { MonitoredPeerSpeaker } from "./peer.ts"
-import { heartbeatIntervalMs, maxTakeoverWithoutGratuitousArpNdpMs } from "./settings.ts"
-import type { SegmentSpeakerLivenessContext } from "./state.ts"
+import type { RemoteSpeakerLivenessState } from "./peer.ts"
+import { layer2HeartbeatIntervalMs, maxGratuitousArpNdpDelayOnTakeoverMs } from "./settings.ts"
+import type { SpeakerLivenessMonitorContext } from "./state.ts"
 
 /**
  * Tracks nodes whose speaker has failed while their kernel still answers TCP probes. Such a node still forwards the
@@ -14,50 +14,51 @@ export class NodeAliveAfterSpeakerFailureTracker {
    * unanswered TCP probes are not counted.
    */
   lastAckMs = -Infinity
-  readonly #context: SegmentSpeakerLivenessContext
-  readonly #peers = new Map<MonitoredPeerSpeaker, { readonly endMs: number; silentMs: number }>()
+  readonly #context: SpeakerLivenessMonitorContext
+  readonly #peers = new Map<RemoteSpeakerLivenessState, { readonly endMs: number; silentMs: number }>()
   #probedMs = 0
 
-  constructor(context: SegmentSpeakerLivenessContext) {
+  constructor(context: SpeakerLivenessMonitorContext) {
     this.#context = context
   }
 
-  has(peer: MonitoredPeerSpeaker | undefined): boolean {
+  has(peer: RemoteSpeakerLivenessState | undefined): boolean {
     return peer !== undefined && this.#peers.has(peer)
   }
 
   /** Returns true if the peer's kernel has recently answered a TCP probe of its gossip port. */
-  hasAnswered(peer: MonitoredPeerSpeaker): boolean {
+  hasAnswered(peer: RemoteSpeakerLivenessState): boolean {
     return this.#context.host.nowMs() - peer.kernelSeenMs <= getMaxSilenceMs(peer)
   }
 
   /**
    * Starts TCP probes that check whether a node is still up after its speaker's heartbeats have stopped. Probing ends when the
-   * node stops answering, when gossip no longer lists the speaker as alive, or after `maxTakeoverWithoutGratuitousArpNdpMs`.
+   * node stops answering, when gossip no longer lists the speaker as alive, or after `maxGratuitousArpNdpDelayOnTakeoverMs`.
    */
-  track(peer: MonitoredPeerSpeaker): void {
+  track(peer: RemoteSpeakerLivenessState): void {
     const nowMs = this.#context.host.nowMs()
     if (!this.has(peer) && !this.hasAnswered(peer)) peer.kernelSeenMs = -Infinity
-    this.#peers.set(peer, { endMs: nowMs + maxTakeoverWithoutGratuitousArpNdpMs, silentMs: 0 })
-    this.dueMs = Math.min(this.dueMs, nowMs + heartbeatIntervalMs)
+    this.#peers.set(peer, { endMs: nowMs + maxGratuitousArpNdpDelayOnTakeoverMs, silentMs: 0 })
+    this.dueMs = Math.min(this.dueMs, nowMs + layer2HeartbeatIntervalMs)
   }
 
   /** Stops the TCP probes of a peer. From then on, only heartbeats decide whether the peer is up. */
-  forget(peer: MonitoredPeerSpeaker): void {
+  forget(peer: RemoteSpeakerLivenessState): void {
     this.#peers.delete(peer)
     peer.kernelSeenMs = -Infinity
     peer.isFiltered = false
   }
 
   /** Sends a TCP probe to each tracked node whose speaker has failed. Returns the nodes that this call stopped tracking. */
-  tick(): readonly MonitoredPeerSpeaker[] {
+  tick(): readonly RemoteSpeakerLivenessState[] {
     const { host, members } = this.#context
     const nowMs = host.nowMs()
     if (nowMs < this.dueMs) return []
-    const ended: MonitoredPeerSpeaker[] = []
+    const ended: RemoteSpeakerLivenessState[] = []
     for (const [peer, watch] of this.#peers) {
       if (peer.kernelSeenMs > this.#probedMs) watch.silentMs = 0
-      else if (this.lastAckMs > this.#probedMs && peer.kernelSeenMs > -Infinity) watch.silentMs += heartbeatIntervalMs
+      else if (this.lastAckMs > this.#probedMs && peer.kernelSeenMs > -Infinity)
+        watch.silentMs += layer2HeartbeatIntervalMs
       const member = members.get(peer.name)
       if (watch.silentMs >= getMaxSilenceMs(peer)) this.forget(peer)
       else if (member?.state === "alive" && nowMs < watch.endMs) host.probePort(member)
@@ -65,10 +66,10 @@ export class NodeAliveAfterSpeakerFailureTracker {
       if (!this.has(peer)) ended.push(peer)
     }
     this.#probedMs = nowMs
-    this.dueMs = this.#peers.size === 0 ? Infinity : nowMs + heartbeatIntervalMs
+    this.dueMs = this.#peers.size === 0 ? Infinity : nowMs + layer2HeartbeatIntervalMs
     return ended
   }
 }
 
 /** Returns how long TCP probes may go unanswered before the peer's kernel counts as down. */
-const getMaxSilenceMs = (peer: MonitoredPeerSpeaker): number => 2 * heartbeatIntervalMs + peer.timeoutMs
+const getMaxSilenceMs = (peer: RemoteSpeakerLivenessState): number => 2 * layer2HeartbeatIntervalMs + peer.timeoutMs

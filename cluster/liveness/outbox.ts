@@ -1,7 +1,7 @@
 import { countHeartbeatsPerFrame } from "../../protocols/heartbeat/frame.ts"
 import type { Heartbeat } from "../../protocols/heartbeat/message.ts"
 import { maxHeartbeatFramesPerBurst, heartbeatFramesPerSecond } from "./settings.ts"
-import type { SegmentSpeakerLivenessEnvironment } from "./state.ts"
+import type { SpeakerLivenessMonitorEnvironment } from "./state.ts"
 
 interface Queued {
   readonly message: Heartbeat
@@ -16,7 +16,7 @@ const maxQueued = 1024
  * later sent together in one frame. That frame is a broadcast if it has several recipients.
  */
 export class HeartbeatSendQueue {
-  readonly #host: Pick<SegmentSpeakerLivenessEnvironment, "nowMs" | "send" | "countDrop">
+  readonly #host: Pick<SpeakerLivenessMonitorEnvironment, "nowMs" | "send" | "countDrop">
   readonly #queues = { high: new Map<string, Queued>(), normal: new Map<string, Queued>() }
   /**
    * The time at which the token bucket was empty. The current number of tokens is computed from it. The bucket starts empty, so
@@ -24,7 +24,7 @@ export class HeartbeatSendQueue {
    */
   #emptyMs: number
 
-  constructor(host: Pick<SegmentSpeakerLivenessEnvironment, "nowMs" | "send" | "countDrop">) {
+  constructor(host: Pick<SpeakerLivenessMonitorEnvironment, "nowMs" | "send" | "countDrop">) {
     this.#host = host
     this.#emptyMs = host.nowMs()
   }

@@ -1,20 +1,20 @@
 import { omitUndefined } from "../../common/omit-undefined.ts"
 import {
-  type HeartbeatServiceIpClaim,
+  type ServiceIpClaimInHeartbeat,
   type Heartbeat,
   maxServiceIpsPerHeartbeat,
-  serviceIpClaimStrengths,
+  serviceIpClaimPrecedencesLowToHigh,
 } from "../../protocols/heartbeat/message.ts"
 import type { Ip } from "../../protocols/ip.ts"
 import type { FailureDetector } from "./detector.ts"
-import type { PeerSpeakerFailure, MonitoredPeerSpeaker } from "./peer.ts"
+import type { PeerSpeakerFailure, RemoteSpeakerLivenessState } from "./peer.ts"
 import {
   addressDefendIntervalMs,
   gossipConvergenceMs,
   addressHandOverTimeoutMs,
   minMissedPingsForFailure,
 } from "./settings.ts"
-import type { Layer2ElectionOverrides, SegmentSpeakerLivenessContext, AddressElectionRank } from "./state.ts"
+import type { Layer2ElectionOverrides, SpeakerLivenessMonitorContext, OwnElectionRankForAddress } from "./state.ts"
 
 /** The state of an address that this node answers for or has given up. An address for which it is only a standby has no entry. */
 type Entry =
@@ -64,12 +64,12 @@ const isActive = (entry: Entry | undefined): entry is Active => entry?.state ===
  * peers have failed.
  */
 export class AddressOwnershipTracker {
-  readonly table = new Map<Ip, AddressElectionRank>()
+  readonly table = new Map<Ip, OwnElectionRankForAddress>()
   /** For each peer speaker, the addresses to query in the next heartbeats: does that speaker answer ARP or NDP for them? */
   readonly queries = new Map<string, Set<Ip>>()
   /** The time of the next scheduled action: ending an address hand-over, or repeating a gratuitous announcement. */
   dueMs = Infinity
-  readonly #context: SegmentSpeakerLivenessContext
+  readonly #context: SpeakerLivenessMonitorContext
   readonly #detector: FailureDetector
   readonly #entries = new Map<Ip, Entry>()
   readonly #deviations = {
@@ -84,7 +84,7 @@ export class AddressOwnershipTracker {
   #dependencies = new Set<string>()
   #previousDependencies = new Set<string>()
 
-  constructor(context: SegmentSpeakerLivenessContext, detector: FailureDetector) {
+  constructor(context: SpeakerLivenessMonitorContext, detector: FailureDetector) {
     this.#context = context
     this.#detector = detector
   }
@@ -132,7 +132,7 @@ export class AddressOwnershipTracker {
    * Stores this node's role and rank in the election for an address. `wasAnswered` is true if the interface was already answering
    * ARP or NDP for the address when failure detection started.
    */
-  upsert(watched: AddressElectionRank, wasAnswered: boolean): void {
+  upsert(watched: OwnElectionRankForAddress, wasAnswered: boolean): void {
     if (wasAnswered && !this.table.has(watched.ip)) this.#set(watched.ip, { state: "own", announcedMs: -Infinity })
     this.table.set(watched.ip, watched)
   }
@@ -178,7 +178,7 @@ export class AddressOwnershipTracker {
    * Handles a peer that has appeared, failed or recovered. Re-evaluates which addresses this node answers ARP or NDP for, and
    * asks the peer whether it answers for the same addresses.
    */
-  onPeerChange({ name }: MonitoredPeerSpeaker): void {
+  onPeerChange({ name }: RemoteSpeakerLivenessState): void {
     if (this.dependsOn(name) || this.#dependencies.size === 0) this.evaluateAll()
     for (const [ip, entry] of this.#entries)
       if (isActive(entry) && this.#getPrecedence(ip, name) !== "first") this.query(name, ip)
@@ -193,7 +193,7 @@ export class AddressOwnershipTracker {
    * Returns the Service addresses that the next heartbeat ping asks the peer about, each with this node's own claim. The peer
    * replies whether it announces them. Addresses that do not fit are sent in later pings.
    */
-  buildPingPayload(name: string): readonly HeartbeatServiceIpClaim[] {
+  buildPingPayload(name: string): readonly ServiceIpClaimInHeartbeat[] {
     const ips = this.queries.get(name)
     if (ips === undefined) return []
     const next = ips.values().take(maxServiceIpsPerHeartbeat).toArray()
@@ -205,7 +205,7 @@ export class AddressOwnershipTracker {
    * Returns whether this node announces each address that a peer's heartbeat ping asks about. If the peer has just released one
    * of this node's addresses, this node repeats its gratuitous ARP or NDP, so that clients switch to this node.
    */
-  buildAckPayload({ from, addresses }: Heartbeat): readonly HeartbeatServiceIpClaim[] {
+  buildAckPayload({ from, addresses }: Heartbeat): readonly ServiceIpClaimInHeartbeat[] {
     return addresses.map(({ ip, precedence }) => {
       if (precedence === "released") this.#onReleased(ip)
       else if (precedence !== "none" && this.#getPrecedence(ip, from) !== "first" && isActive(this.#entries.get(ip)))
@@ -329,7 +329,7 @@ export class AddressOwnershipTracker {
    * Returns a node's failure as detected by heartbeats, which can be earlier than gossip detects it. Returns undefined if no
    * failure is known, or if the node may still answer ARP or NDP for `ip`.
    */
-  #getFailure(name: string, { ip, elsewhere }: AddressElectionRank): PeerSpeakerFailure | undefined {
+  #getFailure(name: string, { ip, elsewhere }: OwnElectionRankForAddress): PeerSpeakerFailure | undefined {
     const { peers } = this.#detector
     if (peers.size === 0) return undefined
     const peer = peers.get(name)
@@ -344,7 +344,7 @@ export class AddressOwnershipTracker {
   }
 
   #acquire(
-    watched: AddressElectionRank,
+    watched: OwnElectionRankForAddress,
     entry: Entry | undefined,
     state: Active["state"],
     replaced?: PeerSpeakerFailure & { from: string },
@@ -369,7 +369,7 @@ export class AddressOwnershipTracker {
    * answers heartbeats. In that case, this node leaves the address to that node.
    */
   #succeed(
-    { ip, role, ahead }: AddressElectionRank,
+    { ip, role, ahead }: OwnElectionRankForAddress,
     from: string | undefined,
     failure: PeerSpeakerFailure | undefined,
     firstIndex = ahead.indexOf(from ?? "") + 1,
@@ -425,11 +425,13 @@ export class AddressOwnershipTracker {
     ip: Ip,
     entry: Active,
     { from, mac }: Pick<Heartbeat, "from" | "mac">,
-    peerPrecedence: HeartbeatServiceIpClaim["precedence"],
+    peerPrecedence: ServiceIpClaimInHeartbeat["precedence"],
   ) {
     const { host, config } = this.#context
     const ownPrecedence = this.#getPrecedence(ip, from)
-    const lead = serviceIpClaimStrengths.indexOf(ownPrecedence) - serviceIpClaimStrengths.indexOf(peerPrecedence)
+    const lead =
+      serviceIpClaimPrecedencesLowToHigh.indexOf(ownPrecedence) -
+      serviceIpClaimPrecedencesLowToHigh.indexOf(peerPrecedence)
     if (ownPrecedence === "first" || lead > 0 || (lead === 0 && config.self < from)) return false
     const nowMs = host.nowMs()
     if (ownPrecedence === "disputed") {
@@ -444,7 +446,7 @@ export class AddressOwnershipTracker {
     return true
   }
 
-  #getPrecedence(ip: Ip, peer: string): HeartbeatServiceIpClaim["precedence"] {
+  #getPrecedence(ip: Ip, peer: string): ServiceIpClaimInHeartbeat["precedence"] {
     const entry = this.#entries.get(ip)
     const watched = this.table.get(ip)
     if (isActive(entry) && watched !== undefined) return this.#rank(watched, peer)
@@ -452,7 +454,10 @@ export class AddressOwnershipTracker {
     return isReleased ? "released" : "none"
   }
 
-  #rank({ role, ahead, aheadWithStaleGossip }: AddressElectionRank, peer: string): "second" | "disputed" | "first" {
+  #rank(
+    { role, ahead, aheadWithStaleGossip }: OwnElectionRankForAddress,
+    peer: string,
+  ): "second" | "disputed" | "first" {
     if (ahead.includes(peer)) return "second"
     return role !== "own" || aheadWithStaleGossip?.includes(peer) === true ? "disputed" : "first"
   }
@@ -467,7 +472,7 @@ export class AddressOwnershipTracker {
     this.#context.host.report({ kind: "yielded", ip, to, mac })
   }
 
-  #reportSplit({ ip, role }: AddressElectionRank, entry: Entry & { state: "yielded" }, mac: string): void {
+  #reportSplit({ ip, role }: OwnElectionRankForAddress, entry: Entry & { state: "yielded" }, mac: string): void {
     const { host, counts } = this.#context
     if (entry.isReported === true || host.nowMs() - entry.sinceMs < 1.5 * gossipConvergenceMs) return
     entry.isReported = true

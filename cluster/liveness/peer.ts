@@ -18,7 +18,7 @@ export interface PeerNodeFailureEvidence {
   /** True if this node has tested its own link with ARP or NDP requests and got no reply. */
   hasLinkTestFailed?: boolean
   /** The nodes that broadcast an alert about the suspected speaker. This node pings them, as a reply can confirm the failure. */
-  monitors?: readonly MonitoredPeerSpeaker[]
+  monitors?: readonly RemoteSpeakerLivenessState[]
   /**
    * A report from another node (`by`) that also cannot reach the suspected speaker. `isConfirmed` is true if the reporting node
    * has already declared that speaker down.
@@ -35,7 +35,7 @@ export interface PeerSpeakerFailure {
 const roundTripSamples = 8
 
 /** The failure detector's state for one other speaker on one segment. */
-export class MonitoredPeerSpeaker {
+export class RemoteSpeakerLivenessState {
   readonly name: string
   /** The peer's MAC. Undefined until one of its heartbeats has been seen. */
   mac: string | undefined

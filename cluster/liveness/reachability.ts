@@ -1,7 +1,7 @@
 import type { Heartbeat } from "../../protocols/heartbeat/message.ts"
 import type { Ip } from "../../protocols/ip.ts"
 import type { AddressOwnershipTracker } from "./ownership.ts"
-import type { SegmentSpeakerLivenessContext } from "./state.ts"
+import type { SpeakerLivenessMonitorContext } from "./state.ts"
 
 /** The results of checking, on one segment, whether other speakers answer ARP and NDP for their Service addresses. */
 export interface ArpNdpReachabilityResult {
@@ -21,7 +21,7 @@ const maxUnanswered = 1024
  * heartbeat reply. The recipient tests that address with an ARP or NDP request. Failures are reported, but cause no failover.
  */
 export class ArpNdpReachabilityChecker {
-  readonly #context: SegmentSpeakerLivenessContext
+  readonly #context: SpeakerLivenessMonitorContext
   readonly #ownership: AddressOwnershipTracker
   #samples: Iterator<Ip, undefined> | undefined
   #nextSampleMs = 0
@@ -29,7 +29,7 @@ export class ArpNdpReachabilityChecker {
   #subject: { readonly name: string; sampledMs: number; requests: number; misses: number } | undefined
   readonly #unanswered = new Map<Ip, { readonly sinceMs: number; readonly misses: number }>()
 
-  constructor(context: SegmentSpeakerLivenessContext, ownership: AddressOwnershipTracker) {
+  constructor(context: SpeakerLivenessMonitorContext, ownership: AddressOwnershipTracker) {
     this.#context = context
     this.#ownership = ownership
   }

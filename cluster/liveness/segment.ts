@@ -4,15 +4,15 @@ import { AddressConflictHandler } from "./conflicts.ts"
 import { FailureDetector, type FailureDetectorListener, type FailureDetectorOptions } from "./detector.ts"
 import { AddressOwnershipTracker } from "./ownership.ts"
 import { ArpNdpReachabilityChecker, type ArpNdpReachabilityResult } from "./reachability.ts"
-import { heartbeatIntervalMs } from "./settings.ts"
+import { layer2HeartbeatIntervalMs } from "./settings.ts"
 import {
   type Layer2ElectionOverrides,
   type ArpNdpAddressClaim,
-  type SegmentSpeakerLivenessConfig,
-  type Layer2FailureDetectionCounts,
-  emptyLayer2FailureDetectionCounts,
-  type SegmentSpeakerLivenessContext,
-  type SegmentSpeakerLivenessEnvironment,
+  type SpeakerLivenessMonitorConfig,
+  type HeartbeatAndTakeoverCounters,
+  zeroHeartbeatAndTakeoverCounters,
+  type SpeakerLivenessMonitorContext,
+  type SpeakerLivenessMonitorEnvironment,
 } from "./state.ts"
 
 /** The state of heartbeats on one interface, for `troupe status`. */
@@ -27,17 +27,17 @@ export interface HeartbeatStatus {
  * Detects failed peers on one interface, and decides which addresses this node answers for. It is deterministic and does no
  * I/O. After each method call, the caller must schedule `tick` for `dueMs`.
  */
-export class SegmentSpeakerLivenessMonitor {
-  readonly #context: SegmentSpeakerLivenessContext
+export class SpeakerLivenessMonitor {
+  readonly #context: SpeakerLivenessMonitorContext
   readonly #detector: FailureDetector
   readonly #ownership: AddressOwnershipTracker
   readonly #conflicts: AddressConflictHandler
   readonly #reachability: ArpNdpReachabilityChecker
-  #members: SegmentSpeakerLivenessConfig["members"] = []
+  #members: SpeakerLivenessMonitorConfig["members"] = []
 
-  constructor(host: SegmentSpeakerLivenessEnvironment, options: FailureDetectorOptions) {
+  constructor(host: SpeakerLivenessMonitorEnvironment, options: FailureDetectorOptions) {
     const config = { self: "", mac: "", liveness: false, conflictPolicy: "defend" } as const
-    this.#context = { host, config, members: new Map(), counts: { ...emptyLayer2FailureDetectionCounts } }
+    this.#context = { host, config, members: new Map(), counts: { ...zeroHeartbeatAndTakeoverCounters } }
     this.#detector = new FailureDetector(this.#context, this.#createListener(), options)
     this.#ownership = new AddressOwnershipTracker(this.#context, this.#detector)
     this.#conflicts = new AddressConflictHandler(this.#context, this.#detector, this.#ownership)
@@ -66,9 +66,9 @@ export class SegmentSpeakerLivenessMonitor {
   }
 
   /** Returns the numbers of address takeovers, conflicts, heartbeat pings and similar events since the previous call. */
-  takeCounts(): Layer2FailureDetectionCounts {
+  takeCounts(): HeartbeatAndTakeoverCounters {
     const counts = { ...this.#context.counts }
-    Object.assign(this.#context.counts, emptyLayer2FailureDetectionCounts)
+    Object.assign(this.#context.counts, zeroHeartbeatAndTakeoverCounters)
     return counts
   }
 
@@ -76,7 +76,7 @@ export class SegmentSpeakerLivenessMonitor {
    * Applies new layer 2 election results. If `removed` is given, `desired.addresses` lists only the changed addresses.
    * `inherited` has the addresses that the interface had taken over or was handing over before this monitor started.
    */
-  update(desired: SegmentSpeakerLivenessConfig, removed?: readonly Ip[], inherited?: Layer2ElectionOverrides): void {
+  update(desired: SpeakerLivenessMonitorConfig, removed?: readonly Ip[], inherited?: Layer2ElectionOverrides): void {
     const { self, mac, liveness, conflictPolicy, members, addresses } = desired
     const { config, members: before } = this.#context
     const ownership = this.#ownership
@@ -127,7 +127,7 @@ export class SegmentSpeakerLivenessMonitor {
 
   #reannounce(): void {
     for (const ip of this.#ownership.listAnnounced())
-      if (this.#context.host.isOnLink(ip)) this.#ownership.reannounce(ip, heartbeatIntervalMs)
+      if (this.#context.host.isOnLink(ip)) this.#ownership.reannounce(ip, layer2HeartbeatIntervalMs)
   }
 
   #createListener(): FailureDetectorListener {
@@ -154,9 +154,9 @@ export class SegmentSpeakerLivenessMonitor {
 }
 
 /** Caches an index by name for each list of gossip members. All interfaces get the same list, so they share one index. */
-const indexes = new WeakMap<SegmentSpeakerLivenessConfig["members"], SegmentSpeakerLivenessContext["members"]>()
+const indexes = new WeakMap<SpeakerLivenessMonitorConfig["members"], SpeakerLivenessMonitorContext["members"]>()
 
-function indexByName(members: SegmentSpeakerLivenessConfig["members"]): SegmentSpeakerLivenessContext["members"] {
+function indexByName(members: SpeakerLivenessMonitorConfig["members"]): SpeakerLivenessMonitorContext["members"] {
   const index = indexes.get(members) ?? new Map(members.map((member) => [member.name, member]))
   indexes.set(members, index)
   return index

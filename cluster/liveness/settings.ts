@@ -1,7 +1,7 @@
 /** The number of nodes that monitor each node on a segment. */
 export const heartbeatMonitorsPerNode = 3
 /** The heartbeat ping interval. A node pings three speakers and acks the pings of three, so it sends 48 frames a second. */
-export const heartbeatIntervalMs = 125
+export const layer2HeartbeatIntervalMs = 125
 /** The refill rate of the token bucket for heartbeat frames. The size of the bucket is `maxHeartbeatFramesPerBurst`. */
 export const heartbeatFramesPerSecond = 57
 export const maxHeartbeatFramesPerBurst = 12
@@ -13,11 +13,11 @@ export const minMissedPingsForFailure = 6
  * The extra wait before a silent peer is declared down, so that a speaker that pauses for up to 300 ms causes no failover. The
  * wait is skipped if a TCP probe shows that the speaker has crashed or that its node is unreachable.
  */
-export const speakerStallFailoverGraceMs = 310
+export const pausedSpeakerGracePeriodMs = 310
 /** Extends the heartbeat timeout for a node from which no heartbeat has ever arrived on this layer 2 segment. */
-export const peerDiscoveryGraceMs = 600
+export const firstHeartbeatGraceMs = 600
 /** If a timer is late by more than this, the speaker assumes that its own process was paused. */
-export const processPauseThresholdMs = 100
+export const timerDelayIndicatingPauseMs = 100
 /**
  * How long this node may keep answering ARP and NDP for an address after losing its election, by this node's new role. A standby,
  * which is still a candidate, waits longer, because the winner may be a speaker that is still starting.
@@ -27,7 +27,7 @@ export const addressHandOverTimeoutMs = { standby: 10_000, "handing-over": 2000 
  * The longest delay of gratuitous ARP and NDP after a takeover from a failed speaker. The delay keeps clients on the old node
  * while its kernel still forwards traffic. It normally ends sooner, when gossip declares the speaker dead.
  */
-export const maxTakeoverWithoutGratuitousArpNdpMs = 10_000
+export const maxGratuitousArpNdpDelayOnTakeoverMs = 10_000
 /** Time in which gossip normally resolves a disagreement about the election. */
 export const gossipConvergenceMs = 1000
 /** The minimum time between two defences of an address against a host outside the cluster (DEFEND_INTERVAL, RFC 5227 §1.1). */

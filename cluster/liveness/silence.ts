@@ -1,10 +1,10 @@
 import type { NodeFailureCause } from "../../protocols/heartbeat/message.ts"
 import {
-  heartbeatIntervalMs,
+  layer2HeartbeatIntervalMs,
   minMissedPingsForFailure,
   minHeartbeatAckTimeoutMs,
-  speakerStallFailoverGraceMs,
-  peerDiscoveryGraceMs,
+  pausedSpeakerGracePeriodMs,
+  firstHeartbeatGraceMs,
 } from "./settings.ts"
 
 /** This node's own observations of a peer that has stopped answering pings. */
@@ -22,20 +22,20 @@ export interface MissedHeartbeatEvidence {
 
 /** Returns the interval between repeated pings to a peer that does not answer, for a given ack timeout. */
 export const computeHeartbeatPingRetryIntervalMs = (timeoutMs: number): number =>
-  Math.min(heartbeatIntervalMs, Math.max(minHeartbeatAckTimeoutMs, timeoutMs / 4))
+  Math.min(layer2HeartbeatIntervalMs, Math.max(minHeartbeatAckTimeoutMs, timeoutMs / 4))
 
 /** Returns how long a peer speaker must leave heartbeat pings unanswered before this node considers it failed. */
-export function computePeerSilenceTimeoutMs({ timeoutMs, port, wasSeen }: MissedHeartbeatEvidence): number {
+export function computeHeartbeatSilenceTimeoutMs({ timeoutMs, port, wasSeen }: MissedHeartbeatEvidence): number {
   const retriesMs = 2 * timeoutMs + (minMissedPingsForFailure - 2) * computeHeartbeatPingRetryIntervalMs(timeoutMs)
-  if (!wasSeen) return retriesMs + peerDiscoveryGraceMs
-  return port === "no-answer" ? retriesMs : retriesMs + speakerStallFailoverGraceMs
+  if (!wasSeen) return retriesMs + firstHeartbeatGraceMs
+  return port === "no-answer" ? retriesMs : retriesMs + pausedSpeakerGracePeriodMs
 }
 
 /** Returns why the peer has failed, as seen from this node, or undefined if it is too early to say. */
-export function diagnosePeerFailureCause(evidence: MissedHeartbeatEvidence): NodeFailureCause | undefined {
+export function diagnoseNodeFailureFromHeartbeats(evidence: MissedHeartbeatEvidence): NodeFailureCause | undefined {
   const { missedPings, silentMs, port, wasSeen } = evidence
   if (port === "refused" && missedPings >= minMissedPingsForFailure - 2) return "process-dead"
-  if (missedPings < minMissedPingsForFailure || silentMs < computePeerSilenceTimeoutMs(evidence)) return undefined
+  if (missedPings < minMissedPingsForFailure || silentMs < computeHeartbeatSilenceTimeoutMs(evidence)) return undefined
   if (!wasSeen) return "not-on-segment"
   return port === "no-answer" ? "node-gone" : "heartbeat-timeout"
 }

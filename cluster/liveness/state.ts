@@ -2,13 +2,13 @@ import type { NodeFailureCause, Heartbeat } from "../../protocols/heartbeat/mess
 import type { Ip } from "../../protocols/ip.ts"
 
 /** The inputs of failure detection on one layer 2 segment: its settings, the gossip members and the election results. */
-export interface SegmentSpeakerLivenessConfig {
+export interface SpeakerLivenessMonitorConfig {
   readonly self: string
   /** MAC of this node's interface on the segment. */
   readonly mac: string
   /** The other speakers. A new array, even an equal one, makes this node re-evaluate which addresses it answers for. */
   readonly members: readonly PeerSpeakerGossipInfo[]
-  readonly addresses: readonly AddressElectionRank[]
+  readonly addresses: readonly OwnElectionRankForAddress[]
   /**
    * Enables failure detection by heartbeats. If false, only gossip detects failed speakers. Address hand-overs and conflict
    * detection still work.
@@ -34,7 +34,7 @@ export interface PeerSpeakerGossipInfo {
 }
 
 /** This node's role and rank in the election of the node that announces one address. */
-export interface AddressElectionRank {
+export interface OwnElectionRankForAddress {
   readonly ip: Ip
   /**
    * This node's role for the address. `own` means that it is elected. `standby` means that it takes over if all higher-ranked
@@ -60,16 +60,16 @@ export interface ArpNdpAddressClaim {
 }
 
 /**
- * The clock, network access and callbacks that a `SegmentSpeakerLivenessMonitor` uses. The methods must not call the `SegmentSpeakerLivenessMonitor`
+ * The clock, network access and callbacks that a `SpeakerLivenessMonitor` uses. The methods must not call the `SpeakerLivenessMonitor`
  * synchronously.
  */
-export interface SegmentSpeakerLivenessEnvironment {
+export interface SpeakerLivenessMonitorEnvironment {
   nowMs(): number
   /** Sends one frame with these messages to `mac`, or broadcasts it. */
   send(messages: readonly Heartbeat[], mac: string | undefined): void
   /** Counts a heartbeat that was dropped because the send queue was full. */
   countDrop(reason: "heartbeat-queue-full"): void
-  /** Opens a TCP connection to the member's gossip port. The result goes to `SegmentSpeakerLivenessMonitor.onPortProbe`. */
+  /** Opens a TCP connection to the member's gossip port. The result goes to `SpeakerLivenessMonitor.onPortProbe`. */
   probePort(member: PeerSpeakerGossipInfo): void
   /** Sends an ARP request or Neighbor Solicitation to `mac`, or to all hosts. Returns `limited` if the rate limit prevents it. */
   resolve(ip: Ip, mac: string | undefined): "sent" | "limited" | "failed"
@@ -91,7 +91,7 @@ export interface SegmentSpeakerLivenessEnvironment {
   /** Called when this node starts or stops overriding a layer 2 election result, as when it takes over from a failed node. */
   onAnsweringChange(): void
   onNodesChange(nodes: NodeNamesByHeartbeatState): void
-  report(event: AddressOwnerOrConflictEvent): void
+  report(event: ServiceIpOwnershipEvent): void
 }
 
 /** The nodes that this node monitors: those that answer heartbeats, and those that have stopped. */
@@ -119,7 +119,7 @@ export interface Layer2ElectionOverrides {
 }
 
 /** Counts the takeovers, address conflicts, heartbeat pings and other events of layer 2 failure detection, for the metrics. */
-export interface Layer2FailureDetectionCounts {
+export interface HeartbeatAndTakeoverCounters {
   readonly takeovers: Readonly<Partial<Record<NodeFailureCause, number>>>
   /** The number of addresses that this node has given up to a node that takes precedence in the election. */
   readonly yields: number
@@ -135,15 +135,15 @@ export interface Layer2FailureDetectionCounts {
 }
 
 /** The state that failure detection, address ownership tracking and conflict handling share on one interface. */
-export interface SegmentSpeakerLivenessContext {
-  readonly host: SegmentSpeakerLivenessEnvironment
-  readonly counts: { -readonly [Name in keyof Layer2FailureDetectionCounts]: Layer2FailureDetectionCounts[Name] }
-  config: Pick<SegmentSpeakerLivenessConfig, "self" | "mac" | "liveness" | "conflictPolicy">
+export interface SpeakerLivenessMonitorContext {
+  readonly host: SpeakerLivenessMonitorEnvironment
+  readonly counts: { -readonly [Name in keyof HeartbeatAndTakeoverCounters]: HeartbeatAndTakeoverCounters[Name] }
+  config: Pick<SpeakerLivenessMonitorConfig, "self" | "mac" | "liveness" | "conflictPolicy">
   members: ReadonlyMap<string, PeerSpeakerGossipInfo>
 }
 
 /** The initial counts of layer 2 takeovers, address conflicts, heartbeat pings and related events. All are zero. */
-export const emptyLayer2FailureDetectionCounts: Layer2FailureDetectionCounts = {
+export const zeroHeartbeatAndTakeoverCounters: HeartbeatAndTakeoverCounters = {
   takeovers: {},
   yields: 0,
   contests: 0,
@@ -158,7 +158,7 @@ export const emptyLayer2FailureDetectionCounts: Layer2FailureDetectionCounts = {
  * A change of an address's owner, or a conflict over an address. It is recorded in logs, Kubernetes Events and the address
  * history.
  */
-export type AddressOwnerOrConflictEvent =
+export type ServiceIpOwnershipEvent =
   | {
       readonly kind: "taken-over"
       readonly ip: Ip

@@ -35,7 +35,7 @@ export interface NodeLivenessProbeRoundResult {
 }
 
 /** The nodes that did and did not answer a round of probes, as reported to the controller. */
-export interface UnresponsiveNodeFindings {
+export interface NodeLivenessProbeSummary {
   /** How long each unresponsive node has not answered probes. Empty if all nodes answer. */
   readonly silentForMs: ReadonlyMap<string, number>
   /** The nodes that answered in the round of liveness probes that produced these findings. */
@@ -107,7 +107,7 @@ export function setNodesToProbeForLiveness(
 }
 
 /** Records which nodes answer layer 2 heartbeats. If a node has just stopped answering, a round of probes starts immediately. */
-export function updateProbeScheduleFromHeartbeats(
+export function applyHeartbeatsToLivenessSchedule(
   before: NodeLivenessProbeSchedule,
   { responsive, silent }: { readonly responsive: readonly string[]; readonly silent: readonly string[] },
   nowMs: number,
@@ -153,7 +153,7 @@ export function applyNodeLivenessProbeResults(
 ): {
   readonly watch: NodeLivenessProbeSchedule
   readonly next: NodeLivenessProbeRound
-  readonly silence?: UnresponsiveNodeFindings
+  readonly silence?: NodeLivenessProbeSummary
 } {
   const { nodes, isThorough } = probeRound
   const answeredMs = new Map(before.answeredMs)

@@ -23,7 +23,7 @@ export function computeGossipSuspicionTimeoutRange(
  * Returns how many members must confirm that a node is suspect for the suspicion timeout to shrink to its minimum. Returns 0 if
  * the cluster is too small.
  */
-export function countNeededMemberFailureConfirmations(settings: GossipProtocolSettings, nodeCount: number): number {
+export function countExpectedSuspicionConfirmations(settings: GossipProtocolSettings, nodeCount: number): number {
   const wanted = Math.max(0, settings.suspicionMult - 2)
   return nodeCount - 2 < wanted ? 0 : wanted
 }

@@ -8,7 +8,7 @@ import {
 } from "../../protocols/memberlist/message.ts"
 import { memberlistMessageLimits, memberlistProtocolVersionBytes } from "../../protocols/memberlist/numbers.ts"
 import {
-  countNeededMemberFailureConfirmations,
+  countExpectedSuspicionConfirmations,
   computeGossipSuspicionTimeLeftMs,
   computeGossipSuspicionTimeoutRange,
 } from "./formulas.ts"
@@ -27,8 +27,8 @@ import {
   type GossipMemberRecord,
 } from "./state.ts"
 import {
-  completeGossipLeave,
-  getOwnGossipAddress,
+  finishLeavingGossipCluster,
+  getOwnGossipIpBytes,
   rejectGossipMessage,
   setGossipProtocolTimer,
   type GossipProtocolStepContext,
@@ -209,7 +209,7 @@ export function broadcastOwnAliveGossipMessage(context: GossipProtocolStepContex
   const { port } = draft.advertise
   if (draft.incarnation >= maxGossipIncarnationNumber) return leaveTemporarily(context)
   const incarnation = ++draft.incarnation
-  const addr = getOwnGossipAddress(context)
+  const addr = getOwnGossipIpBytes(context)
   const { meta } = draft
   onGossipMemberAliveMessage(
     context,
@@ -323,13 +323,13 @@ function broadcast(context: GossipProtocolStepContext, key: string, message: Gos
     isLeave,
     isAccusation,
   })
-  if (replaced?.isLeave) completeGossipLeave(context, true)
+  if (replaced?.isLeave) finishLeavingGossipCluster(context, true)
 }
 
 function beginSuspicion(context: GossipProtocolStepContext, message: GossipMemberSuspectMessage): void {
   const { settings, nodes, suspicions } = context.draft
   const span = computeGossipSuspicionTimeoutRange(settings, nodes.size)
-  const k = countNeededMemberFailureConfirmations(settings, nodes.size)
+  const k = countExpectedSuspicionConfirmations(settings, nodes.size)
   const afterMs = k === 0 ? span.minMs : span.maxMs
   const startedMs = context.nowMs
   const times = { startedMs, dueMs: startedMs + afterMs, changedMs: startedMs }

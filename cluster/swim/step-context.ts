@@ -61,7 +61,7 @@ export function createGossipProtocolStepContext(
   return { draft, effects: [], nowMs, random }
 }
 
-export function getOwnGossipAddress(context: GossipProtocolStepContext): Uint8Array {
+export function getOwnGossipIpBytes(context: GossipProtocolStepContext): Uint8Array {
   return ipToBytes(context.draft.advertise.address)
 }
 
@@ -70,7 +70,7 @@ export function getOwnGossipAddressPortAndName(
   context: GossipProtocolStepContext,
 ): Pick<GossipPing, "sourceAddr" | "sourcePort" | "sourceNode"> {
   const { advertise, name } = context.draft
-  return { sourceAddr: getOwnGossipAddress(context), sourcePort: advertise.port, sourceNode: name }
+  return { sourceAddr: getOwnGossipIpBytes(context), sourcePort: advertise.port, sourceNode: name }
 }
 
 export function takeNextPingSequenceNumber(context: GossipProtocolStepContext): number {
@@ -124,11 +124,11 @@ export function takeGossipBroadcastsForPacket(context: GossipProtocolStepContext
     computeGossipRetransmitLimit(draft.settings.retransmitMult, draft.nodes.size),
   )
   draft.queue = taken.queue
-  if (taken.finished.some(({ isLeave }) => isLeave)) completeGossipLeave(context, true)
+  if (taken.finished.some(({ isLeave }) => isLeave)) finishLeavingGossipCluster(context, true)
   return taken.messages
 }
 
-export function completeGossipLeave(context: GossipProtocolStepContext, isComplete: boolean): void {
+export function finishLeavingGossipCluster(context: GossipProtocolStepContext, isComplete: boolean): void {
   if (context.draft.leaving !== "in-progress") return
   context.draft.leaving = "done"
   context.effects.push({ kind: "cancel-timer", timer: "leave" }, { kind: "left", isComplete })

@@ -31,7 +31,7 @@ import {
   type GossipProtocolState,
 } from "./state.ts"
 import {
-  requestGossipPushPullAfterRevival,
+  requestPushPullWithRevivedMember,
   joinMissingGossipPeers,
   onGossipTcpReplyOrFailure,
   onGossipTcpRequest,
@@ -39,11 +39,11 @@ import {
   onGossipPushPullTick,
   startGossipPushPullWith,
 } from "./sync.ts"
-import { onMemberPingTimeout, startOnDemandGossipMemberPing, startGossipPingLateAckTimer } from "./verify.ts"
+import { onMemberPingTimeout, startOnDemandGossipMemberPing, startGracePeriodForGossipAck } from "./verify.ts"
 import {
   createGossipProtocolStepContext,
   takeGossipBroadcastsForPacket,
-  completeGossipLeave,
+  finishLeavingGossipCluster,
   pickRandom,
   setGossipProtocolTimer,
   type GossipProtocolStepContext,
@@ -111,10 +111,10 @@ function syncWithReturnedNodes(before: GossipProtocolState, context: GossipProto
     // A gossip message about a node was rejected because its version (incarnation number) was implausibly high. Ask that node
     // directly, because such a number is trusted only if it comes from the node itself.
     if (effect.kind === "refused" && effect.reason === "incarnation-too-high")
-      requestGossipPushPullAfterRevival(context, effect.node ?? "")
+      requestPushPullWithRevivedMember(context, effect.node ?? "")
     if (effect.kind !== "member-event" || effect.event !== "join") continue
     if (before.nodes.get(effect.node.name)?.state === "dead")
-      requestGossipPushPullAfterRevival(context, effect.node.name)
+      requestPushPullWithRevivedMember(context, effect.node.name)
   }
 }
 
@@ -170,11 +170,11 @@ const timers: Readonly<Record<string, (context: GossipProtocolStepContext, nodeN
   "push-pull": onGossipPushPullTick,
   suspicion: onGossipSuspicionTimeout,
   relay: (context, seqNo) => onGossipIndirectPingTimer(context, Number(seqNo)),
-  verify: (context, seqNo) => startGossipPingLateAckTimer(context, Number(seqNo)),
+  verify: (context, seqNo) => startGracePeriodForGossipAck(context, Number(seqNo)),
   unverified: (context, seqNo) => onMemberPingTimeout(context, Number(seqNo)),
   join: joinMissingGossipPeers,
   return: rejoinGossipCluster,
-  leave: (context) => completeGossipLeave(context, false),
+  leave: (context) => finishLeavingGossipCluster(context, false),
 }
 
 function onTimer(context: GossipProtocolStepContext, timer: string): void {
@@ -237,7 +237,7 @@ function leave(context: GossipProtocolStepContext): void {
     })
   const hasOtherMembers = [...draft.nodes.values()].some((node) => node.name !== draft.name && isAliveOrSuspect(node))
   if (hasOtherMembers) setGossipProtocolTimer(context, "leave", LEAVE_MS)
-  else completeGossipLeave(context, true)
+  else finishLeavingGossipCluster(context, true)
 }
 
 function throwUnhandled(value: never): never {

@@ -51,7 +51,7 @@ const catchUpEveryMs = 1000
  * Starts a push/pull (full state exchange) with a node that was considered dead, because both nodes have probably missed
  * updates. These exchanges are rate-limited.
  */
-export function requestGossipPushPullAfterRevival(context: GossipProtocolStepContext, nodeName: string): void {
+export function requestPushPullWithRevivedMember(context: GossipProtocolStepContext, nodeName: string): void {
   const { draft, nowMs, random } = context
   if (nowMs < draft.nextCatchUpMs || random.u32() % Math.max(1, draft.nodes.size) >= catchUpMembers) return
   draft.nextCatchUpMs = nowMs + catchUpEveryMs
@@ -137,10 +137,7 @@ function mergeTable(
   return error
 }
 
-/**
- * Returns an error message if a node's protocol or application version is outside the range that all live nodes
- * support.
- */
+/** Returns an error message if a node's protocol or application version is outside the range that all live nodes support. */
 function checkGossipVersions(
   context: GossipProtocolStepContext,
   remoteMembers: readonly GossipPushPullMemberEntry[],

@@ -67,7 +67,7 @@ export function onMemberPingAck(context: GossipProtocolStepContext, seqNo: numbe
 }
 
 /** Waits a further `readMs` before a pinged member is reported as unresponsive, because its ack may be in the socket buffer. */
-export function startGossipPingLateAckTimer(context: GossipProtocolStepContext, seqNo: number): void {
+export function startGracePeriodForGossipAck(context: GossipProtocolStepContext, seqNo: number): void {
   if (context.draft.verifications.has(seqNo)) setGossipProtocolTimer(context, `unverified/${seqNo}`, readMs)
 }
 

@@ -9,7 +9,7 @@ export interface SplitBrainWitnessStore {
   readonly displayUrl: string
   /** Sends the requests to the store that detects split brains. Returns one response each, in order. Rejects on failure. */
   exchange(
-    by: SplitBrainWitnessNodeIdentity,
+    by: SplitBrainWitnessClientIdentity,
     requests: readonly SplitBrainWitnessRequest[],
   ): Promise<readonly SplitBrainWitnessResponse[]>
   /** Closes the connection without waiting. */
@@ -17,7 +17,7 @@ export interface SplitBrainWitnessStore {
 }
 
 /** Identifies this node in the address claims that its speaker records in the split-brain witness, an external store. */
-export interface SplitBrainWitnessNodeIdentity {
+export interface SplitBrainWitnessClientIdentity {
   readonly node: string
   /** The MAC addresses that the node uses in its ARP and NDP announcements. */
   readonly macs: readonly string[]
@@ -84,12 +84,12 @@ export interface SplitBrainWitnessStatusReport {
    * The lasting conflicts found in the split-brain witness, an external store. In each, another node claims an address that this
    * node either announces or has given up because of an earlier conflict.
    */
-  readonly conflicts: readonly SplitBrainWitnessConflict[]
-  readonly counts: SplitBrainWitnessCounts
+  readonly conflicts: readonly SplitBrainWitnessClaimConflict[]
+  readonly counts: SplitBrainWitnessMetricCounters
 }
 
 /** Another node's claim in the split-brain witness to an address that this node announces or has given up after a conflict. */
-export interface SplitBrainWitnessConflict {
+export interface SplitBrainWitnessClaimConflict {
   readonly ip: string
   readonly node: string
   readonly macs: readonly string[]
@@ -98,7 +98,7 @@ export interface SplitBrainWitnessConflict {
   readonly ownEpoch?: number
 }
 
-export interface SplitBrainWitnessCounts {
+export interface SplitBrainWitnessMetricCounters {
   /** The number of failed requests to the external store that detects split brains (the witness). */
   readonly failures: number
   /** The number of detected split brains. */

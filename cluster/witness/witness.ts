@@ -6,8 +6,8 @@ import { findConflictingAddressClaim } from "./claims.ts"
 import type {
   SplitBrainWitnessResponse,
   SplitBrainWitnessCommand,
-  SplitBrainWitnessConflict,
-  SplitBrainWitnessCounts,
+  SplitBrainWitnessClaimConflict,
+  SplitBrainWitnessMetricCounters,
   SplitBrainWitnessRequest,
   SplitBrainWitnessStatusReport,
   SplitBrainWitnessStore,
@@ -49,8 +49,8 @@ interface WitnessState {
   readonly exchanges: number
   readonly failuresInARow: number
   readonly up: boolean | undefined
-  readonly conflicts: readonly SplitBrainWitnessConflict[]
-  readonly counts: SplitBrainWitnessCounts
+  readonly conflicts: readonly SplitBrainWitnessClaimConflict[]
+  readonly counts: SplitBrainWitnessMetricCounters
   readonly subscriber: ActorRef<SplitBrainWitnessStatusReport> | undefined
   readonly lastSent: SplitBrainWitnessStatusReport | undefined
 }
@@ -156,7 +156,7 @@ function onResponses(state: WitnessState, answers: readonly SplitBrainWitnessRes
   const epochs = new Map(state.epochs)
   const released = new Set(state.released)
   const claimed = new Set(state.announced.claim)
-  const conflicts: SplitBrainWitnessConflict[] = []
+  const conflicts: SplitBrainWitnessClaimConflict[] = []
   for (const [i, { ip, operation }] of (inFlight?.requests ?? []).entries()) {
     const answer = answers[i]
     if (answer === undefined) continue
@@ -196,7 +196,7 @@ function onResponses(state: WitnessState, answers: readonly SplitBrainWitnessRes
   return state.isDirty ? startExchange(published, context) : published
 }
 
-const isKnown = (conflicts: readonly SplitBrainWitnessConflict[], ip: string): boolean =>
+const isKnown = (conflicts: readonly SplitBrainWitnessClaimConflict[], ip: string): boolean =>
   conflicts.some((conflict) => conflict.ip === ip && conflict.ownEpoch !== undefined)
 
 /**

@@ -1,4 +1,4 @@
-import { advertisementPoolSelectionSchemas, celRule, labelSelectorListSchema } from "./fields.ts"
+import { poolSelectorFieldSchemas, celRule, labelSelectorListSchema } from "./fields.ts"
 import { integerSchema, arraySchema, objectSchema, stringSchema } from "./schema.ts"
 
 /** The schema of a BGPAdvertisement's `spec`. */
@@ -28,7 +28,7 @@ export const bgpAdvertisementSchema = objectSchema(
       stringSchema(),
       "Communities to attach: 65000:1, large:65000:1:2, or an alias that a Community object defines.",
     ),
-    ...advertisementPoolSelectionSchemas,
+    ...poolSelectorFieldSchemas,
     localPref: integerSchema({ format: "int32", description: "The LOCAL_PREF that is sent to iBGP peers." }),
     nodeSelectors: labelSelectorListSchema("Selects the nodes that announce the routes. If empty, all nodes do."),
     peers: arraySchema(stringSchema(), "The names of the BGPPeers to announce to. If empty, all peers get the routes."),

@@ -1,4 +1,4 @@
-import { advertisementPoolSelectionSchemas, labelSelectorSchema, labelSelectorListSchema } from "./fields.ts"
+import { poolSelectorFieldSchemas, labelSelectorSchema, labelSelectorListSchema } from "./fields.ts"
 import { integerSchema, arraySchema, objectSchema, stringSchema } from "./schema.ts"
 
 /** The schema of an L2Advertisement's `spec`. */
@@ -9,7 +9,7 @@ export const l2AdvertisementSchema = objectSchema(
       stringSchema(),
       "The interfaces on which to answer ARP and NDP. If empty, all interfaces are used.",
     ),
-    ...advertisementPoolSelectionSchemas,
+    ...poolSelectorFieldSchemas,
     nodeSelectors: labelSelectorListSchema("Selects the nodes that may announce the pools. If empty, all nodes may."),
     preferredNodeSelectors: arraySchema(
       objectSchema(

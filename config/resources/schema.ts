@@ -6,7 +6,7 @@ import { omitUndefined } from "../../common/omit-undefined.ts"
  */
 
 /** Constraints and documentation of a value. The CRD keeps their order. */
-export interface SchemaOptions {
+export interface OpenApiSchemaKeywords {
   readonly description?: string
   readonly default?: string | number | boolean
   readonly enum?: readonly string[]
@@ -33,38 +33,38 @@ export interface CelRule {
 declare const value: unique symbol
 
 /** An OpenAPI schema. `Value` is the type of valid values, and exists only at compile time. */
-export interface TypedSchema<Value = unknown> extends SchemaOptions {
+export interface TypedOpenApiSchema<Value = unknown> extends OpenApiSchemaKeywords {
   readonly type: "string" | "integer" | "boolean" | "array" | "object"
   readonly required?: readonly string[]
   readonly properties?: SchemaFields
-  readonly items?: TypedSchema
+  readonly items?: TypedOpenApiSchema
   /** The schema of a map's values. */
-  readonly additionalProperties?: TypedSchema
+  readonly additionalProperties?: TypedOpenApiSchema
   readonly [value]?: Value
 }
 
-export type SchemaFields = Readonly<Record<string, TypedSchema>>
+export type SchemaFields = Readonly<Record<string, TypedOpenApiSchema>>
 
 /** The type of the values that a schema accepts. */
-export type SchemaValueType<Of extends TypedSchema> = Of extends TypedSchema<infer Value> ? Value : never
+export type SchemaValueType<Of extends TypedOpenApiSchema> = Of extends TypedOpenApiSchema<infer Value> ? Value : never
 
 /** The options of a field's schema. A string is short for `{ description }`. */
-type SchemaDetails = string | SchemaOptions
-const toOptions = (details: SchemaDetails): SchemaOptions =>
+type SchemaDetails = string | OpenApiSchemaKeywords
+const toOptions = (details: SchemaDetails): OpenApiSchemaKeywords =>
   typeof details === "string" ? { description: details } : details
 
 /** Returns the schema of a string. */
-export const stringSchema = (details: SchemaDetails = {}): TypedSchema<string> => ({
+export const stringSchema = (details: SchemaDetails = {}): TypedOpenApiSchema<string> => ({
   type: "string",
   ...toOptions(details),
 })
 /** Returns the schema of a boolean. */
-export const booleanSchema = (details: SchemaDetails = {}): TypedSchema<boolean> => ({
+export const booleanSchema = (details: SchemaDetails = {}): TypedOpenApiSchema<boolean> => ({
   type: "boolean",
   ...toOptions(details),
 })
 /** Returns the schema of an integer. */
-export const integerSchema = (details: SchemaDetails = {}): TypedSchema<number> => ({
+export const integerSchema = (details: SchemaDetails = {}): TypedOpenApiSchema<number> => ({
   type: "integer",
   ...toOptions(details),
 })
@@ -73,23 +73,25 @@ export const integerSchema = (details: SchemaDetails = {}): TypedSchema<number> 
  * Returns the schema of a string enum. Its TypeScript type is `string`, because `validateSchemaTypes` does not check the allowed
  * values.
  */
-export const enumSchema = (details: SchemaOptions & Required<Pick<SchemaOptions, "enum">>): TypedSchema<string> => ({
+export const enumSchema = (
+  details: OpenApiSchemaKeywords & Required<Pick<OpenApiSchemaKeywords, "enum">>,
+): TypedOpenApiSchema<string> => ({
   ...details,
   type: "string",
 })
 
 /** Returns the schema of an array of `items`. */
 export const arraySchema = <Item>(
-  items: TypedSchema<Item>,
+  items: TypedOpenApiSchema<Item>,
   details: SchemaDetails = {},
-): TypedSchema<readonly Item[]> => ({
+): TypedOpenApiSchema<readonly Item[]> => ({
   type: "array",
   ...toOptions(details),
   items,
 })
 
 /** Returns the schema of a map from strings to strings, such as a set of labels. */
-export const stringMapSchema = (details: SchemaDetails = {}): TypedSchema<Readonly<Record<string, string>>> => ({
+export const stringMapSchema = (details: SchemaDetails = {}): TypedOpenApiSchema<Readonly<Record<string, string>>> => ({
   type: "object",
   ...toOptions(details),
   additionalProperties: stringSchema(),
@@ -107,7 +109,7 @@ export const objectSchema = <Of extends SchemaFields, Needed extends keyof Of & 
   details: SchemaDetails,
   properties: Of,
   required: readonly Needed[] = [],
-): TypedSchema<ValueOf<Of, Needed>> & { readonly properties: Of } =>
+): TypedOpenApiSchema<ValueOf<Of, Needed>> & { readonly properties: Of } =>
   omitUndefined({
     type: "object",
     required: required.length > 0 ? required : undefined,

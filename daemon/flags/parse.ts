@@ -26,7 +26,7 @@ export const defineFlags = (definitions: readonly FlagDefinition[]): readonly Co
   }))
 
 /** The parsed command-line flags. Each getter throws if no flag with the given name exists. */
-export interface FlagValues {
+export interface ParsedCommandLineFlags {
   readonly text: (name: string) => string
   readonly number: (name: string) => number
   readonly boolean: (name: string) => boolean
@@ -40,7 +40,7 @@ export function parseFlags(
   flags: readonly CommandLineFlag[],
   args: readonly string[],
   env: Readonly<Record<string, string | undefined>>,
-): Result<FlagValues, string> {
+): Result<ParsedCommandLineFlags, string> {
   const byName = new Map(flags.flatMap((flag) => [flag.name, flag.alias ?? flag.name].map((name) => [name, flag])))
   const provided = new Map<string, string>()
   for (let i = 0; i < args.length; i++) {

@@ -1,6 +1,6 @@
 import type { Socket } from "node:net"
 
-export interface ConnectionLimits {
+export interface HttpConnectionLimits {
   /** Maximum number of connections on one port. */
   readonly total: number
   /** Maximum number of connections from one address. */
@@ -19,13 +19,13 @@ interface Connection {
  * A connection counts as idle unless the server is handling a fully received request from it, so slow clients cannot hold on to
  * connections.
  */
-export class ConnectionLimiter {
-  readonly #limits: ConnectionLimits
+export class HttpConnectionLimiter {
+  readonly #limits: HttpConnectionLimits
   readonly #onRefused: (reason: "connections" | "connections-of-source") => void
   /** The open connections by their endpoints, oldest first. */
   readonly #open = new Map<unknown, Connection>()
 
-  constructor(limits: ConnectionLimits, onRefused: (reason: "connections" | "connections-of-source") => void) {
+  constructor(limits: HttpConnectionLimits, onRefused: (reason: "connections" | "connections-of-source") => void) {
     this.#limits = limits
     this.#onRefused = onRefused
   }

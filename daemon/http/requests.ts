@@ -13,7 +13,7 @@ const maxPerConnection = 2
 const maxOpen = 1_000
 const maxUnsentBytes = 16 * 1024 * 1024
 
-export type HttpRequestRejectionReason = "pipelining" | "requests"
+export type ExceededHttpRequestLimit = "pipelining" | "requests"
 
 interface OpenRequest {
   unsentBytes: number
@@ -22,7 +22,7 @@ interface OpenRequest {
 
 /** Queues the HTTP requests of one port, to limit the memory and CPU time that they use. */
 export class HttpRequestQueue {
-  readonly #onRefused: (reason: HttpRequestRejectionReason) => void
+  readonly #onRefused: (reason: ExceededHttpRequestLimit) => void
   /** The open requests, oldest first. */
   readonly #open = new Map<ServerResponse, OpenRequest>()
   readonly #waiting = new Set<OpenRequest>()
@@ -30,7 +30,7 @@ export class HttpRequestQueue {
   #unsentBytes = 0
   #isScheduled = false
 
-  constructor(onRefused: (reason: HttpRequestRejectionReason) => void) {
+  constructor(onRefused: (reason: ExceededHttpRequestLimit) => void) {
     this.#onRefused = onRefused
   }
 

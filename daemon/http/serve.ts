@@ -4,10 +4,10 @@ import type { AddressInfo, Socket } from "node:net"
 import type { CertificateWithKey } from "../../kubernetes/certificates/certificates.ts"
 import { err, ok, type Result } from "../../common/result.ts"
 import { RequestBodyReader } from "./bodies.ts"
-import { ConnectionLimiter } from "./connections.ts"
+import { HttpConnectionLimiter } from "./connections.ts"
 import { createHttpServer, formatListenError, toTlsServerOptions, type ServerTlsConfig } from "./http-server.ts"
 import { removeStaleSocket } from "./stale-socket.ts"
-import { HttpRequestQueue, type HttpRequestRejectionReason } from "./requests.ts"
+import { HttpRequestQueue, type ExceededHttpRequestLimit } from "./requests.ts"
 
 /** The response of a handler. `type` is the Content-Type, and defaults to plain text. */
 export interface HttpHandlerResponse {
@@ -58,7 +58,7 @@ type HttpRejectionReason =
   | "headers"
   | "bodies"
   | "body-late"
-  | HttpRequestRejectionReason
+  | ExceededHttpRequestLimit
 
 /** Builds a plain-text response with a trailing newline. */
 export const textResponse = (body: string, status = 200): HttpHandlerResponse => ({ status, body: `${body}\n` })
@@ -103,7 +103,7 @@ export async function serveHttp(
 ): Promise<Result<HttpServer, string>> {
   const refused = new Map<HttpRejectionReason, number>()
   const refuse = (reason: HttpRejectionReason) => void refused.set(reason, (refused.get(reason) ?? 0) + 1)
-  const connections = new ConnectionLimiter(connectionLimits, refuse)
+  const connections = new HttpConnectionLimiter(connectionLimits, refuse)
   const rules = "bodies" in listenAddress ? listenAddress.bodies : undefined
   const bodies = new RequestBodyReader(rules?.budgetBytes ?? 0, refuse)
   const requests = new HttpRequestQueue(refuse)

@@ -10,7 +10,7 @@ import { exportK8sClientMetrics } from "./metrics.ts"
 import type { WorkQueueMetrics } from "./work.ts"
 
 /** Metrics that only the leading controller has. */
-export interface LeaderOnlyControllerMetrics {
+export interface ControllerLeaderMetrics {
   readonly allocator: AllocatorMetrics
   readonly writer: ServiceStatusWriterMetrics
 }
@@ -22,7 +22,7 @@ export interface LeaderOnlyControllerMetrics {
 export const listControllerQueueMetrics = ({
   allocator: { deciding, configuring },
   writer,
-}: LeaderOnlyControllerMetrics): readonly WorkQueueMetrics[] => [
+}: ControllerLeaderMetrics): readonly WorkQueueMetrics[] => [
   { name: "service", counts: deciding, workers: 1 },
   { name: "service-status", counts: writer.writing, workers: writer.workers },
   { name: "ipaddresspool", counts: configuring, workers: 1, isUnqueued: true },
@@ -31,7 +31,7 @@ export const listControllerQueueMetrics = ({
 /** Exports `metallb_k8s_client_*`. All are zero in a standby or webhook-only controller. */
 export function exportControllerK8sClientMetrics(
   exporter: MetricsExporter,
-  active: LeaderOnlyControllerMetrics | undefined,
+  active: ControllerLeaderMetrics | undefined,
 ): void {
   // As in MetalLB, a failed status write increments both the update counter and the error counter.
   const failedWrites = active?.writer.writing.results.error ?? 0

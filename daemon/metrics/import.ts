@@ -1,4 +1,4 @@
-import type { BgpReport, BgpSessionReport } from "../../actors/session/messages.ts"
+import type { BgpBackendStatusReport, BgpSessionReport } from "../../actors/session/messages.ts"
 import { routeRejectionReasons } from "../../protocols/bgp/rib-in.ts"
 import { type MetricsExporter, type MetricSamples, toUnlabeledMetricSample } from "./exporter.ts"
 
@@ -6,7 +6,7 @@ import { type MetricsExporter, type MetricSamples, toUnlabeledMetricSample } fro
 export function exportBgpRouteImportMetrics(
   exporter: MetricsExporter,
   sessions: readonly BgpSessionReport[],
-  { listeners = [], kernel }: Pick<BgpReport, "listeners" | "kernel">,
+  { listeners = [], kernel }: Pick<BgpBackendStatusReport, "listeners" | "kernel">,
 ): void {
   const importing = sessions.flatMap(({ address, port, transport, imported }) =>
     imported === undefined ? [] : [{ labels: [`${address}:${port}`, transport.vrf ?? "default"], imported }],

@@ -1,5 +1,5 @@
 import type { Layer2ElectionPoliciesStatus, SpeakerMetrics } from "../../actors/announcer/messages.ts"
-import type { Layer2FailureDetectionReport } from "../../actors/layer2/messages.ts"
+import type { HeartbeatAndFailoverReport } from "../../actors/layer2/messages.ts"
 import { exportBfdMetrics } from "./bfd.ts"
 import { exportBgpMetrics } from "./bgp.ts"
 import { type MetricsExporter, toUnlabeledMetricSample, toLabeledMetricSamples } from "./exporter.ts"
@@ -103,7 +103,7 @@ function exportPolicyMetrics(exporter: MetricsExporter, { state, claims }: Layer
 /** Exports the metrics of layer 2 failure detection. */
 function exportLivenessMetrics(
   exporter: MetricsExporter,
-  { counts, taken, yielded }: Layer2FailureDetectionReport,
+  { counts, taken, yielded }: HeartbeatAndFailoverReport,
 ): void {
   exporter.counter(
     "troupe_layer2_takeovers_total",

@@ -5,6 +5,6 @@ import {
 import { type PacketSocketThreadConfig, runActorInPacketSocketThread } from "./packet-thread.ts"
 
 /** The start-up settings of the thread that probes whether an address is already in use. */
-export type AddressProbeThreadConfig = AddressConflictDetectorConfig & PacketSocketThreadConfig
+export type AddressConflictDetectorThreadConfig = AddressConflictDetectorConfig & PacketSocketThreadConfig
 
 runActorInPacketSocketThread(addressConflictDetectorActor)

@@ -4,15 +4,15 @@ import { type CommonThreadConfig, createThreadLogger } from "./thread.ts"
 
 /** Configuration of a time-critical thread. */
 export interface RealTimeThreadConfig extends CommonThreadConfig {
-  /** Counts how often the thread has lost its real-time priority. It is created by `createRealTimePriorityLossCounter`. */
+  /** Counts how often the thread has lost its real-time priority. It is created by `createThreadPriorityDemotionCounter`. */
   readonly stepDowns?: SharedArrayBuffer
 }
 
 /** Creates a shared counter of how often a worker thread has lost its real-time priority. The main thread reads it. */
-export const createRealTimePriorityLossCounter = (): SharedArrayBuffer =>
+export const createThreadPriorityDemotionCounter = (): SharedArrayBuffer =>
   new SharedArrayBuffer(Int32Array.BYTES_PER_ELEMENT)
 /** Returns how often a thread has lost its real-time priority. */
-export const readRealTimePriorityLossCount = (counter: SharedArrayBuffer): number =>
+export const readThreadPriorityDemotionCount = (counter: SharedArrayBuffer): number =>
   Atomics.load(new Int32Array(counter), 0)
 
 /** Returns a function that turns real-time scheduling of this thread on or off. It has no effect without CAP_SYS_NICE. */

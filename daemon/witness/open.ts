@@ -3,8 +3,8 @@ import { type ReactionToSplitBrain, validReactionsToSplitBrain } from "../../act
 import type { SplitBrainWitnessStore } from "../../cluster/witness/messages.ts"
 import { omitUndefined } from "../../common/omit-undefined.ts"
 import { UserError } from "../../common/user-error.ts"
-import type { FlagValues } from "../flags/parse.ts"
-import { parseSplitBrainRedisUrl } from "./address.ts"
+import type { ParsedCommandLineFlags } from "../flags/parse.ts"
+import { parseRedisWitnessUrl } from "./address.ts"
 
 /** The environment variable with the password of the witness, the Redis server that detects split brains. */
 export const redisPasswordEnvVariable = "TROUPE_WITNESS_PASSWORD"
@@ -15,7 +15,7 @@ export const redisPasswordEnvVariable = "TROUPE_WITNESS_PASSWORD"
  * @throws {UserError} if a flag is invalid.
  */
 export function createSplitBrainWitnessClient(
-  flags: Pick<FlagValues, "text">,
+  flags: Pick<ParsedCommandLineFlags, "text">,
   env: Readonly<Record<string, string | undefined>>,
 ): { readonly store: SplitBrainWitnessStore; readonly onSplit: ReactionToSplitBrain } | undefined {
   const text = flags.text("witness")
@@ -28,7 +28,7 @@ export function createSplitBrainWitnessClient(
   }
   if (text === "") return undefined
   const prefix = flags.text("witness-prefix")
-  const address = parseSplitBrainRedisUrl(text, { prefix })
+  const address = parseRedisWitnessUrl(text, { prefix })
   if (!address.ok) throw new UserError(address.error)
   const open = async () => {
     // A trailing newline is not part of the password.
@@ -36,10 +36,10 @@ export function createSplitBrainWitnessClient(
       readFlagFile(flags, "witness-password-file")?.replace(/\r?\n$/, "") ??
       (env[redisPasswordEnvVariable] || undefined)
     const ca = readFlagFile(flags, "witness-ca-file")
-    const withCredentials = parseSplitBrainRedisUrl(text, omitUndefined({ prefix, password, ca }))
+    const withCredentials = parseRedisWitnessUrl(text, omitUndefined({ prefix, password, ca }))
     if (!withCredentials.ok) throw new Error(withCredentials.error)
-    const { openRedisSplitBrainStore } = await import("./redis-store.ts")
-    return openRedisSplitBrainStore(withCredentials.value)
+    const { openRedisWitnessStore } = await import("./redis-store.ts")
+    return openRedisWitnessStore(withCredentials.value)
   }
   return { store: openLazily(address.value.displayUrl, open), onSplit }
 }
@@ -73,7 +73,7 @@ function openLazily(displayUrl: string, open: () => Promise<SplitBrainWitnessSto
 }
 
 /** Reads the file that a flag names. Returns undefined if the flag is empty. */
-function readFlagFile(flags: Pick<FlagValues, "text">, flag: string): string | undefined {
+function readFlagFile(flags: Pick<ParsedCommandLineFlags, "text">, flag: string): string | undefined {
   const file = flags.text(flag)
   if (file === "") return undefined
   try {

@@ -1,6 +1,6 @@
 import type { Redis, RedisOptions } from "ioredis"
 import type {
-  SplitBrainWitnessNodeIdentity,
+  SplitBrainWitnessClientIdentity,
   SplitBrainWitnessResponse,
   SplitBrainWitnessAddressClaim,
   SplitBrainWitnessRequest,
@@ -8,7 +8,7 @@ import type {
 } from "../../cluster/witness/messages.ts"
 import { omitUndefined } from "../../common/omit-undefined.ts"
 import { redisAddressClaimLuaScript } from "./script.ts"
-import type { SplitBrainRedisConnectionInfo } from "./address.ts"
+import type { RedisWitnessConnectionOptions } from "./address.ts"
 
 const addressesPerScript = 64
 /**
@@ -24,11 +24,11 @@ const reconnectMs = { first: 200, max: 10_000 }
  * Creates a client for the Redis server that detects split brains, and loads ioredis on demand. While the client is
  * disconnected, requests fail at once instead of being queued, because the caller retries.
  */
-export async function openRedisSplitBrainStore({
+export async function openRedisWitnessStore({
   displayUrl,
   prefix,
   ...connection
-}: SplitBrainRedisConnectionInfo): Promise<SplitBrainWitnessStore> {
+}: RedisWitnessConnectionOptions): Promise<SplitBrainWitnessStore> {
   const { Redis } = await import("ioredis")
   const options = {
     ...connection,
@@ -55,7 +55,7 @@ export async function openRedisSplitBrainStore({
     if (redis.status !== "ready") throw new Error(lastError)
   }
   const runScripts = async (
-    claimant: SplitBrainWitnessNodeIdentity,
+    claimant: SplitBrainWitnessClientIdentity,
     queries: readonly SplitBrainWitnessRequest[],
   ): Promise<readonly SplitBrainWitnessResponse[]> => {
     await ensureConnected()
@@ -82,7 +82,7 @@ export async function openRedisSplitBrainStore({
 
 function buildScriptArguments(
   prefix: string,
-  { node, macs, ttlMs }: SplitBrainWitnessNodeIdentity,
+  { node, macs, ttlMs }: SplitBrainWitnessClientIdentity,
   queries: readonly SplitBrainWitnessRequest[],
 ) {
   const keys = queries.flatMap(({ ip }) => [`${prefix}claims:${ip}`, `${prefix}epoch:${ip}`])

@@ -2,7 +2,7 @@ import type { ServiceKey } from "../../config/facts.ts"
 import type { Ip } from "../../protocols/ip.ts"
 
 /** The Service that an address is retained for, and when it released the address (Unix milliseconds). */
-export interface RetainedAddressOwner {
+export interface FormerOwnerOfRetainedAddress {
   readonly service: ServiceKey
   readonly releasedAtMs: number
 }
@@ -15,7 +15,7 @@ export type AddressConflictProbeResult = { readonly kind: "free" } | { readonly 
  * according to a probe. All fields are absent if nothing is known about the address.
  */
 export interface AddressReservation {
-  readonly retention?: RetainedAddressOwner
+  readonly retention?: FormerOwnerOfRetainedAddress
   /** A description of what else uses the IP address, such as "the address of node n1". */
   readonly knownUse?: string
   readonly probe?: AddressConflictProbeResult
@@ -34,7 +34,11 @@ export interface UnassignedPoolAddress extends AddressReservation {
  * last. Otherwise the order is: the Service's own previous address, free addresses, and addresses retained for other Services,
  * oldest first.
  */
-export function compareAddressesForAllocation(key: ServiceKey, a: AddressReservation, b: AddressReservation): number {
+export function compareIpsByAllocationPreference(
+  key: ServiceKey,
+  a: AddressReservation,
+  b: AddressReservation,
+): number {
   const getRank = ({ retention }: AddressReservation) =>
     retention?.service === key ? -2 : (retention?.releasedAtMs ?? -1)
   return Number(a.knownUse !== undefined) - Number(b.knownUse !== undefined) || getRank(a) - getRank(b)

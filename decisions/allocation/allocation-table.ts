@@ -1,6 +1,6 @@
 import { err, ok, type Result } from "../../common/result.ts"
 import type { ServiceKey } from "../../config/facts.ts"
-import type { Pool } from "../../config/snapshot.ts"
+import type { ValidatedAddressPool } from "../../config/snapshot.ts"
 import type { IpFamily, Ip } from "../../protocols/ip.ts"
 import type { ReservationsByAddress } from "./address-candidate.ts"
 import {
@@ -53,7 +53,7 @@ export function handlePoolAllocationRequest(
 }
 
 /** Returns a Service's assignment after `pool` has assigned `addresses`. Of its old addresses, only those in `otherPool` stay. */
-export function applyPoolResultToServiceAssignment(
+export function mergeNewAddressesIntoAssignment(
   before: MultiPoolAddressAssignment | undefined,
   { pool, terms, otherPool }: PoolAllocationRequest,
   addresses: readonly Ip[],
@@ -65,14 +65,14 @@ export function applyPoolResultToServiceAssignment(
 /** Tracks the address assignments of all pools without actors, to simulate allocations outside the controller. */
 export class AllocationTable {
   #allocators: ReadonlyMap<string, PoolAllocator> = new Map()
-  #pools: ReadonlyMap<string, Pool> = new Map()
+  #pools: ReadonlyMap<string, ValidatedAddressPool> = new Map()
   #assignments = new TombstoneMap<ServiceKey, MultiPoolAddressAssignment>()
 
-  constructor(pools: ReadonlyMap<string, Pool>) {
+  constructor(pools: ReadonlyMap<string, ValidatedAddressPool>) {
     this.reconfigure(pools)
   }
 
-  get pools(): ReadonlyMap<string, Pool> {
+  get pools(): ReadonlyMap<string, ValidatedAddressPool> {
     return this.#pools
   }
 
@@ -87,7 +87,7 @@ export class AllocationTable {
     if (!response.ok || request.dryRun) return response
     const { key } = request.terms
     const before = this.#assignments.get(key)
-    const after = applyPoolResultToServiceAssignment(before, request, response.value)
+    const after = mergeNewAddressesIntoAssignment(before, request, response.value)
     for (const pool of before?.byPool.keys() ?? [])
       if (!after.byPool.has(pool)) this.#allocators.get(pool)?.release(key)
     this.#assignments.set(key, after)
@@ -125,7 +125,7 @@ export class AllocationTable {
    * Replaces the pools and clears all address reservations. A Service keeps its addresses if the new pools contain them, even if
    * a pool was renamed.
    */
-  reconfigure(pools: ReadonlyMap<string, Pool>): void {
+  reconfigure(pools: ReadonlyMap<string, ValidatedAddressPool>): void {
     const before = [...this.#assignments.values()]
     this.#allocators = new Map([...pools].map(([name, pool]) => [name, new PoolAllocator(pool)]))
     this.#pools = new Map(pools)

@@ -1,33 +1,33 @@
 import { err, ok, type Result } from "../../common/result.ts"
 import type { ServiceFacts } from "../../config/facts.ts"
-import type { Pool } from "../../config/snapshot.ts"
+import type { ValidatedAddressPool } from "../../config/snapshot.ts"
 import { type IpFamily, type Ip, getIpFamily } from "../../protocols/ip.ts"
-import { type UnassignedPoolAddress, compareAddressesForAllocation } from "./address-candidate.ts"
+import { type UnassignedPoolAddress, compareIpsByAllocationPreference } from "./address-candidate.ts"
 import type { AllocationRequest, PoolAllocationResponse } from "./allocation-table.ts"
 import { checkPoolAccess } from "./compatibility.ts"
-import type { AllocationContext } from "./outcome.ts"
+import type { ServiceAddressAllocationContext } from "./outcome.ts"
 import { groupByPool } from "./pool-index.ts"
 import type { AddressAllocationError } from "./reasons.ts"
-import { canTakeAddressesFromTwoPools, parseCurrentAddresses } from "./request.ts"
+import { canTakeAddressesFromTwoPools, parseServiceStatusAddresses } from "./request.ts"
 
 /** An allocation decision as a generator. It yields each request for an address pool, and is resumed with the pool's response. */
 export type AddressAllocationCoroutine<T> = Generator<AllocationRequest, T, PoolAllocationResponse>
 
 /** The addresses granted to a Service. `pool` is their pool's name, or `a,b` if they come from two pools. */
-export interface GrantedAddresses {
+export interface AddressesGrantedToService {
   readonly addresses: readonly Ip[]
   readonly pool: string
 }
 
 /** The granted addresses, or the reason for the refusal. */
-export type AddressGrantResult = Result<GrantedAddresses, AddressAllocationError>
+export type GrantedAddressesOrError = Result<AddressesGrantedToService, AddressAllocationError>
 
 /** Groups addresses by pool. Fails if an address is in no pool, or if the Service may not use these pools. */
 export function groupByPermittedPool(
   service: ServiceFacts,
-  pools: ReadonlyMap<string, Pool>,
+  pools: ReadonlyMap<string, ValidatedAddressPool>,
   addresses: readonly Ip[],
-): Result<ReadonlyMap<Pool, readonly Ip[]>, AddressAllocationError> {
+): Result<ReadonlyMap<ValidatedAddressPool, readonly Ip[]>, AddressAllocationError> {
   const byPool = groupByPool(pools, addresses)
   if (byPool === undefined || (byPool.size > 1 && !canTakeAddressesFromTwoPools(service)))
     return err({ kind: "not-in-a-pool", addresses })
@@ -40,9 +40,9 @@ export function groupByPermittedPool(
 
 /** Assigns exactly these addresses: all of them, or none. */
 export function* assignSpecificAddresses(
-  { service, terms, pools }: AllocationContext,
+  { service, terms, pools }: ServiceAddressAllocationContext,
   addresses: readonly Ip[],
-): AddressAllocationCoroutine<AddressGrantResult> {
+): AddressAllocationCoroutine<GrantedAddressesOrError> {
   const byPool = groupByPermittedPool(service, pools, addresses)
   if (!byPool.ok) return byPool
   const parts = [...byPool.value].map(
@@ -67,25 +67,25 @@ export function* assignSpecificAddresses(
 }
 
 /** Returns the fallback addresses in a `pool-exhausted` error. They are retained for other Services or used elsewhere. */
-export const listFallbackAddressChoices = (
+export const listLastResortAddressOffers = (
   refusal: AddressAllocationError,
 ): readonly (readonly UnassignedPoolAddress[])[] =>
   refusal.kind === "pool-exhausted" && refusal.fallback !== undefined ? [refusal.fallback] : []
 
 /**
  * Assigns addresses that are retained for a Service or used elsewhere, as a last resort when no free address is left. Each of the
- * `offers` has one address per IP family. The offer whose worst address ranks best in `compareAddressesForAllocation` is
+ * `offers` has one address per IP family. The offer whose worst address ranks best in `compareIpsByAllocationPreference` is
  * assigned, together with the addresses in `keep`. Returns undefined if `offers` is empty.
  */
 export function* assignReservedAddressesAsLastResort(
-  context: AllocationContext,
+  context: ServiceAddressAllocationContext,
   offers: readonly (readonly UnassignedPoolAddress[])[],
   keep: readonly Ip[] = [],
-): AddressAllocationCoroutine<AddressGrantResult | undefined> {
+): AddressAllocationCoroutine<GrantedAddressesOrError | undefined> {
   const { key } = context.service
   const findWorst = (offer: readonly UnassignedPoolAddress[]) =>
-    offer.toSorted((a, b) => compareAddressesForAllocation(key, a, b)).at(-1) ?? {}
-  const [best] = offers.toSorted((a, b) => compareAddressesForAllocation(key, findWorst(a), findWorst(b)))
+    offer.toSorted((a, b) => compareIpsByAllocationPreference(key, a, b)).at(-1) ?? {}
+  const [best] = offers.toSorted((a, b) => compareIpsByAllocationPreference(key, findWorst(a), findWorst(b)))
   if (best === undefined) return undefined
   const granted = yield* assignSpecificAddresses(context, [...keep, ...best.map(({ address }) => address)])
   for (const { address, retention, knownUse } of granted.ok ? best : []) {
@@ -101,18 +101,18 @@ export function* assignReservedAddressesAsLastResort(
  * first. If there are none, it falls back to addresses that are retained for another Service or known to be used elsewhere.
  */
 export function* assignFromPool(
-  context: AllocationContext,
+  context: ServiceAddressAllocationContext,
   names: readonly string[],
   families: readonly IpFamily[],
   keep: readonly Ip[] = [],
-): AddressAllocationCoroutine<AddressGrantResult> {
+): AddressAllocationCoroutine<GrantedAddressesOrError> {
   const { terms } = context
   const [only] = names
   if (only !== undefined && names.length === 1) {
     const response = yield { kind: "take", pool: only, terms, families, keep }
     if (response.ok) return ok({ addresses: response.value, pool: only })
     return (
-      (yield* assignReservedAddressesAsLastResort(context, listFallbackAddressChoices(response.error), keep)) ??
+      (yield* assignReservedAddressesAsLastResort(context, listLastResortAddressOffers(response.error), keep)) ??
       response
     )
   }
@@ -125,9 +125,9 @@ export function* assignFromPool(
         candidates.push(...response.value.map((address) => ({ address })))
         break
       }
-      candidates.push(...listFallbackAddressChoices(response.error).flat())
+      candidates.push(...listLastResortAddressOffers(response.error).flat())
     }
-    offer.push(...candidates.sort((a, b) => compareAddressesForAllocation(terms.key, a, b)).slice(0, 1))
+    offer.push(...candidates.sort((a, b) => compareIpsByAllocationPreference(terms.key, a, b)).slice(0, 1))
   }
   const granted = yield* assignReservedAddressesAsLastResort(
     context,
@@ -143,7 +143,7 @@ export function* assignFromPool(
  * addresses. If an address still needs an ARP or NDP probe, returns the error `probe-pending` instead of trying another pool.
  */
 export function* withAddressConflictChecks<T>(
-  { service, pools, hints }: AllocationContext,
+  { service, pools, hints }: ServiceAddressAllocationContext,
   steps: AddressAllocationCoroutine<Result<T, AddressAllocationError>>,
 ): AddressAllocationCoroutine<Result<T, AddressAllocationError>> {
   let step = steps.next()
@@ -153,7 +153,7 @@ export function* withAddressConflictChecks<T>(
       const { excluded, probeBeforeAssign = false } = pools.get(request.pool) ?? {}
       if (excluded !== undefined || probeBeforeAssign) {
         const requireProbe = probeBeforeAssign && hints.probing === "required"
-        request = { ...request, checkNew: { except: parseCurrentAddresses(service), requireProbe } }
+        request = { ...request, checkNew: { except: parseServiceStatusAddresses(service), requireProbe } }
       }
     }
     const response = yield request

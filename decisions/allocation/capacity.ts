@@ -1,4 +1,4 @@
-import type { Pool } from "../../config/snapshot.ts"
+import type { ValidatedAddressPool } from "../../config/snapshot.ts"
 import { getPrefixBounds } from "../../protocols/ip-range.ts"
 import type { IpFamily } from "../../protocols/ip.ts"
 
@@ -21,7 +21,7 @@ export const isIpv4EndingIn0Or255 = (number: bigint, family: IpFamily): boolean 
 export function listAssignableRanges({
   blocks,
   excluded = [],
-}: Pick<Pool, "blocks" | "excluded">): readonly AddressRange[] {
+}: Pick<ValidatedAddressPool, "blocks" | "excluded">): readonly AddressRange[] {
   let ranges: AddressRange[] = blocks.map((block) => ({ family: block.family, ...getPrefixBounds(block) }))
   for (const prefix of excluded) {
     const gap = getPrefixBounds(prefix)
@@ -36,7 +36,9 @@ export function listAssignableRanges({
 }
 
 /** Counts the assignable addresses by family. The count is capped at the int64 maximum, as in IPAddressPool's status. */
-export function countPoolCapacity(pool: Pick<Pool, "blocks" | "excluded" | "avoidBuggyIPs">): Record<IpFamily, bigint> {
+export function countPoolCapacity(
+  pool: Pick<ValidatedAddressPool, "blocks" | "excluded" | "avoidBuggyIPs">,
+): Record<IpFamily, bigint> {
   const sum = { ipv4: 0n, ipv6: 0n }
   for (const { family, first, last } of listAssignableRanges(pool)) {
     sum[family] += last - first + 1n

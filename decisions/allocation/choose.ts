@@ -1,37 +1,37 @@
 import { err, ok, type Result } from "../../common/result.ts"
 import type { ServiceFacts } from "../../config/facts.ts"
-import type { Pool } from "../../config/snapshot.ts"
+import type { ValidatedAddressPool } from "../../config/snapshot.ts"
 import { type IpFamily, getIpFamily, type Ip } from "../../protocols/ip.ts"
 import type { UnassignedPoolAddress } from "./address-candidate.ts"
 import {
   type AddressAllocationCoroutine,
   assignSpecificAddresses,
   assignReservedAddressesAsLastResort,
-  listFallbackAddressChoices,
+  listLastResortAddressOffers,
   groupByPermittedPool,
-  type GrantedAddresses,
-  type AddressGrantResult,
+  type AddressesGrantedToService,
+  type GrantedAddressesOrError,
   assignFromPool,
 } from "./assign.ts"
 import { checkPoolAccess, canPoolAutoAssignToService, rankPoolsForAutoAssignment } from "./compatibility.ts"
 import { pickFirstAddressPerIpFamily, getOtherIpFamily, getIpFamilyOrDualStack } from "./families.ts"
-import type { AllocationContext } from "./outcome.ts"
+import type { ServiceAddressAllocationContext } from "./outcome.ts"
 import { findPoolContainingAddresses } from "./pool-index.ts"
 import type { AddressAssignmentMethod, AddressAllocationError, IpFamilyOrDualStack } from "./reasons.ts"
-import { parseRequestedAddresses, getRequestedPool, getRequestedPools, parseCurrentAddresses } from "./request.ts"
+import { parseRequestedAddresses, getRequestedPool, getRequestedPools, parseServiceStatusAddresses } from "./request.ts"
 
-type Choice = Result<GrantedAddresses & { readonly method: AddressAssignmentMethod }, AddressAllocationError>
+type Choice = Result<AddressesGrantedToService & { readonly method: AddressAssignmentMethod }, AddressAllocationError>
 /** The combinations of IP families that a Service accepts, best first. */
 type FamilyOptions = readonly (readonly IpFamily[])[]
 
-const withMethod = (method: AddressAssignmentMethod, result: AddressGrantResult): Choice =>
+const withMethod = (method: AddressAssignmentMethod, result: GrantedAddressesOrError): Choice =>
   result.ok ? ok({ ...result.value, method }) : result
 
 /**
  * Chooses addresses for a Service that has none. In order of precedence: the requested addresses, its retained
  * addresses, addresses from the requested pool, addresses from any pool.
  */
-export function* chooseAddresses(context: AllocationContext): AddressAllocationCoroutine<Choice> {
+export function* chooseAddresses(context: ServiceAddressAllocationContext): AddressAllocationCoroutine<Choice> {
   const { service, pools } = context
   const family = getIpFamilyOrDualStack(service.clusterIPs)
   if (!family.ok) return family
@@ -55,10 +55,10 @@ export function* chooseAddresses(context: AllocationContext): AddressAllocationC
 }
 
 function* assignRequested(
-  context: AllocationContext,
+  context: ServiceAddressAllocationContext,
   family: IpFamilyOrDualStack,
   addresses: readonly Ip[],
-): AddressAllocationCoroutine<AddressGrantResult> {
+): AddressAllocationCoroutine<GrantedAddressesOrError> {
   const { service, pools } = context
   const requestedFamily = getIpFamilyOrDualStack(addresses)
   if (!requestedFamily.ok || requestedFamily.value !== family) return err({ kind: "request-family", addresses })
@@ -86,12 +86,12 @@ function listFamilyOptions(family: IpFamilyOrDualStack, { ipFamilyPolicy, ipFami
  * requests or, if it requests none, from a pool that may assign to it automatically.
  */
 function* restoreRetained(
-  context: AllocationContext,
+  context: ServiceAddressAllocationContext,
   names: readonly string[],
   options: FamilyOptions,
-): AddressAllocationCoroutine<GrantedAddresses | undefined> {
+): AddressAllocationCoroutine<AddressesGrantedToService | undefined> {
   const { service, pools, hints, reasons } = context
-  const isEligible = (pool: Pool) =>
+  const isEligible = (pool: ValidatedAddressPool) =>
     names.length > 0 ? names.includes(pool.name) : canPoolAutoAssignToService(pool, service)
   const usable = pickFirstAddressPerIpFamily(
     (hints.retained ?? []).filter((address) => {
@@ -100,7 +100,7 @@ function* restoreRetained(
       const use = hints.knownUses?.get(address)
       if (pool !== undefined && isEligible(pool) && use === undefined) return true
       // If the Service currently has this address, `keepCurrentAddresses` has already recorded why it cannot keep it.
-      if (!parseCurrentAddresses(service).includes(address))
+      if (!parseServiceStatusAddresses(service).includes(address))
         reasons.push({ kind: "not-restored", address, cause: use ?? "in no pool that this Service can use" })
       return false
     }),
@@ -119,10 +119,10 @@ function* restoreRetained(
 }
 
 function* chooseFromPools(
-  context: AllocationContext,
+  context: ServiceAddressAllocationContext,
   names: readonly string[],
   options: FamilyOptions,
-): AddressAllocationCoroutine<AddressGrantResult> {
+): AddressAllocationCoroutine<GrantedAddressesOrError> {
   let firstRefusal: AddressAllocationError | undefined
   // In a requested pool, MetalLB tries IPv4 before IPv6 regardless of the primary family.
   for (const families of options.toSorted((a, b) => b.length - a.length || (a.includes("ipv4") ? -1 : 1))) {
@@ -140,7 +140,10 @@ function* chooseFromPools(
  * and then the unrestricted pools. In each group, a pool that has all wanted IP families wins, regardless of priority. If no
  * address is free, it takes the one that has been retained longest, and as a last resort one that is known to be used elsewhere.
  */
-function* chooseFromAnyPool(context: AllocationContext, options: FamilyOptions): AddressAllocationCoroutine<Choice> {
+function* chooseFromAnyPool(
+  context: ServiceAddressAllocationContext,
+  options: FamilyOptions,
+): AddressAllocationCoroutine<Choice> {
   const { service, terms, pools, reasons } = context
   const { pinned, open, skipped } = rankPoolsForAutoAssignment(service, pools)
   reasons.push(...skipped)
@@ -156,7 +159,7 @@ function* chooseFromAnyPool(context: AllocationContext, options: FamilyOptions):
         if (response.ok)
           return ok({ addresses: response.value, pool, method: tier === pinned ? "pinned" : "automatic" })
         reasons.push({ kind: "pool-skipped", pool, cause: response.error })
-        const [addresses] = listFallbackAddressChoices(response.error)
+        const [addresses] = listLastResortAddressOffers(response.error)
         if (addresses === undefined) continue
         offers.set(pool, { addresses, families })
         // For a PreferDualStack Service, take an address that is retained for another Service rather than drop an IP family.

@@ -1,9 +1,9 @@
 import type { ServiceFacts } from "../../config/facts.ts"
 import { matchesAnySelector } from "../../config/selector.ts"
-import type { Pool } from "../../config/snapshot.ts"
+import type { ValidatedAddressPool } from "../../config/snapshot.ts"
 import type { AllocationReason, AddressAllocationError } from "./reasons.ts"
 
-type Pools = ReadonlyMap<string, Pool>
+type Pools = ReadonlyMap<string, ValidatedAddressPool>
 type ServiceIdentity = Pick<ServiceFacts, "namespace" | "labels">
 
 /**
@@ -11,7 +11,7 @@ type ServiceIdentity = Pick<ServiceFacts, "namespace" | "labels">
  * MetalLB, namespace selectors that match no namespace do not restrict access.
  */
 export function checkPoolAccess(
-  { name, allocation }: Pool,
+  { name, allocation }: ValidatedAddressPool,
   service: ServiceIdentity,
 ): AddressAllocationError | undefined {
   if (allocation === undefined) return undefined
@@ -26,9 +26,9 @@ export function checkPoolAccess(
 /** The pools from which a Service that names no pool can get an address, in the order in which they are tried. */
 export interface RankedAutoAssignPools {
   /** Pools whose `serviceAllocation` selects the Service, by priority and then by name. */
-  readonly pinned: readonly Pool[]
+  readonly pinned: readonly ValidatedAddressPool[]
   /** The pools without a `serviceAllocation`, which any Service may use, sorted by name. */
-  readonly open: readonly Pool[]
+  readonly open: readonly ValidatedAddressPool[]
   readonly skipped: readonly AllocationReason[]
 }
 
@@ -51,19 +51,19 @@ export function rankPoolsForAutoAssignment(service: ServiceIdentity, pools: Pool
 
 /** Returns true if the pool's `serviceAllocation` explicitly selects the Service. Call `checkPoolAccess` first. */
 export const doesPoolSelectService = (
-  { allocation }: Pool,
+  { allocation }: ValidatedAddressPool,
   { namespace }: Pick<ServiceIdentity, "namespace">,
 ): boolean =>
   allocation !== undefined && (allocation.namespaces.has(namespace) || allocation.serviceSelectors.length > 0)
 
 /** Returns true if the pool may assign addresses to this Service even if the Service does not request the pool. */
-export const canPoolAutoAssignToService = (pool: Pool, service: ServiceIdentity): boolean =>
+export const canPoolAutoAssignToService = (pool: ValidatedAddressPool, service: ServiceIdentity): boolean =>
   pool.autoAssign &&
   checkPoolAccess(pool, service) === undefined &&
   (pool.allocation === undefined || doesPoolSelectService(pool, service))
 
 /** Returns the sort key of a pool: lower positive priorities first; zero, unset and negative ones last. */
-function getPriorityRank({ allocation }: Pool): number {
+function getPriorityRank({ allocation }: ValidatedAddressPool): number {
   const priority = allocation?.priority ?? 0
   return priority > 0 ? priority : Number.MAX_SAFE_INTEGER
 }

@@ -1,7 +1,7 @@
 import { apiGroup } from "../../common/api-group.ts"
 import type { ServiceCondition, ServiceFacts } from "../../config/facts.ts"
 import { escapeControlCharacters } from "../../common/plain-text.ts"
-import type { Pool } from "../../config/snapshot.ts"
+import type { ValidatedAddressPool } from "../../config/snapshot.ts"
 import { type IpFamily, parseIp } from "../../protocols/ip.ts"
 import { checkPoolAccess, doesPoolSelectService } from "./compatibility.ts"
 import { getOtherIpFamily } from "./families.ts"
@@ -34,7 +34,7 @@ const ruleText: Readonly<Record<PoolSelectionReason, string>> = {
  * Returns why the Service uses this pool, as the reason of its `AddressAssigned` condition. The result depends only on the
  * Service and the pool, so it does not change when the controller restarts.
  */
-export function findPoolSelectionReason(service: ServiceFacts, pool: Pool): PoolSelectionReason {
+export function findPoolSelectionReason(service: ServiceFacts, pool: ValidatedAddressPool): PoolSelectionReason {
   if (getValidRequestedAddresses(service).length > 0) return "RequestedAddresses"
   if (getRequestedPools(service).includes(pool.name)) return "RequestedPool"
   if (!pool.autoAssign || checkPoolAccess(pool, service) !== undefined) return "KeptAddress"
@@ -51,7 +51,7 @@ interface ConditionInput {
 /** Builds the `AddressAssigned` condition. Returns undefined if the Service is not a LoadBalancer. */
 export function buildAddressCondition(
   service: ServiceFacts,
-  pools: ReadonlyMap<string, Pool>,
+  pools: ReadonlyMap<string, ValidatedAddressPool>,
   reasons: readonly AllocationReason[],
   { state, ingress, pool: name }: ConditionInput,
 ): ServiceCondition | undefined {
@@ -81,7 +81,12 @@ export function needsAddressAssignedConditionUpdate(
   return (["status", "reason", "message"] as const).some((field) => present[field] !== wanted[field])
 }
 
-function buildAssigned(service: ServiceFacts, pool: Pool, names: string, ingress: readonly string[]): ServiceCondition {
+function buildAssigned(
+  service: ServiceFacts,
+  pool: ValidatedAddressPool,
+  names: string,
+  ingress: readonly string[],
+): ServiceCondition {
   const rule = findPoolSelectionReason(service, pool)
   const [address] = ingress.flatMap((ip) => parseIp(ip) ?? [])
   const missing =
@@ -95,14 +100,14 @@ function buildAssigned(service: ServiceFacts, pool: Pool, names: string, ingress
   }
 }
 
-const describeShortage = (pool: Pool | undefined, family: IpFamily): string =>
+const describeShortage = (pool: ValidatedAddressPool | undefined, family: IpFamily): string =>
   pool?.blocks.some((block) => block.family === family)
     ? `no free ${ipFamilyNames[family]} address`
     : `no ${ipFamilyNames[family]} range`
 
 function buildUnassigned(
   service: ServiceFacts,
-  pools: ReadonlyMap<string, Pool>,
+  pools: ReadonlyMap<string, ValidatedAddressPool>,
   reasons: readonly AllocationReason[],
   ingress: readonly string[],
 ): ServiceCondition {
@@ -161,7 +166,7 @@ function describeWithHolder(refusal: AddressAllocationError): string {
 /** Describes why each pool was skipped. Pools with the same reason are listed together. */
 function describeSkippedPools(
   service: ServiceFacts,
-  pools: ReadonlyMap<string, Pool>,
+  pools: ReadonlyMap<string, ValidatedAddressPool>,
   reasons: readonly AllocationReason[],
 ): string {
   const skipReasons = new Map<string, string>()

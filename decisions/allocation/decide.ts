@@ -1,6 +1,6 @@
 import type { ServiceFacts } from "../../config/facts.ts"
 import { quoteStringLikeGo, quoteStringListLikeGo } from "../../config/go-text.ts"
-import type { Pool } from "../../config/snapshot.ts"
+import type { ValidatedAddressPool } from "../../config/snapshot.ts"
 import type { AllocationTable } from "./allocation-table.ts"
 import { chooseAddresses } from "./choose.ts"
 import { getOtherIpFamily } from "./families.ts"
@@ -9,7 +9,7 @@ import {
   type AllocationVerdict,
   type DesiredServiceAddresses,
   buildAllocationVerdict,
-  type AllocationContext,
+  type ServiceAddressAllocationContext,
   addNormalEvent,
   addWarningEvent,
   addAddressInUseReasons,
@@ -19,11 +19,11 @@ import { type AllocationReason, describeAddressAllocationError, type AddressAllo
 import { canAddSecondIpFamily, getRequestedPools, getAddressSharingConstraints } from "./request.ts"
 import {
   type AddressAllocationCoroutine,
-  type GrantedAddresses,
+  type AddressesGrantedToService,
   assignFromPool,
   withAddressConflictChecks,
 } from "./assign.ts"
-import type { AddressRetentionAndConflictInputs } from "./reservations.ts"
+import type { AddressAllocationHints } from "./reservations.ts"
 import { findPoolContainingAddresses } from "./pool-index.ts"
 import type { Ip } from "../../protocols/ip.ts"
 
@@ -31,7 +31,7 @@ import type { Ip } from "../../protocols/ip.ts"
 export function decideAllocation(
   service: ServiceFacts,
   table: Pick<AllocationTable, "pools" | "handle">,
-  hints: AddressRetentionAndConflictInputs = {},
+  hints: AddressAllocationHints = {},
 ): AllocationVerdict {
   const steps = reconcileServiceAddressAllocation(service, table.pools, hints)
   let step = steps.next()
@@ -45,11 +45,11 @@ export function decideAllocation(
  */
 export function* reconcileServiceAddressAllocation(
   service: ServiceFacts,
-  pools: ReadonlyMap<string, Pool>,
-  hints: AddressRetentionAndConflictInputs,
+  pools: ReadonlyMap<string, ValidatedAddressPool>,
+  hints: AddressAllocationHints,
 ): AddressAllocationCoroutine<AllocationVerdict> {
   const terms = getAddressSharingConstraints(service)
-  const context: AllocationContext = { service, terms, pools, hints, reasons: [], events: [] }
+  const context: ServiceAddressAllocationContext = { service, terms, pools, hints, reasons: [], events: [] }
   const unservable = checkPreconditions(service, pools)
   if (unservable !== undefined) {
     context.reasons.push(unservable)
@@ -74,7 +74,10 @@ type Unservable = Extract<
 >
 
 /** Returns the reason why the Service cannot get an address from any pool, such as having no cluster IP, or else undefined. */
-function checkPreconditions(service: ServiceFacts, pools: ReadonlyMap<string, Pool>): Unservable | undefined {
+function checkPreconditions(
+  service: ServiceFacts,
+  pools: ReadonlyMap<string, ValidatedAddressPool>,
+): Unservable | undefined {
   const { type, clusterIPs, ipFamilyPolicy } = service
   if (type !== "LoadBalancer") return { kind: "not-a-load-balancer", type }
   if (pools.size === 0) return { kind: "no-pools" }
@@ -84,7 +87,7 @@ function checkPreconditions(service: ServiceFacts, pools: ReadonlyMap<string, Po
   return undefined
 }
 
-function* allocate(context: AllocationContext): AddressAllocationCoroutine<DesiredServiceAddresses> {
+function* allocate(context: ServiceAddressAllocationContext): AddressAllocationCoroutine<DesiredServiceAddresses> {
   const { service, reasons } = context
   const chosen = yield* withAddressConflictChecks(context, chooseAddresses(context))
   if (!chosen.ok) {
@@ -105,8 +108,8 @@ function* allocate(context: AllocationContext): AddressAllocationCoroutine<Desir
 
 /** Gives a PreferDualStack Service a second address of the other IP family, from its current pool or a requested one. */
 function* addFamily(
-  context: AllocationContext,
-  { addresses, pool }: GrantedAddresses,
+  context: ServiceAddressAllocationContext,
+  { addresses, pool }: AddressesGrantedToService,
 ): AddressAllocationCoroutine<DesiredServiceAddresses> {
   const { service, pools, reasons } = context
   const names = [...new Set([pool, ...getRequestedPools(service)])].filter((name) => pools.has(name))
@@ -127,7 +130,10 @@ function* addFamily(
   return { state: "assigned", ingress, pool: grown.value.pool, isWaitingForRelease: false }
 }
 
-function addSkippedProbes({ pools, hints: { probing }, reasons }: AllocationContext, addresses: readonly Ip[]): void {
+function addSkippedProbes(
+  { pools, hints: { probing }, reasons }: ServiceAddressAllocationContext,
+  addresses: readonly Ip[],
+): void {
   if (probing === "required") return
   for (const address of addresses)
     if (findPoolContainingAddresses(pools, [address])?.probeBeforeAssign)

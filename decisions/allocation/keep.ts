@@ -4,15 +4,15 @@ import { type AddressAllocationCoroutine, assignSpecificAddresses } from "./assi
 import { prefersDualStack, hasSameAddresses, getIpFamilyOrDualStack } from "./families.ts"
 import {
   type DesiredServiceAddresses,
-  type AllocationContext,
+  type ServiceAddressAllocationContext,
   addNormalEvent,
-  getCanonicalIngressIps,
+  getNormalizedLoadBalancerIps,
   addWarningEvent,
   addAddressInUseReasons,
 } from "./outcome.ts"
 import { describeAddressAllocationError, type IpFamilyError, type IpFamilyOrDualStack } from "./reasons.ts"
 import {
-  isRequestingOneOfItsDualStackIps,
+  isRequestingOneOfTwoAssignedIps,
   canAddSecondIpFamily,
   parseRequestedAddresses,
   getRequestedPool,
@@ -20,7 +20,7 @@ import {
 } from "./request.ts"
 
 /** Whether a Service can keep its current addresses. `settled` means that no further allocation is needed. */
-export type KeepAddressesResult =
+export type CurrentAddressCheckResult =
   /** The Service keeps its address, and may get a second one of the other IP family. */
   | { readonly kind: "holds"; readonly addresses: readonly Ip[]; readonly pool: string }
   /** The Service needs new addresses, because it has none or cannot keep them. */
@@ -28,9 +28,11 @@ export type KeepAddressesResult =
   | { readonly kind: "settled"; readonly conclusion: DesiredServiceAddresses }
 
 /** Decides whether the Service keeps the addresses in its status. */
-export function* keepCurrentAddresses(context: AllocationContext): AddressAllocationCoroutine<KeepAddressesResult> {
+export function* keepCurrentAddresses(
+  context: ServiceAddressAllocationContext,
+): AddressAllocationCoroutine<CurrentAddressCheckResult> {
   const { service, reasons } = context
-  const present = getCanonicalIngressIps(service)
+  const present = getNormalizedLoadBalancerIps(service)
   if (present.length === 0) return { kind: "needs" }
   const wanted = getIpFamilyOrDualStack(service.clusterIPs)
   const current = matchFamilies(context, present, wanted.ok ? wanted.value : undefined)
@@ -60,7 +62,7 @@ export function* keepCurrentAddresses(context: AllocationContext): AddressAlloca
   if (!isUnchanged) return { kind: "needs" }
   if (requested.value.length > 0 && !hasSameAddresses(requested.value, current)) {
     reasons.push({ kind: "other-addresses-requested", addresses: requested.value, current })
-    if (!isRequestingOneOfItsDualStackIps(service, requested.value, current)) return { kind: "needs" }
+    if (!isRequestingOneOfTwoAssignedIps(service, requested.value, current)) return { kind: "needs" }
     const kept = yield* assignSpecificAddresses(context, requested.value)
     if (!kept.ok) return { kind: "needs" }
     reasons.push({ kind: "assigned", ...kept.value, method: "requested-addresses" })
@@ -75,7 +77,7 @@ export function* keepCurrentAddresses(context: AllocationContext): AddressAlloca
 
 /** Tries to assign the Service's current addresses to it again. Returns the pool's name, or undefined if it cannot keep them. */
 function* readopt(
-  context: AllocationContext,
+  context: ServiceAddressAllocationContext,
   addresses: readonly Ip[],
 ): AddressAllocationCoroutine<string | undefined> {
   const { service, reasons } = context
@@ -87,11 +89,11 @@ function* readopt(
   return undefined
 }
 
-const settle = (conclusion: DesiredServiceAddresses): KeepAddressesResult => ({ kind: "settled", conclusion })
+const settle = (conclusion: DesiredServiceAddresses): CurrentAddressCheckResult => ({ kind: "settled", conclusion })
 
 /** Returns the current addresses if they match the Service's IP families. */
 function matchFamilies(
-  context: AllocationContext,
+  context: ServiceAddressAllocationContext,
   present: readonly string[],
   wanted: IpFamilyOrDualStack | undefined,
 ): readonly Ip[] | undefined {
@@ -109,7 +111,7 @@ function matchFamilies(
   return undefined
 }
 
-function addUnknownFamily(context: AllocationContext, error: IpFamilyError): void {
+function addUnknownFamily(context: ServiceAddressAllocationContext, error: IpFamilyError): void {
   context.reasons.push({ kind: "service-family-unknown", error })
   const { clusterIPs } = context.service
   const text = `Failed to retrieve ClusterIPs IPFamily for ${quoteStringListLikeGo(clusterIPs)} ${clusterIPs[0] ?? ""}`

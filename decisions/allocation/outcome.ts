@@ -1,12 +1,12 @@
 import type { ServiceCondition, ServiceFacts } from "../../config/facts.ts"
-import type { Pool } from "../../config/snapshot.ts"
+import type { ValidatedAddressPool } from "../../config/snapshot.ts"
 import { parseIp, type Ip } from "../../protocols/ip.ts"
 import type { Verdict } from "../verdict.ts"
 import { needsAddressAssignedConditionUpdate, buildAddressCondition } from "./condition.ts"
 import type { AddressSharingConstraints } from "./pool-allocator.ts"
 import { type AllocationReason, describeAllocationReason } from "./reasons.ts"
 import { deprecatedAnnotationPrefix, allocatedFromPoolAnnotation } from "./request.ts"
-import type { AddressRetentionAndConflictInputs } from "./reservations.ts"
+import type { AddressAllocationHints } from "./reservations.ts"
 
 /** The result of an allocation decision for one Service. */
 export interface AllocationDecision extends DesiredServiceAddresses {
@@ -48,27 +48,30 @@ export interface PendingServiceEvent {
 export type AllocationVerdict = Verdict<AllocationDecision, AllocationReason>
 
 /** The inputs for allocating addresses to one Service, with the explanations and Kubernetes Events collected so far. */
-export interface AllocationContext {
+export interface ServiceAddressAllocationContext {
   readonly service: ServiceFacts
   readonly terms: AddressSharingConstraints
-  readonly pools: ReadonlyMap<string, Pool>
-  readonly hints: AddressRetentionAndConflictInputs
+  readonly pools: ReadonlyMap<string, ValidatedAddressPool>
+  readonly hints: AddressAllocationHints
   readonly reasons: AllocationReason[]
   readonly events: PendingServiceEvent[]
 }
 
 /** Adds an Event of type Warning, which is sent only if the address allocation changes the Service. */
-export function addWarningEvent(context: AllocationContext, reason: string, message: string): void {
+export function addWarningEvent(context: ServiceAddressAllocationContext, reason: string, message: string): void {
   context.events.push({ type: "Warning", reason, message })
 }
 
 /** Adds an Event of type Normal, which is sent only if the address allocation changes the Service. */
-export function addNormalEvent(context: AllocationContext, reason: string, message: string): void {
+export function addNormalEvent(context: ServiceAddressAllocationContext, reason: string, message: string): void {
   context.events.push({ type: "Normal", reason, message })
 }
 
 /** Adds an `address-in-use` reason for each address that is known to be used elsewhere, for example by a node. */
-export function addAddressInUseReasons({ hints, reasons }: AllocationContext, addresses: readonly Ip[]): void {
+export function addAddressInUseReasons(
+  { hints, reasons }: ServiceAddressAllocationContext,
+  addresses: readonly Ip[],
+): void {
   for (const address of addresses) {
     const use = hints.knownUses?.get(address)
     if (use !== undefined) reasons.push({ kind: "address-in-use", address, use })
@@ -76,7 +79,7 @@ export function addAddressInUseReasons({ hints, reasons }: AllocationContext, ad
 }
 
 /** Returns the addresses in the status in canonical form. An invalid one becomes `<nil>`, as in MetalLB's messages. */
-export const getCanonicalIngressIps = ({ ingress }: ServiceFacts): readonly string[] =>
+export const getNormalizedLoadBalancerIps = ({ ingress }: ServiceFacts): readonly string[] =>
   ingress.filter(({ ip }) => ip !== "").map(({ ip }) => parseIp(ip) ?? "<nil>")
 
 /**
@@ -84,12 +87,12 @@ export const getCanonicalIngressIps = ({ ingress }: ServiceFacts): readonly stri
  * the IP addresses, because the API server adds other fields.
  */
 export function buildAllocationVerdict(
-  { service, pools, reasons, events }: AllocationContext,
+  { service, pools, reasons, events }: ServiceAddressAllocationContext,
   result: DesiredServiceAddresses,
 ): AllocationVerdict {
   const { ingress, pool } = result
   const isUntouched = pool === undefined && ingress.length > 0
-  const present = getCanonicalIngressIps(service)
+  const present = getNormalizedLoadBalancerIps(service)
   const hasMoved = !isUntouched && (present.length !== ingress.length || present.some((ip, i) => ip !== ingress[i]))
   const annotations: Record<string, string | undefined> = {}
   if (!isUntouched && service.annotations[allocatedFromPoolAnnotation] !== pool)

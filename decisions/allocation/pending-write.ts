@@ -6,7 +6,7 @@ import type { AllocationDecision } from "./outcome.ts"
 import { allocatedFromPoolAnnotation } from "./request.ts"
 
 /** A write to a Service's status that the watch has not shown yet. Allocation decisions assume that it has been applied. */
-export interface PendingStatusWrite {
+export interface PendingServiceStatusWrite {
   readonly uid: string
   readonly desired: DesiredServiceStatus
   /** True once the API server has accepted the write. */
@@ -25,7 +25,7 @@ export const getIngressIps = ({ ingress }: ServiceFacts): readonly string[] =>
  * Returns true if the cached Service (`facts`) predates the controller's status write: it has a resource version on which the
  * write is based, or the write has not succeeded yet and the Service still has its old addresses.
  */
-export function isStatusWritePending(pendingWrite: PendingStatusWrite, facts: ServiceFacts): boolean {
+export function isServiceStatusWritePending(pendingWrite: PendingServiceStatusWrite, facts: ServiceFacts): boolean {
   if (pendingWrite.uid !== facts.uid) return false
   if (pendingWrite.basedOn.includes(facts.resourceVersion)) return true
   return (
@@ -34,9 +34,9 @@ export function isStatusWritePending(pendingWrite: PendingStatusWrite, facts: Se
 }
 
 /** Returns the Service as it will be once the controller's pending status write has been applied. */
-export function applyPendingStatusWrite(
+export function applyPendingServiceStatusWrite(
   facts: ServiceFacts,
-  { desired }: Pick<PendingStatusWrite, "desired">,
+  { desired }: Pick<PendingServiceStatusWrite, "desired">,
 ): ServiceFacts {
   const conditions = omitUndefined<Record<string, ServiceCondition>>({ ...facts.conditions, ...desired.conditions })
   return omitUndefined({
@@ -48,8 +48,8 @@ export function applyPendingStatusWrite(
 }
 
 /** Returns true if the Service's `resourceVersion` is known to predate the controller's pending write to its status. */
-export const isOlderThanPendingStatusWrite = (
-  pendingWrite: PendingStatusWrite | undefined,
+export const isServiceOlderThanPendingStatusWrite = (
+  pendingWrite: PendingServiceStatusWrite | undefined,
   facts: ServiceFacts,
 ): boolean => pendingWrite?.basedOn.includes(facts.resourceVersion) === true
 

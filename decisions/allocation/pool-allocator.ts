@@ -1,10 +1,10 @@
 import type { ServiceKey } from "../../config/facts.ts"
-import type { Pool } from "../../config/snapshot.ts"
+import type { ValidatedAddressPool } from "../../config/snapshot.ts"
 import { type IpFamily, getIpFamily, type Ip, ipFromNumber, ipToNumber } from "../../protocols/ip.ts"
 import { err, ok, type Result } from "../../common/result.ts"
 import {
   type UnassignedPoolAddress,
-  compareAddressesForAllocation,
+  compareIpsByAllocationPreference,
   type ReservationsByAddress,
 } from "./address-candidate.ts"
 import { countPoolCapacity, isIpv4EndingIn0Or255, type AddressRange, listAssignableRanges } from "./capacity.ts"
@@ -59,7 +59,7 @@ interface Block extends AddressRange {
 
 /** Tracks and assigns the addresses of one pool. */
 export class PoolAllocator {
-  readonly pool: Pool
+  readonly pool: ValidatedAddressPool
   readonly #available: Record<IpFamily, bigint>
   readonly #reservations = new TombstoneMap<Ip, UnassignedPoolAddress>()
   readonly #blocks: readonly Block[]
@@ -69,7 +69,7 @@ export class PoolAllocator {
   readonly #shared = new TombstoneMap<string, Set<Ip>>()
   readonly #assigned = { ipv4: 0n, ipv6: 0n }
 
-  constructor(pool: Pool) {
+  constructor(pool: ValidatedAddressPool) {
     this.pool = pool
     this.#available = countPoolCapacity(pool)
     this.#blocks = listAssignableRanges(pool).map((block) => {
@@ -115,7 +115,7 @@ export class PoolAllocator {
   /**
    * Assigns the lowest free address of each IP family, searching the pool's ranges in order. The Service also keeps the addresses
    * in `keep`. If only reserved addresses are left, such as those retained for a Service, returns an error whose `fallback` lists
-   * the best remaining address of each family, as ranked by `compareAddressesForAllocation`.
+   * the best remaining address of each family, as ranked by `compareIpsByAllocationPreference`.
    */
   take(
     terms: AddressSharingConstraints,
@@ -148,7 +148,7 @@ export class PoolAllocator {
       if (getIpFamily(address) !== family || probe?.kind === "conflict") continue
       const order =
         best &&
-        (compareAddressesForAllocation(terms.key, candidate, best) || ipToNumber(address) - ipToNumber(best.address))
+        (compareIpsByAllocationPreference(terms.key, candidate, best) || ipToNumber(address) - ipToNumber(best.address))
       if ((order ?? -1) < 0 && !this.#checkSharing(terms, address) && this.#findBlock(address, ipToNumber(address)))
         best = candidate
     }

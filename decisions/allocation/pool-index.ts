@@ -1,15 +1,15 @@
 import { memoize } from "../../common/collections.ts"
-import type { Pool } from "../../config/snapshot.ts"
+import type { ValidatedAddressPool } from "../../config/snapshot.ts"
 import { getPrefixBounds } from "../../protocols/ip-range.ts"
 import { type IpFamily, getIpFamily, type Ip, ipToNumber } from "../../protocols/ip.ts"
 import { isIpv4EndingIn0Or255 } from "./capacity.ts"
 
-type Pools = ReadonlyMap<string, Pool>
+type Pools = ReadonlyMap<string, ValidatedAddressPool>
 
 interface Range {
   readonly first: bigint
   readonly last: bigint
-  readonly pool: Pool
+  readonly pool: ValidatedAddressPool
 }
 
 /** Returns the address ranges of all pools, sorted per IP family. The result is cached, because `pools` is immutable. */
@@ -22,15 +22,18 @@ const getIndex = memoize((pools: Pools) => {
 })
 
 /** Returns the pool that contains all these addresses, if any. Respects `avoidBuggyIPs`. */
-export function findPoolContainingAddresses(pools: Pools, addresses: readonly Ip[]): Pool | undefined {
+export function findPoolContainingAddresses(pools: Pools, addresses: readonly Ip[]): ValidatedAddressPool | undefined {
   const [first, ...others] = addresses
   const owner = first && findOwner(pools, first)
   return owner && others.every((address) => findOwner(pools, address) === owner) ? owner : undefined
 }
 
 /** Groups addresses by the pool that contains them. Returns undefined if one of them is in no pool. */
-export function groupByPool(pools: Pools, addresses: readonly Ip[]): ReadonlyMap<Pool, readonly Ip[]> | undefined {
-  const byPool = new Map<Pool, readonly Ip[]>()
+export function groupByPool(
+  pools: Pools,
+  addresses: readonly Ip[],
+): ReadonlyMap<ValidatedAddressPool, readonly Ip[]> | undefined {
+  const byPool = new Map<ValidatedAddressPool, readonly Ip[]>()
   for (const address of addresses) {
     const pool = findOwner(pools, address)
     if (pool === undefined) return undefined
@@ -39,7 +42,7 @@ export function groupByPool(pools: Pools, addresses: readonly Ip[]): ReadonlyMap
   return byPool
 }
 
-function findOwner(pools: Pools, address: Ip): Pool | undefined {
+function findOwner(pools: Pools, address: Ip): ValidatedAddressPool | undefined {
   const family = getIpFamily(address)
   const ranges = getIndex(pools)[family]
   const number = ipToNumber(address)

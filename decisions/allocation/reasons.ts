@@ -1,7 +1,7 @@
 import type { ServiceKey } from "../../config/facts.ts"
 import { quoteStringLikeGo, quoteStringListLikeGo } from "../../config/go-text.ts"
 import { formatKubectlSelector } from "../../config/selector.ts"
-import type { PoolServiceAllocation } from "../../config/snapshot.ts"
+import type { PoolServiceAllocationPolicy } from "../../config/snapshot.ts"
 import type { IpFamily, Ip } from "../../protocols/ip.ts"
 import { apiGroup } from "../../common/api-group.ts"
 import type { UnassignedPoolAddress } from "./address-candidate.ts"
@@ -14,7 +14,7 @@ export type AddressAllocationError =
       readonly kind: "pool-incompatible"
       readonly pool: string
       readonly cause: "namespace" | "labels"
-      readonly allocation: PoolServiceAllocation
+      readonly allocation: PoolServiceAllocationPolicy
     }
   /**
    * The Service cannot share the address with `others`. `cause` is `key` if the sharing keys differ or are missing,

@@ -32,7 +32,7 @@ export const canTakeAddressesFromTwoPools = (service: ServiceFacts): boolean =>
   (service.annotations[allocatedFromPoolAnnotation]?.includes(",") ?? false)
 
 /** Returns the valid addresses in `status.loadBalancer.ingress`. */
-export const parseCurrentAddresses = ({ ingress }: ServiceFacts): readonly Ip[] =>
+export const parseServiceStatusAddresses = ({ ingress }: ServiceFacts): readonly Ip[] =>
   ingress.flatMap(({ ip }) => parseIp(ip) ?? [])
 
 /** Like `parseRequestedAddresses`, but returns an empty list for an invalid request. */
@@ -75,7 +75,7 @@ export function canAddSecondIpFamily(service: ServiceFacts, addresses: readonly 
  * Returns true if a PreferDualStack Service has two addresses and requests only one of them. Troupe then keeps the requested
  * address, whereas MetalLB removes both.
  */
-export const isRequestingOneOfItsDualStackIps = (
+export const isRequestingOneOfTwoAssignedIps = (
   service: ServiceFacts,
   requested: readonly Ip[],
   current: readonly Ip[],

@@ -2,18 +2,18 @@ import { isDeepStrictEqual } from "node:util"
 import { setOrDelete } from "../../common/collections.ts"
 import { omitUndefined } from "../../common/omit-undefined.ts"
 import type { ServiceFacts, ServiceKey } from "../../config/facts.ts"
-import type { Pool } from "../../config/snapshot.ts"
+import type { ValidatedAddressPool } from "../../config/snapshot.ts"
 import type { Ip } from "../../protocols/ip.ts"
 import type { AddressConflictProbeResult, AddressReservation, ReservationsByAddress } from "./address-candidate.ts"
 import type { AddressesInUse } from "./addresses-in-use.ts"
 import { findPoolContainingAddresses } from "./pool-index.ts"
-import { parseCurrentAddresses, getValidRequestedAddresses } from "./request.ts"
+import { parseServiceStatusAddresses, getValidRequestedAddresses } from "./request.ts"
 import { ServiceAddressRetentionTable } from "./retention-table.ts"
 
-type Pools = ReadonlyMap<string, Pool>
+type Pools = ReadonlyMap<string, ValidatedAddressPool>
 
 /** What an allocation decision needs to know about a Service's former addresses and about address conflicts. */
-export interface AddressRetentionAndConflictInputs {
+export interface AddressAllocationHints {
   /** The addresses that were last assigned to a Service with this namespace and name, in order of preference. */
   readonly retained?: readonly Ip[]
   /** Those of the Service's previous, current and requested addresses that are also used elsewhere, such as by a node. */
@@ -72,10 +72,10 @@ export class AddressReservationTracker {
     this.#changed.add(address)
   }
 
-  getHints(service: ServiceFacts): AddressRetentionAndConflictInputs {
+  getHints(service: ServiceFacts): AddressAllocationHints {
     const retained = this.retention.records.get(service.key)?.addresses
     const knownUses = new Map<Ip, string>()
-    const named = [...getValidRequestedAddresses(service), ...parseCurrentAddresses(service)]
+    const named = [...getValidRequestedAddresses(service), ...parseServiceStatusAddresses(service)]
     for (const address of [...(retained ?? []), ...named]) {
       setOrDelete(knownUses, address, this.#findKnownUse(address, service.key))
     }

@@ -4,12 +4,12 @@ import {
   type AddressRetentionRecord,
   type AddressRetentionRecords,
   formatAddressRetentionRecord,
-  maxRetentionConfigMapBytes,
+  maxAddressRetentionConfigMapBytes,
 } from "../../config/address-records.ts"
 import type { ServiceFacts, ServiceKey } from "../../config/facts.ts"
-import type { Pool } from "../../config/snapshot.ts"
+import type { ValidatedAddressPool } from "../../config/snapshot.ts"
 import type { Ip } from "../../protocols/ip.ts"
-import type { RetainedAddressOwner } from "./address-candidate.ts"
+import type { FormerOwnerOfRetainedAddress } from "./address-candidate.ts"
 import { pickFirstAddressPerIpFamily } from "./families.ts"
 import { findPoolContainingAddresses } from "./pool-index.ts"
 import { getAddressSharingConstraints } from "./request.ts"
@@ -28,7 +28,7 @@ export class ServiceAddressRetentionTable {
   /** How many records of Services' retained addresses were dropped because of the ConfigMap's size limit. */
   evictions = 0
   readonly #records = new Map<ServiceKey, AddressRetentionRecord>()
-  readonly #byAddress = new Map<Ip, readonly RetainedAddressOwner[]>()
+  readonly #byAddress = new Map<Ip, readonly FormerOwnerOfRetainedAddress[]>()
   readonly #replacements = new Map<ServiceKey, { readonly addresses: readonly Ip[]; readonly sinceMs: number }>()
   readonly #onChange: (address: Ip) => void
 
@@ -46,12 +46,17 @@ export class ServiceAddressRetentionTable {
   }
 
   /** Maps each released address to the Services for which it is retained. The Service that released it last comes first. */
-  get byAddress(): ReadonlyMap<Ip, readonly RetainedAddressOwner[]> {
+  get byAddress(): ReadonlyMap<Ip, readonly FormerOwnerOfRetainedAddress[]> {
     return this.#byAddress
   }
 
   /** Records the addresses that a Service holds now. An empty list releases those that it had. */
-  update(service: ServiceFacts, addresses: readonly Ip[], pools: ReadonlyMap<string, Pool>, nowMs: number): void {
+  update(
+    service: ServiceFacts,
+    addresses: readonly Ip[],
+    pools: ReadonlyMap<string, ValidatedAddressPool>,
+    nowMs: number,
+  ): void {
     const { key } = service
     if (addresses.length === 0) return this.release(key, nowMs)
     const previous = this.#records.get(key)?.addresses ?? []
@@ -104,7 +109,7 @@ export class ServiceAddressRetentionTable {
     for (const [key, record] of [...this.#records].sort(([, a], [, b]) => getAgeMs(a) - getAgeMs(b))) {
       bytes += formatAddressRetentionRecord(key, record).length
       const isExpired = getAgeMs(record) >= this.retentionMs
-      if (!isExpired && bytes <= maxRetentionConfigMapBytes) continue
+      if (!isExpired && bytes <= maxAddressRetentionConfigMapBytes) continue
       if (!isExpired) this.evictions++
       this.#set(key, undefined)
     }

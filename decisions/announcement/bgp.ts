@@ -1,7 +1,7 @@
 import { omitUndefined } from "../../common/omit-undefined.ts"
 import type { EndpointSliceEntry, EndpointFacts, ServiceFacts } from "../../config/facts.ts"
-import { matchesAnySelectorOrIsEmpty } from "../../config/selector.ts"
-import type { BGPAdvertisement, Pool } from "../../config/snapshot.ts"
+import { hasNoSelectorsOrMatchesAny } from "../../config/selector.ts"
+import type { BGPAdvertisement, ValidatedAddressPool } from "../../config/snapshot.ts"
 import { getIpFamily, type Ip } from "../../protocols/ip.ts"
 import { toEnclosingPrefix } from "../../protocols/prefix.ts"
 import type { AdvertisedRoute } from "./route.ts"
@@ -57,7 +57,7 @@ interface AttributeValue {
 export function decideBgpAnnouncement(
   service: ServiceFacts,
   ips: readonly Ip[],
-  pool: Pool,
+  pool: ValidatedAddressPool,
   endpoints: EndpointFacts | undefined,
   view: SpeakerClusterView,
 ): Verdict<BgpAnnouncementDecision, BgpAnnouncementReason> {
@@ -66,7 +66,7 @@ export function decideBgpAnnouncement(
   if (covering.length === 0) return withhold("notOwner", { rule: "no-advertisement-covers-node" })
 
   const advertisements = covering.filter(({ serviceSelectors }) =>
-    matchesAnySelectorOrIsEmpty(serviceSelectors, service.labels),
+    hasNoSelectorsOrMatchesAny(serviceSelectors, service.labels),
   )
   if (advertisements.length === 0) {
     return withhold("noMatchingAdvertisement", {
@@ -152,7 +152,7 @@ const listPairs = (advertisements: readonly BGPAdvertisement[]): Pair[] =>
   advertisements.flatMap((a, i) => advertisements.slice(i + 1).map((b): Pair => [a, b]))
 
 /** Returns true if two advertisements of this node can send the same prefix to the same peer. */
-function canOverlap(a: BGPAdvertisement, b: BGPAdvertisement, pool: Pool): boolean {
+function canOverlap(a: BGPAdvertisement, b: BGPAdvertisement, pool: ValidatedAddressPool): boolean {
   if (a.family !== b.family) return false
   const families = new Set(a.family ? [a.family] : pool.blocks.map(({ family }) => family))
   const differs = {

@@ -1,24 +1,24 @@
 import type { EndpointFacts, ServiceFacts, ServiceKey } from "../../config/facts.ts"
-import { matchesAnySelectorOrIsEmpty } from "../../config/selector.ts"
+import { hasNoSelectorsOrMatchesAny } from "../../config/selector.ts"
 import type { L2Advertisement } from "../../config/snapshot.ts"
 import type { Ip } from "../../protocols/ip.ts"
 import type { SpeakerClusterView } from "./cluster-view.ts"
 import { isLinkDownForAddress } from "./down-links.ts"
 import { mergeAdvertisementInterfaces } from "./interfaces.ts"
-import type { ElectionRankingCriteria } from "./election.ts"
+import type { ExtraLayer2ElectionCriteria } from "./election.ts"
 import { countLocalEndpoints, hasLocalTrafficPolicy, type LocalEndpointCounts } from "./endpoints.ts"
 import {
   describeNodeIneligibleReason,
-  isIneligibilityIgnoredByMetallb,
+  isNodeStillEligibleInMetallb,
   type NodeIneligibleReason,
   findNodeIneligibleReason,
 } from "./node-eligibility.ts"
 import {
-  describeSubnetMismatch,
+  describeSubnetAwareExclusionReason,
   type ServiceLayer2ElectionPolicies,
   resolveLayer2ElectionPolicies,
-  type SubnetMismatch,
-  findSubnetMismatch,
+  type SubnetAwareExclusionReason,
+  findSubnetAwareExclusionReason,
 } from "./policies.ts"
 
 /** The reason why a node cannot be elected to announce a Service by layer 2. */
@@ -30,7 +30,7 @@ export type ElectionExclusionReason =
   | "address-of-other-node"
   | "link-down"
   | "drain-unsupported"
-  | SubnetMismatch
+  | SubnetAwareExclusionReason
 
 /** The inputs of the election that chooses the node that answers ARP and NDP for a Service. */
 export interface Layer2ElectionContext {
@@ -41,7 +41,7 @@ export interface Layer2ElectionContext {
   /** The endpoints per node. Undefined unless `externalTrafficPolicy` is Local. */
   readonly local: LocalEndpointCounts | undefined
   /** Makes the election prefer nodes with a ready local endpoint. Empty while any MetalLB speaker runs, for compatibility. */
-  readonly preferred: Pick<ElectionRankingCriteria, "local">
+  readonly preferred: Pick<ExtraLayer2ElectionCriteria, "local">
   /**
    * The node whose own IP address is also an address of the Service. Only that node can win the layer 2 election. Undefined while
    * any MetalLB speaker is running, because elections then use only MetalLB's rules.
@@ -52,7 +52,7 @@ export interface Layer2ElectionContext {
 }
 
 /** The inputs of the single layer 2 election that is held for all Services that share an address. */
-export interface SharedAddressElection {
+export interface SharedAddressElectionInput {
   /** All addresses of the Services that share an address. The layer 2 election hashes the first one with each node's name. */
   readonly ips: readonly [Ip, ...Ip[]]
   /** The `namespace/name` of the first few Services that share the address, sorted. They are used only in messages. */
@@ -63,19 +63,19 @@ export interface SharedAddressElection {
 /** Options of a layer 2 election: the other Services that share the address, and a restriction to certain nodes. */
 export interface Layer2ElectionOptions {
   /** Set if the Service shares an address with other Services, so that one node is elected for all of them. */
-  readonly shared?: SharedAddressElection | undefined
+  readonly shared?: SharedAddressElectionInput | undefined
   /** Restricts the election to these nodes. If undefined, all nodes are considered, and the verdict's reasons cover them all. */
   readonly shortlist?: { readonly nodes: readonly string[] } | undefined
 }
 
 /** Collects the inputs of a Service's election. `advertisements` are those that select the Service. */
-export function buildElectionContext(
+export function buildLayer2ElectionContext(
   service: ServiceFacts,
   ips: readonly [Ip, ...Ip[]],
   advertisements: readonly L2Advertisement[],
   endpoints: EndpointFacts | undefined,
   view: SpeakerClusterView,
-  shared?: SharedAddressElection,
+  shared?: SharedAddressElectionInput,
 ): Layer2ElectionContext {
   const local =
     shared?.local ?? (hasLocalTrafficPolicy(service) ? countLocalEndpoints([{ service, endpoints }]) : undefined)
@@ -99,7 +99,7 @@ export const selectL2AdvertisementsForService = (
   service: ServiceFacts,
   poolAdvertisements: readonly L2Advertisement[],
 ): readonly L2Advertisement[] =>
-  poolAdvertisements.filter(({ serviceSelectors }) => matchesAnySelectorOrIsEmpty(serviceSelectors, service.labels))
+  poolAdvertisements.filter(({ serviceSelectors }) => hasNoSelectorsOrMatchesAny(serviceSelectors, service.labels))
 
 const sharingAnnotations = ["metallb.io/allow-shared-ip", "metallb.universe.tf/allow-shared-ip"]
 
@@ -107,7 +107,7 @@ const sharingAnnotations = ["metallb.io/allow-shared-ip", "metallb.universe.tf/a
  * MetalLB does not announce a Service that has the annotation `allow-shared-ip` if one of its L2Advertisements has
  * `serviceSelectors`. Returns the first L2Advertisement that blocks the Service in this way, or undefined.
  */
-export const findAdvertisementBlockingSharedIp = (
+export const findSharedIpServiceSelectorConflict = (
   advertisements: readonly L2Advertisement[],
   service: ServiceFacts,
 ): L2Advertisement | undefined =>
@@ -140,11 +140,11 @@ export function findElectionExclusion(
 ): ElectionExclusionReason | undefined {
   // This node always counts as a member, even before gossip lists it.
   if (speakers !== "off" && !speakers.has(node) && node !== context.view.nodeName) return "not-a-member"
-  return findElectionExclusionAssumingAlive(node, context)
+  return findExclusionReasonIgnoringLiveness(node, context)
 }
 
 /** Returns why a node is excluded from a layer 2 election, or undefined. Does not check whether its speaker is alive. */
-export function findElectionExclusionAssumingAlive(
+export function findExclusionReasonIgnoringLiveness(
   node: string,
   context: Layer2ElectionContext,
 ): ElectionExclusionReason | undefined {
@@ -180,7 +180,7 @@ function findNodeExclusion(node: string, context: Layer2ElectionContext): Electi
   if (policies === undefined) return ineligibleReason
   const outside = advertisements
     .filter(({ nodes }) => nodes.has(node))
-    .map((advertisement) => findSubnetMismatch(advertisement, node, ips, policies))
+    .map((advertisement) => findSubnetAwareExclusionReason(advertisement, node, ips, policies))
   return outside.includes(undefined) ? ineligibleReason : outside[0]
 }
 
@@ -190,7 +190,7 @@ export function findMetallbNodeExclusionReason(
   { advertisements, local, view }: Layer2ElectionContext,
 ): "not-covered" | "no-local-endpoint" | NodeIneligibleReason | undefined {
   const ineligibleReason = findNodeIneligibleReason(view, node)
-  if (ineligibleReason !== undefined && !isIneligibilityIgnoredByMetallb(ineligibleReason)) return ineligibleReason
+  if (ineligibleReason !== undefined && !isNodeStillEligibleInMetallb(ineligibleReason)) return ineligibleReason
   if (!advertisements.some(({ nodes }) => nodes.has(node))) return "not-covered"
   return local?.isRequired === true && !local.byNode.has(node) ? "no-local-endpoint" : undefined
 }
@@ -202,7 +202,7 @@ export function computeNodePreferenceScore(node: string, advertisements: readonl
 
 /** Describes why a node cannot be elected to announce a Service by layer 2. */
 export function describeElectionExclusion(reason: ElectionExclusionReason): string {
-  if (typeof reason === "object") return describeSubnetMismatch(reason)
+  if (typeof reason === "object") return describeSubnetAwareExclusionReason(reason)
   switch (reason) {
     case "not-a-member":
       return "its speaker is not a live gossip member"
@@ -232,5 +232,5 @@ export const filterAdvertisementsBySubnet = (
   { ips, policies, view }: Layer2ElectionContext,
 ) =>
   advertisements.filter(
-    (advertisement) => findSubnetMismatch(advertisement, view.nodeName, ips, policies) === undefined,
+    (advertisement) => findSubnetAwareExclusionReason(advertisement, view.nodeName, ips, policies) === undefined,
   )

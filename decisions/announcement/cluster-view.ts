@@ -1,4 +1,4 @@
-import type { DownInterfacesAndSubnets } from "../../cluster/node-meta.ts"
+import type { DownInterfacesAndUnreachableSubnets } from "../../cluster/node-meta.ts"
 import type { NodeFacts } from "../../config/facts.ts"
 import type { ConfigurationSnapshot } from "../../config/snapshot.ts"
 import type { Layer2ElectionPolicyInputs } from "./policies.ts"
@@ -19,7 +19,7 @@ export interface SpeakerClusterView {
   /** True if at least one running speaker is MetalLB's, not Troupe's. Layer 2 elections then use only MetalLB's rules. */
   readonly mixedRing?: boolean
   /** The links that each node reports as down, by node name. Absent if no link is down or if any MetalLB speaker is running. */
-  readonly downLinks?: ReadonlyMap<string, DownInterfacesAndSubnets>
+  readonly downLinks?: ReadonlyMap<string, DownInterfacesAndUnreachableSubnets>
   /** Nodes that no BGPPeer selects. Absent if there are none, or if there is no BGPPeer. */
   readonly nodesWithoutPeer?: ReadonlySet<string>
   /** The interfaces of this node that an L2Advertisement names. Absent until the layer 2 thread has listed them. */

@@ -1,4 +1,4 @@
-import { type DownInterfacesAndSubnets, hashInterfaceName } from "../../cluster/node-meta.ts"
+import { type DownInterfacesAndUnreachableSubnets, hashInterfaceName } from "../../cluster/node-meta.ts"
 import type { Ip } from "../../protocols/ip.ts"
 import { parsePrefix, prefixContains } from "../../protocols/prefix.ts"
 import type { SpeakerClusterView } from "./cluster-view.ts"
@@ -8,9 +8,9 @@ import type { SpeakerClusterView } from "./cluster-view.ts"
  * undefined if nothing is selected.
  */
 export function selectDownLinksAffectingLayer2(
-  down: { readonly interfaces: readonly string[]; readonly subnets: DownInterfacesAndSubnets["subnets"] },
+  down: { readonly interfaces: readonly string[]; readonly subnets: DownInterfacesAndUnreachableSubnets["subnets"] },
   view: SpeakerClusterView,
-): DownInterfacesAndSubnets | undefined {
+): DownInterfacesAndUnreachableSubnets | undefined {
   const interfaces = down.interfaces.filter((name) => view.interfaces?.has(name)).map(hashInterfaceName)
   const subnets = down.subnets.filter((subnet) => {
     const prefix = parsePrefix(subnet.prefix)
@@ -29,7 +29,7 @@ export function selectDownLinksAffectingLayer2(
 export function isLinkDownForAddress(
   ip: Ip,
   interfaces: "all" | readonly string[],
-  down: DownInterfacesAndSubnets,
+  down: DownInterfacesAndUnreachableSubnets,
 ): boolean {
   const tags = interfaces === "all" ? undefined : interfaces.map(hashInterfaceName)
   if (tags?.every((tag) => down.interfaces.includes(tag)) === true) return true

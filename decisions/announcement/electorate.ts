@@ -1,9 +1,9 @@
 import type { ElectionExclusionReason } from "./candidates.ts"
 import type { Layer2AnnouncementReason } from "./layer2-reasons.ts"
-import { canIneligibleNodeStillAnnounce, type NodeIneligibleReason } from "./node-eligibility.ts"
+import { isIneligibleNodeStillOperational, type NodeIneligibleReason } from "./node-eligibility.ts"
 
 /** A node in a layer 2 election. If the node cannot be elected, this includes the reason. */
-export interface NodeEligibility {
+export interface NodeLayer2ElectionEligibility {
   readonly node: string
   readonly reason: ElectionExclusionReason | undefined
 }
@@ -15,7 +15,7 @@ export interface NodeEligibility {
  * first, only speakers that support drains are candidates. If there is no such speaker, the drained node keeps the address.
  */
 export function selectElectionCandidates(
-  eligibilities: readonly NodeEligibility[],
+  eligibilities: readonly NodeLayer2ElectionEligibility[],
   withoutDrainSupport: ReadonlySet<string>,
   findLeader: (nodes: readonly string[]) => string | undefined,
 ): { readonly candidates: readonly string[]; readonly reasons: Layer2AnnouncementReason[] } {
@@ -32,7 +32,7 @@ export function selectElectionCandidates(
     incompatibleNodes.length === 0 || drained.size === 0 ? undefined : findLeader([...eligible, ...drained.keys()])
   const drainReason = first === undefined ? undefined : drained.get(first)
   if (first === undefined || drainReason === undefined) return { candidates: eligible, reasons: listExclusions() }
-  if (incompatibleNodes.length === eligible.length && canIneligibleNodeStillAnnounce(drainReason)) {
+  if (incompatibleNodes.length === eligible.length && isIneligibleNodeStillOperational(drainReason)) {
     return {
       candidates: [first],
       reasons: [...listExclusions(first), { rule: "drain-waits", node: first, for: incompatibleNodes }],

@@ -6,19 +6,19 @@ import {
   selectL2AdvertisementsForService,
   listNodesInElection,
   type Layer2ElectionOptions,
-  buildElectionContext,
+  buildLayer2ElectionContext,
   computeNodePreferenceScore,
-  findElectionExclusionAssumingAlive,
+  findExclusionReasonIgnoringLiveness,
   filterAdvertisementsBySubnet,
 } from "./candidates.ts"
 import type { SpeakerClusterView } from "./cluster-view.ts"
-import { type ElectionRankingCriteria, rankElectionCandidates } from "./election.ts"
+import { type ExtraLayer2ElectionCriteria, rankElectionCandidates } from "./election.ts"
 import { mergeAdvertisementInterfaces } from "./interfaces.ts"
-import { getElectionRankingCriteria } from "./policies.ts"
+import { getExtraLayer2ElectionCriteria } from "./policies.ts"
 import type { AnnouncementDecision } from "./service.ts"
 
 /** This node's rank in the layer 2 election for a Service, computed as if all nodes were alive. */
-export interface OwnLayer2FailoverRank {
+export interface LocalNodeLayer2FailoverRank {
   /** The addresses of the Service. The first address is the input of the election hash. */
   readonly ips: readonly Ip[]
   readonly interfaces: "all" | readonly string[]
@@ -41,25 +41,25 @@ export interface OwnLayer2FailoverRank {
 }
 
 /** A node is a fail-over standby for an address only if at most this many live speakers outrank it. */
-export const maxLiveSpeakersOutrankingStandby = 4
+export const maxLiveSpeakersAheadOfStandbyNode = 4
 /**
  * The maximum number of dead speakers that are listed as outranking this node in a layer 2 election. They matter because a
  * speaker that gossip considers dead may only be cut off, and may still announce the address.
  */
-export const maxDeadSpeakersListedAsOutranking = 16
+export const maxDeadSpeakersInFailoverRanking = 16
 
 /**
  * Computes this node's rank in the election as if all speakers were alive. Fast fail-over uses the rank to choose the node that
  * takes over before gossip has detected a failure. Returns undefined if this node is not a candidate.
  */
-export function computeFailoverRank(
+export function computeOwnLayer2FailoverRank(
   service: ServiceFacts,
   { ips: all, layer2Ips: ips = all, layer2 }: Extract<AnnouncementDecision, { kind: "considered" }>,
   poolAdvertisements: readonly L2Advertisement[],
   endpoints: EndpointFacts | undefined,
   view: SpeakerClusterView,
   scope: Layer2ElectionOptions = {},
-): OwnLayer2FailoverRank | undefined {
+): LocalNodeLayer2FailoverRank | undefined {
   const me = view.nodeName
   const [first, ...others] = ips
   const election = layer2.reasons.find((reason) => reason.rule === "election")
@@ -67,19 +67,19 @@ export function computeFailoverRank(
   if (first === undefined || speakers === "unknown" || speakers === "off") return undefined
   if (election?.candidates.some(({ node }) => node === me) !== true) return undefined
   const advertisements = selectL2AdvertisementsForService(service, poolAdvertisements)
-  const context = buildElectionContext(service, [first, ...others], advertisements, endpoints, view, scope.shared)
+  const context = buildLayer2ElectionContext(service, [first, ...others], advertisements, endpoints, view, scope.shared)
   const { policies, preferred } = context
   const nodes = listNodesInElection(view, speakers, scope).filter(
     (node) => node === me || view.speakerNodes?.has(node) !== false,
   )
   const listEligible = (clusterView: SpeakerClusterView): readonly string[] =>
-    nodes.filter((node) => findElectionExclusionAssumingAlive(node, { ...context, view: clusterView }) === undefined)
+    nodes.filter((node) => findExclusionReasonIgnoringLiveness(node, { ...context, view: clusterView }) === undefined)
   const eligible = listEligible(view)
-  const precedence = getElectionRankingCriteria(election.ip, policies)
+  const precedence = getExtraLayer2ElectionCriteria(election.ip, policies)
   const { claims, spread } = precedence
 
   const getScore = (node: string) => computeNodePreferenceScore(node, advertisements)
-  const rank = (criteria: ElectionRankingCriteria, among = eligible): readonly string[] =>
+  const rank = (criteria: ExtraLayer2ElectionCriteria, among = eligible): readonly string[] =>
     rankElectionCandidates(among, election.ip, getScore, { ...preferred, ...criteria }).map(({ node }) => node)
   // Unlike the layer 2 election, the fail-over order includes dead speakers. If no speaker is dead, reuse the election's order.
   const elected = election.candidates.map(({ node }) => node)
@@ -88,7 +88,7 @@ export function computeFailoverRank(
   const inElection = listAhead(order, me, speakers)
   // A speaker that is cut off from gossip may rank the nodes differently, so compute its ranking too. It ignores this node's
   // `sticky` claim to the address, and uses only the first choice of the election policy `spread`.
-  const withoutOwnClaim: ElectionRankingCriteria = omitUndefined({
+  const withoutOwnClaim: ExtraLayer2ElectionCriteria = omitUndefined({
     spread: spread?.slice(0, 1),
     claims: claims && new Map([...claims].filter(([node]) => node !== me)),
   })
@@ -109,7 +109,7 @@ export function computeFailoverRank(
     ips: scope.shared?.ips ?? ips,
     interfaces: mergeAdvertisementInterfaces(filterAdvertisementsBySubnet(listCovering(me), context)),
     ahead,
-    isDistant: elected.indexOf(me) > maxLiveSpeakersOutrankingStandby || undefined,
+    isDistant: elected.indexOf(me) > maxLiveSpeakersAheadOfStandbyNode || undefined,
     interfacesOf: limited.length > 0 ? Object.fromEntries(limited) : undefined,
     aheadWithStaleGossip: aheadWithStaleGossip.length > 0 ? aheadWithStaleGossip : undefined,
     sticky: policies?.isSticky ? { isDefaultLeader: rank(omitUndefined({ spread }))[0] === me } : undefined,
@@ -119,8 +119,8 @@ export function computeFailoverRank(
 function listAhead(order: readonly string[], self: string, liveMembers: ReadonlySet<string>): readonly string[] {
   let [alive, dead] = [0, 0]
   return order.slice(0, order.indexOf(self)).filter((node) => {
-    if (alive > maxLiveSpeakersOutrankingStandby) return false
-    if (!liveMembers.has(node)) return dead++ < maxDeadSpeakersListedAsOutranking
+    if (alive > maxLiveSpeakersAheadOfStandbyNode) return false
+    if (!liveMembers.has(node)) return dead++ < maxDeadSpeakersInFailoverRanking
     alive++
     return true
   })

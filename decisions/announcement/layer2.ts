@@ -7,29 +7,29 @@ import {
   listNodesInElection,
   type ElectionExclusionReason,
   type Layer2ElectionOptions,
-  buildElectionContext,
+  buildLayer2ElectionContext,
   computeNodePreferenceScore,
-  findAdvertisementBlockingSharedIp,
+  findSharedIpServiceSelectorConflict,
   findElectionExclusion,
   filterAdvertisementsBySubnet,
 } from "./candidates.ts"
 import type { SpeakerClusterView } from "./cluster-view.ts"
 import { rankElectionCandidates } from "./election.ts"
-import { selectElectionCandidates, type NodeEligibility } from "./electorate.ts"
+import { selectElectionCandidates, type NodeLayer2ElectionEligibility } from "./electorate.ts"
 import { hasLocalTrafficPolicy, listEndpointNodes, listServingEndpoints } from "./endpoints.ts"
 import { mergeAdvertisementInterfaces, areAllWantedInterfacesMissing } from "./interfaces.ts"
 import type { Layer2AnnouncementReason } from "./layer2-reasons.ts"
 import {
-  canIneligibleNodeStillAnnounce,
-  isIneligibilityIgnoredByMetallb,
+  isIneligibleNodeStillOperational,
+  isNodeStillEligibleInMetallb,
   type NodeIneligibleReason,
   findNodeIneligibleReason,
   withdrawalReasonByIneligibility,
 } from "./node-eligibility.ts"
 import {
   resolveLayer2ElectionPolicies,
-  listPolicyReasonsForLayer2Leader,
-  getElectionRankingCriteria,
+  explainLeaderChoiceByElectionPolicy,
+  getExtraLayer2ElectionCriteria,
 } from "./policies.ts"
 import type { WithdrawalReason } from "./withdrawal.ts"
 
@@ -65,7 +65,7 @@ export function decideLayer2Announcement(
   if (advertisements.length === 0) {
     return withhold("noMatchingAdvertisement", { rule: "no-advertisement-selects-service" })
   }
-  const advertisement = findAdvertisementBlockingSharedIp(advertisements, service)?.name
+  const advertisement = findSharedIpServiceSelectorConflict(advertisements, service)?.name
   if (advertisement !== undefined)
     return withhold("sharedIPWithServiceSelector", { rule: "shared-ip-with-service-selector", advertisement })
   const covering = advertisements.filter(({ nodes }) => nodes.has(me))
@@ -81,14 +81,14 @@ export function decideLayer2Announcement(
 
   const { policies, reasons: policyReasons } = resolveLayer2ElectionPolicies(advertisements, view.election)
   const { shared } = scope
-  const context = buildElectionContext(service, ips, advertisements, endpoints, view, shared)
+  const context = buildLayer2ElectionContext(service, ips, advertisements, endpoints, view, shared)
   const [ip] = context.ips
-  const precedence = { ...context.preferred, ...getElectionRankingCriteria(ip, policies) }
+  const precedence = { ...context.preferred, ...getExtraLayer2ElectionCriteria(ip, policies) }
   const rank = (nodes: readonly string[]) =>
     rankElectionCandidates(nodes, ip, (node) => computeNodePreferenceScore(node, advertisements), precedence)
   const { speakers } = view
   const checked = listNodesInElection(view, speakers, scope).map(
-    (node): NodeEligibility => ({ node, reason: findElectionExclusion(node, context, speakers) }),
+    (node): NodeLayer2ElectionEligibility => ({ node, reason: findElectionExclusion(node, context, speakers) }),
   )
   const { candidates, reasons } = selectElectionCandidates(
     checked,
@@ -100,11 +100,11 @@ export function decideLayer2Announcement(
   if (services !== undefined) reasons.push({ rule: "shared-address", services })
   const own = findNodeIneligibleReason(view, me)
   const withdrawal =
-    own !== undefined && isIneligibilityIgnoredByMetallb(own) ? withdrawalReasonByIneligibility[own] : "notOwner"
+    own !== undefined && isNodeStillEligibleInMetallb(own) ? withdrawalReasonByIneligibility[own] : "notOwner"
   if (candidates.length === 0) return withhold(withdrawal, ...reasons, { rule: "no-candidates" })
 
   const ranked = rank(candidates)
-  reasons.push(...listPolicyReasonsForLayer2Leader(ip, ranked[0], policies), {
+  reasons.push(...explainLeaderChoiceByElectionPolicy(ip, ranked[0], policies), {
     rule: "election",
     ip,
     candidates: ranked,
@@ -146,7 +146,7 @@ export function findNodeToHandAddressTo(
   if (leader === undefined || leader === nodeName) return undefined
   const own = verdict.reasons.find((reason) => reason.rule === "candidate-excluded" && reason.node === nodeName)
   if (own?.rule !== "candidate-excluded") return leader
-  return isIneligibleReason(own.reason) && canIneligibleNodeStillAnnounce(own.reason) ? leader : undefined
+  return isIneligibleReason(own.reason) && isIneligibleNodeStillOperational(own.reason) ? leader : undefined
 }
 
 /** Returns true if this node is excluded from the layer 2 election by a drain, the out-of-service taint or a shutdown. */
@@ -159,7 +159,7 @@ export function isExcludedOnlyByDrain(
       reason.rule === "candidate-excluded" &&
       reason.node === nodeName &&
       isIneligibleReason(reason.reason) &&
-      isIneligibilityIgnoredByMetallb(reason.reason),
+      isNodeStillEligibleInMetallb(reason.reason),
   )
 }
 

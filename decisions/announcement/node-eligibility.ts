@@ -47,11 +47,11 @@ export const hasDrainingTaint = (facts: NodeFacts): boolean =>
   isTainted(facts, outOfServiceTaint) || isTainted(facts, drainTaint)
 
 /** Returns true if MetalLB's speakers would still elect a node that Troupe considers ineligible for this reason. */
-export const isIneligibilityIgnoredByMetallb = (reason: NodeIneligibleReason): boolean =>
+export const isNodeStillEligibleInMetallb = (reason: NodeIneligibleReason): boolean =>
   reason !== "network-unavailable" && reason !== "exclude-label"
 
 /** Returns true if a node that is ineligible for this reason still works, and can answer until another takes over. */
-export const canIneligibleNodeStillAnnounce = (reason: NodeIneligibleReason): boolean =>
+export const isIneligibleNodeStillOperational = (reason: NodeIneligibleReason): boolean =>
   reason !== "network-unavailable" && reason !== "out-of-service"
 
 /** The withdrawal reason that is logged for an ineligible node. */

@@ -4,8 +4,8 @@ import type { Layer2ElectionPolicy } from "../../config/election-policy.ts"
 import type { L2Advertisement } from "../../config/snapshot.ts"
 import type { Ip } from "../../protocols/ip.ts"
 import { parsePrefix, type Prefix, prefixContains } from "../../protocols/prefix.ts"
-import type { ElectionRankingCriteria } from "./election.ts"
-import type { AddressSpreadPolicyAssignment } from "./spread.ts"
+import type { ExtraLayer2ElectionCriteria } from "./election.ts"
+import type { SpreadElectionPolicyAssignment } from "./spread.ts"
 
 /** The data that the election policies `sticky`, `spread` and `subnet-aware` need. All speakers get the same data by gossip. */
 export type Layer2ElectionPolicyInputs =
@@ -17,7 +17,7 @@ export type Layer2ElectionPolicyInputs =
        * the sequence number of each claim, keyed by `hashIpAddress` and then by node.
        */
       readonly claims: ReadonlyMap<number, ReadonlyMap<string, number>>
-      readonly spread: AddressSpreadPolicyAssignment
+      readonly spread: SpreadElectionPolicyAssignment
     }
   /** Layer 2 elections ignore policies such as `sticky`, because a speaker does not support them or fast fail-over is off. */
   | { readonly kind: "off"; readonly reason: string }
@@ -44,7 +44,7 @@ export type ElectionPolicyReason =
   | { readonly rule: "spread"; readonly ip: Ip; readonly node: string; readonly has: number; readonly of: number }
 
 /** The reason why the election policy `subnet-aware` excludes a node from announcing an address. */
-export type SubnetMismatch =
+export type SubnetAwareExclusionReason =
   | { readonly kind: "not-in-subnet"; readonly ip: Ip; readonly interfaces: "all" | readonly string[] }
   | { readonly kind: "subnets-unknown" }
 
@@ -84,10 +84,10 @@ export function resolveLayer2ElectionPolicies(
  * Returns the data by which the layer 2 election policies rank the nodes for an address. The policy `sticky` uses the nodes'
  * claims to the address, and the policy `spread` uses a precomputed order of nodes.
  */
-export function getElectionRankingCriteria(
+export function getExtraLayer2ElectionCriteria(
   ip: Ip,
   policies: ServiceLayer2ElectionPolicies | undefined,
-): ElectionRankingCriteria {
+): ExtraLayer2ElectionCriteria {
   if (policies === undefined) return {}
   const { facts } = policies
   const claims = policies.isSticky ? facts.claims.get(hashIpAddress(ip)) : undefined
@@ -96,7 +96,7 @@ export function getElectionRankingCriteria(
 }
 
 /** Explains how the election policy `sticky` or `spread` chose the announcing node. Returns an empty list if neither did. */
-export function listPolicyReasonsForLayer2Leader(
+export function explainLeaderChoiceByElectionPolicy(
   ip: Ip,
   leader: { readonly node: string; readonly claim?: number; readonly place?: number } | undefined,
   policies: ServiceLayer2ElectionPolicies | undefined,
@@ -110,12 +110,12 @@ export function listPolicyReasonsForLayer2Leader(
 }
 
 /** Returns why an L2Advertisement's election policy `subnet-aware` excludes the node, or undefined if it does not. */
-export function findSubnetMismatch(
+export function findSubnetAwareExclusionReason(
   { election, interfaces }: L2Advertisement,
   node: string,
   ips: readonly Ip[],
   policies: ServiceLayer2ElectionPolicies | undefined,
-): SubnetMismatch | undefined {
+): SubnetAwareExclusionReason | undefined {
   if (policies === undefined || election?.includes("subnet-aware") !== true) return undefined
   const subnets = policies.facts.subnets.get(node)
   if (subnets === undefined) return { kind: "subnets-unknown" }
@@ -129,9 +129,9 @@ export function findSubnetMismatch(
 }
 
 /** Builds the inputs of the election policies from the metadata that all speakers publish by gossip. */
-export function buildElectionPolicyInputs(
+export function buildLayer2ElectionPolicyInputs(
   gossipMetadataByNode: ReadonlyMap<string, NodeMeta>,
-  spread: AddressSpreadPolicyAssignment,
+  spread: SpreadElectionPolicyAssignment,
 ): Layer2ElectionPolicyInputs {
   const claims = new Map<number, Map<string, number>>()
   const subnets = new Map<string, NodeSubnets>()
@@ -178,7 +178,7 @@ export function describeElectionPolicyReason(reason: ElectionPolicyReason): stri
 }
 
 /** Describes why the election policy `subnet-aware` excludes a node. The text does not name the node. */
-export function describeSubnetMismatch(mismatch: SubnetMismatch): string {
+export function describeSubnetAwareExclusionReason(mismatch: SubnetAwareExclusionReason): string {
   if (mismatch.kind === "subnets-unknown") return "the node's speaker has not published the node's subnets yet"
   const { ip, interfaces } = mismatch
   const subject = interfaces === "all" ? "no interface" : `none of the interfaces ${interfaces.join(", ")}`

@@ -1,10 +1,10 @@
-import { matchesAnySelectorOrIsEmpty } from "../../config/selector.ts"
-import type { Pool, ConfigurationSnapshot } from "../../config/snapshot.ts"
+import { hasNoSelectorsOrMatchesAny } from "../../config/selector.ts"
+import type { ValidatedAddressPool, ConfigurationSnapshot } from "../../config/snapshot.ts"
 import { getIpFamily, type Ip } from "../../protocols/ip.ts"
 import { prefixContains } from "../../protocols/prefix.ts"
 
 /** The pool of a Service. If the Service has addresses from pools `a` and `b`, this is a merged pool named `a,b`. */
-export interface EffectiveServiceAddressPool extends Pool {
+export interface SingleOrCombinedAddressPool extends ValidatedAddressPool {
   /** The only address to announce by layer 2. Set if the Service has addresses from two pools and just one pool uses layer 2. */
   readonly layer2Ips?: readonly [Ip]
 }
@@ -13,11 +13,11 @@ export interface EffectiveServiceAddressPool extends Pool {
  * Returns the pool that contains all addresses, or the combination of two pools for an IPv4 and an IPv6 address.
  * `labels` are those of the Service. Returns undefined if there is no such pool.
  */
-export function findEffectiveServiceAddressPool(
+export function findPoolForServiceAddresses(
   ips: readonly Ip[],
   { pools }: ConfigurationSnapshot,
   labels: Readonly<Record<string, string>>,
-): EffectiveServiceAddressPool | undefined {
+): SingleOrCombinedAddressPool | undefined {
   const parts = ips.flatMap((ip) => {
     const pool = pools.values().find(({ blocks }) => blocks.some((block) => prefixContains(block, ip)))
     return pool === undefined ? [] : { ip, pool }
@@ -31,7 +31,7 @@ export function findEffectiveServiceAddressPool(
     .map(({ ip, pool }) => ({
       ip,
       advertisements: pool.l2Advertisements.filter(({ serviceSelectors }) =>
-        matchesAnySelectorOrIsEmpty(serviceSelectors, labels),
+        hasNoSelectorsOrMatchesAny(serviceSelectors, labels),
       ),
     }))
     .filter(({ advertisements }) => advertisements.length > 0)
@@ -41,7 +41,7 @@ export function findEffectiveServiceAddressPool(
   const byName = new Map(
     layer2.flatMap(({ advertisements }) => advertisements).map((advertisement) => [advertisement.name, advertisement]),
   )
-  const combined: Pool = {
+  const combined: ValidatedAddressPool = {
     ...first.pool,
     name: parts.map(({ pool }) => pool.name).join(","),
     blocks: parts.flatMap(({ pool }) => pool.blocks),

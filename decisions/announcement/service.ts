@@ -1,6 +1,6 @@
 import { omitUndefined } from "../../common/omit-undefined.ts"
 import type { EndpointFacts, ServiceFacts } from "../../config/facts.ts"
-import type { Pool } from "../../config/snapshot.ts"
+import type { ValidatedAddressPool } from "../../config/snapshot.ts"
 import { type Ip, parseIp } from "../../protocols/ip.ts"
 import type { Verdict } from "../verdict.ts"
 import { type BgpAnnouncementDecision, type BgpAnnouncementReason, decideBgpAnnouncement } from "./bgp.ts"
@@ -9,7 +9,7 @@ import type { SpeakerClusterView } from "./cluster-view.ts"
 import type { Layer2AnnouncementReason } from "./layer2-reasons.ts"
 import { decideLayer2Announcement, type Layer2AnnouncementDecision } from "./layer2.ts"
 import type { WithdrawalReason } from "./withdrawal.ts"
-import { findEffectiveServiceAddressPool } from "./service-pool.ts"
+import { findPoolForServiceAddresses } from "./service-pool.ts"
 
 /** Whether and how one node announces one Service, by BGP and by layer 2. */
 export type AnnouncementDecision =
@@ -29,7 +29,7 @@ export type AnnouncementDecision =
   | { readonly kind: "ignored" }
 
 /** A reason, common to BGP and layer 2, why a Service is or is not announced. */
-export type CommonAnnouncementReason =
+export type BgpAndLayer2DecisionReason =
   | { readonly rule: "deleted" }
   | { readonly rule: "other-class"; readonly serviceClass?: string; readonly ownClass?: string }
   | { readonly rule: "not-load-balancer"; readonly type: string }
@@ -39,7 +39,7 @@ export type CommonAnnouncementReason =
   | { readonly rule: "pool"; readonly pool: string; readonly ips: readonly Ip[] }
 
 /** Whether and how a node announces a Service, together with the reasons. */
-export type ServiceAnnouncementVerdict = Verdict<AnnouncementDecision, CommonAnnouncementReason>
+export type ServiceAnnouncementVerdict = Verdict<AnnouncementDecision, BgpAndLayer2DecisionReason>
 
 /** Decides whether this node announces a Service by BGP and by layer 2. `service` is undefined if it was deleted. */
 export function decideServiceAnnouncement(
@@ -49,11 +49,11 @@ export function decideServiceAnnouncement(
   electionOptions: Layer2ElectionOptions = {},
 ): ServiceAnnouncementVerdict {
   if (service === undefined) return stop("serviceDeleted", { rule: "deleted" })
-  if (!hasLoadBalancerClass(service, view.loadBalancerClass)) {
+  if (!matchesLoadBalancerClass(service, view.loadBalancerClass)) {
     const classes = { serviceClass: service.loadBalancerClass, ownClass: view.loadBalancerClass }
     return {
       decision: { kind: "ignored" },
-      reasons: [omitUndefined<CommonAnnouncementReason>({ rule: "other-class", ...classes })],
+      reasons: [omitUndefined<BgpAndLayer2DecisionReason>({ rule: "other-class", ...classes })],
     }
   }
   if (service.type !== "LoadBalancer") {
@@ -67,7 +67,7 @@ export function decideServiceAnnouncement(
   }
   const [first, ...others] = ips
   if (first === undefined) return stop("noIPAllocated", { rule: "no-address" })
-  const pool = findEffectiveServiceAddressPool(ips, view.snapshot, service.labels)
+  const pool = findPoolForServiceAddresses(ips, view.snapshot, service.labels)
   if (pool === undefined) return stop("ipNotAllowed", { rule: "address-not-allowed", ips })
   const { name, layer2Ips, l2Advertisements } = pool
   const bgp = decideBgpAnnouncement(service, ips, pool, endpoints, view)
@@ -89,24 +89,24 @@ export function decideServiceAnnouncement(
 export function findLayer2AddressesAndPool(
   service: ServiceFacts,
   { snapshot, loadBalancerClass }: SpeakerClusterView,
-): { readonly ips: readonly [Ip, ...Ip[]]; readonly pool: Pool } | undefined {
-  if (service.type !== "LoadBalancer" || !hasLoadBalancerClass(service, loadBalancerClass)) return undefined
+): { readonly ips: readonly [Ip, ...Ip[]]; readonly pool: ValidatedAddressPool } | undefined {
+  if (service.type !== "LoadBalancer" || !matchesLoadBalancerClass(service, loadBalancerClass)) return undefined
   const [first, ...others] = service.ingress.map(({ ip }) => parseIp(ip))
   if (first === undefined || !others.every((ip) => ip !== undefined)) return undefined
-  const pool = findEffectiveServiceAddressPool([first, ...others], snapshot, service.labels)
+  const pool = findPoolForServiceAddresses([first, ...others], snapshot, service.labels)
   return pool && { ips: pool.layer2Ips ?? [first, ...others], pool }
 }
 
 /** Returns true if the Service has this load-balancer class. Undefined matches a Service without a class. */
-export const hasLoadBalancerClass = (service: ServiceFacts, ownClass: string | undefined): boolean =>
+export const matchesLoadBalancerClass = (service: ServiceFacts, ownClass: string | undefined): boolean =>
   service.loadBalancerClass === ownClass
 
-function stop(reason: WithdrawalReason, cause: CommonAnnouncementReason): ServiceAnnouncementVerdict {
+function stop(reason: WithdrawalReason, cause: BgpAndLayer2DecisionReason): ServiceAnnouncementVerdict {
   return { decision: { kind: "stopped", reason }, reasons: [cause] }
 }
 
 /** Describes one reason why a Service is or is not announced. Covers the reasons that BGP and layer 2 have in common. */
-export function describeCommonAnnouncementReason(reason: CommonAnnouncementReason): string {
+export function describeBgpAndLayer2DecisionReason(reason: BgpAndLayer2DecisionReason): string {
   switch (reason.rule) {
     case "deleted":
       return "the Service does not exist"

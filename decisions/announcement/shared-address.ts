@@ -2,8 +2,8 @@ import type { EndpointFacts, ServiceFacts, ServiceKey } from "../../config/facts
 import type { Ip } from "../../protocols/ip.ts"
 import {
   selectL2AdvertisementsForService,
-  type SharedAddressElection,
-  findAdvertisementBlockingSharedIp,
+  type SharedAddressElectionInput,
+  findSharedIpServiceSelectorConflict,
 } from "./candidates.ts"
 import type { SpeakerClusterView } from "./cluster-view.ts"
 import { countLocalEndpoints, hasLocalTrafficPolicy, listServingEndpoints } from "./endpoints.ts"
@@ -23,16 +23,16 @@ const maxNamedServices = 5
  *
  * Returns undefined if separate elections would agree anyway, or while any MetalLB speaker is running.
  */
-export function buildSharedAddressElection(
+export function buildSharedAddressElectionInput(
   group: readonly ServiceWithEndpoints[],
   view: SpeakerClusterView,
-): SharedAddressElection | undefined {
+): SharedAddressElectionInput | undefined {
   if (group.length < 2 || view.mixedRing === true) return undefined
   const electing = group.flatMap(({ service, endpoints }) => {
     const found = findLayer2AddressesAndPool(service, view)
     if (found === undefined || listServingEndpoints(endpoints).length === 0) return []
     const advertisements = selectL2AdvertisementsForService(service, found.pool.l2Advertisements)
-    if (advertisements.length === 0 || findAdvertisementBlockingSharedIp(advertisements, service) !== undefined)
+    if (advertisements.length === 0 || findSharedIpServiceSelectorConflict(advertisements, service) !== undefined)
       return []
     return [{ service, endpoints, ips: found.ips }]
   })

@@ -3,22 +3,22 @@ import type { EndpointFacts, ServiceFacts } from "../../config/facts.ts"
 import {
   selectL2AdvertisementsForService,
   type Layer2ElectionContext,
-  buildElectionContext,
+  buildLayer2ElectionContext,
   computeNodePreferenceScore,
-  type SharedAddressElection,
-  findElectionExclusionAssumingAlive,
+  type SharedAddressElectionInput,
+  findExclusionReasonIgnoringLiveness,
 } from "./candidates.ts"
 import type { SpeakerClusterView } from "./cluster-view.ts"
 import { compareElectionCandidates, type RankedElectionCandidate, toRankedElectionCandidate } from "./election.ts"
-import { getElectionRankingCriteria } from "./policies.ts"
+import { getExtraLayer2ElectionCriteria } from "./policies.ts"
 import { findLayer2AddressesAndPool } from "./service.ts"
-import { maxDeadSpeakersListedAsOutranking, maxLiveSpeakersOutrankingStandby } from "./failover-rank.ts"
+import { maxDeadSpeakersInFailoverRanking, maxLiveSpeakersAheadOfStandbyNode } from "./failover-rank.ts"
 
 /**
  * The few best-ranked nodes in a layer 2 election of a large cluster. An election among them gives the same leader and standbys
  * as one among all nodes, so the speaker can ignore changes to lower-ranked nodes.
  */
-export interface Layer2ElectionShortlist {
+export interface TopLayer2ElectionCandidates {
   /** The sorted names of the nodes that the layer 2 election must consider, including this speaker's own node. */
   readonly nodes: readonly string[]
   /** The election candidate that a node must outrank to join the shortlist. Absent if the shortlist has all candidates. */
@@ -30,7 +30,7 @@ export interface Layer2ElectionInput {
   readonly service: ServiceFacts | undefined
   readonly endpoints: EndpointFacts | undefined
   readonly view: SpeakerClusterView
-  readonly shared?: SharedAddressElection | undefined
+  readonly shared?: SharedAddressElectionInput | undefined
 }
 
 /** Up to this cluster size, a layer 2 election explains its result for every node, not only for the best-ranked ones. */
@@ -40,7 +40,7 @@ const maxUnabridgedNodes = 8
  * Returns the few best-ranked nodes in a Service's layer 2 election. Returns undefined if the election must consider all nodes:
  * the cluster is small, the live speakers are unknown, or a node is drained while MetalLB speakers are running.
  */
-export function buildLayer2ElectionShortlist(input: Layer2ElectionInput): Layer2ElectionShortlist | undefined {
+export function selectTopLayer2ElectionCandidates(input: Layer2ElectionInput): TopLayer2ElectionCandidates | undefined {
   const { nodes, speakers, speakerNodes, nodeName, withoutDrainSupport } = input.view
   if (nodes.size <= maxUnabridgedNodes || withoutDrainSupport !== undefined || speakers === "unknown") return undefined
   const context = buildContext(input)
@@ -51,30 +51,30 @@ export function buildLayer2ElectionShortlist(input: Layer2ElectionInput): Layer2
   const considered = speakers === "off" ? nodes.keys() : (speakerNodes ?? speakers.union(nodes))
   for (const node of context.local?.isRequired === true ? context.local.byNode.keys() : considered) {
     const ranked = rankNode(context, node)
-    if (!isBefore(ranked, candidates[maxLiveSpeakersOutrankingStandby]) || !doesNodeHaveSpeaker(node, input.view))
+    if (!isBefore(ranked, candidates[maxLiveSpeakersAheadOfStandbyNode]) || !doesNodeHaveSpeaker(node, input.view))
       continue
-    const reason = findElectionExclusionAssumingAlive(node, context)
-    if (reason === "drain-command") insert(drained, ranked, maxDeadSpeakersListedAsOutranking)
+    const reason = findExclusionReasonIgnoringLiveness(node, context)
+    if (reason === "drain-command") insert(drained, ranked, maxDeadSpeakersInFailoverRanking)
     else if (reason !== undefined) continue
-    else if (speakers === "off" || speakers.has(node)) insert(candidates, ranked, maxLiveSpeakersOutrankingStandby + 1)
-    else insert(dead, ranked, maxDeadSpeakersListedAsOutranking)
+    else if (speakers === "off" || speakers.has(node)) insert(candidates, ranked, maxLiveSpeakersAheadOfStandbyNode + 1)
+    else insert(dead, ranked, maxDeadSpeakersInFailoverRanking)
   }
-  const cutoff = candidates[maxLiveSpeakersOutrankingStandby]
+  const cutoff = candidates[maxLiveSpeakersAheadOfStandbyNode]
   const listed = [...candidates, ...[...dead, ...drained].filter((ranked) => isBefore(ranked, cutoff))]
-  const { claims, spread = [] } = getElectionRankingCriteria(context.ips[0], context.policies)
+  const { claims, spread = [] } = getExtraLayer2ElectionCriteria(context.ips[0], context.policies)
   const names = new Set([nodeName, ...listed.map(({ node }) => node), ...(claims?.keys() ?? []), ...spread])
   return omitUndefined({ nodes: [...names].sort(), cutoff })
 }
 
 /** Returns true if `node` now outranks the cutoff of a Service's election shortlist, and is eligible if alive and undrained. */
-export function belongsOnLayer2ElectionShortlist(
+export function isTopLayer2ElectionCandidate(
   node: string,
-  { cutoff }: Layer2ElectionShortlist,
+  { cutoff }: TopLayer2ElectionCandidates,
   input: Layer2ElectionInput,
 ): boolean {
   const context = buildContext(input)
   if (context === undefined || !isBefore(rankNode(context, node), cutoff)) return false
-  const reason = findElectionExclusionAssumingAlive(node, context)
+  const reason = findExclusionReasonIgnoringLiveness(node, context)
   return reason === undefined || reason === "drain-command"
 }
 
@@ -89,7 +89,7 @@ function buildContext({ service, endpoints, view, shared }: Layer2ElectionInput)
   const advertisements = selectL2AdvertisementsForService(service, found.pool.l2Advertisements)
   return advertisements.length === 0
     ? undefined
-    : buildElectionContext(service, found.ips, advertisements, endpoints, view, shared)
+    : buildLayer2ElectionContext(service, found.ips, advertisements, endpoints, view, shared)
 }
 
 /**

@@ -8,13 +8,13 @@ import { findNodeIneligibleReason } from "./node-eligibility.ts"
 import type { NodeSubnets } from "./policies.ts"
 import {
   type Layer2ElectionInput,
-  belongsOnLayer2ElectionShortlist,
+  isTopLayer2ElectionCandidate,
   doesNodeHaveSpeaker,
-  type Layer2ElectionShortlist,
+  type TopLayer2ElectionCandidates,
 } from "./shortlist.ts"
 
 /** The changes in the cluster state (`SpeakerClusterView`) that can affect which node announces a Service. */
-export interface ClusterViewChange {
+export interface AnnouncementInputChanges {
   /** The names of the nodes whose state changed, not including this speaker's node. */
   readonly nodes: readonly string[]
   /** The nodes that may rank higher in layer 2 elections than before, for example because their speaker came back. */
@@ -31,10 +31,10 @@ const maxChangedNodes = 64
  * any Service may be affected, and undefined if none is, for example after a change to a Node label that no selector uses. A
  * change to a `SpeakerClusterView` field without special handling affects all Services.
  */
-export function compareClusterViews(
+export function findAnnouncementInputChanges(
   before: SpeakerClusterView,
   after: SpeakerClusterView,
-): ClusterViewChange | "all" | undefined {
+): AnnouncementInputChanges | "all" | undefined {
   if (!isDeepStrictEqual(getClusterWideFacts(before), getClusterWideFacts(after))) return "all"
   const [readBefore, readAfter] = [createNodeReader(before), createNodeReader(after)]
   const nodes: string[] = []
@@ -59,8 +59,8 @@ export function compareClusterViews(
  * Service's `ips` and the `shortlist` of the best-ranked nodes in its layer 2 election. `input` is the state after the change.
  */
 export function isServiceAffectedByClusterChange(
-  { nodes, promoted, addressTags }: ClusterViewChange,
-  { ips, shortlist }: { readonly ips: readonly Ip[]; readonly shortlist: Layer2ElectionShortlist | undefined },
+  { nodes, promoted, addressTags }: AnnouncementInputChanges,
+  { ips, shortlist }: { readonly ips: readonly Ip[]; readonly shortlist: TopLayer2ElectionCandidates | undefined },
   input: Layer2ElectionInput,
 ): boolean {
   const { service, endpoints, shared } = input
@@ -74,7 +74,7 @@ export function isServiceAffectedByClusterChange(
     endpoints?.endpoints.some(({ nodeName = "" }) => nodes.includes(nodeName))
   )
     return true
-  return promoted.some((node) => belongsOnLayer2ElectionShortlist(node, shortlist, input))
+  return promoted.some((node) => isTopLayer2ElectionCandidate(node, shortlist, input))
 }
 
 const listNodes = ({ nodes, speakers, speakerNodes = new Set() }: SpeakerClusterView): readonly string[] => [

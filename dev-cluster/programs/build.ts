@@ -1,6 +1,6 @@
 import { readFileSync, symlinkSync } from "node:fs"
 import path from "node:path"
-import { buildGoBinariesIfRunAsScript, getFastGoBuildFlags, createGoBinaryBuilder } from "./go-build.ts"
+import { buildGoBinariesIfRunAsScript, getGoFlagsForFastBuild, createGoBinaryBuilder } from "./go-build.ts"
 
 /** The Kubernetes binaries to build from source. To build ahead of time, run this file with `node bin/with-node.mjs`. */
 
@@ -30,7 +30,7 @@ export const devClusterBinaryBuilder = createGoBinaryBuilder({
   directory: import.meta.dirname,
   name: `kubernetes-${kubernetesVersion}`,
   sources: ["go.mod", "go.sum", "main.go", "pause/main.go"],
-  flags: getFastGoBuildFlags(Object.entries(stamped).map(([name, value]) => `-X ${name}=${value}`)),
+  flags: getGoFlagsForFastBuild(Object.entries(stamped).map(([name, value]) => `-X ${name}=${value}`)),
   // These packages build the binaries `cluster`, `pause` and `helm`.
   packages: [".", "./pause", "helm.sh/helm/v3/cmd/helm"],
   finish(directory) {

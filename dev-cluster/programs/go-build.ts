@@ -30,7 +30,7 @@ export interface GoBinaryBuilder {
 }
 
 /** Returns `go build` flags that speed up the build by omitting symbols, debug information and inlining. */
-export const getFastGoBuildFlags = (extraLinkerFlags: readonly string[] = []): readonly string[] => [
+export const getGoFlagsForFastBuild = (extraLinkerFlags: readonly string[] = []): readonly string[] => [
   "-trimpath",
   `-ldflags=${["-s -w", ...extraLinkerFlags].join(" ")}`,
   "-gcflags=all=-l -dwarf=false",

@@ -1,4 +1,4 @@
-import { reachableCondition } from "../../decisions/service-conditions.ts"
+import { serviceReachableCondition } from "../../decisions/service-conditions.ts"
 import type { ServiceDiagnosticCheck } from "../diagnosis.ts"
 import type { DiagnosisInput } from "../input.ts"
 import type { DiagnosisProbePlan } from "../plan.ts"
@@ -41,8 +41,8 @@ function checkSessions(input: DiagnosisInput, { nextHops }: DiagnosisProbePlan):
   const { sessions = [], service, announced } = input
   const [first] = sessions
   if (nextHops.length === 0 && first !== undefined) return buildFailedCheck({}, explainBgpSessionsDown(input, first))
-  const condition = service.conditions?.[reachableCondition.type]
-  if (first === undefined && condition?.status === reachableCondition.status && condition.reason === "NoSession")
+  const condition = service.conditions?.[serviceReachableCondition.type]
+  if (first === undefined && condition?.status === serviceReachableCondition.status && condition.reason === "NoSession")
     return buildFailedCheck({}, explainBgpSessionDownCondition(input, condition.message))
   const up = sessions.filter(({ state }) => state === "established")
   const peers = up.length > 0 ? up.map(({ peer }) => peer) : announced.bgp.flatMap((route) => route.peers)

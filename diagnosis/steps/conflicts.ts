@@ -1,8 +1,8 @@
 import type { FailureCauseExplanation, DiagnosisFinding } from "../diagnosis.ts"
 import { getNeighborProtocol } from "../summary-line.ts"
 import type { DiagnosisInput } from "../input.ts"
-import type { ObservedNeighborReply } from "../observations.ts"
-import { getDiagnosticProbeObservation } from "../checks.ts"
+import type { ObservedArpNdpReply } from "../observations.ts"
+import { getDataCollectedByDiagnosticProbe } from "../checks.ts"
 import { listNodeInterfaces } from "../subnets.ts"
 import { formatList, formatSysctlName, deduplicate } from "../text.ts"
 import type { NeighborResolutionAttempt } from "./unanswered.ts"
@@ -13,7 +13,7 @@ export function findAddressConflict(
   leader: string,
   resolutions: readonly NeighborResolutionAttempt[],
 ): DiagnosisFinding | undefined {
-  const findNode = ({ mac, node }: ObservedNeighborReply) =>
+  const findNode = ({ mac, node }: ObservedArpNdpReply) =>
     [leader, ...input.speakers].find((name) => listNodeInterfaces(input, name).some((link) => link.mac === mac)) ?? node
   const replies = resolutions.flatMap(({ address, byBroadcast }) =>
     byBroadcast.replies.map((reply) => ({ address, mac: reply.mac, node: findNode(reply) })),
@@ -33,7 +33,7 @@ export function findAddressConflict(
 
 function explainOtherHost(input: DiagnosisInput, address: string, mac: string): FailureCauseExplanation {
   const neighbors = input.speakers.flatMap(
-    (node) => getDiagnosticProbeObservation(input, node, "interfaces")?.neighbors ?? [],
+    (node) => getDataCollectedByDiagnosticProbe(input, node, "interfaces")?.neighbors ?? [],
   )
   const addresses = deduplicate(
     neighbors.flatMap((entry) => (entry.mac === mac && entry.address !== address ? entry.address : [])),

@@ -4,9 +4,9 @@ import type { EndpointConnectionResult } from "../observations.ts"
 import type { DiagnosisProbePlan } from "../plan.ts"
 import {
   buildFailedCheck,
-  buildMissingProbeResultCheck,
+  buildCheckForIncompleteProbe,
   buildPassedCheck,
-  getDiagnosticProbeObservation,
+  getDataCollectedByDiagnosticProbe,
   buildInconclusiveCheck,
 } from "../checks.ts"
 import { isSameIpFamily } from "../subnets.ts"
@@ -28,8 +28,8 @@ export function checkEndpoints(
   if (!ports.some(({ protocol }) => protocol === "TCP"))
     return [{ result: "not-applicable", message: "the Service has no TCP port" }]
   return announcers.flatMap((node) => {
-    const observation = getDiagnosticProbeObservation(input, node, "endpoints")
-    if (observation === undefined) return buildMissingProbeResultCheck(input, node, "endpoints", { node })
+    const observation = getDataCollectedByDiagnosticProbe(input, node, "endpoints")
+    if (observation === undefined) return buildCheckForIncompleteProbe(input, node, "endpoints", { node })
     const used = observation.endpoints.filter(
       (endpoint) =>
         endpoint.ready &&
@@ -96,7 +96,7 @@ function explainEndpointFailure(
       candidates: [nodeDown, { text: "A firewall blocks all traffic between the nodes" }],
     }
   const acceptsLocally = ({ node = "", address }: EndpointConnectionResult) =>
-    getDiagnosticProbeObservation(input, node, "endpoints")?.endpoints.some(
+    getDataCollectedByDiagnosticProbe(input, node, "endpoints")?.endpoints.some(
       (endpoint) => endpoint.address === address && endpoint.port === port && endpoint.outcome === "accepted",
     )
   if (bad.some(acceptsLocally))

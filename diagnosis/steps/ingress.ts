@@ -11,9 +11,9 @@ import type { DiagnosisProbePlan } from "../plan.ts"
 import {
   buildFailedCheck,
   isDiagnosticProbeInapplicable,
-  buildMissingProbeResultCheck,
+  buildCheckForIncompleteProbe,
   buildPassedCheck,
-  getDiagnosticProbeObservation,
+  getDataCollectedByDiagnosticProbe,
   buildInconclusiveCheck,
   buildUntestableFromClusterResult,
 } from "../checks.ts"
@@ -47,7 +47,7 @@ function isAllowed({ sourceRanges }: DiagnosisInput, source: string): boolean {
 }
 
 /** Checks that `loadBalancerSourceRanges` admits the client that the user named. */
-export function checkSourceRanges(input: DiagnosisInput): readonly ServiceDiagnosticCheck[] {
+export function checkLoadBalancerSourceRanges(input: DiagnosisInput): readonly ServiceDiagnosticCheck[] {
   const { client, sourceRanges, service } = input
   if (client === undefined || isAllowed(input, client)) return []
   return [
@@ -86,14 +86,16 @@ export function checkServicePortsReachable(
         ),
       ]
     return probers.flatMap((from) => {
-      const probes = getDiagnosticProbeObservation(input, from, probeName)?.filter((probe) => probe.address === address)
-      if (probes === undefined) return buildMissingProbeResultCheck(input, from, probeName, subject)
+      const probes = getDataCollectedByDiagnosticProbe(input, from, probeName)?.filter(
+        (probe) => probe.address === address,
+      )
+      if (probes === undefined) return buildCheckForIncompleteProbe(input, from, probeName, subject)
       return checkPath({ kind, subject, name: node, probes: probes.map((probe) => ({ ...probe, from })) })
     })
   }
   const direct = listServiceAddresses(input).flatMap((address) => {
     const hasResolved = (node: string) =>
-      getDiagnosticProbeObservation(input, node, "answerers")?.some(
+      getDataCollectedByDiagnosticProbe(input, node, "answerers")?.some(
         (resolution) => resolution.address === address && resolution.byBroadcast.replies.length > 0,
       )
     return [

@@ -1,4 +1,4 @@
-import { reachableCondition } from "../../decisions/service-conditions.ts"
+import { serviceReachableCondition } from "../../decisions/service-conditions.ts"
 import { listRecentArpNdpClients } from "../client.ts"
 import type { ServiceDiagnosticCheck } from "../diagnosis.ts"
 import { getNeighborProtocol } from "../summary-line.ts"
@@ -6,9 +6,9 @@ import type { DiagnosisInput } from "../input.ts"
 import type { DiagnosisProbePlan } from "../plan.ts"
 import {
   buildFailedCheck,
-  buildMissingProbeResultCheck,
+  buildCheckForIncompleteProbe,
   buildPassedCheck,
-  getDiagnosticProbeObservation,
+  getDataCollectedByDiagnosticProbe,
   buildInconclusiveCheck,
   buildUntestableFromClusterResult,
 } from "../checks.ts"
@@ -30,10 +30,10 @@ export function checkNeighborResolution(
 ): readonly ServiceDiagnosticCheck[] {
   return listServiceAddresses(input).flatMap((address) => {
     const missing = resolvers
-      .filter((node) => getDiagnosticProbeObservation(input, node, "answerers") === undefined)
-      .map((node) => buildMissingProbeResultCheck(input, node, "answerers", { address }))
+      .filter((node) => getDataCollectedByDiagnosticProbe(input, node, "answerers") === undefined)
+      .map((node) => buildCheckForIncompleteProbe(input, node, "answerers", { address }))
     const resolutions = resolvers.flatMap((node) =>
-      (getDiagnosticProbeObservation(input, node, "answerers") ?? [])
+      (getDataCollectedByDiagnosticProbe(input, node, "answerers") ?? [])
         .filter((attempt) => attempt.address === address)
         .map((attempt) => ({ ...attempt, node })),
     )
@@ -53,8 +53,8 @@ function checkLayer2(
 ): readonly ServiceDiagnosticCheck[] {
   const subject = { address, node }
   const protocol = getNeighborProtocol(address)
-  if (getDiagnosticProbeObservation(input, node, "interfaces") === undefined)
-    return [buildMissingProbeResultCheck(input, node, "interfaces", subject)]
+  if (getDataCollectedByDiagnosticProbe(input, node, "interfaces") === undefined)
+    return [buildCheckForIncompleteProbe(input, node, "interfaces", subject)]
   const finding = findInterfaceProblem(input, node, address) ?? findAddressConflict(input, node, all)
   if (finding !== undefined) return [buildFailedCheck(subject, finding)]
 
@@ -128,7 +128,7 @@ function checkForeignSubnet(input: DiagnosisInput, node: string, address: string
 function checkBgpOnly(input: DiagnosisInput, resolution: NeighborResolutionAttempt): readonly ServiceDiagnosticCheck[] {
   const { address, node } = resolution
   const subnet = findAttachedSubnet(input, node, address)?.text
-  if (subnet === undefined) return [buildMissingProbeResultCheck(input, node, "interfaces", { address })]
+  if (subnet === undefined) return [buildCheckForIncompleteProbe(input, node, "interfaces", { address })]
   if (input.client !== undefined && findSubnet(input.client, [subnet]) === undefined) return []
   const protocol = getNeighborProtocol(address)
   const [reply] = resolution.byBroadcast.replies
@@ -163,10 +163,10 @@ function checkBgpOnly(input: DiagnosisInput, resolution: NeighborResolutionAttem
 }
 
 /** Fails if the `Reachable` condition says that a standby node gets no ARP or NDP replies. Used if no probes were run. */
-export function checkReachableCondition(input: DiagnosisInput): readonly ServiceDiagnosticCheck[] {
-  const condition = input.service.conditions?.[reachableCondition.type]
+export function checkServiceReachableCondition(input: DiagnosisInput): readonly ServiceDiagnosticCheck[] {
+  const condition = input.service.conditions?.[serviceReachableCondition.type]
   const node = input.announced.layer2?.node
-  if (node === undefined || condition?.status !== reachableCondition.status || condition.reason === "NoSession")
+  if (node === undefined || condition?.status !== serviceReachableCondition.status || condition.reason === "NoSession")
     return []
   const addresses = listServiceAddresses(input)
   const address = addresses.find((candidate) => condition.message.includes(` ${candidate}:`)) ?? addresses[0] ?? ""

@@ -2,14 +2,18 @@ import { apiGroup } from "../../common/api-group.ts"
 import { type ClientForReturnPathCheck, selectClientForReturnPathCheck } from "../client.ts"
 import type { DiagnosisFinding, ServiceDiagnosticCheck } from "../diagnosis.ts"
 import type { DiagnosisInput } from "../input.ts"
-import type { IngressInterface, ClientReturnPathObservation, ReturnRouteForPrefix } from "../observations.ts"
+import type {
+  InboundInterfaceWithReturnRoutes,
+  ClientReturnPathObservation,
+  ReturnRouteToClientPrefix,
+} from "../observations.ts"
 import type { DiagnosisProbePlan } from "../plan.ts"
 import {
   buildFailedCheck,
   isDiagnosticProbeInapplicable,
-  buildMissingProbeResultCheck,
+  buildCheckForIncompleteProbe,
   buildPassedCheck,
-  getDiagnosticProbeObservation,
+  getDataCollectedByDiagnosticProbe,
   buildInconclusiveCheck,
   buildUntestableFromClusterResult,
 } from "../checks.ts"
@@ -31,11 +35,11 @@ export function checkReturnPath(
     return [buildInconclusiveCheck({}, `the Service has no address in the IP family of ${input.client}`)]
   const checks = announcers.flatMap((node) => {
     if (isDiagnosticProbeInapplicable(input, node, "returnPath") || client?.address.includes(":")) return []
-    const observation = getDiagnosticProbeObservation(input, node, "returnPath")
-    if (observation === undefined) return buildMissingProbeResultCheck(input, node, "returnPath", { node })
+    const observation = getDataCollectedByDiagnosticProbe(input, node, "returnPath")
+    if (observation === undefined) return buildCheckForIncompleteProbe(input, node, "returnPath", { node })
     const needed = ["interfaces", ...(node === leader ? (["clients"] as const) : ["routers" as const])] as const
-    const missing = needed.find((probeName) => getDiagnosticProbeObservation(input, node, probeName) === undefined)
-    if (missing !== undefined) return buildMissingProbeResultCheck(input, node, missing, { node })
+    const missing = needed.find((probeName) => getDataCollectedByDiagnosticProbe(input, node, probeName) === undefined)
+    if (missing !== undefined) return buildCheckForIncompleteProbe(input, node, missing, { node })
     const links = selectIngressLinks(input, node, observation)
     if (links.length === 0) return []
     return [
@@ -55,10 +59,10 @@ function selectIngressLinks(
   input: DiagnosisInput,
   node: string,
   { arriving }: ClientReturnPathObservation,
-): readonly IngressInterface[] {
+): readonly InboundInterfaceWithReturnRoutes[] {
   const { layer2, bgp } = input.announced
   const peers = bgp.flatMap((route) => (route.node === node ? route.peers : []))
-  const routed = (getDiagnosticProbeObservation(input, node, "routers") ?? []).flatMap((probe) =>
+  const routed = (getDataCollectedByDiagnosticProbe(input, node, "routers") ?? []).flatMap((probe) =>
     peers.includes(probe.peer) ? probe.interface : [],
   )
   const attached = listServiceAddresses(input).flatMap((address) =>
@@ -71,8 +75,10 @@ function selectIngressLinks(
   return arriving.filter((link) => routed.includes(link.interface) || isAnnouncedOn(link.interface))
 }
 
-const findRoute = ({ sources }: IngressInterface, client: string): ReturnRouteForPrefix | undefined =>
-  sources.find(({ prefix }) => findSubnet(client, [prefix]) !== undefined)
+const findRoute = (
+  { sources }: InboundInterfaceWithReturnRoutes,
+  client: string,
+): ReturnRouteToClientPrefix | undefined => sources.find(({ prefix }) => findSubnet(client, [prefix]) !== undefined)
 
 /** Returns true if strict reverse path filtering (`rp_filter`) on the node's interface drops packets from `source`. */
 export const isDroppedByRpFilter = (
@@ -81,14 +87,14 @@ export const isDroppedByRpFilter = (
   interfaceName: string,
   source: string,
 ): boolean =>
-  (getDiagnosticProbeObservation(input, node, "returnPath")?.arriving ?? []).some(
+  (getDataCollectedByDiagnosticProbe(input, node, "returnPath")?.arriving ?? []).some(
     (link) => link.interface === interfaceName && link.rpFilter === 1 && findRoute(link, source)?.accepted === false,
   )
 
 function checkClient(
   input: DiagnosisInput,
   node: string,
-  links: readonly IngressInterface[],
+  links: readonly InboundInterfaceWithReturnRoutes[],
   { address, origin }: ClientForReturnPathCheck,
 ): ServiceDiagnosticCheck {
   if (links.some(({ omittedSources }) => omittedSources > 0))
@@ -130,7 +136,7 @@ function checkClient(
 function checkRoutedClients(
   input: DiagnosisInput,
   node: string,
-  links: readonly IngressInterface[],
+  links: readonly InboundInterfaceWithReturnRoutes[],
   observation: ClientReturnPathObservation,
 ): readonly ServiceDiagnosticCheck[] {
   const link = links.find(({ rpFilter }) => rpFilter === 1)
@@ -154,8 +160,8 @@ function checkRoutedClients(
 
 function explainReversePathFilter(
   node: string,
-  { interface: name }: IngressInterface,
-  route: ReturnRouteForPrefix,
+  { interface: name }: InboundInterfaceWithReturnRoutes,
+  route: ReturnRouteToClientPrefix,
   source: string,
 ): Omit<DiagnosisFinding, "effect"> {
   // Do not suggest replacing the default route, which other traffic needs.

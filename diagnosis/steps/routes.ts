@@ -1,14 +1,14 @@
 import { icmpErrorTexts } from "../../protocols/tcp/answer.ts"
 import type { DiagnosisFinding, ServiceDiagnosticCheck } from "../diagnosis.ts"
 import type { DiagnosisInput } from "../input.ts"
-import type { RouterPortProbeResult } from "../observations.ts"
+import type { PortProbeViaRouterResult } from "../observations.ts"
 import type { DiagnosisProbePlan } from "../plan.ts"
 import {
   buildFailedCheck,
   isDiagnosticProbeInapplicable,
-  buildMissingProbeResultCheck,
+  buildCheckForIncompleteProbe,
   buildPassedCheck,
-  getDiagnosticProbeObservation,
+  getDataCollectedByDiagnosticProbe,
   buildUntestableFromClusterResult,
 } from "../checks.ts"
 import { listServiceAddresses, describeUnreachableAddresses, deduplicate, doesAddressUseProtocol } from "../text.ts"
@@ -17,7 +17,7 @@ import { listServiceAddresses, describeUnreachableAddresses, deduplicate, doesAd
 export interface RouterProbeResultsForAddress {
   readonly address: string
   readonly peer: string
-  readonly probes: readonly (RouterPortProbeResult & { readonly from: string })[]
+  readonly probes: readonly (PortProbeViaRouterResult & { readonly from: string })[]
 }
 
 const listRouterProbers = ({ probeNames }: DiagnosisProbePlan): readonly string[] =>
@@ -33,7 +33,7 @@ export function groupDiagnosticProbesByBgpRouter(
     sessions.some((session) => session.node === node && session.peer === peer && session.state !== "established")
   const peers = deduplicate(announced.bgp.flatMap((route) => route.peers.filter((peer) => !isDown(route.node, peer))))
   const all = listRouterProbers(plan).flatMap((from) =>
-    (getDiagnosticProbeObservation(input, from, "routers") ?? []).map((probe) => ({ ...probe, from })),
+    (getDataCollectedByDiagnosticProbe(input, from, "routers") ?? []).map((probe) => ({ ...probe, from })),
   )
   // Returns the BGP peers whose sessions carry the address's IP family. If there are none, returns all peers, so that the
   // diagnosis still reports the missing route.
@@ -61,10 +61,10 @@ export function checkRoutesOnRouters(
   const missing = listRouterProbers(plan)
     .filter(
       (node) =>
-        getDiagnosticProbeObservation(input, node, "routers") === undefined &&
+        getDataCollectedByDiagnosticProbe(input, node, "routers") === undefined &&
         !isDiagnosticProbeInapplicable(input, node, "routers"),
     )
-    .map((node) => buildMissingProbeResultCheck(input, node, "routers", {}))
+    .map((node) => buildCheckForIncompleteProbe(input, node, "routers", {}))
   const checks = groupDiagnosticProbesByBgpRouter(input, plan).map(({ address, peer, probes }) => {
     if (probes.some(({ outcome }) => outcome === "accepted" || outcome === "looped-back"))
       return buildPassedCheck({ address }, `${peer} forwards packets for ${address}`)
@@ -83,7 +83,7 @@ export function checkRoutesOnRouters(
   return [...missing, ...checks]
 }
 
-function explainMissingRoute({ address, peer, router, unreachable }: RouterPortProbeResult): DiagnosisFinding {
+function explainMissingRoute({ address, peer, router, unreachable }: PortProbeViaRouterResult): DiagnosisFinding {
   const isCertain = unreachable?.by === router && unreachable.reason === icmpErrorTexts.noRoute
   return {
     cause: "router-has-no-route",

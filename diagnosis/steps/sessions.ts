@@ -2,7 +2,7 @@ import { formatElapsedTime } from "../../common/elapsed.ts"
 import { icmpErrorTexts } from "../../protocols/tcp/answer.ts"
 import type { DiagnosisAdvice, DiagnosisFinding } from "../diagnosis.ts"
 import type { DiagnosisInput, NodeBgpSession } from "../input.ts"
-import { getDiagnosticProbeObservation } from "../checks.ts"
+import { getDataCollectedByDiagnosticProbe } from "../checks.ts"
 import {
   classifyBgpConnectionError,
   classifyBgpNotification,
@@ -18,7 +18,7 @@ type SessionFinding = BgpSessionDownCause &
 /** Builds the finding for a Service whose BGP sessions are all down. The cause is derived from `firstSession` alone. */
 export function explainBgpSessionsDown(input: DiagnosisInput, firstSession: NodeBgpSession): DiagnosisFinding {
   const { sessions = [], nowMs, installNamespace, announced } = input
-  const probed = getDiagnosticProbeObservation(input, firstSession.node, "sessions")?.sessions.find(
+  const probed = getDataCollectedByDiagnosticProbe(input, firstSession.node, "sessions")?.sessions.find(
     ({ peer }) => peer === firstSession.peer,
   )
   const session = { ...firstSession, ...probed }

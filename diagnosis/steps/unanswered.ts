@@ -2,12 +2,12 @@ import type { DiagnosisAdvice, DiagnosisFinding } from "../diagnosis.ts"
 import {
   summarizeMissingArpNdpReply,
   getNeighborProtocol,
-  summarizeLostArpNdpReplies,
-  summarizeLostArpNdpRequests,
+  summarizeArpNdpRepliesLostInTransit,
+  summarizeArpNdpRequestsLostInTransit,
 } from "../summary-line.ts"
 import type { DiagnosisInput } from "../input.ts"
 import type { NeighborResolutionObservation } from "../observations.ts"
-import { getDiagnosticProbeObservation } from "../checks.ts"
+import { getDataCollectedByDiagnosticProbe } from "../checks.ts"
 import { findInterfacesInSubnet } from "../subnets.ts"
 import { formatList, pluralize, describeUnreachableAddresses, deduplicate } from "../text.ts"
 
@@ -46,7 +46,7 @@ export function explainUnansweredArpNdpRequests(
       commands: [suggestCapture(leader, address)],
     }
   }
-  const counts = getDiagnosticProbeObservation(input, leader, "receivedRequests")?.find(
+  const counts = getDataCollectedByDiagnosticProbe(input, leader, "receivedRequests")?.find(
     (counters) => counters.address === address,
   )
   const probes = counts?.probes.filter(({ mac }) => attempts.some(({ ownMac }) => ownMac === mac)) ?? []
@@ -142,14 +142,14 @@ function describeLosses({ installNamespace }: DiagnosisInput, leader: string, ad
     RequestsLost: {
       ...common,
       cause: "arp-requests-lost",
-      ...summarizeLostArpNdpRequests(address, leader),
+      ...summarizeArpNdpRequestsLostInTransit(address, leader),
       certainty: "probable",
       candidates: [antiSpoofing, firewall, speaker],
     },
     RepliesLost: {
       ...common,
       cause: "arp-replies-lost",
-      ...summarizeLostArpNdpReplies(address, leader, true),
+      ...summarizeArpNdpRepliesLostInTransit(address, leader, true),
       candidates: [antiSpoofing, firewall],
     },
     NotAnswering: {

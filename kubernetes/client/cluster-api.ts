@@ -19,7 +19,7 @@ import { type EventRecorderCounts, createEventRecorder } from "./events.ts"
 import { toNamespaceFacts, toNodeFacts, toSpeakerPodFacts } from "./facts/cluster.ts"
 import {
   getMetallbConfigApiCollections,
-  toConfigurationFacts,
+  collectConfigurationFacts,
   createCustomResourceParser,
   type ConfigurationInformers,
 } from "./facts/configuration.ts"
@@ -45,7 +45,7 @@ import {
   createEndpointsChangeFeed,
   createInformerObjectChangeFeed,
   type ClusterChangeFeed,
-  createDebouncedFullStateFeed,
+  createDebouncedInformerSnapshotFeed,
 } from "./topics.ts"
 import { subscribeToChangeFeeds } from "./watch.ts"
 import type { KubernetesObjectWriterDependencies } from "./writer.ts"
@@ -192,10 +192,10 @@ export function createKubernetesClusterApi(
     const resources = getResourceInformers()
     const secrets = hasSecrets ? getSecretInformer() : undefined
     const others = [getNodeInformer(), getNamespaceInformer(), ...(secrets ? [secrets] : [])]
-    return createDebouncedFullStateFeed(
+    return createDebouncedInformerSnapshotFeed(
       [...Object.values(resources), ...others],
       () => {
-        const facts = toConfigurationFacts(resources, getNodeInformer(), getNamespaceInformer(), secrets)
+        const facts = collectConfigurationFacts(resources, getNodeInformer(), getNamespaceInformer(), secrets)
         return (on) => on.configuration?.(facts)
       },
       time,
@@ -209,7 +209,7 @@ export function createKubernetesClusterApi(
     deliver: (on: ClusterWatchHandlers, all: readonly T[]) => void,
   ) => {
     const objects = addInformer(collection, keep)
-    return createDebouncedFullStateFeed(
+    return createDebouncedInformerSnapshotFeed(
       [objects],
       () => {
         const all = [...objects.values.values()]

@@ -1,6 +1,6 @@
 import { omitUndefined } from "../../common/omit-undefined.ts"
 import { err, ok } from "../../common/result.ts"
-import type { ConfigMapStore, VersionedConfigMapData } from "../../config/config-map-store.ts"
+import type { ConfigMapStore, ConfigMapDataWithResourceVersion } from "../../config/config-map-store.ts"
 import type { ApiRequest, ApiServerClient } from "./cluster.ts"
 import { type ApiResourceCollection, configMapCollection, withNameFieldSelector } from "./collections.ts"
 import { startInformer } from "./informer.ts"
@@ -18,7 +18,7 @@ export const controllerConfigMapCollection = (namespace: string): ApiResourceCol
   labelSelector: `${labelName}=${labelValue}`,
 })
 
-const toStored = (object: unknown): VersionedConfigMapData => ({
+const toStored = (object: unknown): ConfigMapDataWithResourceVersion => ({
   resourceVersion: getResourceVersion(object),
   data: asStringMap(getObjectAt(object)["data"]),
 })

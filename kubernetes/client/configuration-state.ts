@@ -9,7 +9,7 @@ import {
   mergePatchContentType,
   type ApiObjectResult,
   pickLabelsOwnersAndStatus,
-  reconcilePodOwnedObject,
+  reconcileObjectOwnedByThisPod,
   type ApiRequestSender,
   type KubernetesObjectWriterDependencies,
 } from "./writer.ts"
@@ -49,7 +49,7 @@ export function createConfigurationStateWriter(context: KubernetesObjectWriterDe
       const applied = await applyConditions(name, desired, object, send)
       return applied.ok ? updateSummary(name, applied.value, send) : applied
     }
-    return reconcilePodOwnedObject(context, { collection, name, labels: desired.labels, writeStatus }, signal)
+    return reconcileObjectOwnedByThisPod(context, { collection, name, labels: desired.labels, writeStatus }, signal)
   }
 
   /** Writes the conditions by server-side apply, which leaves the conditions of other field managers unchanged. */

@@ -25,7 +25,7 @@ export function parseLeaseRecord(lease: JsonObject): LeaseRecord {
   }
 }
 
-export interface HeldLeaseSpecOptions {
+export interface LeaseHolderOptions {
   readonly identity: string
   readonly durationMs: number
   readonly wallMs: number
@@ -41,7 +41,7 @@ export const buildHeldLeaseSpec = ({
   wallMs,
   term,
   acquireTime,
-}: HeldLeaseSpecOptions): JsonObject => ({
+}: LeaseHolderOptions): JsonObject => ({
   holderIdentity: identity,
   leaseDurationSeconds: Math.ceil(durationMs / 1000),
   acquireTime,

@@ -1,7 +1,7 @@
 import { err, ok, type Result } from "../../common/result.ts"
 import { type ApiServerClient, createApiServerClient } from "./cluster.ts"
 import type { ApiServerAccessConfig } from "./login.ts"
-import { loadAccessFromSimpleKubeconfig } from "./plain-kubeconfig.ts"
+import { loadKubeconfigWithStaticCredentials } from "./plain-kubeconfig.ts"
 import { loadInClusterAccessConfig } from "./service-account.ts"
 import { systemClock, type ApiClientClock, waitWithTimeout } from "./time.ts"
 import { getHomeKubeconfigPath, findDefaultKubeconfig, describeKubeconfig } from "./default-config.ts"
@@ -69,7 +69,7 @@ async function loadFromKubeconfig(
   context: string | undefined,
 ): Promise<Result<FoundLogin, string>> {
   const [file, ...others] = files
-  const plain = file === undefined || others.length > 0 ? undefined : loadAccessFromSimpleKubeconfig(file, context)
+  const plain = file === undefined || others.length > 0 ? undefined : loadKubeconfigWithStaticCredentials(file, context)
   if (plain !== undefined && findProxyInEnvironment(plain.server) === undefined)
     return ok({ login: plain, from: describeKubeconfig(files) })
   const { loadAccessFromKubeconfig } = await import("./kubeconfig.ts")

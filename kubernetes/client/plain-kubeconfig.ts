@@ -19,7 +19,7 @@ const plainUser = ["client-certificate", "client-certificate-data", "client-key"
  * Loads a kubeconfig that uses a static token or client certificate, without importing the slow Kubernetes client library.
  * Returns undefined if the kubeconfig is invalid or needs other features. The caller then uses the library.
  */
-export function loadAccessFromSimpleKubeconfig(
+export function loadKubeconfigWithStaticCredentials(
   file: string,
   contextName: string | undefined,
 ): ApiServerAccessConfig | undefined {

@@ -1,10 +1,10 @@
-import type { ServiceProblemReason, ReceivedServiceProblemReport, ServiceReport } from "../../config/cluster-api.ts"
+import type { ServiceProblemReason, ServiceReportWithRenewTime, ServiceReport } from "../../config/cluster-api.ts"
 import { validateSchema } from "../../config/resources/check.ts"
 import { omitUndefined } from "../../common/omit-undefined.ts"
 import { serviceReportSpecSchema } from "../resources/service-report.ts"
 import { serviceReportCollection } from "./collections.ts"
 import type { JsonObject } from "./json.ts"
-import { createSpeakerReportWriter } from "./speaker-reports.ts"
+import { createPerNodeReportResourceWriter } from "./speaker-reports.ts"
 import { formatMicroTimestamp } from "./time.ts"
 import type { KubernetesObjectWriterDependencies } from "./writer.ts"
 
@@ -12,7 +12,7 @@ const maxMessageLength = 1024
 
 /** Writes this node's ServiceReport. */
 export const createServiceReportWriter = (context: KubernetesObjectWriterDependencies) =>
-  createSpeakerReportWriter(serviceReportCollection(context.namespace), buildSpec, context)
+  createPerNodeReportResourceWriter(serviceReportCollection(context.namespace), buildSpec, context)
 
 function buildSpec({ nodeName, findings }: ServiceReport, wallMs: number): JsonObject {
   const named = findings.map(({ service, uid, reason, message, nodes }) => {
@@ -23,7 +23,7 @@ function buildSpec({ nodeName, findings }: ServiceReport, wallMs: number): JsonO
 }
 
 /** Parses a ServiceReport. Returns undefined if it violates the schema. */
-export function parseServiceReport(object: JsonObject): ReceivedServiceProblemReport | undefined {
+export function parseServiceReport(object: JsonObject): ServiceReportWithRenewTime | undefined {
   const spec = validateSchema(serviceReportSpecSchema, object["spec"], "spec")
   if (!spec.ok) return undefined
   const { node, renewTime, findings } = spec.value

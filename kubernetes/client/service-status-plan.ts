@@ -5,7 +5,7 @@ import { replacePodOwnerReference, type OwnerReference, getUid, getResourceVersi
 
 /** The kind of a status object: `layer2` for ServiceL2Status, and `bgp` for ServiceBGPStatus. */
 
-export type AnnouncementStatusKind = DesiredServiceStatuses["kind"]
+export type L2OrBgpStatusKind = DesiredServiceStatuses["kind"]
 
 export const announcementStatusLabelKeys = {
   node: "metallb.io/node",
@@ -14,7 +14,7 @@ export const announcementStatusLabelKeys = {
 } as const
 
 /** A parsed ServiceL2Status or ServiceBGPStatus. */
-export interface AnnouncementStatusObject {
+export interface ServiceL2OrBgpStatus {
   readonly name: string
   readonly uid: string
   readonly resourceVersion: string
@@ -26,16 +26,16 @@ export interface AnnouncementStatusObject {
 }
 
 export interface AnnouncementStatusWritePlan {
-  readonly delete: readonly AnnouncementStatusObject[]
+  readonly delete: readonly ServiceL2OrBgpStatus[]
   /** The existing status object to keep. Undefined if a new one must be created, or if the Service needs none from this node. */
-  readonly keep: AnnouncementStatusObject | undefined
+  readonly keep: ServiceL2OrBgpStatus | undefined
   readonly shouldCreate: boolean
   readonly ownerReferences: readonly unknown[] | undefined
   readonly shouldWriteStatus: boolean
 }
 
-export interface DesiredAnnouncementStatus {
-  readonly kind: AnnouncementStatusKind
+export interface DesiredServiceL2OrBgpStatus {
+  readonly kind: L2OrBgpStatusKind
   readonly nodeName: string
   readonly service: ServiceKey
   /** The interfaces (layer 2) or BGP peers through which this node announces the Service, or undefined if it does not. */
@@ -47,8 +47,8 @@ export interface DesiredAnnouncementStatus {
  * layer 2 mode, the announcing node also deletes the objects of other nodes.
  */
 export function planAnnouncementStatusWrites(
-  desired: DesiredAnnouncementStatus,
-  objects: readonly AnnouncementStatusObject[],
+  desired: DesiredServiceL2OrBgpStatus,
+  objects: readonly ServiceL2OrBgpStatus[],
   owner: OwnerReference | undefined,
 ): AnnouncementStatusWritePlan {
   const { kind, nodeName, list } = desired
@@ -71,10 +71,10 @@ export function planAnnouncementStatusWrites(
 export const isEmptyAnnouncementStatusPlan = (plan: AnnouncementStatusWritePlan): boolean =>
   plan.delete.length === 0 && !plan.shouldCreate && plan.ownerReferences === undefined && !plan.shouldWriteStatus
 
-const mayBecome = ({ node, service }: AnnouncementStatusObject["status"], desired: DesiredAnnouncementStatus) =>
+const mayBecome = ({ node, service }: ServiceL2OrBgpStatus["status"], desired: DesiredServiceL2OrBgpStatus) =>
   (node === "" || node === desired.nodeName) && (service === "" || service === desired.service)
 
-const matches = ({ node, service, list }: AnnouncementStatusObject["status"], desired: DesiredAnnouncementStatus) =>
+const matches = ({ node, service, list }: ServiceL2OrBgpStatus["status"], desired: DesiredServiceL2OrBgpStatus) =>
   node === desired.nodeName && service === desired.service && areStringListsEqual(list, desired.list ?? [])
 
 export const areStringListsEqual = (a: readonly string[], b: readonly string[]) =>
@@ -83,7 +83,7 @@ export const areStringListsEqual = (a: readonly string[], b: readonly string[]) 
 export function buildAnnouncementStatusLabels({
   nodeName,
   service,
-}: DesiredAnnouncementStatus): Readonly<Record<string, string>> {
+}: DesiredServiceL2OrBgpStatus): Readonly<Record<string, string>> {
   const [namespace = "", name = ""] = service.split("/")
   return {
     [announcementStatusLabelKeys.node]: nodeName,
@@ -97,7 +97,7 @@ export function buildAnnouncementStatusFields({
   nodeName,
   service,
   list = [],
-}: DesiredAnnouncementStatus): JsonObject {
+}: DesiredServiceL2OrBgpStatus): JsonObject {
   const [serviceNamespace, serviceName] = service.split("/")
   const more =
     kind === "bgp" ? { peers: list } : { interfaces: list.length > 0 ? list.map((name) => ({ name })) : null }
@@ -105,10 +105,10 @@ export function buildAnnouncementStatusFields({
 }
 
 /** Parses a ServiceL2Status or ServiceBGPStatus. Returns undefined if the label for the node or the Service is missing. */
-export function parseAnnouncementStatusObject(
-  kind: AnnouncementStatusKind,
+export function parseServiceL2OrBgpStatus(
+  kind: L2OrBgpStatusKind,
   object: JsonObject,
-): AnnouncementStatusObject | undefined {
+): ServiceL2OrBgpStatus | undefined {
   const metadata = getObjectAt(object, "metadata")
   const labels = asStringMap(metadata["labels"])
   const [node, name, namespace] = [

@@ -16,11 +16,11 @@ import {
   planAnnouncementStatusWrites,
   areStringListsEqual,
   buildAnnouncementStatusFields,
-  type AnnouncementStatusKind,
+  type L2OrBgpStatusKind,
   announcementStatusLabelKeys,
-  type AnnouncementStatusObject,
-  parseAnnouncementStatusObject,
-  type DesiredAnnouncementStatus,
+  type ServiceL2OrBgpStatus,
+  parseServiceL2OrBgpStatus,
+  type DesiredServiceL2OrBgpStatus,
 } from "./service-status-plan.ts"
 import { mergePatchContentType, type KubernetesObjectWriterDependencies } from "./writer.ts"
 
@@ -36,20 +36,17 @@ const watchLagMs = 10_000
  * Reconciles the ServiceL2Status or ServiceBGPStatus objects of the Services that this node announces. The informer's cache lags
  * behind writes, so the reconciler remembers each written object until the cache catches up. This prevents duplicate writes.
  */
-export function createAnnouncementStatusWriter(
-  kind: AnnouncementStatusKind,
-  context: KubernetesObjectWriterDependencies,
-) {
+export function createAnnouncementStatusWriter(kind: L2OrBgpStatusKind, context: KubernetesObjectWriterDependencies) {
   const { cluster, namespace, getOwnPod, startInformer, log, time } = context
   const names = kinds[kind]
   const collection = metallbCollection(namespace, names.resource, names.kind)
   const { path, resource, apiVersion } = collection
   const reconciler = startReconciler({ description: `${names.kind} objects`, workers: 4, reconcile, log, time })
   let desired: { readonly nodeName: string; readonly services: Map<ServiceKey, readonly string[]> } | undefined
-  let informer: Informer<AnnouncementStatusObject> | undefined
-  const objectsByService = new Map<ServiceKey, Map<string, AnnouncementStatusObject>>()
+  let informer: Informer<ServiceL2OrBgpStatus> | undefined
+  const objectsByService = new Map<ServiceKey, Map<string, ServiceL2OrBgpStatus>>()
   const serviceByName = new Map<string, ServiceKey>()
-  const written = new Map<ServiceKey, Map<string, AnnouncementStatusObject & { readonly readMs: number }>>()
+  const written = new Map<ServiceKey, Map<string, ServiceL2OrBgpStatus & { readonly readMs: number }>>()
 
   // The UIDs of status objects that this speaker has deleted, but that are still in the informer's cache.
   const deleted = new Set<string>()
@@ -59,7 +56,7 @@ export function createAnnouncementStatusWriter(
     const list = desired.services.get(service)
     const { nodeName } = desired
     const isUnannounced = list === undefined || (kind === "bgp" && list.length === 0)
-    const wanted: DesiredAnnouncementStatus = { kind, nodeName, service, list: isUnannounced ? undefined : list }
+    const wanted: DesiredServiceL2OrBgpStatus = { kind, nodeName, service, list: isUnannounced ? undefined : list }
     const owner = isUnannounced ? ok(undefined) : await getOwnPod(signal)
     if (!owner.ok) return toReconcileResult(owner.error)
     const checked = await refreshWritten(service, signal)
@@ -87,14 +84,14 @@ export function createAnnouncementStatusWriter(
    * Returns the ServiceL2Status or ServiceBGPStatus objects of a Service. It uses the informer's cache, plus the writes and
    * deletions by this speaker that the cache does not show yet.
    */
-  function getKnownObjects(service: ServiceKey): readonly AnnouncementStatusObject[] {
+  function getKnownObjects(service: ServiceKey): readonly ServiceL2OrBgpStatus[] {
     const objects = new Map([...(objectsByService.get(service) ?? []), ...(written.get(service) ?? [])])
     return [...objects.values()].filter(({ uid }) => !deleted.has(uid))
   }
 
   async function perform(
     plan: AnnouncementStatusWritePlan,
-    wanted: DesiredAnnouncementStatus,
+    wanted: DesiredServiceL2OrBgpStatus,
     owner: OwnerReference | undefined,
     signal: AbortSignal,
   ): Promise<Result<void, ApiFailure>> {
@@ -143,7 +140,7 @@ export function createAnnouncementStatusWriter(
   }
 
   async function remove(
-    { name, uid, service }: AnnouncementStatusObject,
+    { name, uid, service }: ServiceL2OrBgpStatus,
     send: (request: Omit<ApiRequest, "signal">) => Promise<Result<unknown, ApiFailure>>,
   ): Promise<Result<void, ApiFailure>> {
     const body = { apiVersion: "v1", kind: "DeleteOptions", preconditions: { uid } }
@@ -156,13 +153,13 @@ export function createAnnouncementStatusWriter(
     return ok(undefined)
   }
 
-  function rememberWritten(service: ServiceKey, response: unknown): AnnouncementStatusObject | undefined {
-    const object = parseAnnouncementStatusObject(kind, getObjectAt(response))
+  function rememberWritten(service: ServiceKey, response: unknown): ServiceL2OrBgpStatus | undefined {
+    const object = parseServiceL2OrBgpStatus(kind, getObjectAt(response))
     if (object === undefined) return undefined
     const current = objectsByService.get(service)?.get(object.name)
     if (current?.uid === object.uid && isResourceVersionAtLeast(current.resourceVersion, object.resourceVersion))
       return object
-    const own = written.get(service) ?? new Map<string, AnnouncementStatusObject & { readonly readMs: number }>()
+    const own = written.get(service) ?? new Map<string, ServiceL2OrBgpStatus & { readonly readMs: number }>()
     written.set(service, own.set(object.name, { ...object, readMs: time.monotonicMs() }))
     return object
   }
@@ -173,12 +170,12 @@ export function createAnnouncementStatusWriter(
     if (own?.size === 0) written.delete(service)
   }
 
-  function start(nodeName: string): Informer<AnnouncementStatusObject> {
+  function start(nodeName: string): Informer<ServiceL2OrBgpStatus> {
     // Watch the ServiceL2Status objects of all nodes, because the announcing node also deletes other nodes' stale ones.
     const labelSelector = kind === "bgp" ? `${announcementStatusLabelKeys.node}=${nodeName}` : undefined
     const started = startInformer(omitUndefined({ ...collection, labelSelector }), (object) => {
       if (asString(getObjectAt(object, "metadata")["deletionTimestamp"]) !== "") return undefined
-      const found = parseAnnouncementStatusObject(kind, object)
+      const found = parseServiceL2OrBgpStatus(kind, object)
       if (found === undefined)
         log.error(
           `${names.kind} ${getObjectName(object)} is ignored because it lacks a label that identifies its node or Service`,
@@ -192,7 +189,7 @@ export function createAnnouncementStatusWriter(
     return started
   }
 
-  function onCacheChange(key: string, object: AnnouncementStatusObject | undefined): void {
+  function onCacheChange(key: string, object: ServiceL2OrBgpStatus | undefined): void {
     const name = key.slice(key.indexOf("/") + 1)
     const before = serviceByName.get(name)
     if (before !== undefined && before !== object?.service) {
@@ -209,7 +206,7 @@ export function createAnnouncementStatusWriter(
     serviceByName.set(name, service)
     objectsByService.set(
       service,
-      (objectsByService.get(service) ?? new Map<string, AnnouncementStatusObject>()).set(name, object),
+      (objectsByService.get(service) ?? new Map<string, ServiceL2OrBgpStatus>()).set(name, object),
     )
     const own = written.get(service)?.get(name)
     // Forget the remembered copy of a written object once the watch has delivered that version or a newer one.

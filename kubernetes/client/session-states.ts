@@ -14,7 +14,7 @@ import { formatTimestamp } from "./time.ts"
 import {
   mergePatchContentType,
   pickLabelsOwnersAndStatus,
-  reconcilePodOwnedObject,
+  reconcileObjectOwnedByThisPod,
   type ApiRequestSender,
   type KubernetesObjectWriterDependencies,
 } from "./writer.ts"
@@ -42,7 +42,7 @@ export function createBgpSessionStateWriter(context: KubernetesObjectWriterDepen
     const labels = { [labelNames.node]: nodeName, [labelNames.peer]: peer }
     const writeStatus = (object: JsonObject, send: ApiRequestSender) =>
       replaceStatus(name, buildStatus(nodeName, peer, session), object, send)
-    return reconcilePodOwnedObject(context, { collection, name, labels, spec: {}, writeStatus }, signal)
+    return reconcileObjectOwnedByThisPod(context, { collection, name, labels, spec: {}, writeStatus }, signal)
   }
 
   async function replaceStatus(name: string, status: JsonObject, object: JsonObject, send: ApiRequestSender) {

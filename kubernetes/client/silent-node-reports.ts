@@ -3,13 +3,15 @@ import { validateSchema } from "../../config/resources/check.ts"
 import { silentNodeReportSpecSchema } from "../resources/silent-node-report.ts"
 import { silentNodeReportCollection } from "./collections.ts"
 import type { JsonObject } from "./json.ts"
-import { createSpeakerReportWriter } from "./speaker-reports.ts"
+import { createPerNodeReportResourceWriter } from "./speaker-reports.ts"
 import { formatMicroTimestamp } from "./time.ts"
 import type { KubernetesObjectWriterDependencies } from "./writer.ts"
 
 /** Creates the writer of this node's SilentNodeReport, the object that tells the controller which nodes do not answer probes. */
 export const createSilentNodeReportWriter = (context: KubernetesObjectWriterDependencies) =>
-  createSpeakerReportWriter(silentNodeReportCollection(context.namespace), buildSpec, context, { isUrgent: true })
+  createPerNodeReportResourceWriter(silentNodeReportCollection(context.namespace), buildSpec, context, {
+    isUrgent: true,
+  })
 
 function buildSpec({ nodeName, silentForMs, answered, wallMs }: SilentNodeReport, nowMs: number): JsonObject {
   const sinceMs = Math.max(0, nowMs - wallMs)

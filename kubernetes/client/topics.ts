@@ -11,15 +11,15 @@ export interface ClusterChangeFeed {
   isReady(): boolean
   getConnections(): readonly InformerConnectionState[]
   /** Returns the notifications that give a new subscriber the current state of the watched objects. */
-  replay(): Iterable<WatchHandlerInvocation>
+  replay(): Iterable<WatchEventNotifier>
   listeners: Set<ChangeFeedListener>
 }
 
 /** A function that delivers one change to a subscriber's handlers. */
-export type WatchHandlerInvocation = (handlers: ClusterWatchHandlers) => void
+export type WatchEventNotifier = (handlers: ClusterWatchHandlers) => void
 
 interface ChangeFeedListener {
-  notify(notification: WatchHandlerInvocation): void
+  notify(notification: WatchEventNotifier): void
   onReady(): void
   onConnectionChange(): void
 }
@@ -27,7 +27,7 @@ interface ChangeFeedListener {
 /** Creates a `ClusterChangeFeed` that sends one notification for each changed object of the informer. */
 export function createInformerObjectChangeFeed<T>(
   informer: Informer<T>,
-  toNotification: (key: string, value: T | undefined) => WatchHandlerInvocation,
+  toNotification: (key: string, value: T | undefined) => WatchEventNotifier,
 ): ClusterChangeFeed {
   const topic: ClusterChangeFeed = {
     isReady: () => informer.isListed,
@@ -66,7 +66,7 @@ export function createEndpointsChangeFeed(
     listeners: new Set(),
   }
 
-  function toNotification(key: ServiceKey): WatchHandlerInvocation {
+  function toNotification(key: ServiceKey): WatchEventNotifier {
     const slices = [...(slicesByService.get(key) ?? [])].sort()
     const endpoints = slices.flatMap((slice) => informer.values.get(slice)?.endpoints ?? [])
     return (on) => on.endpoints?.(key, { key, endpoints })
@@ -126,12 +126,12 @@ const burstMs = 25
  * Creates a `ClusterChangeFeed` that notifies its listeners of the informers' complete state after each burst of changes. It
  * sends nothing until every informer has listed its collection.
  */
-export function createDebouncedFullStateFeed(
+export function createDebouncedInformerSnapshotFeed(
   informers: readonly Informer<unknown>[],
-  toNotification: () => WatchHandlerInvocation,
+  toNotification: () => WatchEventNotifier,
   time: ApiClientClock,
 ): ClusterChangeFeed {
-  let latest: WatchHandlerInvocation | undefined
+  let latest: WatchEventNotifier | undefined
   let cancel: (() => void) | undefined
   const areAllListed = () => informers.every((informer) => informer.isListed)
   const topic: ClusterChangeFeed = {
@@ -165,7 +165,7 @@ export function createDebouncedFullStateFeed(
   return topic
 }
 
-function notifyAll(topic: ClusterChangeFeed, notification: WatchHandlerInvocation): void {
+function notifyAll(topic: ClusterChangeFeed, notification: WatchEventNotifier): void {
   for (const listener of topic.listeners) listener.notify(notification)
 }
 function notifyReady(topic: ClusterChangeFeed): void {

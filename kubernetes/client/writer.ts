@@ -45,7 +45,7 @@ interface OwnedObject {
  * Reconciles an object that this Pod owns. It creates the object if it is missing, corrects its labels and owner reference, and
  * then writes its status.
  */
-export async function reconcilePodOwnedObject(
+export async function reconcileObjectOwnedByThisPod(
   { cluster, namespace, getOwnPod }: KubernetesObjectWriterDependencies,
   { collection: { path, resource, apiVersion, kind }, name, labels, spec, writeStatus }: OwnedObject,
   signal: AbortSignal,
@@ -85,7 +85,7 @@ export async function reconcilePodOwnedObject(
 }
 
 /**
- * Returns the fields of a Kubernetes object that `reconcilePodOwnedObject` keeps up to date. Fields that change on every write are
+ * Returns the fields of a Kubernetes object that `reconcileObjectOwnedByThisPod` keeps up to date. Fields that change on every write are
  * omitted.
  */
 export function pickLabelsOwnersAndStatus(object: JsonObject): JsonObject {

@@ -1,4 +1,4 @@
-import { objectSchema, type TypedSchema, stringSchema } from "../../config/resources/schema.ts"
+import { objectSchema, type TypedOpenApiSchema, stringSchema } from "../../config/resources/schema.ts"
 import { omitUndefined } from "../../common/omit-undefined.ts"
 
 /** The input from which the CRD of a custom resource is generated. */
@@ -18,7 +18,7 @@ interface CrdVersionDescription {
   readonly description: string
   readonly isStorage: boolean
   readonly deprecationWarning?: string
-  readonly properties: { readonly spec?: TypedSchema; readonly status?: TypedSchema }
+  readonly properties: { readonly spec?: TypedOpenApiSchema; readonly status?: TypedOpenApiSchema }
   /** The top-level fields that an object of this kind must have. By default, there are none. */
   readonly required?: readonly "spec"[]
   readonly columns: readonly PrinterColumn[]
@@ -68,7 +68,7 @@ interface CrdManifestVersion {
   readonly deprecated?: boolean
   readonly deprecationWarning?: string
   readonly name: string
-  readonly schema: { readonly openAPIV3Schema: TypedSchema }
+  readonly schema: { readonly openAPIV3Schema: TypedOpenApiSchema }
   readonly served: boolean
   readonly storage: boolean
   readonly subresources: { readonly status: Readonly<Record<string, never>> }
@@ -78,7 +78,7 @@ interface CrdManifestVersion {
 export const metallbApiGroup = "metallb.io"
 
 /** Builds the schema of the whole object, including `apiVersion`, `kind` and `metadata`. */
-const buildObjectSchema = ({ description, properties, required = [] }: CrdVersionDescription): TypedSchema =>
+const buildObjectSchema = ({ description, properties, required = [] }: CrdVersionDescription): TypedOpenApiSchema =>
   objectSchema(
     description,
     {

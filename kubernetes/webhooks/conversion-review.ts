@@ -1,6 +1,6 @@
 import { err, ok, type Result } from "../../common/result.ts"
 import { isObject, type JsonObject, getObjectAt, asString } from "../client/json.ts"
-import { convertBGPPeer } from "../resources/convert.ts"
+import { convertBGPPeerToApiVersion } from "../resources/convert.ts"
 
 /** The supported API versions of ConversionReview. */
 const versions = ["apiextensions.k8s.io/v1", "apiextensions.k8s.io/v1beta1"]
@@ -36,7 +36,7 @@ function convertAll(objects: unknown, desired: string): Result<readonly JsonObje
     const { apiVersion, kind } = getObjectAt(object)
     if (!isObject(object) || kind !== "BGPPeer" || !convertible.includes(asString(apiVersion)))
       return err(`request.objects[${index}] is not a BGPPeer of ${convertible.join(" or ")}`)
-    converted.push(convertBGPPeer(object, desired.replace("metallb.io/", "")))
+    converted.push(convertBGPPeerToApiVersion(object, desired.replace("metallb.io/", "")))
   }
   return ok(converted)
 }

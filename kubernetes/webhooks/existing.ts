@@ -1,4 +1,4 @@
-import type { ConfigurationFacts, ResourceFacts } from "../../config/facts.ts"
+import type { ConfigurationFacts, CustomResourceFacts } from "../../config/facts.ts"
 import type { ConfigurationKind } from "../../config/validation-error.ts"
 import { err, ok, type Result } from "../../common/result.ts"
 import type { ApiServerClient } from "../client/cluster.ts"
@@ -7,7 +7,7 @@ import { toNodeFacts } from "../client/facts/cluster.ts"
 import { getMetallbConfigApiCollections } from "../client/facts/configuration.ts"
 import { parseConfigurationResource } from "../client/facts/resource.ts"
 import { type JsonObject, getObjectAt, asString, getListItems } from "../client/json.ts"
-import type { ResourceListNameForValidation } from "./review.ts"
+import type { ExistingResourceListName } from "./review.ts"
 
 // The timeout for listing the configuration. The API server waits only ten seconds for a webhook.
 const listTimeoutMs = 8_000
@@ -21,11 +21,11 @@ const maxPages = 200
 export async function listExistingConfiguration(
   cluster: ApiServerClient,
   namespace: string,
-  needed: readonly ResourceListNameForValidation[],
+  needed: readonly ExistingResourceListName[],
 ): Promise<Result<Partial<ConfigurationFacts>, string>> {
   const collections = { ...getMetallbConfigApiCollections(namespace), nodes: nodeCollection }
   const lists = await Promise.all(needed.map((name) => list(cluster, collections[name])))
-  const found: Partial<Record<ResourceListNameForValidation, unknown>> = {}
+  const found: Partial<Record<ExistingResourceListName, unknown>> = {}
   for (const [index, name] of needed.entries()) {
     const listed = lists[index]
     if (listed === undefined) continue
@@ -37,8 +37,8 @@ export async function listExistingConfiguration(
 }
 
 function formatListError(
-  name: ResourceListNameForValidation,
-  needed: readonly ResourceListNameForValidation[],
+  name: ExistingResourceListName,
+  needed: readonly ExistingResourceListName[],
   kind: string,
   inner: string,
 ): string {
@@ -49,7 +49,7 @@ function formatListError(
 function toValidFacts(
   objects: readonly JsonObject[],
   { kind }: ApiResourceCollection<ConfigurationKind>,
-): readonly ResourceFacts[] {
+): readonly CustomResourceFacts[] {
   return objects.flatMap((object) => {
     const facts = parseConfigurationResource(object, kind)
     return facts.ok ? [facts.value] : []

@@ -1,5 +1,5 @@
 import { compileConfiguration } from "../../config/compile.ts"
-import type { BGPAdvertisementSpec, BGPPeerSpec, ConfigurationFacts, ResourceFacts } from "../../config/facts.ts"
+import type { BGPAdvertisementSpec, BGPPeerSpec, ConfigurationFacts, CustomResourceFacts } from "../../config/facts.ts"
 import type { ConfigurationKind } from "../../config/validation-error.ts"
 import { type BgpMode, findBgpModeWarnings } from "../../config/modes.ts"
 import { omitUndefined } from "../../common/omit-undefined.ts"
@@ -11,7 +11,7 @@ export interface WebhookValidationRequest {
   readonly operation: AdmissionOperation
   readonly namespace: string
   /** The object to write or, for DELETE, the existing object. */
-  readonly object: ResourceFacts
+  readonly object: CustomResourceFacts
 }
 
 export type AdmissionDecision =
@@ -20,7 +20,7 @@ export type AdmissionDecision =
   | { readonly decision: "denied"; readonly text: string }
 
 /** The name of a list of existing resources, such as `pools`, that the admission webhook may need for validation. */
-export type ResourceListNameForValidation = Exclude<
+export type ExistingResourceListName = Exclude<
   keyof ConfigurationFacts,
   "bfdProfiles" | "passwordSecrets" | "namespaces"
 >
@@ -30,7 +30,7 @@ const deny = (text: string): AdmissionDecision => ({ decision: "denied", text })
 const maxErrorsShown = 10
 const deprecated = "disable mp is deprecated and has no effect since it's the default behavior now"
 
-type ListNames = readonly [ResourceListNameForValidation, ...ResourceListNameForValidation[]]
+type ListNames = readonly [ExistingResourceListName, ...ExistingResourceListName[]]
 
 /** For each kind, the resources that the webhook must list to validate an object of that kind. The kind itself comes first. */
 const listsByKind: Readonly<Record<Exclude<ConfigurationKind, "BFDProfile">, ListNames>> = {
@@ -48,7 +48,7 @@ const listsByKind: Readonly<Record<Exclude<ConfigurationKind, "BFDProfile">, Lis
 export function precheckAdmissionRequest(
   { kind, operation, namespace }: WebhookValidationRequest,
   installNamespace: string,
-): { readonly review: AdmissionDecision } | { readonly needed: readonly ResourceListNameForValidation[] } {
+): { readonly review: AdmissionDecision } | { readonly needed: readonly ExistingResourceListName[] } {
   // Troupe ignores objects in other namespaces. Deny their creation, but still allow updating and deleting them.
   if (operation === "CREATE" && namespace !== installNamespace)
     return { review: deny(`resource must be created in ${installNamespace} namespace`) }
@@ -101,11 +101,11 @@ const emptyFacts: ConfigurationFacts = {
 function withoutForwardReferences(facts: ConfigurationFacts): ConfigurationFacts {
   return {
     ...facts,
-    peers: facts.peers.map((peer): ResourceFacts<BGPPeerSpec> => {
+    peers: facts.peers.map((peer): CustomResourceFacts<BGPPeerSpec> => {
       const { bfdProfile: _, passwordSecret: __, ...spec } = peer.spec
       return { ...peer, spec }
     }),
-    bgpAdvertisements: facts.bgpAdvertisements.map((advertisement): ResourceFacts<BGPAdvertisementSpec> => {
+    bgpAdvertisements: facts.bgpAdvertisements.map((advertisement): CustomResourceFacts<BGPAdvertisementSpec> => {
       const communities = advertisement.spec.communities?.filter((text) => text.includes(":"))
       return { ...advertisement, spec: omitUndefined({ ...advertisement.spec, communities }) }
     }),

@@ -14,7 +14,7 @@ import type { ShutdownCause } from "../../daemon/signals.ts"
 import { runSpeaker } from "../../daemon/speaker.ts"
 import type { Actor, ThreadEntryPoint } from "../../supervision/actor.ts"
 import type { LabHost } from "../layout.ts"
-import type { RunningProgram } from "../processes.ts"
+import type { LabProgramHandle } from "../processes.ts"
 import type { SimulatedNetwork } from "./network.ts"
 
 /**
@@ -26,7 +26,7 @@ export function startSimulatedSpeaker(
   host: LabHost,
   args: readonly string[],
   logFile: string,
-): RunningProgram {
+): LabProgramHandle {
   const flags = parseFlags(speakerFlags, [...args, "--port=0", "--capture=false"], {})
   if (!flags.ok) throw new Error(flags.error)
   const tls = parseTlsSettings("", "", "")

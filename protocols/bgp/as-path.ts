@@ -1,5 +1,5 @@
 import { err, ok, type Result } from "../../common/result.ts"
-import { asTrans } from "./iana.ts"
+import { bgpAsTransNumber } from "./iana.ts"
 import { toDataView } from "./writer.ts"
 
 /** The type of an AS_PATH segment (RFC 4271 §4.3, RFC 5065 §3). */
@@ -35,7 +35,7 @@ export function encodeAsPath(path: AsPath, fourOctet: boolean): Uint8Array {
     view.setUint8(at++, segment.asns.length)
     for (const asn of segment.asns) {
       if (fourOctet) view.setUint32(at, asn)
-      else view.setUint16(at, asn > 0xffff ? asTrans : asn)
+      else view.setUint16(at, asn > 0xffff ? bgpAsTransNumber : asn)
       at += width
     }
   }

@@ -18,7 +18,7 @@ import {
   type MpReachNlriAttribute,
   type MpUnreachNlriAttribute,
 } from "./mp-nlri.ts"
-import { asTrans } from "./iana.ts"
+import { bgpAsTransNumber } from "./iana.ts"
 import { concatBytes, encodeUint16, encodeUint32, toDataView } from "./writer.ts"
 
 /** The value of the ORIGIN attribute (RFC 4271 §5.1.1). */
@@ -130,7 +130,10 @@ export const pathAttributeCodecs: { readonly [K in keyof Known]: PathAttributeCo
     flags: OPTIONAL_ATTRIBUTE_FLAG | TRANSITIVE_ATTRIBUTE_FLAG,
     malformed: "discard",
     encode: ({ asn, identifier }, { fourOctet }) =>
-      concatBytes([fourOctet ? encodeUint32(asn) : encodeUint16(asn > 0xffff ? asTrans : asn), ipToBytes(identifier)]),
+      concatBytes([
+        fourOctet ? encodeUint32(asn) : encodeUint16(asn > 0xffff ? bgpAsTransNumber : asn),
+        ipToBytes(identifier),
+      ]),
     decode(bytes, { fourOctet }) {
       const width = fourOctet ? 4 : 2
       if (bytes.length !== width + 4) return rejectLength(width + 4, bytes)

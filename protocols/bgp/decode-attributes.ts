@@ -11,7 +11,7 @@ import {
   TRANSITIVE_ATTRIBUTE_FLAG,
   type UnknownPathAttribute,
 } from "./attributes.ts"
-import { bgpErrorCode, updateErrorSubcode } from "./iana.ts"
+import { bgpErrorCode, bgpUpdateErrorSubcode } from "./iana.ts"
 import { type BgpProtocolError, type BgpErrorResult, toBgpErrorResult } from "./notification.ts"
 import { toDataView } from "./writer.ts"
 
@@ -133,13 +133,13 @@ function joinAsPaths(
 }
 
 const rejectAttributeList = (reason: string): BgpErrorResult =>
-  toBgpErrorResult(bgpErrorCode.update, updateErrorSubcode.malformedAttributeList, reason)
+  toBgpErrorResult(bgpErrorCode.update, bgpUpdateErrorSubcode.malformedAttributeList, reason)
 
 /** Builds the error for a malformed attribute that resets the session (RFC 4271 §6.3, RFC 7606 §7.11). */
 const rejectMalformed = (raw: Raw, reason: string): BgpErrorResult =>
   toBgpErrorResult(
     bgpErrorCode.update,
-    updateErrorSubcode.optionalAttribute,
+    bgpUpdateErrorSubcode.optionalAttribute,
     `attribute ${raw.code}: ${reason}`,
     raw.whole.slice(),
   )
@@ -147,7 +147,7 @@ const rejectMalformed = (raw: Raw, reason: string): BgpErrorResult =>
 const rejectUnrecognized = (raw: Raw): BgpErrorResult =>
   toBgpErrorResult(
     bgpErrorCode.update,
-    updateErrorSubcode.unrecognizedWellKnown,
+    bgpUpdateErrorSubcode.unrecognizedWellKnown,
     `the UPDATE has an unrecognized well-known attribute of type ${raw.code}`,
     raw.whole.slice(),
   )

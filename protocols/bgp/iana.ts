@@ -41,14 +41,14 @@ export const bgpCapabilityNames: Readonly<Record<number, string>> = {
 export const routeRefreshSubtype = { request: 0, begin: 1, end: 2 } as const
 
 /** AS_TRANS, which replaces a 4-octet AS number in a 2-octet field (RFC 6793 §9). */
-export const asTrans = 23456
+export const bgpAsTransNumber = 23456
 
 /** The error codes of a NOTIFICATION (RFC 4271 §4.5, RFC 7313 §5). */
 export const bgpErrorCode = { header: 1, open: 2, update: 3, holdTimer: 4, fsm: 5, cease: 6, routeRefresh: 7 } as const
 
-export const headerErrorSubcode = { notSynchronized: 1, badLength: 2, badType: 3 } as const
+export const bgpHeaderErrorSubcode = { notSynchronized: 1, badLength: 2, badType: 3 } as const
 /** The subcodes of an OPEN Message Error (RFC 4271 §6.2, RFC 5492 §5). */
-export const openErrorSubcode = {
+export const bgpOpenErrorSubcode = {
   unsupportedVersion: 1,
   badPeerAs: 2,
   badIdentifier: 3,
@@ -56,7 +56,7 @@ export const openErrorSubcode = {
   unacceptableHoldTime: 6,
   unsupportedCapability: 7,
 } as const
-export const updateErrorSubcode = {
+export const bgpUpdateErrorSubcode = {
   malformedAttributeList: 1,
   unrecognizedWellKnown: 2,
   optionalAttribute: 9,

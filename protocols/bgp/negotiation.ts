@@ -2,7 +2,7 @@ import { omitUndefined } from "../../common/omit-undefined.ts"
 import type { IpFamily, Ip } from "../ip.ts"
 import { ok, type Result } from "../../common/result.ts"
 import { afiSafiToFamily } from "./family.ts"
-import { afi, bgpErrorCode, openErrorSubcode } from "./iana.ts"
+import { afi, bgpErrorCode, bgpOpenErrorSubcode } from "./iana.ts"
 import { type BgpProtocolError, type BgpErrorResult, toBgpErrorResult } from "./notification.ts"
 import {
   getAsnFromOpenMessage,
@@ -64,18 +64,18 @@ export function validateOpenAndNegotiate(
 ): Result<NegotiatedBgpParameters, BgpProtocolError> {
   const asn = getAsnFromOpenMessage(open)
   if (!isExpectedAsn(asn, local))
-    return rejectOpen(openErrorSubcode.badPeerAs, `unexpected peer ASN ${asn}, want ${describeExpectedAsn(local)}`)
+    return rejectOpen(bgpOpenErrorSubcode.badPeerAs, `unexpected peer ASN ${asn}, want ${describeExpectedAsn(local)}`)
   if (open.holdSeconds === 1 || open.holdSeconds === 2) {
     return rejectOpen(
-      openErrorSubcode.unacceptableHoldTime,
+      bgpOpenErrorSubcode.unacceptableHoldTime,
       `the peer's hold time is ${open.holdSeconds} s, but must be 0 or at least 3 s`,
       encodeUint16(open.holdSeconds),
     )
   }
   if (open.identifier === "0.0.0.0")
-    return rejectOpen(openErrorSubcode.badIdentifier, "peer's BGP identifier is 0.0.0.0")
+    return rejectOpen(bgpOpenErrorSubcode.badIdentifier, "peer's BGP identifier is 0.0.0.0")
   if (local.myASN === asn && open.identifier === local.identifier) {
-    return rejectOpen(openErrorSubcode.badIdentifier, `peer has our BGP identifier ${open.identifier}`)
+    return rejectOpen(bgpOpenErrorSubcode.badIdentifier, `peer has our BGP identifier ${open.identifier}`)
   }
   return ok({
     peerASN: asn,

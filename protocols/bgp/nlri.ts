@@ -1,7 +1,7 @@
 import { type IpFamily, type Ip, ipFromBytes } from "../ip.ts"
 import { getAddressBits, type Prefix } from "../prefix.ts"
 import { ok, type Result } from "../../common/result.ts"
-import { bgpErrorCode, updateErrorSubcode } from "./iana.ts"
+import { bgpErrorCode, bgpUpdateErrorSubcode } from "./iana.ts"
 import { type BgpProtocolError, type BgpErrorResult, toBgpErrorResult } from "./notification.ts"
 
 /** Returns the encoded size of a prefix: a length octet and the significant address octets (RFC 4271 §4.3). */
@@ -125,4 +125,4 @@ function readPrefix(bytes: Uint8Array, at: number, length: number, family: IpFam
 }
 
 const rejectNlri = (reason: string): BgpErrorResult =>
-  toBgpErrorResult(bgpErrorCode.update, updateErrorSubcode.invalidNetworkField, reason)
+  toBgpErrorResult(bgpErrorCode.update, bgpUpdateErrorSubcode.invalidNetworkField, reason)

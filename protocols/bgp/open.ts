@@ -2,7 +2,7 @@ import { type IpFamily, type Ip, ipFromBytes, ipToBytes } from "../ip.ts"
 import { ok, type Result } from "../../common/result.ts"
 import { type BgpCapability, encodeCapability, decodeCapability } from "./capability.ts"
 import { afiSafiByFamily, bgpFamilies } from "./family.ts"
-import { afi, asTrans, bgpErrorCode, headerErrorSubcode, openErrorSubcode } from "./iana.ts"
+import { afi, bgpAsTransNumber, bgpErrorCode, bgpHeaderErrorSubcode, bgpOpenErrorSubcode } from "./iana.ts"
 import { type BgpProtocolError, type BgpErrorResult, toBgpErrorResult } from "./notification.ts"
 import { concatBytes, encodeUint16, toDataView } from "./writer.ts"
 
@@ -65,7 +65,14 @@ export function buildOpenMessage(
     capabilities.push({ kind: "graceful-restart", restarting, notifications: true, seconds, families: kept })
   }
   capabilities.push({ kind: "four-octet-as", asn })
-  return { kind: "open", version: 4, myAs: asn > 0xffff ? asTrans : asn, holdSeconds, identifier, capabilities }
+  return {
+    kind: "open",
+    version: 4,
+    myAs: asn > 0xffff ? bgpAsTransNumber : asn,
+    holdSeconds,
+    identifier,
+    capabilities,
+  }
 }
 
 /** Returns the sender's AS number, preferring the 4-octet capability (RFC 6793 §4.1). */
@@ -114,7 +121,7 @@ export function decodeOpenBody(body: Uint8Array): Result<BgpOpenMessage, BgpProt
   if (version !== 4) {
     return toBgpErrorResult(
       bgpErrorCode.open,
-      openErrorSubcode.unsupportedVersion,
+      bgpOpenErrorSubcode.unsupportedVersion,
       `BGP version ${version}, want 4`,
       encodeUint16(4),
     )
@@ -136,7 +143,7 @@ export function decodeOpenBody(body: Uint8Array): Result<BgpOpenMessage, BgpProt
 const rejectLength = (length: number): BgpErrorResult =>
   toBgpErrorResult(
     bgpErrorCode.header,
-    headerErrorSubcode.badLength,
+    bgpHeaderErrorSubcode.badLength,
     `the OPEN message has an invalid length of ${length} octets`,
     encodeUint16(length),
   )
@@ -161,7 +168,7 @@ function decodeParameters(body: Uint8Array): Result<readonly BgpCapability[], Bg
     if (value.length < length) return rejectParameter(`optional parameter ${type} of the OPEN message is truncated`)
     if (type !== capabilitiesParameter) {
       const reason = `the OPEN message has an optional parameter of unknown type ${type}`
-      return toBgpErrorResult(bgpErrorCode.open, openErrorSubcode.unsupportedParameter, reason)
+      return toBgpErrorResult(bgpErrorCode.open, bgpOpenErrorSubcode.unsupportedParameter, reason)
     }
     const problem = decodeCapabilities(value, capabilities)
     if (problem !== undefined) return rejectParameter(problem)

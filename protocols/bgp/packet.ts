@@ -1,6 +1,6 @@
 import { ok, type Result } from "../../common/result.ts"
 import { type PathAttributeEncodingOptions } from "./attributes.ts"
-import { bgpErrorCode, headerErrorSubcode, bgpMessageType } from "./iana.ts"
+import { bgpErrorCode, bgpHeaderErrorSubcode, bgpMessageType } from "./iana.ts"
 import { type BgpProtocolError, type BgpErrorResult, toBgpErrorResult, type BgpNotification } from "./notification.ts"
 import { decodeOpenBody, encodeOpenBody, type BgpOpenMessage } from "./open.ts"
 import { decodeUpdateBody, encodeUpdateBody, type ReceivedBgpUpdate, type BgpUpdateMessage } from "./update.ts"
@@ -126,7 +126,7 @@ export function decode(
     default:
       return toBgpErrorResult(
         bgpErrorCode.header,
-        headerErrorSubcode.badType,
+        bgpHeaderErrorSubcode.badType,
         `unknown message type ${type}`,
         Uint8Array.of(type),
       )
@@ -140,7 +140,7 @@ export function validateBgpHeader(bytes: Uint8Array): Result<number, BgpProtocol
     if (bytes[i] !== 0xff)
       return toBgpErrorResult(
         bgpErrorCode.header,
-        headerErrorSubcode.notSynchronized,
+        bgpHeaderErrorSubcode.notSynchronized,
         "the BGP header has an invalid marker",
       )
   }
@@ -154,7 +154,7 @@ export function validateBgpHeader(bytes: Uint8Array): Result<number, BgpProtocol
 const rejectLength = (length: number): BgpErrorResult =>
   toBgpErrorResult(
     bgpErrorCode.header,
-    headerErrorSubcode.badLength,
+    bgpHeaderErrorSubcode.badLength,
     `invalid message length ${length}`,
     encodeUint16(length),
   )

@@ -54,7 +54,7 @@ export interface AdjRibIn {
 }
 
 /** The session parameters against which received routes are checked. */
-export interface RouteImportContext {
+export interface BgpRouteImportSessionParameters {
   readonly myASN: number
   readonly peerASN: number
   /** Our address on the connection. */
@@ -63,7 +63,7 @@ export interface RouteImportContext {
   readonly extendedNextHop: boolean
 }
 
-export interface RouteImportResult {
+export interface AdjRibInUpdateResult {
   /** True if routes were added, replaced or removed. */
   readonly hasChanged: boolean
   /** The IP family of a route that exceeded the prefix limit. Absent if no route did. */
@@ -98,8 +98,8 @@ export function applyUpdateToAdjRibIn(
   rib: AdjRibIn,
   update: ReceivedBgpUpdate,
   policy: RouteImportPolicy,
-  context: RouteImportContext,
-): RouteImportResult {
+  context: BgpRouteImportSessionParameters,
+): AdjRibInUpdateResult {
   const { attributes, errors } = update
   const { mpReach, mpUnreach } = attributes
   let hasChanged = false
@@ -141,7 +141,7 @@ function checkRoute(
   { nextHop: globalNextHop, linkLocal }: Hop,
   { asPath = [], origin = "incomplete", multiExitDisc = 0, localPref }: PathAttributes,
   { accept }: RouteImportPolicy,
-  { myASN, peerASN, local, families, extendedNextHop }: RouteImportContext,
+  { myASN, peerASN, local, families, extendedNextHop }: BgpRouteImportSessionParameters,
 ): ImportedBgpRoute | RouteRejectionReason {
   // A peer without a global IPv6 address sends `::` as the global next hop. Use its link-local next hop instead.
   const nextHop = globalNextHop === "::" ? linkLocal : globalNextHop

@@ -14,11 +14,11 @@ import {
 } from "./pack.ts"
 
 /** Routes to advertise with the same attributes. Prefixes are canonical CIDRs; communities are as in `parseCommunities`. */
-export interface OutgoingRouteGroup extends OutAttributes {
+export interface OutgoingRouteGroup extends OutgoingPathAttributes {
   readonly prefixes: readonly string[]
 }
 
-interface OutAttributes {
+interface OutgoingPathAttributes {
   readonly localPref: number
   readonly communities: readonly string[]
   readonly med?: number
@@ -27,7 +27,7 @@ interface OutAttributes {
 }
 
 /** The routes sent to a peer. It maps each prefix to a string that identifies the path attributes that it was sent with. */
-export type SentAttributeKeysByPrefix = ReadonlyMap<string, string>
+export type SentPathAttributesByPrefix = ReadonlyMap<string, string>
 
 /** The parameters of a BGP session that are needed to build UPDATE messages for its peer. */
 export interface BgpUpdateEncodingParameters extends PathAttributeEncodingOptions {
@@ -101,7 +101,7 @@ export interface OutgoingBgpUpdate {
  */
 export function diffAdjRibOut(
   groups: readonly OutgoingRouteGroup[],
-  sent: SentAttributeKeysByPrefix,
+  sent: SentPathAttributesByPrefix,
   context: BgpUpdateEncodingParameters,
   baseline?: AdjRibOutSnapshot,
 ): AdjRibOutDiff {
@@ -112,7 +112,7 @@ export function diffAdjRibOut(
 function diffFromBaseline(
   { groups: before, wanted }: AdjRibOutSnapshot,
   groups: readonly OutgoingRouteGroup[],
-  sent: SentAttributeKeysByPrefix,
+  sent: SentPathAttributesByPrefix,
   context: BgpUpdateEncodingParameters,
 ): AdjRibOutDiff | undefined {
   // If the number of prefixes to advertise has more than halved, a full Adj-RIB-Out diff is cheaper than an incremental one.
@@ -139,7 +139,7 @@ function diffFromBaseline(
 
 function diffAllRoutes(
   groups: readonly OutgoingRouteGroup[],
-  sent: SentAttributeKeysByPrefix,
+  sent: SentPathAttributesByPrefix,
   context: BgpUpdateEncodingParameters,
 ): AdjRibOutDiff {
   const wanted = indexWantedRoutes(groups)
@@ -175,9 +175,7 @@ function diffAllRoutes(
   })
 }
 
-/**
- * Why a route is not advertised to the peer. An absent `reason` means that the route's IP family is not enabled for the peer.
- */
+/** Why a route is not advertised to the peer. An absent `reason` means that the route's IP family is not enabled for the peer. */
 interface Omission {
   readonly reason?: string
 }
@@ -196,7 +194,7 @@ function getOrCreateGroup(
 }
 
 function findWithdrawals(
-  sent: SentAttributeKeysByPrefix,
+  sent: SentPathAttributesByPrefix,
   wanted: Wanted,
   omitted: ReadonlyMap<string, Omission>,
 ): Prefix[] {
@@ -225,7 +223,7 @@ export function* buildBgpUpdates(
 }
 
 /** Route attributes with a string key that identifies them. Equal attributes have equal keys. */
-interface KeyedPathAttributes extends OutAttributes {
+interface KeyedPathAttributes extends OutgoingPathAttributes {
   readonly key: string
 }
 
@@ -284,7 +282,10 @@ export function indexAttributesByPrefix(
 }
 
 /** Returns one shared object for all path attributes that are equal. `byKey` caches these objects. */
-function internAttributes(attributes: OutAttributes, byKey: Map<string, KeyedPathAttributes>): KeyedPathAttributes {
+function internAttributes(
+  attributes: OutgoingPathAttributes,
+  byKey: Map<string, KeyedPathAttributes>,
+): KeyedPathAttributes {
   const key = toAttributeKey(attributes)
   let known = byKey.get(key)
   if (known === undefined) byKey.set(key, (known = { ...attributes, key }))
@@ -298,7 +299,7 @@ const mergeCommunities = (
 ): KeyedPathAttributes =>
   internAttributes({ ...first, communities: [...new Set([...first.communities, ...communities])] }, byKey)
 
-function toAttributeKey({ localPref, communities, med, prepend }: OutAttributes): string {
+function toAttributeKey({ localPref, communities, med, prepend }: OutgoingPathAttributes): string {
   const sorted = communities.length < 2 ? (communities[0] ?? "") : [...new Set(communities)].sort().join(" ")
   return `${localPref} ${sorted}${med === undefined ? "" : ` med ${med}`}${prepend ? ` prepend ${prepend}` : ""}`
 }
@@ -333,7 +334,7 @@ function createGroup(
  * number in AS_PATH. If that number needs 4 octets and the peer supports only 2, AS4_PATH is added (RFC 6793 §4.2.2).
  */
 function buildPathAttributes(
-  { localPref, med, prepend = 0 }: OutAttributes,
+  { localPref, med, prepend = 0 }: OutgoingPathAttributes,
   communities: BgpCommunities,
   { myASN, peerASN, fourOctet }: BgpUpdateEncodingParameters,
 ): PathAttributes {

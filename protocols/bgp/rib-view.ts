@@ -1,7 +1,7 @@
-import { indexAttributesByPrefix, type OutgoingRouteGroup, type SentAttributeKeysByPrefix } from "./rib-out.ts"
+import { indexAttributesByPrefix, type OutgoingRouteGroup, type SentPathAttributesByPrefix } from "./rib-out.ts"
 
 /** Routes with the same attributes, split into those sent to a peer and those pending. */
-export interface RouteGroupSendStatus extends Omit<OutgoingRouteGroup, "prefixes"> {
+export interface SentAndPendingRoutes extends Omit<OutgoingRouteGroup, "prefixes"> {
   readonly sent: readonly string[]
   readonly waiting: readonly string[]
 }
@@ -10,11 +10,11 @@ export interface RouteGroupSendStatus extends Omit<OutgoingRouteGroup, "prefixes
  * Groups the routes for a peer by path attributes, and splits each group into sent and pending prefixes. Prefixes for which
  * `isSkipped` returns true are left out.
  */
-export function groupSentAndPendingRoutes(
+export function splitRoutesIntoSentAndPending(
   groups: readonly OutgoingRouteGroup[],
-  sent: SentAttributeKeysByPrefix,
+  sent: SentPathAttributesByPrefix,
   isSkipped: (prefix: string) => boolean,
-): readonly RouteGroupSendStatus[] {
+): readonly SentAndPendingRoutes[] {
   const byKey = new Map<string, { sent: string[]; waiting: string[] } & Omit<OutgoingRouteGroup, "prefixes">>()
   for (const [prefix, { key, ...attributes }] of indexAttributesByPrefix(groups)) {
     if (isSkipped(prefix)) continue
@@ -24,10 +24,10 @@ export function groupSentAndPendingRoutes(
       byKey.set(key, (group = { ...attributes, communities, sent: [], waiting: [] }))
     }
     const previous = sent.get(prefix)
-    ;(previous === key || previous === bgpRouteResendMarker ? group.sent : group.waiting).push(prefix)
+    ;(previous === key || previous === adjRibOutNeedsResendMarker ? group.sent : group.waiting).push(prefix)
   }
   return [...byKey.values()]
 }
 
 /** Replaces a route's attributes in the Adj-RIB-Out after a ROUTE-REFRESH, so that the route looks changed and is sent again. */
-export const bgpRouteResendMarker = "?"
+export const adjRibOutNeedsResendMarker = "?"

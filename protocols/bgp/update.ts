@@ -3,7 +3,7 @@ import type { Prefix } from "../prefix.ts"
 import { ok, type Result } from "../../common/result.ts"
 import { type PathAttributeEncodingOptions, encodePathAttributes, type PathAttributes } from "./attributes.ts"
 import { type PathAttributeError, decodePathAttributes } from "./decode-attributes.ts"
-import { bgpErrorCode, updateErrorSubcode } from "./iana.ts"
+import { bgpErrorCode, bgpUpdateErrorSubcode } from "./iana.ts"
 import { decodeNlri, encodeNlri } from "./nlri.ts"
 import { type BgpProtocolError, toBgpErrorResult } from "./notification.ts"
 import { concatBytes, encodeUint16, toDataView } from "./writer.ts"
@@ -70,7 +70,7 @@ export function decodeUpdateBody(
     // The length fields are invalid, so the NLRI cannot be located and the session must be reset (RFC 7606 §3 (b), §5.3).
     return toBgpErrorResult(
       bgpErrorCode.update,
-      updateErrorSubcode.malformedAttributeList,
+      bgpUpdateErrorSubcode.malformedAttributeList,
       "the length fields of the UPDATE exceed the message size",
     )
   }

@@ -5,11 +5,11 @@ import { etherTypes, ethernetHeaderLength } from "../ethernet/frame.ts"
 import { formatMac } from "../ethernet/mac.ts"
 import { getIpFamily, type Ip, ipFromBytes, ipToBytes } from "../ip.ts"
 import {
-  type HeartbeatServiceIpClaim,
+  type ServiceIpClaimInHeartbeat,
   nodeFailureCauses,
   type Heartbeat,
   heartbeatKinds,
-  serviceIpClaimStrengths,
+  serviceIpClaimPrecedencesLowToHigh,
   type HeartbeatSuspectedNode,
 } from "./message.ts"
 
@@ -44,13 +44,13 @@ const scratchMessage = Buffer.alloc(messageBytes)
 export type HeartbeatDecodeError = "foreign" | "malformed" | "unauthenticated"
 
 /** The HMAC keys that authenticate heartbeats. They are key objects, because raw bytes make `createHmac` slower. */
-export type HeartbeatKeys = readonly KeyObject[]
+export type HeartbeatHmacKeys = readonly KeyObject[]
 
 /**
  * Derives the HMAC keys for heartbeats from the gossip keys. If there are no gossip keys, a fixed key that is not secret is
  * used.
  */
-export const deriveHeartbeatKeys = (gossipKeys: readonly Uint8Array[]): HeartbeatKeys =>
+export const deriveHeartbeatHmacKeys = (gossipKeys: readonly Uint8Array[]): HeartbeatHmacKeys =>
   (gossipKeys.length === 0 ? [new Uint8Array(32)] : gossipKeys.slice(0, maxTags)).map((key) =>
     createSecretKey(createHmac("sha256", key).update("troupe heartbeat").digest()),
   )
@@ -81,7 +81,7 @@ export function countHeartbeatsPerFrame(messages: readonly Heartbeat[]): number 
 export function encodeHeartbeats(
   messages: readonly Heartbeat[],
   destinationMac: string | undefined,
-  keys: HeartbeatKeys,
+  keys: HeartbeatHmacKeys,
 ): Uint8Array {
   const { from = "", mac = "" } = messages[0] ?? {}
   scratch.write(`${destinationMac ?? "ff:ff:ff:ff:ff:ff"}${mac}`.replaceAll(":", ""), "hex")
@@ -105,7 +105,7 @@ export function encodeHeartbeats(
     add(fields.to, 0, message.to)
     if (message.sample !== undefined) add(fields.sample, 0, ipToBytes(message.sample))
     for (const { ip, precedence } of message.addresses)
-      add(fields.address, serviceIpClaimStrengths.indexOf(precedence), ipToBytes(ip))
+      add(fields.address, serviceIpClaimPrecedencesLowToHigh.indexOf(precedence), ipToBytes(ip))
     for (const { name, cause, isConfirmed } of message.suspects) {
       const type = isConfirmed === true ? fields.confirmedSuspect : fields.suspect
       add(type, cause === undefined ? noCause : nodeFailureCauses.indexOf(cause), name)
@@ -122,7 +122,7 @@ export function encodeHeartbeats(
 /** Authenticates an Ethernet frame and decodes its heartbeats. They are parsed only if an HMAC tag matches. Never throws. */
 export function decodeHeartbeats(
   frame: Uint8Array,
-  keys: HeartbeatKeys,
+  keys: HeartbeatHmacKeys,
 ): Result<readonly Heartbeat[], HeartbeatDecodeError> {
   if (frame.length < ethernetHeaderLength + fixedBytes) return err("foreign")
   const payload = Buffer.from(
@@ -146,7 +146,7 @@ export function decodeHeartbeats(
 
 type Decoded = { -readonly [Key in keyof Heartbeat]: Heartbeat[Key] } & {
   suspects: HeartbeatSuspectedNode[]
-  addresses: HeartbeatServiceIpClaim[]
+  addresses: ServiceIpClaimInHeartbeat[]
 }
 
 function decodeBody(body: Buffer): Result<readonly Heartbeat[], HeartbeatDecodeError> {
@@ -184,7 +184,7 @@ function decodeBody(body: Buffer): Result<readonly Heartbeat[], HeartbeatDecodeE
         omitUndefined({ name: body.toString("utf8", start, at), cause: nodeFailureCauses[code], isConfirmed }),
       )
     } else if (type === fields.address) {
-      const [ip, precedence] = [ipFromBytes(body.subarray(start, at)), serviceIpClaimStrengths[code]]
+      const [ip, precedence] = [ipFromBytes(body.subarray(start, at)), serviceIpClaimPrecedencesLowToHigh[code]]
       if (ip === undefined || precedence === undefined) return err("malformed")
       message.addresses.push({ ip, precedence })
     }

@@ -11,7 +11,7 @@ export const nodeFailureCauses = [
   "released",
 ] as const
 /** The levels of a heartbeat sender's claim to a Service IP, weakest first. The index in this list is the wire value. */
-export const serviceIpClaimStrengths = ["none", "released", "second", "disputed", "first"] as const
+export const serviceIpClaimPrecedencesLowToHigh = ["none", "released", "second", "disputed", "first"] as const
 
 /** The reason why a node is considered down. */
 export type NodeFailureCause = (typeof nodeFailureCauses)[number]
@@ -36,7 +36,7 @@ export interface Heartbeat {
   /** The nodes that do not answer the sender's heartbeats. A reply (`ack`) lists only nodes that the request (`ping`) listed. */
   readonly suspects: readonly HeartbeatSuspectedNode[]
   /** Tells for each listed Service address whether the sender announces it. An ack lists the same addresses as its ping. */
-  readonly addresses: readonly HeartbeatServiceIpClaim[]
+  readonly addresses: readonly ServiceIpClaimInHeartbeat[]
   /** Set in an ack. A Service address that the sender announces, so that the recipient can test it with ARP or NDP. */
   readonly sample: Ip | undefined
 }
@@ -54,7 +54,7 @@ export interface HeartbeatSuspectedNode {
  * The part of a heartbeat about one Service address. It says whether the sender announces the address, and whether the sender
  * thinks that it or the recipient should announce it.
  */
-export interface HeartbeatServiceIpClaim {
+export interface ServiceIpClaimInHeartbeat {
   readonly ip: Ip
   /**
    * How strongly the sender claims the address.
@@ -64,5 +64,5 @@ export interface HeartbeatServiceIpClaim {
    * - `disputed`: The sender announces it and ranks itself above the recipient, but the recipient may disagree.
    * - `first`: The sender announces it and is certain that it ranks above the recipient.
    */
-  readonly precedence: (typeof serviceIpClaimStrengths)[number]
+  readonly precedence: (typeof serviceIpClaimPrecedencesLowToHigh)[number]
 }

@@ -13,7 +13,7 @@ const BLOCK_BYTES = 16
 export type GossipEncryptionVersion = 0 | 1
 
 /** The bytes that encryption adds to a packet: version, nonce and tag. */
-export const encryptionOverheadBytes: number = 1 + NONCE_BYTES + TAG_BYTES
+export const gossipEncryptionOverheadBytes: number = 1 + NONCE_BYTES + TAG_BYTES
 
 export type GossipDecryptionError =
   | { readonly kind: "ciphertext-too-short"; readonly actual: number }
@@ -45,7 +45,9 @@ export function encryptGossip(
 }
 
 export function getEncryptedLength(plainBytes: number, version: GossipEncryptionVersion = 1): number {
-  return encryptionOverheadBytes + (version === 1 ? plainBytes : plainBytes + BLOCK_BYTES - (plainBytes % BLOCK_BYTES))
+  return (
+    gossipEncryptionOverheadBytes + (version === 1 ? plainBytes : plainBytes + BLOCK_BYTES - (plainBytes % BLOCK_BYTES))
+  )
 }
 
 /** Decrypts with the first matching key, and passes that key to `onKeyMatched`. Accepts both encryption versions. */

@@ -6,7 +6,7 @@ import { SimulatedTcp } from "./tcp.ts"
 import { SimulatedUdp } from "./udp.ts"
 import type { ActorEnvironment } from "../environment.ts"
 
-export type { PartitionableTrafficKind } from "./network.ts"
+export type { SimulatedTrafficKind } from "./network.ts"
 export type { SimulatedInterface } from "./segment.ts"
 
 /** The network configuration of a simulated host. */

@@ -22,12 +22,12 @@ export interface SimulatedHost {
 }
 
 /** A class of traffic that can be partitioned separately: UDP and TCP, or raw Ethernet frames. */
-export type PartitionableTrafficKind = "sockets" | "frames"
+export type SimulatedTrafficKind = "sockets" | "frames"
 
 /** Injects host and network failures. */
 export interface SimulatedFaultControl {
   /** Blocks traffic between `a` and `b`, or between `a` and all hosts. `plane` limits it to one class of traffic. */
-  partition(a: string, b?: string, plane?: PartitionableTrafficKind): void
+  partition(a: string, b?: string, plane?: SimulatedTrafficKind): void
   /** Ends the partition between `a` and `b`, or all partitions of `a`. Without arguments, ends all partitions. */
   heal(a?: string, b?: string): void
   shape(conditions: Partial<SimulatedDelayAndLoss>): void
@@ -53,7 +53,7 @@ export class SimulatedNetworkTopology {
   readonly hosts = new Map<string, SimulatedHost>()
   conditions: SimulatedDelayAndLoss
   readonly #byAddress = new Map<string, SimulatedHost>()
-  readonly #cuts: Readonly<Record<PartitionableTrafficKind, Set<string>>> = { sockets: new Set(), frames: new Set() }
+  readonly #cuts: Readonly<Record<SimulatedTrafficKind, Set<string>>> = { sockets: new Set(), frames: new Set() }
   readonly #losses = new Map<string, number>()
 
   constructor(schedule: SimulationScheduler, conditions: SimulatedDelayAndLoss) {
@@ -103,7 +103,7 @@ export class SimulatedNetworkTopology {
     return host.addresses.find((address) => isIPv6(address) === isIpv6)
   }
 
-  cut(a: string, b: string | undefined, plane: PartitionableTrafficKind | undefined): void {
+  cut(a: string, b: string | undefined, plane: SimulatedTrafficKind | undefined): void {
     for (const candidate of planes)
       if (plane === undefined || plane === candidate) this.#cuts[candidate].add(toPairKey(a, b ?? "*"))
   }
@@ -121,7 +121,7 @@ export class SimulatedNetworkTopology {
     else this.#losses.delete(`${from}>${to}`)
   }
 
-  reaches(a: SimulatedHost, b: SimulatedHost, plane: PartitionableTrafficKind): boolean {
+  reaches(a: SimulatedHost, b: SimulatedHost, plane: SimulatedTrafficKind): boolean {
     if (a === b) return true
     if (this.#losses.get(`${a.name}>${b.name}`) === 1) return false
     const cuts = this.#cuts[plane]
@@ -146,7 +146,7 @@ export class SimulatedNetworkTopology {
   }
 }
 
-const planes: readonly PartitionableTrafficKind[] = ["sockets", "frames"]
+const planes: readonly SimulatedTrafficKind[] = ["sockets", "frames"]
 
 function toPairKey(a: string, b: string): string {
   return a < b ? `${a}|${b}` : `${b}|${a}`

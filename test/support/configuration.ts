@@ -6,7 +6,7 @@ import type {
   IPAddressPoolSpec,
   L2AdvertisementSpec,
   NodeFacts,
-  ResourceFacts,
+  CustomResourceFacts,
 } from "../../config/facts.ts"
 
 export const nothing: ConfigurationFacts = {
@@ -21,7 +21,11 @@ export const nothing: ConfigurationFacts = {
 
 const resource =
   <S>() =>
-  (name: string, spec: S, labels: Readonly<Record<string, string>> = {}): ResourceFacts<S> => ({ name, labels, spec })
+  (name: string, spec: S, labels: Readonly<Record<string, string>> = {}): CustomResourceFacts<S> => ({
+    name,
+    labels,
+    spec,
+  })
 
 export const poolNamed = resource<IPAddressPoolSpec>()
 export const l2Named = resource<L2AdvertisementSpec>()

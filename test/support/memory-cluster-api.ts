@@ -6,7 +6,7 @@ import type {
   DesiredServiceConditions,
   DesiredServiceStatuses,
   DesiredBgpSessionStates,
-  ReceivedServiceProblemReport,
+  ServiceReportWithRenewTime,
   ReceivedSilentNodeReport,
   KubernetesNodeEvent,
   IpAddressPoolStatusCounters,
@@ -53,7 +53,7 @@ export class MemoryClusterApi implements ClusterApi {
   readonly conditionSets: DesiredServiceConditions[] = []
   /** Every report of split brains, oldest first. */
   readonly serviceReports: ServiceReport[] = []
-  readonly #latestServiceReports = new Map<string, ReceivedServiceProblemReport>()
+  readonly #latestServiceReports = new Map<string, ServiceReportWithRenewTime>()
   /** Every report of silent nodes, oldest first. */
   readonly silentNodeReports: SilentNodeReport[] = []
   readonly #latestSilentNodes = new Map<string, ReceivedSilentNodeReport>()

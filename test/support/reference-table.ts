@@ -4,7 +4,7 @@ import type {
   PoolAllocationResponse,
 } from "../../decisions/allocation/allocation-table.ts"
 import type { AddressSharingConstraints } from "../../decisions/allocation/pool-allocator.ts"
-import type { Pool } from "../../config/snapshot.ts"
+import type { ValidatedAddressPool } from "../../config/snapshot.ts"
 import { getPrefixBounds } from "../../protocols/ip-range.ts"
 import { type IpFamily, getIpFamily, type Ip, ipFromNumber } from "../../protocols/ip.ts"
 
@@ -16,9 +16,9 @@ interface Entry {
 
 /** A reference implementation of `AllocationTable`: a list of assignments and a linear search. */
 export class ReferenceTable implements Pick<AllocationTable, "pools" | "handle"> {
-  pools: ReadonlyMap<string, Pool>
+  pools: ReadonlyMap<string, ValidatedAddressPool>
   entries: readonly Entry[] = []
-  constructor(pools: ReadonlyMap<string, Pool>) {
+  constructor(pools: ReadonlyMap<string, ValidatedAddressPool>) {
     this.pools = pools
   }
 
@@ -43,7 +43,7 @@ export class ReferenceTable implements Pick<AllocationTable, "pools" | "handle">
     return { ok: true, value: addresses }
   }
 
-  reconfigure(pools: ReadonlyMap<string, Pool>): void {
+  reconfigure(pools: ReadonlyMap<string, ValidatedAddressPool>): void {
     this.pools = pools
     this.entries = [...Map.groupBy(this.entries, ({ terms }) => terms.key).values()].flatMap((entries) => {
       const moved = entries.flatMap((entry) => {
@@ -54,7 +54,7 @@ export class ReferenceTable implements Pick<AllocationTable, "pools" | "handle">
     })
   }
 
-  usable(pool: Pool, ip: Ip): boolean {
+  usable(pool: ValidatedAddressPool, ip: Ip): boolean {
     return this.#walk(pool, getIpFamily(ip)).includes(ip)
   }
 
@@ -69,13 +69,13 @@ export class ReferenceTable implements Pick<AllocationTable, "pools" | "handle">
     )
   }
 
-  #first(pool: Pool, terms: AddressSharingConstraints, family: IpFamily): Ip[] {
+  #first(pool: ValidatedAddressPool, terms: AddressSharingConstraints, family: IpFamily): Ip[] {
     return this.#walk(pool, family)
       .filter((ip) => this.may(terms, ip))
       .slice(0, 1)
   }
 
-  #walk(pool: Pool, family: IpFamily): Ip[] {
+  #walk(pool: ValidatedAddressPool, family: IpFamily): Ip[] {
     const all: Ip[] = []
     for (const block of pool.blocks) {
       if (block.family !== family) continue

@@ -1,4 +1,4 @@
-import { buildDesiredServiceStatus, applyPendingStatusWrite } from "../../decisions/allocation/pending-write.ts"
+import { buildDesiredServiceStatus, applyPendingServiceStatusWrite } from "../../decisions/allocation/pending-write.ts"
 import type { AllocationDecision } from "../../decisions/allocation/outcome.ts"
 import type { ServiceFacts } from "../../config/facts.ts"
 
@@ -38,5 +38,5 @@ export const holding = (...addresses: string[]): Pick<ServiceFacts, "ingress"> =
 /** Returns the Service after the decision has been written. */
 export function asWritten(facts: ServiceFacts, decision: AllocationDecision): ServiceFacts {
   const desired = buildDesiredServiceStatus(facts, facts, decision, false)
-  return desired === undefined ? facts : applyPendingStatusWrite(facts, { desired })
+  return desired === undefined ? facts : applyPendingServiceStatusWrite(facts, { desired })
 }

@@ -7,7 +7,10 @@ import {
 import { selectDaemonPods } from "../../admin/connect/pods.ts"
 import { type ClusterFacts, buildClusterFacts } from "../../admin/manifests/facts.ts"
 import { createKubernetesObjectMap, type KubernetesObjectMap } from "../../admin/manifests/objects.ts"
-import { type ReportedServiceAnnouncers, readSpeakerReportedStatus } from "../../admin/manifests/reported-status.ts"
+import {
+  type NodesReportingServiceAnnouncement,
+  readReportedSessionsAndAnnouncers,
+} from "../../admin/manifests/reported-status.ts"
 import { isBgpSessionEstablished, parseBgpSessionState } from "../../admin/status/session-states.ts"
 import type { ServiceKey } from "../../config/facts.ts"
 import { isObject, type JsonObject, asArray, getObjectAt, asString } from "../../kubernetes/client/json.ts"
@@ -16,7 +19,7 @@ import { parseSilentNodeReport } from "../../kubernetes/client/silent-node-repor
 import { omitUndefined } from "../../common/omit-undefined.ts"
 import type { Ip } from "../../protocols/ip.ts"
 import { getAddressBits, parsePrefix, prefixContains } from "../../protocols/prefix.ts"
-import type { Layer2Announcer } from "./takeovers.ts"
+import type { Layer2AnnouncingNode } from "./takeovers.ts"
 import type {
   ClusterViewModel,
   NodeViewModel,
@@ -43,7 +46,7 @@ export interface ClusterViewModelOptions {
   /** True if the cluster is a lab, whose controller runs without a Pod. */
   readonly isLab?: boolean
   /** Maps each address that recently failed over to its new node, until the ServiceL2Status shows that node too. */
-  readonly answering: ReadonlyMap<string, Layer2Announcer>
+  readonly answering: ReadonlyMap<string, Layer2AnnouncingNode>
   /** The subnets of each node's interfaces by node name, as far as they are known. */
   readonly subnets: ReadonlyMap<string, readonly string[]>
 }
@@ -78,7 +81,10 @@ export function buildClusterViewModel(
   const sessions = listKind("BGPSessionState")
     .map((object) => buildSessionModel(object, mayRun))
     .sort(compareBy(getSessionKey))
-  const { announced } = readSpeakerReportedStatus([...listKind("ServiceL2Status"), ...listKind("ServiceBGPStatus")])
+  const { announced } = readReportedSessionsAndAnnouncers([
+    ...listKind("ServiceL2Status"),
+    ...listKind("ServiceBGPStatus"),
+  ])
   const down = new Set(sessions.flatMap((session) => (session.up ? [] : [getSessionKey(session)])))
   const hasStatuses = !isMissing("ServiceL2Status") && !isMissing("ServiceBGPStatus")
   const text = JSON.stringify([[...speakers], [...silent], [...down], [...readErrors.keys()]])
@@ -243,7 +249,7 @@ const readServiceFields = memoize((object: JsonObject): ServiceFields => {
 })
 
 interface ServiceContext {
-  readonly answering: ReadonlyMap<string, Layer2Announcer>
+  readonly answering: ReadonlyMap<string, Layer2AnnouncingNode>
   /** Returns false if the node's speaker is known to be down. */
   readonly mayRun: (node: string) => boolean
   /** False if the ServiceL2Status or ServiceBGPStatus objects cannot be read. */
@@ -254,10 +260,10 @@ interface ServiceContext {
   readonly text: string
 }
 
-const noAnnouncements: ReportedServiceAnnouncers = { layer2: [], bgp: [] }
+const noAnnouncements: NodesReportingServiceAnnouncement = { layer2: [], bgp: [] }
 
 interface CachedService {
-  readonly reported: ReportedServiceAnnouncers
+  readonly reported: NodesReportingServiceAnnouncement
   readonly contextKey: string
   readonly model: ServiceViewModel
 }
@@ -267,7 +273,7 @@ const serviceCache = new WeakMap<ServiceFields, CachedService>()
 /** Returns the view model of a Service. The cached view model is reused if its inputs have not changed. */
 function getServiceModel(
   fields: ServiceFields,
-  reported: ReportedServiceAnnouncers,
+  reported: NodesReportingServiceAnnouncement,
   context: ServiceContext,
 ): ServiceViewModel {
   if (fields.addresses.some((ip) => context.answering.has(ip))) return buildServiceModel(fields, reported, context)
@@ -280,7 +286,7 @@ function getServiceModel(
 
 function buildServiceModel(
   fields: ServiceFields,
-  { layer2: written, bgp }: ReportedServiceAnnouncers,
+  { layer2: written, bgp }: NodesReportingServiceAnnouncement,
   context: ServiceContext,
 ): ServiceViewModel {
   const { key, addresses, pool, ports, createdMs, pendingReason } = fields

@@ -1,12 +1,12 @@
 import { findLoadBalancerClass } from "../../admin/manifests/load-balancer-class.ts"
 import { toKubernetesObjectKey, type KubernetesObjectMap } from "../../admin/manifests/objects.ts"
 import type { SelectedKubernetesCluster } from "../../admin/connect/cluster.ts"
-import { findDaemons, type DaemonDiscoveryResult } from "../../admin/connect/daemons.ts"
+import { findDaemons, type SelectedControllersAndSpeakers } from "../../admin/connect/daemons.ts"
 import type { ApiServerClient } from "../../kubernetes/client/cluster.ts"
 import { type JsonObject, getObjectAt, asString } from "../../kubernetes/client/json.ts"
 import { Layer2FailoverTracker } from "./takeovers.ts"
 import { watchClusterObjects } from "./follow.ts"
-import { watchEventHistory, type LiveEventHistory } from "./history.ts"
+import { watchEventHistory, type MergedDaemonEventHistory } from "./history.ts"
 import type { ClusterViewModel } from "./view-model.ts"
 import { buildClusterViewModel, type ClusterViewModelOptions } from "./build-view-model.ts"
 import { formatLabTitle } from "../../admin/connect/local-labs.ts"
@@ -34,9 +34,9 @@ export interface WatchedClusterState {
   /** Returns true once the initial list request for every watched resource has succeeded or failed. */
   readonly isComplete: () => boolean
   readonly model: () => ClusterViewModel
-  readonly past: LiveEventHistory
+  readonly past: MergedDaemonEventHistory
   /** Finds the running controllers and speakers of the cluster. */
-  readonly daemons: () => Promise<DaemonDiscoveryResult>
+  readonly daemons: () => Promise<SelectedControllersAndSpeakers>
   readonly stop: () => Promise<void>
 }
 

@@ -1,4 +1,4 @@
-import type { HistoryEntryWithSource } from "../../actors/history/merge.ts"
+import type { HistoryEntryWithSourceDaemon } from "../../actors/history/merge.ts"
 import { describeHistoryEntry, formatHistoryEntrySource } from "../../actors/history/describe.ts"
 import { omitUndefined } from "../../common/omit-undefined.ts"
 import { formatList, pluralize } from "../../diagnosis/text.ts"
@@ -9,14 +9,14 @@ const groupWithinMs = 2_000
 const maxDetails = 50
 
 /** The types of history entries that are shown with the severity `good`. */
-const good = new Set<HistoryEntryWithSource["type"]>([
+const good = new Set<HistoryEntryWithSourceDaemon["type"]>([
   "address-assigned",
   "announcement-started",
   "session-up",
   "path-up",
   "configuration-adopted",
 ])
-const bad = new Set<HistoryEntryWithSource["type"]>([
+const bad = new Set<HistoryEntryWithSourceDaemon["type"]>([
   "address-refused",
   "conflict",
   "split-brain",
@@ -26,10 +26,10 @@ const bad = new Set<HistoryEntryWithSource["type"]>([
   "actor-crashed",
 ])
 
-type Group = [HistoryEntryWithSource, ...HistoryEntryWithSource[]]
+type Group = [HistoryEntryWithSourceDaemon, ...HistoryEntryWithSourceDaemon[]]
 
 /** Converts history entries to timeline events, oldest first. All entries of one fail-over become a single event. */
-export function toTimelineEvents(entries: readonly HistoryEntryWithSource[]): readonly TimelineEvent[] {
+export function toTimelineEvents(entries: readonly HistoryEntryWithSourceDaemon[]): readonly TimelineEvent[] {
   const groups: Group[] = []
   const open = new Map<string, Group>()
   for (const entry of entries) {
@@ -65,7 +65,7 @@ function toEvent(group: Group): TimelineEvent {
   })
 }
 
-const describe = (entry: HistoryEntryWithSource): string =>
+const describe = (entry: HistoryEntryWithSourceDaemon): string =>
   `${formatHistoryEntrySource(entry)} ${describeHistoryEntry(entry)}`
 
 function describeGroup(group: Group): string {
@@ -79,7 +79,7 @@ function describeGroup(group: Group): string {
   const services = keys.length === 1 ? keys.join() : pluralize(keys.length, "Service")
   const protocol = "protocol" in first && first.protocol === "bgp" ? "BGP" : "layer 2"
   const peer = "peer" in first ? first.peer : ""
-  const texts: Partial<Record<HistoryEntryWithSource["type"], string>> = {
+  const texts: Partial<Record<HistoryEntryWithSourceDaemon["type"], string>> = {
     "taken-over": `${addresses} failed over from ${"from" in first ? first.from : ""} to ${sources}`,
     "handed-back": `${sources} returned ${addresses}`,
     "handed-over": `${sources} handed over ${addresses}`,

@@ -1,4 +1,4 @@
-import { listApiCollectionsForServiceDryRun } from "../../admin/manifests/cluster.ts"
+import { listApiResourcesToReadForDryRun } from "../../admin/manifests/cluster.ts"
 import { toKubernetesObjectKey, type KubernetesObjectMap } from "../../admin/manifests/objects.ts"
 import { listSpeakerStatusCollections } from "../../admin/manifests/reported-status.ts"
 import type { ApiServerClient } from "../../kubernetes/client/cluster.ts"
@@ -27,7 +27,7 @@ export function watchClusterObjects(
 ): WatchedClusterObjects {
   const objects = new Map<string, JsonObject>()
 
-  const { essential, useful } = listApiCollectionsForServiceDryRun(installNamespace, "everything")
+  const { essential, useful } = listApiResourcesToReadForDryRun(installNamespace, "everything")
   const reports = [
     ...listSpeakerStatusCollections(installNamespace),
     silentNodeReportCollection(installNamespace),

@@ -1,23 +1,23 @@
 import { doesHistoryEntryMentionAny } from "../../actors/history/entry.ts"
-import { mergeHistories, type HistoryEntryWithSource } from "../../actors/history/merge.ts"
+import { mergeHistories, type HistoryEntryWithSourceDaemon } from "../../actors/history/merge.ts"
 import { reconstructStateFromHistory } from "../../actors/history/historical-state.ts"
 import { toTimelineEvents } from "./events.ts"
 import {
-  listHistorySearchTerms,
+  listNameAndServiceIpsInHistory,
   tryFetchHistory,
-  type DaemonHistoryResponse,
+  type FetchedHistoryWithDaemon,
   filterHistoryByService,
 } from "../../admin/history.ts"
-import type { Daemon, DaemonDiscoveryResult } from "../../admin/connect/daemons.ts"
+import type { Daemon, SelectedControllersAndSpeakers } from "../../admin/connect/daemons.ts"
 import { omitUndefined } from "../../common/omit-undefined.ts"
 import { estimatePoolExhaustionMs } from "./forecast.ts"
 import type { EventTimeline, ClusterViewModel, BgpSessionHistory } from "./view-model.ts"
 import { buildHistoricalClusterViewModel } from "./past-view-model.ts"
 
 /** The event histories of all controllers and speakers, merged and kept up to date. */
-export interface LiveEventHistory {
+export interface MergedDaemonEventHistory {
   /** Returns the latest `count` entries of the event history, oldest first. */
-  readonly newest: (count: number) => readonly HistoryEntryWithSource[]
+  readonly newest: (count: number) => readonly HistoryEntryWithSourceDaemon[]
   /** Returns the events that concern the named address, Service, node or router. If the name is empty, returns all events. */
   readonly getTimeline: (name: string) => EventTimeline
   /** Returns the cluster's view model as it was at `atMs`, a past time in Unix milliseconds. */
@@ -46,9 +46,9 @@ const discoveryRetryMs = 2_000
 
 /** Long-polls the histories of all daemons, and calls `onEntries` with each batch of new entries. */
 export function watchEventHistory(
-  find: () => Promise<DaemonDiscoveryResult>,
-  onEntries: (pending: readonly HistoryEntryWithSource[]) => void,
-): LiveEventHistory {
+  find: () => Promise<SelectedControllersAndSpeakers>,
+  onEntries: (pending: readonly HistoryEntryWithSourceDaemon[]) => void,
+): MergedDaemonEventHistory {
   const startMs = Date.now()
   const following = new Set<string>()
   /** For each daemon, the cursor from which its next history request continues. */
@@ -56,8 +56,8 @@ export function watchEventHistory(
   const errors = new Map<string, string>()
   const subnets = new Map<string, readonly string[]>()
   let missing: readonly string[] = []
-  let entries: readonly HistoryEntryWithSource[] = []
-  let pending: DaemonHistoryResponse[] = []
+  let entries: readonly HistoryEntryWithSourceDaemon[] = []
+  let pending: FetchedHistoryWithDaemon[] = []
   let timer: NodeJS.Timeout | undefined
   /** Stops the polling of histories. It also aborts pending requests, which would keep the process alive. */
   const stopped = new AbortController()
@@ -69,7 +69,7 @@ export function watchEventHistory(
 
   async function discover(): Promise<void> {
     const found = await find().catch(
-      (thrown: Error): DaemonDiscoveryResult => ({ daemons: [], missing: [thrown.message] }),
+      (thrown: Error): SelectedControllersAndSpeakers => ({ daemons: [], missing: [thrown.message] }),
     )
     if (stopped.signal.aborted) return
     missing = found.missing
@@ -140,14 +140,17 @@ export function watchEventHistory(
   }
 }
 
-function findEntries(name: string, entries: readonly HistoryEntryWithSource[]): readonly HistoryEntryWithSource[] {
-  const names = listHistorySearchTerms(name, entries)
+function findEntries(
+  name: string,
+  entries: readonly HistoryEntryWithSourceDaemon[],
+): readonly HistoryEntryWithSourceDaemon[] {
+  const names = listNameAndServiceIpsInHistory(name, entries)
   return filterHistoryByService(name, entries).filter(
     (entry) => entry.by === name || doesHistoryEntryMentionAny(entry, names),
   )
 }
 
-function buildSessionHistories(entries: readonly HistoryEntryWithSource[]): readonly BgpSessionHistory[] {
+function buildSessionHistories(entries: readonly HistoryEntryWithSourceDaemon[]): readonly BgpSessionHistory[] {
   const sessions = new Map<string, { node: string; router: string; changes: { atMs: number; up: boolean }[] }>()
   for (const { atMs, by: node, ...entry } of entries) {
     if (entry.type === "session-up" || entry.type === "session-down") {

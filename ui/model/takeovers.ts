@@ -1,10 +1,10 @@
-import type { HistoryEntryWithSource } from "../../actors/history/merge.ts"
+import type { HistoryEntryWithSourceDaemon } from "../../actors/history/merge.ts"
 import { omitUndefined } from "../../common/omit-undefined.ts"
 
 const betweenStatusesMs = 1_000
 
 /** The node that answers ARP and NDP for an address. */
-export interface Layer2Announcer {
+export interface Layer2AnnouncingNode {
   readonly node: string
   /** The reason why the node took over the address, if the history records one. */
   readonly reason?: string
@@ -15,18 +15,18 @@ export interface Layer2Announcer {
  * change only about 5 s later, when gossip has converged.
  */
 export class Layer2FailoverTracker {
-  readonly #answering = new Map<string, Layer2Announcer>()
+  readonly #answering = new Map<string, Layer2AnnouncingNode>()
   readonly #onChange: () => void
 
   constructor(onChange: () => void) {
     this.#onChange = onChange
   }
 
-  get answering(): ReadonlyMap<string, Layer2Announcer> {
+  get answering(): ReadonlyMap<string, Layer2AnnouncingNode> {
     return this.#answering
   }
 
-  record(entries: readonly HistoryEntryWithSource[]): void {
+  record(entries: readonly HistoryEntryWithSourceDaemon[]): void {
     for (const entry of entries)
       if (entry.type === "taken-over")
         this.#set(entry.ips, omitUndefined({ node: entry.by, reason: entry.reason || undefined }))
@@ -55,7 +55,7 @@ export class Layer2FailoverTracker {
     }, betweenStatusesMs).unref()
   }
 
-  #set(ips: readonly string[], answering: Layer2Announcer): void {
+  #set(ips: readonly string[], answering: Layer2AnnouncingNode): void {
     for (const ip of ips) this.#answering.set(ip, answering)
     this.#onChange()
   }

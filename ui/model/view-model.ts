@@ -40,7 +40,7 @@ export interface ClusterHealthSummaryItem {
 export type DisplaySeverity = "good" | "warn" | "bad" | "plain"
 
 /** The difference between two versions of the view model. */
-export interface ViewModelUpdate {
+export interface ClusterViewModelUpdate {
   readonly version: string
   /** True if the update contains the whole view model instead of only the changes. */
   readonly isFull: boolean

@@ -6,7 +6,7 @@ import { omitUndefined } from "../../common/omit-undefined.ts"
 import { describeSystemError } from "../../common/output.ts"
 import { watchClusterState } from "../model/cluster.ts"
 import { toTimelineEvents } from "../model/events.ts"
-import { renderTerminalUi, type TerminalUiContent } from "./screen.ts"
+import { renderTerminalUi, type TerminalDashboardData } from "./screen.ts"
 import { openTerminal } from "./terminal.ts"
 import { initialTerminalViewState, applyKeyPressToTerminalView } from "./view-state.ts"
 
@@ -17,9 +17,9 @@ export interface TopCommandOptions extends ClusterSelectionOptions, ServiceFilte
 }
 
 /** The additional content and keyboard shortcuts that `troupe lab` adds to the `troupe top` screen. */
-export interface LabTerminalUiExtension {
+export interface LabAdditionsToTerminalUi {
   /** Returns the lab client's latest HTTP results and the lab router's routes. It is called twice a second. */
-  readonly observe: () => Promise<Pick<TerminalUiContent, "client" | "routes">>
+  readonly observe: () => Promise<Pick<TerminalDashboardData, "client" | "routes">>
   readonly keys: Readonly<Record<string, KeyboardShortcut>>
   /** Lines of text that are always shown above the footer. */
   readonly banner: readonly string[]
@@ -46,7 +46,7 @@ const maxEventAgeMs = 3_600_000
 export async function runTerminalUi(
   options: TopCommandOptions,
   stopped: AbortSignal,
-  lab?: LabTerminalUiExtension,
+  lab?: LabAdditionsToTerminalUi,
 ): Promise<void> {
   const { troupeNamespace: installNamespace, lbClass } = options
   const place = await selectCluster(options)
@@ -56,7 +56,7 @@ export async function runTerminalUi(
     const ended = AbortSignal.any([quit.signal, stopped])
     const { banner = [], hints = [], keys: actions = {} } = lab ?? {}
     const keys = Object.entries(actions).map(([key, { label }]) => [key, label] as const)
-    let content: TerminalUiContent = { model: undefined, events: [], keys, banner, hints }
+    let content: TerminalDashboardData = { model: undefined, events: [], keys, banner, hints }
     let state = initialTerminalViewState
     let isStale = true
     let timer: NodeJS.Timeout | undefined
@@ -74,7 +74,7 @@ export async function runTerminalUi(
       state = { ...state, from }
       terminal.draw(lines)
     }
-    function update(change: Partial<TerminalUiContent>): void {
+    function update(change: Partial<TerminalDashboardData>): void {
       content = { ...content, ...change }
       if (!ended.aborted) timer ??= globalThis.setTimeout(draw, redrawDelayMs)
     }
@@ -82,7 +82,7 @@ export async function runTerminalUi(
       isStale = true
       update({})
     }
-    async function keepObserving({ observe }: LabTerminalUiExtension): Promise<void> {
+    async function keepObserving({ observe }: LabAdditionsToTerminalUi): Promise<void> {
       while (!ended.aborted) {
         update(await observe().catch(() => ({})))
         await setTimeout(observeIntervalMs)

@@ -5,7 +5,7 @@ import { formatServiceAge, formatAnnouncingNodes, getServiceStatus } from "./ser
 import { matchesTerminalSearchFilter, type TerminalViewState } from "./view-state.ts"
 
 /** Everything that the `troupe top` screen can show. The optional fields are set only by `troupe lab`. */
-export interface TerminalUiContent {
+export interface TerminalDashboardData {
   /** The state of the cluster. Undefined until the cluster has been read. */
   readonly model: ClusterViewModel | undefined
   /** The recent events, oldest first. */
@@ -44,7 +44,7 @@ const paint = (severity: DisplaySeverity, text: string) =>
 const dim = (text: string) => styleText("dim", text)
 
 /** Renders the screen, exactly as high and at most as wide as the terminal. */
-export function renderTerminalUi(content: TerminalUiContent, state: TerminalViewState, size: TerminalSize): Frame {
+export function renderTerminalUi(content: TerminalDashboardData, state: TerminalViewState, size: TerminalSize): Frame {
   const { model, banner = [] } = content
   const head = [...renderHeader(model, size.columns), ""]
   const foot = [...banner.map((line) => truncateLine(line, size.columns)), renderFooter(content, state, size.columns)]
@@ -54,7 +54,7 @@ export function renderTerminalUi(content: TerminalUiContent, state: TerminalView
   return { lines: [...head, ...padded, ...foot].slice(0, size.rows), from }
 }
 
-function renderBody(content: TerminalUiContent, state: TerminalViewState, size: TerminalSize): Frame {
+function renderBody(content: TerminalDashboardData, state: TerminalViewState, size: TerminalSize): Frame {
   const { model } = content
   if (state.isHelpShown)
     return { lines: renderHelp(content).map((line) => truncateLine(line, size.columns)), from: state.from }
@@ -110,7 +110,7 @@ function renderProblems(
 
 /** Renders the overview. Problems take at most half of the rows, events at least a tenth, and Services the rest. */
 function renderOverview(
-  content: TerminalUiContent,
+  content: TerminalDashboardData,
   model: ClusterViewModel,
   problems: readonly string[],
   state: TerminalViewState,
@@ -152,7 +152,7 @@ function renderEvent({ atMs, severity, text, reason }: TimelineEvent, width: num
 
 /** Renders one row for each address. Services with a problem come first. */
 function renderServiceTable(
-  { client }: TerminalUiContent,
+  { client }: TerminalDashboardData,
   { services, atMs }: ClusterViewModel,
   state: TerminalViewState,
   size: TerminalSize,
@@ -213,7 +213,7 @@ function scroll<T>(all: readonly T[], wanted: number, count: number) {
   return { visible: all.slice(from, from + count), from, position }
 }
 
-function renderFooter({ keys = [] }: TerminalUiContent, state: TerminalViewState, width: number): string {
+function renderFooter({ keys = [] }: TerminalDashboardData, state: TerminalViewState, width: number): string {
   if (state.isTyping) return truncateLine(`filter: ${state.filter}▏  Enter: keep  Esc: clear`, width)
   const optional = [
     ...keys.map((key) => key.join(" ")),
@@ -226,7 +226,7 @@ function renderFooter({ keys = [] }: TerminalUiContent, state: TerminalViewState
   return dim(truncateLine(line(), width))
 }
 
-const renderHelp = ({ hints = [] }: TerminalUiContent): readonly string[] => [
+const renderHelp = ({ hints = [] }: TerminalDashboardData): readonly string[] => [
   "/    Filter by Service, address, node or pool. Esc clears the filter.",
   "p    Show all problems. ! marks a failed check, ? an incomplete one.",
   "↑ ↓  Scroll. Page Up and Page Down scroll faster.",

@@ -1,12 +1,12 @@
 import { isDeepStrictEqual } from "node:util"
-import type { ClusterViewModel, ServiceViewModel, ViewModelUpdate } from "../model/view-model.ts"
+import type { ClusterViewModel, ServiceViewModel, ClusterViewModelUpdate } from "../model/view-model.ts"
 
 /** Sends each new version of the cluster's view model to the browsers that wait for it by long polling. */
 export interface ViewModelPublisher {
   /** Signals that the cluster has changed, which schedules a rebuild of the view model. */
   readonly touch: () => void
   /**
-   * Returns the changes since `version` as a `ViewModelUpdate` in JSON. If `version` is the current one, waits up to 20 s for
+   * Returns the changes since `version` as a `ClusterViewModelUpdate` in JSON. If `version` is the current one, waits up to 20 s for
    * a change, and returns undefined if there is none.
    */
   readonly after: (version: string) => Promise<string | undefined>
@@ -36,7 +36,11 @@ export function startViewModelPublisher(build: () => ClusterViewModel): ViewMode
     if (changes === undefined) return
     version++
     newest = snapshot
-    update = JSON.stringify({ version: String(version), isFull: version === 1, ...changes } satisfies ViewModelUpdate)
+    update = JSON.stringify({
+      version: String(version),
+      isFull: version === 1,
+      ...changes,
+    } satisfies ClusterViewModelUpdate)
     for (const wake of waiting) wake()
   }
 
@@ -52,7 +56,11 @@ export function startViewModelPublisher(build: () => ClusterViewModel): ViewMode
 
   /** Returns the whole view model as a JSON update, for browsers that are more than one version behind. */
   const stringifyFullUpdate = (snapshot: Snapshot): string =>
-    JSON.stringify({ version: String(version), isFull: true, ...listEverything(snapshot) } satisfies ViewModelUpdate)
+    JSON.stringify({
+      version: String(version),
+      isFull: true,
+      ...listEverything(snapshot),
+    } satisfies ClusterViewModelUpdate)
 
   return {
     touch() {
@@ -97,7 +105,7 @@ function toSnapshot({ atMs, services, ...rest }: ClusterViewModel): Snapshot {
   }
 }
 
-type Changes = Pick<ViewModelUpdate, "model" | "services" | "removed">
+type Changes = Pick<ClusterViewModelUpdate, "model" | "services" | "removed">
 
 const listEverything = ({ atMs, services, parts }: Snapshot): Changes => ({
   model: { atMs, ...Object.fromEntries(parts) },

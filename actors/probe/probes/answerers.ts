@@ -8,10 +8,10 @@ import { formatMac } from "../../../protocols/ethernet/mac.ts"
 import { getIpFamily, type Ip, parseIp } from "../../../protocols/ip.ts"
 import {
   toProbeFailure,
-  type DiagnosticProbeInterface,
+  type InterfaceWithAnnounceEligibility,
   type DiagnosticProbeContext,
   sleepOnActorClock,
-  toProbeFailureFromErrno,
+  convertErrnoToProbeFailure,
   toProbeSuccess,
   roundMs,
   combineDiagnosticProbeResults,
@@ -22,7 +22,7 @@ import {
   findOwnAddressInSameSubnet,
   type SentNeighborRequest,
 } from "../resolver.ts"
-import { findAnnouncingNodeIpOnLink, selectDiagnosticProbeInterfaces } from "../segments.ts"
+import { findAnnouncingNodeIpInLocalSubnet, selectDiagnosticProbeInterfaces } from "../segments.ts"
 
 /** The wait for replies to a broadcast request. Linux delays a proxy ARP reply by up to 800 ms (`proxy_delay`). */
 const proxyDelayMs = 850
@@ -57,7 +57,7 @@ async function probeAll(
       selectDiagnosticProbeInterfaces(address, context.links, leader).map(
         async (link): Promise<ProbeResult<NeighborResolutionObservation[]>> => {
           const opened = openNeighborResolver(link, getIpFamily(address), context)
-          if (!opened.ok) return toProbeFailureFromErrno(opened.error)
+          if (!opened.ok) return convertErrnoToProbeFailure(opened.error)
           try {
             return toProbeSuccess([await probeLink(link, address, opened.value, context)])
           } finally {
@@ -70,7 +70,7 @@ async function probeAll(
 }
 
 async function probeLink(
-  link: DiagnosticProbeInterface,
+  link: InterfaceWithAnnounceEligibility,
   address: Ip,
   resolver: NeighborResolver,
   { subject: { leader }, environment }: DiagnosticProbeContext,
@@ -99,7 +99,7 @@ async function probeLink(
   // Retry without a sender IP address. Replies to it cannot be confused with replies to this node's ordinary ARP requests.
   const second = await request(address)
   if (second.replies.length > 0) return { ...common, byBroadcast: { requestsSent: 2, replies: second.replies } }
-  const nodeAddress = findAnnouncingNodeIpOnLink(link, getIpFamily(address), leader)
+  const nodeAddress = findAnnouncingNodeIpInLocalSubnet(link, getIpFamily(address), leader)
   const forNode = nodeAddress && (await request(nodeAddress))
   const mac = forNode?.replies[0]?.mac ?? (leader.macs.length === 1 ? leader.macs[0] : undefined)
   return omitUndefined({

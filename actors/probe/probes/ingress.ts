@@ -4,7 +4,7 @@ import { getIpFamily, type Ip, parseIp } from "../../../protocols/ip.ts"
 import { probePorts } from "../handshakes.ts"
 import {
   toProbeFailure,
-  type DiagnosticProbeInterface,
+  type InterfaceWithAnnounceEligibility,
   type DiagnosticProbeContext,
   toProbeSuccess,
   combineDiagnosticProbeResults,
@@ -17,7 +17,7 @@ const maxMacs = 8
 
 interface NextHop {
   readonly address: Ip
-  readonly link: DiagnosticProbeInterface
+  readonly link: InterfaceWithAnnounceEligibility
   readonly mac: Uint8Array
 }
 
@@ -41,7 +41,7 @@ export async function probePortsViaLayer2(
  * Probes each port of the Service directly on one node that announces it by BGP. A probe through a router with ECMP could reach
  * any of the announcing nodes.
  */
-export async function probePortsViaBgpNextHop(
+export async function probeServicePortsViaBgpNextHop(
   context: DiagnosticProbeContext,
 ): Promise<ProbeResult<readonly PortProbeResult[]>> {
   const { sessions, nextHopAddresses, addresses } = context.subject

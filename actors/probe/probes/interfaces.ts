@@ -8,9 +8,9 @@ import { formatMac } from "../../../protocols/ethernet/mac.ts"
 import { omitUndefined } from "../../../common/omit-undefined.ts"
 import { parseIp } from "../../../protocols/ip.ts"
 import {
-  type DiagnosticProbeInterface,
+  type InterfaceWithAnnounceEligibility,
   type DiagnosticProbeContext,
-  toProbeFailureFromErrno,
+  convertErrnoToProbeFailure,
   toProbeSuccess,
   maxNeighborEntriesToRead,
 } from "../context.ts"
@@ -22,7 +22,7 @@ const maxAddresses = 32
 const maxNeighbors = 1_000
 
 /** Reads the sysctls and the ARP and NDP table entries of the interfaces that may carry the Service's traffic. */
-export function probeInterfaces({
+export function probeInterfacesAndNeighbors({
   host,
   links,
   subject,
@@ -43,14 +43,14 @@ export function probeInterfaces({
     const settings = host.settings(link.name)
     // The interface was removed since it was listed.
     if (!settings.ok && settings.error.code === "ENOENT") continue
-    if (!settings.ok) return toProbeFailureFromErrno(settings.error)
+    if (!settings.ok) return convertErrnoToProbeFailure(settings.error)
     const master = links.find(({ index }) => index === link.masterIndex)?.name
     interfaces.push(
       omitUndefined({ ...describeLink(link, own), ...settings.value, restriction: link.restriction, master }),
     )
   }
   const neighbors = host.neighbors(maxNeighborEntriesToRead)
-  if (!neighbors.ok) return toProbeFailureFromErrno(neighbors.error)
+  if (!neighbors.ok) return convertErrnoToProbeFailure(neighbors.error)
   const names = new Map(reported.map(({ index, name }) => [index, name]))
   const entries = neighbors.value.flatMap(({ address, interfaceIndex, mac, state }): ObservedNeighborCacheEntry[] => {
     const name = names.get(interfaceIndex)
@@ -61,7 +61,7 @@ export function probeInterfaces({
 }
 
 const describeLink = (
-  { name, mac, loopback, up, canAnnounce, addresses }: DiagnosticProbeInterface,
+  { name, mac, loopback, up, canAnnounce, addresses }: InterfaceWithAnnounceEligibility,
   own: ReadonlySet<string>,
 ) => ({
   name,

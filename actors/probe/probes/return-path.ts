@@ -1,18 +1,18 @@
 import type { HostRoutingTableEntry } from "../../../common/host-network.ts"
 import type {
-  IngressInterface,
+  InboundInterfaceWithReturnRoutes,
   ProbeResult,
-  ReturnRouteForPrefix,
+  ReturnRouteToClientPrefix,
   ClientReturnPathObservation,
 } from "../../../diagnosis/observations.ts"
 import { omitUndefined } from "../../../common/omit-undefined.ts"
 import { parsePrefix } from "../../../protocols/prefix.ts"
 import {
   toProbeFailure,
-  type DiagnosticProbeInterface,
+  type InterfaceWithAnnounceEligibility,
   type DiagnosticProbeContext,
   sleepOnActorClock,
-  toProbeFailureFromErrno,
+  convertErrnoToProbeFailure,
   toProbeSuccess,
 } from "../context.ts"
 import { removeRedundantReturnRoutes, pickAddressInPrefix } from "../sources.ts"
@@ -26,7 +26,7 @@ const watchedMs = 500
 const dropCounter = "IPReversePathFilter"
 
 /** Asks the kernel whether packets from each prefix in the routing table pass each ingress interface's reverse path filter. */
-export async function probeReturnPath({
+export async function probeReversePathFilter({
   environment,
   host,
   links,
@@ -36,11 +36,11 @@ export async function probeReturnPath({
     return toProbeFailure("not-applicable", "rp_filter applies only to IPv4, and the Service has no IPv4 address")
   const before = host.tcpCounters().get(dropCounter) ?? 0
   const routes = host.listRoutes(maxRoutes)
-  if (!routes.ok) return toProbeFailureFromErrno(routes.error)
+  if (!routes.ok) return convertErrnoToProbeFailure(routes.error)
   const names = new Map(links.map(({ index, name }) => [index, name]))
   // The reverse path test must not use this node's own addresses as sources. In IPVS mode, they include all Service addresses.
   const ownAddresses = new Set(links.flatMap((link) => link.addresses.map(({ address }) => address)))
-  const arriving: IngressInterface[] = []
+  const arriving: InboundInterfaceWithReturnRoutes[] = []
   for (const link of links.filter((link) => isIngressLink(link, subject)).slice(0, maxInterfaces)) {
     const settings = host.settings(link.name)
     const own = link.addresses.find(({ address }) => !address.includes(":"))
@@ -63,7 +63,7 @@ export async function probeReturnPath({
 
 /** Returns true for a link that can announce by layer 2 or that carries a BGP session. */
 const isIngressLink = (
-  { canAnnounce, addresses }: DiagnosticProbeInterface,
+  { canAnnounce, addresses }: InterfaceWithAnnounceEligibility,
   { sessions }: DiagnosticProbeContext["subject"],
 ): boolean =>
   canAnnounce || sessions.some(({ transport }) => addresses.some(({ address }) => address === transport.local?.address))
@@ -73,12 +73,12 @@ function listSourceRoutes(
   names: ReadonlyMap<number, string>,
   own: ReadonlySet<string>,
   checkReversePath: (from: string) => ReturnType<DiagnosticProbeContext["host"]["accepts"]>,
-): readonly ReturnRouteForPrefix[] {
+): readonly ReturnRouteToClientPrefix[] {
   // The kernel lists the routes to a prefix by ascending metric. Reverse them, so that the Map keeps the preferred one.
   const known = new Map(routes.toReversed().map((route) => [route.prefix, route]))
   const defaultRoute = "0.0.0.0/0"
   const prefixes = [...new Set([...known.keys(), defaultRoute])].flatMap((text) => parsePrefix(text) ?? [])
-  const sources = prefixes.flatMap((prefix): ReturnRouteForPrefix[] => {
+  const sources = prefixes.flatMap((prefix): ReturnRouteToClientPrefix[] => {
     const example = pickAddressInPrefix(prefix, prefixes, own)
     const accepted = example === undefined ? undefined : checkReversePath(example)
     // Skip the prefix if it contains no address that a client could have, or if that address cannot be checked.

@@ -1,4 +1,4 @@
-import type { ProbeResult, RouterPortProbeResult } from "../../../diagnosis/observations.ts"
+import type { ProbeResult, PortProbeViaRouterResult } from "../../../diagnosis/observations.ts"
 import { formatMac } from "../../../protocols/ethernet/mac.ts"
 import { getIpFamily, parseIp } from "../../../protocols/ip.ts"
 import type { BgpSessionReport } from "../../session/messages.ts"
@@ -14,9 +14,9 @@ import { resolveNextHopMac, findNextHopToBgpPeer, selectSourceAddress } from "..
 const maxRouters = 16
 
 /** Probes each port of the Service through each BGP peer. A router may keep a session up and still reject its routes. */
-export async function probePortsViaBgpPeers(
+export async function probeServicePortsViaBgpPeers(
   context: DiagnosticProbeContext,
-): Promise<ProbeResult<readonly RouterPortProbeResult[]>> {
+): Promise<ProbeResult<readonly PortProbeViaRouterResult[]>> {
   const sessions = context.subject.sessions.filter(({ state }) => state === "established")
   if (sessions.length === 0) return toProbeFailure("not-applicable", "this node has no established BGP session")
   return combineDiagnosticProbeResults(sessions.slice(0, maxRouters).map((session) => probeRouter(context, session)))
@@ -25,7 +25,7 @@ export async function probePortsViaBgpPeers(
 async function probeRouter(
   context: DiagnosticProbeContext,
   session: BgpSessionReport,
-): Promise<ProbeResult<readonly RouterPortProbeResult[]>> {
+): Promise<ProbeResult<readonly PortProbeViaRouterResult[]>> {
   const path = findNextHopToBgpPeer(session, context)
   if (!("observation" in path)) return path
   const found = await resolveNextHopMac(path.observation, context)
@@ -34,7 +34,7 @@ async function probeRouter(
   const mac = found.observation
   const running = context.subject.addresses
     .flatMap((text) => parseIp(text) ?? [])
-    .map(async (address): Promise<ProbeResult<readonly RouterPortProbeResult[]>> => {
+    .map(async (address): Promise<ProbeResult<readonly PortProbeViaRouterResult[]>> => {
       const router = gateway ?? peer
       const source = selectSourceAddress(link, getIpFamily(address), router)
       const probed = await probePortsWithRetry(link, { source, destination: address, mac }, context)

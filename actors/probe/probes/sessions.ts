@@ -9,16 +9,16 @@ import { omitUndefined } from "../../../common/omit-undefined.ts"
 import { getIpFamily } from "../../../protocols/ip.ts"
 import type { ActorEnvironment } from "../../../supervision/environment.ts"
 import type { BgpSessionReport } from "../../session/messages.ts"
-import { openRawPortProber, type RawPortProbeTarget } from "../handshakes.ts"
+import { openPacketSocketPortProber, type PacketSocketPortProbeTarget } from "../handshakes.ts"
 import {
   toProbeFailure,
-  type DiagnosticProbeInterface,
+  type InterfaceWithAnnounceEligibility,
   type DiagnosticProbeContext,
-  toProbeFailureFromErrno,
+  convertErrnoToProbeFailure,
   toProbeSuccess,
 } from "../context.ts"
 import { resolveNextHopMac, findNextHopToBgpPeer, type NextHopToBgpPeer, selectSourceAddress } from "../router-path.ts"
-import { findProbeIpsMatchingNoBgpNeighbor, type SourceAndDestinationIps } from "../alternate-source.ts"
+import { findIpsToProbeBgpPeerWithoutPassword, type SourceAndDestinationIps } from "../alternate-source.ts"
 
 const maxSessions = 16
 /** A TCP port that should be closed on any BGP peer. It is probed for comparison with the BGP port. */
@@ -74,7 +74,7 @@ async function probePeer(
   const [unsigned, toClosedPort, fromOtherAddress] = await Promise.all([
     tryPort({ source, destination: peer }, port),
     tryPort({ source, destination: peer }, closedPort),
-    findProbeIpsMatchingNoBgpNeighbor(path.observation, { source, mac: mac.observation }, context).then(
+    findIpsToProbeBgpPeerWithoutPassword(path.observation, { source, mac: mac.observation }, context).then(
       async (pair) => {
         if (pair === undefined)
           return toProbeFailure(
@@ -95,12 +95,12 @@ async function probePeer(
 }
 
 async function tryHandshake(
-  link: DiagnosticProbeInterface,
-  target: RawPortProbeTarget,
+  link: InterfaceWithAnnounceEligibility,
+  target: PacketSocketPortProbeTarget,
   environment: ActorEnvironment,
 ): Promise<ProbeResult<ConnectionProbeResult>> {
-  const handshakes = openRawPortProber(link, getIpFamily(target.destination), environment)
-  if (!handshakes.ok) return toProbeFailureFromErrno(handshakes.error)
+  const handshakes = openPacketSocketPortProber(link, getIpFamily(target.destination), environment)
+  if (!handshakes.ok) return convertErrnoToProbeFailure(handshakes.error)
   const { mac: _, outcome, ...rest } = await handshakes.value.probe(target)
   handshakes.value.close()
   return toProbeSuccess({ ...rest, outcome: outcome === "looped-back" ? "silent" : outcome })

@@ -1,6 +1,6 @@
 import { listServingEndpoints } from "../../../decisions/announcement/endpoints.ts"
 import {
-  describeCommonAnnouncementReason,
+  describeBgpAndLayer2DecisionReason,
   type ServiceAnnouncementVerdict,
 } from "../../../decisions/announcement/service.ts"
 import type { DiagnosisFinding } from "../../diagnosis.ts"
@@ -54,7 +54,7 @@ export function explainUnannouncedService(input: DiagnosisInput): Omit<Diagnosis
         cause: "no-speaker",
         certainty: "probable",
         reason: "no speaker announces the address yet",
-        measured: deduplicate(verdicts.flatMap(({ reasons }) => reasons.map(describeCommonAnnouncementReason))).join(
+        measured: deduplicate(verdicts.flatMap(({ reasons }) => reasons.map(describeBgpAndLayer2DecisionReason))).join(
           "; ",
         ),
         fix: [{ run: `kubectl -n ${installNamespace} get pods -o wide` }],
@@ -80,7 +80,7 @@ function explainForeignAddress(
   return {
     cause: "address-in-no-pool",
     reason: "the address is in no pool",
-    measured: stopped.reasons.map(describeCommonAnnouncementReason).join("; "),
+    measured: stopped.reasons.map(describeBgpAndLayer2DecisionReason).join("; "),
     fix: [{ text: "Add the address to a pool", run: `kubectl -n ${input.installNamespace} edit ipaddresspools` }],
   }
 }

@@ -2,8 +2,8 @@ import type {
   ConfigurationFacts,
   NamespaceFacts,
   NodeFacts,
-  ResourceFacts,
-  SecretFacts,
+  CustomResourceFacts,
+  KubernetesSecretFacts,
 } from "../../../config/facts.ts"
 import type { ConfigurationKind } from "../../../config/validation-error.ts"
 import { omitUndefined } from "../../../common/omit-undefined.ts"
@@ -29,14 +29,14 @@ export const getMetallbConfigApiCollections = (namespace: string) =>
 
 type Resources = ReturnType<typeof getMetallbConfigApiCollections>
 /** An informer for each kind of configuration resource, such as IPAddressPool. */
-export type ConfigurationInformers = { readonly [K in keyof Resources]: Informer<ResourceFacts> }
+export type ConfigurationInformers = { readonly [K in keyof Resources]: Informer<CustomResourceFacts> }
 
 /**
  * Returns a function that parses a custom resource for the informer cache. If an object violates the schema, the function logs
  * the errors and returns the last valid version.
  */
 export function createCustomResourceParser({ kind }: ApiResourceCollection<ConfigurationKind>, log: ApiClientLogger) {
-  return (object: JsonObject, previous: ResourceFacts | undefined): ResourceFacts | undefined => {
+  return (object: JsonObject, previous: CustomResourceFacts | undefined): CustomResourceFacts | undefined => {
     const facts = parseConfigurationResource(object, kind)
     if (facts.ok) return facts.value
     for (const { path, rule } of facts.error.slice(0, 10))
@@ -48,11 +48,11 @@ export function createCustomResourceParser({ kind }: ApiResourceCollection<Confi
 }
 
 /** Collects the cached objects into one configuration. `secrets` is undefined if Secrets are not watched. */
-export function toConfigurationFacts(
+export function collectConfigurationFacts(
   resources: ConfigurationInformers,
   nodes: Informer<NodeFacts>,
   namespaces: Informer<NamespaceFacts>,
-  secrets: Informer<SecretFacts> | undefined,
+  secrets: Informer<KubernetesSecretFacts> | undefined,
 ): ConfigurationFacts {
   return omitUndefined({
     pools: listFacts(resources.pools),
@@ -68,5 +68,5 @@ export function toConfigurationFacts(
 }
 
 /** Returns an informer's cached resources. The cast is safe, because each spec was validated against its schema. */
-const listFacts = <Spec>(informer: Informer<ResourceFacts>) =>
-  [...informer.values.values()] as ResourceFacts<unknown>[] as ResourceFacts<Spec>[]
+const listFacts = <Spec>(informer: Informer<CustomResourceFacts>) =>
+  [...informer.values.values()] as CustomResourceFacts<unknown>[] as CustomResourceFacts<Spec>[]

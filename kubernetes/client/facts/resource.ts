@@ -1,7 +1,7 @@
 import { apiGroup } from "../../../common/api-group.ts"
 import { omitUndefined } from "../../../common/omit-undefined.ts"
 import { ok } from "../../../common/result.ts"
-import type { ResourceFacts } from "../../../config/facts.ts"
+import type { CustomResourceFacts } from "../../../config/facts.ts"
 import type { ConfigurationKind } from "../../../config/validation-error.ts"
 import { type SchemaViolation, validateSchema } from "../../../config/resources/check.ts"
 import { specSchemasByKind } from "../../../config/resources/specs.ts"
@@ -15,7 +15,7 @@ export function parseConfigurationResource(
   object: JsonObject,
   kind: ConfigurationKind,
 ):
-  | { readonly ok: true; readonly value: ResourceFacts }
+  | { readonly ok: true; readonly value: CustomResourceFacts }
   | { readonly ok: false; readonly name: string; readonly error: readonly SchemaViolation[] } {
   const metadata = getObjectAt(object, "metadata")
   const name = asString(metadata["name"])
@@ -24,6 +24,11 @@ export function parseConfigurationResource(
   const own = Object.entries(asStringMap(metadata["annotations"])).filter(([key]) => key.startsWith(`${apiGroup}/`))
   const annotations = own.length > 0 ? Object.fromEntries(own) : undefined
   return ok(
-    omitUndefined<ResourceFacts>({ name, labels: asStringMap(metadata["labels"]), annotations, spec: spec.value }),
+    omitUndefined<CustomResourceFacts>({
+      name,
+      labels: asStringMap(metadata["labels"]),
+      annotations,
+      spec: spec.value,
+    }),
   )
 }

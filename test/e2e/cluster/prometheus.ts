@@ -3,7 +3,7 @@ import { fileURLToPath } from "node:url"
 import { labInstallNamespace } from "../../../lab/objects.ts"
 import { pollUntil } from "../../../lab/wait.ts"
 import type { DevCluster } from "../../../dev-cluster/cluster.ts"
-import { startNetworkNamespaceProxy } from "../../../dev-cluster/proxy.ts"
+import { startTcpProxyIntoNetworkNamespace } from "../../../dev-cluster/proxy.ts"
 import { wrapCommandToDieWithParent } from "../../../dev-cluster/process.ts"
 
 const rules = fileURLToPath(new URL("../../../deploy/chart/files/alerts.yaml", import.meta.url))
@@ -54,7 +54,7 @@ export async function startPrometheus(cluster: DevCluster, token: string): Promi
       `--web.listen-address=127.0.0.1:${port}`,
     ]),
   })
-  const entrance = await startNetworkNamespaceProxy(namespace)
+  const entrance = await startTcpProxyIntoNetworkNamespace(namespace)
   entrance.open({ host: "127.0.0.1", port })
   const get = async (path: string): Promise<unknown> => {
     const response = await fetch(`http://127.0.0.1:${entrance.port}/api/v1/${path}`)

@@ -1,6 +1,6 @@
 // Injects faults into a lab. `troupe diagnose` must name each one, and pass after the repair.
 import type { ExecutionContext } from "ava"
-import { reachableCondition } from "../../../decisions/service-conditions.ts"
+import { serviceReachableCondition } from "../../../decisions/service-conditions.ts"
 import type { Diagnosis } from "../../../diagnosis/diagnosis.ts"
 import { isObject, asArray, getObjectAt, asString } from "../../../kubernetes/client/json.ts"
 import * as actions from "../../../lab/actions.ts"
@@ -46,7 +46,7 @@ async function withoutReplies(lab: Lab): Promise<() => Promise<string>> {
       const service = services.find(({ metadata }) => metadata.name === "unheard")
       const all = asArray(getObjectAt(service, "status")["conditions"]).filter(isObject)
       const reported = all.find(
-        ({ type, status }) => type === reachableCondition.type && status === reachableCondition.status,
+        ({ type, status }) => type === serviceReachableCondition.type && status === serviceReachableCondition.status,
       )
       return reported && asString(reported["message"])
     })

@@ -1,7 +1,7 @@
 // The leader is killed three times while a client sends an ARP request every 10 ms.
 import { setTimeout } from "node:timers/promises"
 import type { ExecutionContext } from "ava"
-import type { HistoryEntryWithSource } from "../../../actors/history/merge.ts"
+import type { HistoryEntryWithSourceDaemon } from "../../../actors/history/merge.ts"
 import { reconstructStateFromHistory } from "../../../actors/history/historical-state.ts"
 import { debugStatus } from "../../support/lab/speaker-status.ts"
 import { monotonicMs, type Prober, probe } from "../../support/lab/arp-watch.ts"
@@ -57,16 +57,21 @@ async function waitForSteadyState(lab: Lab): Promise<void> {
   await setTimeout(1500)
 }
 
-async function history(lab: Lab, ip: string): Promise<readonly HistoryEntryWithSource[]> {
+async function history(lab: Lab, ip: string): Promise<readonly HistoryEntryWithSourceDaemon[]> {
   const { out } = await troupe(["history", ip, "--lab", lab.layout.name, "-o", "json"]).ended
-  return JSON.parse(out) as HistoryEntryWithSource[]
+  return JSON.parse(out) as HistoryEntryWithSourceDaemon[]
 }
 
 /**
  * Asserts that the history has each change that the client saw: a take-over within 100 ms, and a return within 300 ms.
  * A return is recorded when it is decided, before the layer 2 thread has applied it.
  */
-function agrees(t: ExecutionContext, client: Prober, ip: string, entries: readonly HistoryEntryWithSource[]): void {
+function agrees(
+  t: ExecutionContext,
+  client: Prober,
+  ip: string,
+  entries: readonly HistoryEntryWithSourceDaemon[],
+): void {
   const wallMs = Date.now() - monotonicMs()
   const answers = (atMs: number) => reconstructStateFromHistory(entries, atMs).addresses.get(ip)?.layer2
   const moves = entries.filter(({ atMs }) => answers(atMs) !== answers(atMs - 1))

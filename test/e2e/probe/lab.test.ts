@@ -1,6 +1,6 @@
 // Runs the speakers' probes on a layer 2 Service and a BGP Service, in a healthy lab and with one fault at a time.
 import fs from "node:fs"
-import type { DiagnosticProbeObservationsByName, DiagnosticProbeName } from "../../../diagnosis/observations.ts"
+import type { ObservationsByDiagnosticProbeName, DiagnosticProbeName } from "../../../diagnosis/observations.ts"
 import { requestServiceDiagnosticProbes } from "../../../admin/connect/debug-client.ts"
 import * as actions from "../../../lab/actions.ts"
 import { type Lab, startLab } from "../../../lab/lab.ts"
@@ -177,7 +177,7 @@ async function see<Name extends DiagnosticProbeName>(
   node: string,
   service: string,
   name: Name,
-): Promise<DiagnosticProbeObservationsByName[Name]> {
+): Promise<ObservationsByDiagnosticProbeName[Name]> {
   const { answers } = await requestServiceDiagnosticProbes(getLabDebugSocketPath(lab.layout, node), service, [name])
   const result = answers[name]
   if (result !== undefined && "observation" in result) return result.observation

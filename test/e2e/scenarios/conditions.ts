@@ -1,4 +1,4 @@
-import { splitBrainCondition } from "../../../decisions/service-conditions.ts"
+import { serviceSplitBrainCondition } from "../../../decisions/service-conditions.ts"
 import type { DetectedServiceProblem } from "../../../config/cluster-api.ts"
 import { createKubernetesClusterApi } from "../../../kubernetes/client/cluster-api.ts"
 import { isObject, asArray, getObjectAt, asString } from "../../../kubernetes/client/json.ts"
@@ -58,8 +58,15 @@ export const conditionScenarios: readonly Scenario[] = [
         t.like(await connection.value.request(stolen), { error: { status: 403 } })
       }
       report({ service: `${apps}/web`, uid, reason: "GossipSplit", message: "two have it" })
-      await ok(["wait", "-n", apps, `--for=condition=${splitBrainCondition.type}`, "service/web", "--timeout=60s"])
-      t.like((await now()).of(splitBrainCondition.type), {
+      await ok([
+        "wait",
+        "-n",
+        apps,
+        `--for=condition=${serviceSplitBrainCondition.type}`,
+        "service/web",
+        "--timeout=60s",
+      ])
+      t.like((await now()).of(serviceSplitBrainCondition.type), {
         status: "True",
         reason: "GossipSplit",
         message: "two have it",
@@ -68,18 +75,18 @@ export const conditionScenarios: readonly Scenario[] = [
 
       await apply(pool("p", ["192.0.2.100/30"]))
       await gets("web", ["192.0.2.100"])
-      t.deepEqual((await now()).types.toSorted(), [assigned, splitBrainCondition.type])
-      t.like((await now()).of(splitBrainCondition.type), { status: "True" })
+      t.deepEqual((await now()).types.toSorted(), [assigned, serviceSplitBrainCondition.type])
+      t.like((await now()).of(serviceSplitBrainCondition.type), { status: "True" })
       report()
       await ok([
         "wait",
         "-n",
         apps,
-        `--for=condition=${splitBrainCondition.type}=False`,
+        `--for=condition=${serviceSplitBrainCondition.type}=False`,
         "service/web",
         "--timeout=60s",
       ])
-      t.like((await now()).of(splitBrainCondition.type), { reason: "Healed" })
+      t.like((await now()).of(serviceSplitBrainCondition.type), { reason: "Healed" })
       t.is((await now()).of(assigned)?.["status"], "True")
       await gets("web", ["192.0.2.100"])
       t.deepEqual(log.lines, [])

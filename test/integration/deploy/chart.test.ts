@@ -3,7 +3,11 @@ import { readFileSync, rmSync } from "node:fs"
 import { fileURLToPath } from "node:url"
 import { parse } from "yaml"
 import { metallbComponents, findDaemonContainer } from "../../../cli/migrate/installed.ts"
-import { getDaemonSettingOrDefault, predictDaemonSettings, readDaemonSettings } from "../../../cli/migrate/settings.ts"
+import {
+  getDaemonSettingOrDefault,
+  predictDaemonSettingsAfterMigration,
+  readDaemonSettings,
+} from "../../../cli/migrate/settings.ts"
 import { speakerFlags, controllerFlags } from "../../../daemon/flags/daemon.ts"
 import { parseFlags } from "../../../daemon/flags/parse.ts"
 import { asArray, getObjectAt, asString, asStringArray } from "../../../kubernetes/client/json.ts"
@@ -237,7 +241,7 @@ test("migrate check predicts the flags and variables of the chart and of the man
         component,
         objects.map((object) => findDaemonContainer(object, component)).find(Boolean) ?? {},
       )
-      const predicted = predictDaemonSettings(
+      const predicted = predictDaemonSettingsAfterMigration(
         component,
         values && { releaseName: "prod", chartName: "metallb", values },
       )

@@ -6,7 +6,7 @@ import { explainTcpConnectTimeout, parseTcpExtCounters } from "../../../io/tcp-c
 import {
   listenTcpWithOptions,
   createUnconnectedTcpSocket,
-  type TcpListenerWithPeerKeys,
+  type TcpListenerWithPeerAuthentication,
   type TcpDestinationAndOptions,
 } from "../../../io/tcp-socket.ts"
 import { condition, linux } from "../../support/prerequisites.ts"
@@ -32,7 +32,7 @@ function tryTo(t: ExecutionContext, to: TcpDestinationAndOptions, withinMs: numb
   })
 }
 
-async function listener(t: ExecutionContext, address: string): Promise<TcpListenerWithPeerKeys> {
+async function listener(t: ExecutionContext, address: string): Promise<TcpListenerWithPeerAuthentication> {
   const listening = await listenTcpWithOptions({ address, port: 0 })
   if (!listening.ok) throw new Error(listening.error.message)
   const accepted = new Set<Socket>()

@@ -1,6 +1,6 @@
 import type { AllocatorMessage, AllocatorMetrics, LatestServiceAllocation } from "../../../actors/allocator/messages.ts"
 import { controllerActor, type ControllerConfig } from "../../../actors/controller.ts"
-import { type HistoryFiles, historyActor, historyActorRef } from "../../../actors/history/history.ts"
+import { type DaemonHistoryFileStore, historyActor, historyActorRef } from "../../../actors/history/history.ts"
 import { omitUndefined } from "../../../common/omit-undefined.ts"
 import { createRealActorEnvironment } from "../../../supervision/real-environment.ts"
 import type { ActorRef } from "../../../supervision/reference.ts"
@@ -30,7 +30,7 @@ export interface RunOptions extends Pick<ControllerConfig, "retention" | "probeS
   readonly before?: (api: MemoryClusterApi) => void
   readonly environment?: ActorEnvironment
   /** Absent: no history is recorded. */
-  readonly history?: HistoryFiles
+  readonly history?: DaemonHistoryFileStore
 }
 
 export function startController(pools: PoolSpecs, options: RunOptions = {}): RunningController {

@@ -1,6 +1,11 @@
 import type { SpeakerClusterView } from "../../../decisions/announcement/cluster-view.ts"
 import type { EndpointFacts, NodeFacts, ServiceFacts } from "../../../config/facts.ts"
-import type { BGPAdvertisement, L2Advertisement, Pool, ConfigurationSnapshot } from "../../../config/snapshot.ts"
+import type {
+  BGPAdvertisement,
+  L2Advertisement,
+  ValidatedAddressPool,
+  ConfigurationSnapshot,
+} from "../../../config/snapshot.ts"
 import { type Ip, parseIp } from "../../../protocols/ip.ts"
 import { parsePrefix } from "../../../protocols/prefix.ts"
 
@@ -67,7 +72,7 @@ export const bgp = (over: Partial<BGPAdvertisement> = {}): BGPAdvertisement => (
   ...over,
 })
 
-export const pool = (over: Partial<Pool> = {}, ...cidrs: readonly string[]): Pool => ({
+export const pool = (over: Partial<ValidatedAddressPool> = {}, ...cidrs: readonly string[]): ValidatedAddressPool => ({
   name: "first",
   blocks: (cidrs.length === 0 ? ["192.0.2.0/24", "2001:db8::/64"] : cidrs).map((text) => {
     const prefix = parsePrefix(text)
@@ -81,7 +86,7 @@ export const pool = (over: Partial<Pool> = {}, ...cidrs: readonly string[]): Poo
   ...over,
 })
 
-export const snapshot = (...pools: readonly Pool[]): ConfigurationSnapshot => ({
+export const snapshot = (...pools: readonly ValidatedAddressPool[]): ConfigurationSnapshot => ({
   pools: new Map(pools.map((pool) => [pool.name, pool])),
   peers: [],
 })

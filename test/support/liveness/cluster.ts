@@ -1,5 +1,5 @@
 import {
-  type HistoryFiles,
+  type DaemonHistoryFileStore,
   historyActor,
   historyActorMailboxLimits,
   historyActorRef,
@@ -72,7 +72,7 @@ export interface Options {
   /** Returns each speaker's witness, which uses the simulation's clock. */
   readonly witness?: (nowMs: () => number) => SpeakerConfig["witness"]
   /** Returns the host's history files. Omit to record no history. */
-  readonly history?: (host: string) => HistoryFiles
+  readonly history?: (host: string) => DaemonHistoryFileStore
 }
 
 export function cluster(seed: number, { hosts: size = 3, loss = 0, addresses = [web], ...options }: Options = {}) {

@@ -1,12 +1,12 @@
-// A fast, synchronous model of one segment. Each node runs the real `SegmentSpeakerLivenessMonitor`. Gossip's verdicts and the election are inputs,
+// A fast, synchronous model of one segment. Each node runs the real `SpeakerLivenessMonitor`. Gossip's verdicts and the election are inputs,
 // and heartbeats are not encoded. `cluster.ts` runs whole speakers instead, at many times the cost.
-import { SegmentSpeakerLivenessMonitor } from "../../../cluster/liveness/segment.ts"
+import { SpeakerLivenessMonitor } from "../../../cluster/liveness/segment.ts"
 import type {
   Layer2ElectionOverrides,
-  AddressOwnerOrConflictEvent,
+  ServiceIpOwnershipEvent,
   PeerSpeakerGossipInfo,
-  SegmentSpeakerLivenessEnvironment,
-  AddressElectionRank,
+  SpeakerLivenessMonitorEnvironment,
+  OwnElectionRankForAddress,
 } from "../../../cluster/liveness/state.ts"
 import type { Heartbeat } from "../../../protocols/heartbeat/message.ts"
 import type { Ip } from "../../../protocols/ip.ts"
@@ -51,7 +51,7 @@ export class Model {
   readonly switch: SimulatedSwitch
   /** The neighbor cache of a router. Its entries do not expire within a run. */
   readonly cache = new Map<string, string>()
-  readonly events: (AddressOwnerOrConflictEvent & { readonly at: string; readonly atMs: number })[] = []
+  readonly events: (ServiceIpOwnershipEvent & { readonly at: string; readonly atMs: number })[] = []
   readonly byMac: ReadonlyMap<string, ModelNode>
   readonly members: readonly PeerSpeakerGossipInfo[]
   readonly random: () => number
@@ -121,7 +121,7 @@ export class Model {
   deliver(
     from: ModelNode,
     mac: string | undefined,
-    receive: (segment: SegmentSpeakerLivenessMonitor, node: ModelNode) => void,
+    receive: (segment: SpeakerLivenessMonitor, node: ModelNode) => void,
   ): void {
     for (const to of mac === undefined ? this.nodes : [this.byMac.get(mac)])
       if (to !== undefined && to !== from && to.canReceive && to.side === from.side)
@@ -154,7 +154,7 @@ export class Model {
 }
 
 /** A machine with its speaker. The public flags are the faults that a test can inject. */
-export class ModelNode implements SegmentSpeakerLivenessEnvironment {
+export class ModelNode implements SpeakerLivenessMonitorEnvironment {
   readonly index: number
   readonly name: string
   readonly mac: string
@@ -167,7 +167,7 @@ export class ModelNode implements SegmentSpeakerLivenessEnvironment {
   blocksHeartbeats = false
   /** The part of a partitioned segment. The clients are on side 0. */
   side = 0
-  segment: SegmentSpeakerLivenessMonitor | undefined
+  segment: SpeakerLivenessMonitor | undefined
   /** Indexes of the nodes that this node's gossip calls dead. Call `elect` after a change. */
   readonly dead = new Set<number>()
   readonly #model: Model
@@ -175,7 +175,7 @@ export class ModelNode implements SegmentSpeakerLivenessEnvironment {
   #answering: Layer2ElectionOverrides = { taken: new Set(), yielded: new Set() }
   /** The running burst of each announced address. */
   readonly #bursts = new Map<Ip, object>()
-  #backlog: ((segment: SegmentSpeakerLivenessMonitor, node: ModelNode) => void)[] | undefined
+  #backlog: ((segment: SpeakerLivenessMonitor, node: ModelNode) => void)[] | undefined
   #hasChanged = false
   #timerMs = Infinity
   #receivedMs = -Infinity
@@ -207,7 +207,7 @@ export class ModelNode implements SegmentSpeakerLivenessEnvironment {
   start(): void {
     this.stop()
     const { random } = this.#model
-    this.segment = new SegmentSpeakerLivenessMonitor(this, {
+    this.segment = new SpeakerLivenessMonitor(this, {
       session: Math.floor(random() * 2 ** 32),
       clockOffsetMs: Math.floor(random() * 5),
     })
@@ -228,7 +228,7 @@ export class ModelNode implements SegmentSpeakerLivenessEnvironment {
   elect(): void {
     const { options, members: all } = this.#model
     const { rankings, nodes, liveness = true, conflictPolicy = "defend" } = options
-    const addresses: AddressElectionRank[] = []
+    const addresses: OwnElectionRankForAddress[] = []
     for (const [ip, ranking] of rankings) {
       if (!ranking.includes(this.index)) continue
       const ahead = ranking.slice(0, ranking.indexOf(this.index))
@@ -247,7 +247,7 @@ export class ModelNode implements SegmentSpeakerLivenessEnvironment {
   }
 
   /** Runs `work` in the speaker, then applies its decisions as the interface actor does. */
-  run(work: (segment: SegmentSpeakerLivenessMonitor, node: ModelNode) => void): void {
+  run(work: (segment: SpeakerLivenessMonitor, node: ModelNode) => void): void {
     const { segment } = this
     if (segment === undefined) return
     if (this.#backlog !== undefined) return void this.#backlog.push(work)
@@ -344,7 +344,7 @@ export class ModelNode implements SegmentSpeakerLivenessEnvironment {
 
   countDrop(): void {}
 
-  report(event: AddressOwnerOrConflictEvent): void {
+  report(event: ServiceIpOwnershipEvent): void {
     this.#model.events.push({ ...event, at: this.name, atMs: this.nowMs() })
   }
 }

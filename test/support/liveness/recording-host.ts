@@ -1,16 +1,16 @@
-import type { SegmentSpeakerLivenessMonitor } from "../../../cluster/liveness/segment.ts"
-import type { AddressOwnerOrConflictEvent, SegmentSpeakerLivenessEnvironment } from "../../../cluster/liveness/state.ts"
+import type { SpeakerLivenessMonitor } from "../../../cluster/liveness/segment.ts"
+import type { ServiceIpOwnershipEvent, SpeakerLivenessMonitorEnvironment } from "../../../cluster/liveness/state.ts"
 import type { Ip } from "../../../protocols/ip.ts"
 
-/** The host of a single `SegmentSpeakerLivenessMonitor` that has no network. It records the effects. */
-export class RecordingHost implements SegmentSpeakerLivenessEnvironment {
-  readonly events: AddressOwnerOrConflictEvent[] = []
+/** The host of a single `SpeakerLivenessMonitor` that has no network. It records the effects. */
+export class RecordingHost implements SpeakerLivenessMonitorEnvironment {
+  readonly events: ServiceIpOwnershipEvent[] = []
   readonly announced: Ip[] = []
   readonly resolved: Ip[] = []
   #nowMs = 1000
 
   /** Advances the clock and runs the segment's timers. */
-  run(segment: SegmentSpeakerLivenessMonitor, forMs: number): void {
+  run(segment: SpeakerLivenessMonitor, forMs: number): void {
     const endMs = this.#nowMs + forMs
     while (segment.dueMs <= endMs) {
       this.#nowMs = Math.max(this.#nowMs, segment.dueMs)
@@ -26,7 +26,7 @@ export class RecordingHost implements SegmentSpeakerLivenessEnvironment {
 
   nowMs = () => this.#nowMs
   announce = (ip: Ip) => void this.announced.push(ip)
-  report = (event: AddressOwnerOrConflictEvent) => void this.events.push(event)
+  report = (event: ServiceIpOwnershipEvent) => void this.events.push(event)
   reserveCheckMs = () => Infinity
   isOnLink = () => true
   isNeighbor = () => true

@@ -1,5 +1,10 @@
 import { bgpActor, type BgpActorConfig } from "../../../actors/session/bgp.ts"
-import type { BgpCommand, BgpReport, DesiredBgpPeer, BgpSessionReport } from "../../../actors/session/messages.ts"
+import type {
+  BgpCommand,
+  BgpBackendStatusReport,
+  DesiredBgpPeer,
+  BgpSessionReport,
+} from "../../../actors/session/messages.ts"
 import type { Actor, ThreadEntryPoint } from "../../../supervision/actor.ts"
 import { createRealActorEnvironment, type ActorEnvironmentOverrides } from "../../../supervision/real-environment.ts"
 import type { ActorRef } from "../../../supervision/reference.ts"
@@ -16,7 +21,7 @@ export interface LogLine {
 export interface Speaker {
   readonly system: ActorSystem
   readonly lines: LogLine[]
-  readonly reports: BgpReport[]
+  readonly reports: BgpBackendStatusReport[]
   want(...peers: DesiredBgpPeer[]): void
   session(name: string): BgpSessionReport | undefined
   /** Waits for the session to reach the state. */
@@ -25,7 +30,7 @@ export interface Speaker {
 }
 
 type ParentMessage =
-  | BgpReport
+  | BgpBackendStatusReport
   | { readonly kind: "want"; readonly peers: readonly DesiredBgpPeer[] }
   | { readonly kind: "started"; readonly bgp: ActorRef<BgpCommand> }
 
@@ -36,7 +41,7 @@ interface ParentState {
 
 function parentActor(
   entry: ThreadEntryPoint<BgpCommand>,
-  reported: (report: BgpReport) => void,
+  reported: (report: BgpBackendStatusReport) => void,
 ): Actor<undefined, ParentState, ParentMessage> {
   return {
     kind: "speaker",
@@ -83,7 +88,7 @@ export function startSpeaker({
   backend,
 }: SpeakerOptions = {}): Speaker {
   const lines: LogLine[] = []
-  const reports: BgpReport[] = []
+  const reports: BgpBackendStatusReport[] = []
   const write =
     (level: LogLine["level"]) =>
     (message: string, fields: Readonly<Record<string, unknown>> = {}): void =>

@@ -1,7 +1,7 @@
 import type { PacketSocketApi, PacketSocketHandlers } from "../../../common/host-network.ts"
 import { rankElectionCandidates } from "../../../decisions/announcement/election.ts"
 import { spreadAddressesOverNodes } from "../../../decisions/announcement/spread.ts"
-import type { HistoryFiles } from "../../../actors/history/history.ts"
+import type { DaemonHistoryFileStore } from "../../../actors/history/history.ts"
 import type { NodeFacts } from "../../../config/facts.ts"
 import { buildArpRequestFrame } from "../../../protocols/arp/claim.ts"
 import { getIpFamily, type Ip } from "../../../protocols/ip.ts"
@@ -71,7 +71,7 @@ export class Fleet {
   #pendingRequest: { answered: boolean } | undefined
 
   /** `history`: as in `cluster`. */
-  constructor(scenario: Scenario, history?: (host: string) => HistoryFiles) {
+  constructor(scenario: Scenario, history?: (host: string) => DaemonHistoryFileStore) {
     this.scenario = scenario
     const { seed, hosts, loss, addresses, plainHosts, policy } = scenario
     this.it = cluster(seed, {

@@ -1,5 +1,5 @@
 import type { Ip } from "../../../protocols/ip.ts"
-import type { PartitionableTrafficKind } from "../../../supervision/simulator/environment.ts"
+import type { SimulatedTrafficKind } from "../../../supervision/simulator/environment.ts"
 import { ip } from "../announcer/facts.ts"
 import { fixedRandom } from "../gossip/random.ts"
 import { hostNames } from "../liveness/cluster.ts"
@@ -28,7 +28,7 @@ export type Fault =
   /** A partition into groups. */
   | {
       readonly kind: "split"
-      readonly planes: readonly PartitionableTrafficKind[]
+      readonly planes: readonly SimulatedTrafficKind[]
       readonly groups: readonly (readonly string[])[]
     }
   /** Loss in one direction. */
@@ -161,7 +161,7 @@ function severeFault(
     return { kind, host, forMs: kind === "hang" || kind === "suspend" ? Math.max(forMs, maxShortPauseMs + 1) : forMs }
   }
   if (what < 12) {
-    const planes = random.pick<readonly PartitionableTrafficKind[]>([["sockets"], ["frames"], ["sockets", "frames"]])
+    const planes = random.pick<readonly SimulatedTrafficKind[]>([["sockets"], ["frames"], ["sockets", "frames"]])
     const groups: string[][] = random.chance(0.8) ? [[], []] : [[], [], []]
     for (const name of names) random.pick(groups).push(name)
     return { kind: "split", planes, groups: groups.filter((group) => group.length > 0), forMs }

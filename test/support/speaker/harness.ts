@@ -1,7 +1,7 @@
 import type { Layer2Command, Layer2StatusReport } from "../../../actors/layer2/messages.ts"
 import type { SpeakerMetrics, SpeakerStatus, SpeakerStatusQuery } from "../../../actors/announcer/messages.ts"
 import type { BfdCommand, BfdReport } from "../../../actors/bfd/messages.ts"
-import type { BgpCommand, BgpReport, BgpSessionReport } from "../../../actors/session/messages.ts"
+import type { BgpCommand, BgpBackendStatusReport, BgpSessionReport } from "../../../actors/session/messages.ts"
 import type { DiagnosticProbeThreadRequest } from "../../../actors/probe/messages.ts"
 import { type SpeakerConfig, speakerActor } from "../../../actors/speaker.ts"
 import type { GossipCommand, GossipMember, GossipMemberList } from "../../../cluster/messages.ts"
@@ -41,7 +41,7 @@ export async function speaker(over: Partial<SpeakerConfig> & Harness = {}) {
   const lines: LogLine[] = []
   const system = startActorSystem({ name: "speaker", environment: time.environment, log: logTo(lines) })
   const layer2 = recorder<Layer2Command, Layer2StatusReport>()
-  const bgp = recorder<BgpCommand, BgpReport>()
+  const bgp = recorder<BgpCommand, BgpBackendStatusReport>()
   const gossip = recorder<GossipCommand, GossipMemberList>()
   const bfd = recorder<BfdCommand, BfdReport>()
   const observer = recorder<DiagnosticProbeThreadRequest, never>()
@@ -118,7 +118,7 @@ export async function speaker(over: Partial<SpeakerConfig> & Harness = {}) {
       }
     },
     layer2Report: (over: Partial<Layer2StatusReport>) => report(layer2, { ...noReport, ...over }),
-    bgpReport: (report_: BgpReport) => report(bgp, report_),
+    bgpReport: (report_: BgpBackendStatusReport) => report(bgp, report_),
     bfdReport: (sessions: BfdReport["sessions"]) =>
       report(bfd, { kind: "bfd-report", sessions, dropped: { ttl: 4 }, refused: 0 }),
     /** The thread misses its next update or version check. */

@@ -1,5 +1,5 @@
 import type {
-  Layer2AddressRole,
+  LocalNodeRoleForLayer2Address,
   Layer2Command,
   GlobalLayer2Settings,
   Layer2AddressTableUpdate,
@@ -12,9 +12,9 @@ import { DesiredStateReplica, type DesiredStateUpdate } from "../../../supervisi
 import { createActorRef } from "../../../supervision/system.ts"
 
 /** An address of a layer 2 table. The role defaults to `own`. */
-export type Layer2Entry = Omit<Layer2AddressRole, "role"> & {
+export type Layer2Entry = Omit<LocalNodeRoleForLayer2Address, "role"> & {
   readonly ip: string
-  readonly role?: Layer2AddressRole["role"]
+  readonly role?: LocalNodeRoleForLayer2Address["role"]
 }
 
 /** Builds the command that replaces the whole table. */
@@ -36,8 +36,8 @@ const noResync = { send() {} }
 
 /** Returns the table of a layer 2 thread after each update among `messages`, sorted by address. */
 export function tablesAfter(messages: readonly Layer2Command[]) {
-  const replica = new DesiredStateReplica<GlobalLayer2Settings, Ip, Layer2AddressRole>()
-  const withRole = (wanted: Layer2AddressRole["role"]): readonly Layer2Entry[] =>
+  const replica = new DesiredStateReplica<GlobalLayer2Settings, Ip, LocalNodeRoleForLayer2Address>()
+  const withRole = (wanted: LocalNodeRoleForLayer2Address["role"]): readonly Layer2Entry[] =>
     [...replica.entries]
       .flatMap(([ip, { role, ...address }]) => (role === wanted ? [{ ip, ...address }] : []))
       .sort((a, b) => (a.ip < b.ip ? -1 : 1))

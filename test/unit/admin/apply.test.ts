@@ -1,6 +1,6 @@
 import test from "ava"
 import { simulateKubectlApply, hasSameObjectContent } from "../../../admin/manifests/apply.ts"
-import { applyServiceDefaults, inferClusterFamilies } from "../../../admin/manifests/complete-service.ts"
+import { applyServiceDefaults, inferClusterIpFamilies } from "../../../admin/manifests/complete-service.ts"
 import { createKubernetesObjectMap } from "../../../admin/manifests/objects.ts"
 import type { JsonObject } from "../../../kubernetes/client/json.ts"
 
@@ -35,7 +35,7 @@ test("apply sets its fields, removes those it set before, and keeps those of oth
 })
 
 const service = (spec: JsonObject, name = "a") => ({ kind: "Service", metadata: { name, namespace: "default" }, spec })
-const families = (...all: JsonObject[]) => inferClusterFamilies(createKubernetesObjectMap(all, "metallb-system"))
+const families = (...all: JsonObject[]) => inferClusterIpFamilies(createKubernetesObjectMap(all, "metallb-system"))
 
 test("the cluster's IP families are derived from ServiceCIDRs, nodes or Services", (t) => {
   const own = (...clusterIPs: string[]) => service({ clusterIPs }, "kubernetes")

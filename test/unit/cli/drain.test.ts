@@ -1,9 +1,9 @@
 import test from "ava"
-import type { ServiceDrainProgress, DrainStatus } from "../../../actors/announcer/drain-messages.ts"
+import type { NodeDrainProgressForService, DrainStatus } from "../../../actors/announcer/drain-messages.ts"
 import { createDrainHandler } from "../../../daemon/drain.ts"
 import { describeDrainStatus } from "../../../admin/status/drain.ts"
 
-const service = (over: Partial<ServiceDrainProgress> = {}): ServiceDrainProgress => ({
+const service = (over: Partial<NodeDrainProgressForService> = {}): NodeDrainProgressForService => ({
   service: "default/web",
   protocol: "layer2",
   ips: ["192.0.2.10"],
@@ -12,7 +12,7 @@ const service = (over: Partial<ServiceDrainProgress> = {}): ServiceDrainProgress
   isOnlyCandidate: false,
   ...over,
 })
-const statusOf = (...services: readonly ServiceDrainProgress[]): DrainStatus => ({
+const statusOf = (...services: readonly NodeDrainProgressForService[]): DrainStatus => ({
   node: "alpha",
   command: false,
   services,

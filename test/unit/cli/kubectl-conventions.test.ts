@@ -8,7 +8,7 @@ import ava from "ava"
 import { parse } from "yaml"
 import { startEmbeddedApiServer } from "../../../api-server/index.ts"
 import { listShellCompletions } from "../../../cli/complete.ts"
-import { createTroupeProgram } from "../../../cli/program.ts"
+import { createCliCommandTree } from "../../../cli/program.ts"
 import { convertersByCrdName } from "../../../kubernetes/resources/convert.ts"
 import { customResourceDefinitions } from "../../../kubernetes/resources/definitions.ts"
 import { productionObjects } from "../../support/dashboard/production.ts"
@@ -100,7 +100,7 @@ test("a usage error points to the help of its command, and two targets are rejec
 })
 
 test("completion offers the names in the cluster", async (t) => {
-  const program = createTroupeProgram(() => undefined)
+  const program = createCliCommandTree(() => undefined)
   for (const [line, expected] of [
     [`diagnose -n payments svc/${kafka}`, [`svc/${kafka}`]],
     [`explain service search/${kafka}`, [`search/${kafka}`]],

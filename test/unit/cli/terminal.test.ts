@@ -4,7 +4,7 @@ import fs from "node:fs"
 import test from "ava"
 import type { TroupeCommand } from "../../../cli/command.ts"
 import { listShellCompletions } from "../../../cli/complete.ts"
-import { createTroupeProgram } from "../../../cli/program.ts"
+import { createCliCommandTree } from "../../../cli/program.ts"
 import { childEnvironment } from "../../support/child-environment.ts"
 import { linux } from "../../support/prerequisites.ts"
 import { requires } from "../../support/requires.ts"
@@ -83,7 +83,7 @@ const all = (command: TroupeCommand): readonly TroupeCommand[] => [
   command,
   ...command.commands.flatMap((one) => all(one as TroupeCommand)),
 ]
-const program = createTroupeProgram(() => undefined)
+const program = createCliCommandTree(() => undefined)
 
 test("every help text fits 80 columns, and every command lists its exit codes", (t) => {
   for (const command of all(program)) {

@@ -1,7 +1,7 @@
 import test from "ava"
 import { omitUndefined } from "../../../common/omit-undefined.ts"
 import { compileConfiguration } from "../../../config/compile.ts"
-import type { BGPPeerSpec, ConfigurationFacts, SecretFacts } from "../../../config/facts.ts"
+import type { BGPPeerSpec, ConfigurationFacts, KubernetesSecretFacts } from "../../../config/facts.ts"
 import { SecretText } from "../../../config/secret-text.ts"
 import { bgpNamed, node, nothing, peerNamed, poolNamed } from "../../support/configuration.ts"
 
@@ -54,7 +54,11 @@ for (const name of ["troupe.dev/med", "troupe.dev/as-path-prepend"]) {
 }
 
 const peerSpec = { myASN: 64500, peerASN: 64501, peerAddress: "192.0.2.1" }
-const secret = (name: string, password: string | undefined, type = "kubernetes.io/basic-auth"): SecretFacts => ({
+const secret = (
+  name: string,
+  password: string | undefined,
+  type = "kubernetes.io/basic-auth",
+): KubernetesSecretFacts => ({
   name,
   type,
   ...(password !== undefined && { password: new SecretText(password) }),
@@ -62,7 +66,7 @@ const secret = (name: string, password: string | undefined, type = "kubernetes.i
 const readPeer = (
   annotations: Record<string, string>,
   spec: Partial<BGPPeerSpec> = {},
-  passwordSecrets: readonly SecretFacts[] | undefined = [secret("k", "geheim")],
+  passwordSecrets: readonly KubernetesSecretFacts[] | undefined = [secret("k", "geheim")],
 ) => {
   const peers = [{ ...peerNamed("p", { ...peerSpec, ...spec }), annotations }]
   return compileConfiguration(omitUndefined({ ...nothing, peers, passwordSecrets }))

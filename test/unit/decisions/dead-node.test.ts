@@ -3,15 +3,15 @@ import test from "ava"
 import {
   decideWhetherNodeIsDead,
   type DeadNodeEvidence,
-  type DeadNodeReason,
-  describeDeadNodeReason,
+  type DeadNodeVerdictReason,
+  describeDeadNodeVerdictReason,
 } from "../../../decisions/dead-node.ts"
-import type { UnresponsiveNodeFindings } from "../../../cluster/node-watch/watch.ts"
+import type { NodeLivenessProbeSummary } from "../../../cluster/node-watch/watch.ts"
 
 const report = (
   silent: Readonly<Record<string, number>>,
   ...answered: readonly string[]
-): UnresponsiveNodeFindings => ({
+): NodeLivenessProbeSummary => ({
   silentForMs: new Map(Object.entries(silent)),
   answered,
 })
@@ -33,9 +33,9 @@ const evidence: DeadNodeEvidence = {
   limits: { afterMs: 0, atOnce: 1 },
 }
 const with_ = (name: string, is: Partial<typeof fine>) => new Map([...nodes, [name, { ...fine, ...is }]])
-const reports = (...all: readonly (readonly [string, UnresponsiveNodeFindings])[]) => new Map(all)
+const reports = (...all: readonly (readonly [string, NodeLivenessProbeSummary])[]) => new Map(all)
 
-type Row = readonly [string, Partial<DeadNodeEvidence>, DeadNodeReason["rule"] | "dead"]
+type Row = readonly [string, Partial<DeadNodeEvidence>, DeadNodeVerdictReason["rule"] | "dead"]
 const rows: readonly Row[] = [
   ["two speakers agree", {}, "dead"],
   ["one speaker alone", { reports: reports(["alpha", report({ delta: 300 }, "bravo")]) }, "single-report"],
@@ -76,6 +76,6 @@ for (const [name, change, expected] of rows) {
   test(name, (t) => {
     const { decision, reasons } = decideWhetherNodeIsDead({ ...evidence, ...change })
     t.is(decision === "dead" ? "dead" : reasons.at(-1)?.rule, expected)
-    for (const reason of reasons) t.notRegex(describeDeadNodeReason(reason), /undefined|NaN|Infinity/)
+    for (const reason of reasons) t.notRegex(describeDeadNodeVerdictReason(reason), /undefined|NaN|Infinity/)
   })
 }

@@ -1,10 +1,10 @@
 // Tests when a Service's split-brain condition is set and cleared.
 import test from "ava"
 import {
-  splitBrainCondition,
+  serviceSplitBrainCondition,
   type SpeakerProblemReport,
   decideServiceCondition,
-  reachableCondition,
+  serviceReachableCondition,
 } from "../../../decisions/service-conditions.ts"
 import type { ServiceCondition } from "../../../config/facts.ts"
 
@@ -34,24 +34,26 @@ const rows: readonly Row[] = [
 ]
 for (const [name, present, claims, expected] of rows) {
   test(name, (t) => {
-    const written = decideServiceCondition(splitBrainCondition, present, claims)
+    const written = decideServiceCondition(serviceSplitBrainCondition, present, claims)
     if (expected === "Healed") t.like(written, { status: "False", reason: "Healed" })
     else t.deepEqual(written, expected === undefined ? undefined : conditionWith(expected))
     // An unchanged condition is not written again.
-    if (written !== undefined) t.is(decideServiceCondition(splitBrainCondition, written, claims), undefined)
+    if (written !== undefined) t.is(decideServiceCondition(serviceSplitBrainCondition, written, claims), undefined)
   })
 }
 
 test("a condition with positive polarity is False during a problem", (t) => {
   const message = "default/web does not answer at 192.0.2.10: the ARP replies from bravo are probably lost in transit"
-  const wrong = decideServiceCondition(reachableCondition, undefined, [{ reason: "NoReply", message, isFresh: true }])
+  const wrong = decideServiceCondition(serviceReachableCondition, undefined, [
+    { reason: "NoReply", message, isFresh: true },
+  ])
   t.deepEqual(wrong, { status: "False", reason: "NoReply", message })
-  t.like(decideServiceCondition(reachableCondition, wrong, []), { status: "True" })
+  t.like(decideServiceCondition(serviceReachableCondition, wrong, []), { status: "True" })
   // The node's own report is more specific, but proves nothing alone.
   const own: SpeakerProblemReport = { reason: "RequestsLost", message: "the ARP requests are lost", isFresh: true }
   const both: readonly SpeakerProblemReport[] = [{ reason: "NoReply", message, isFresh: true }, own]
-  t.like(decideServiceCondition(reachableCondition, wrong, both), { status: "False", reason: "RequestsLost" })
-  t.like(decideServiceCondition(reachableCondition, wrong, [own]), { status: "True" })
+  t.like(decideServiceCondition(serviceReachableCondition, wrong, both), { status: "False", reason: "RequestsLost" })
+  t.like(decideServiceCondition(serviceReachableCondition, wrong, [own]), { status: "True" })
 })
 
 test("identical reports of a thousand speakers are aggregated in one pass", (t) => {
@@ -66,10 +68,10 @@ test("identical reports of a thousand speakers are aggregated in one pass", (t) 
     isFresh: true,
   }
   const reports = Array.from({ length: 1000 }, () => report)
-  t.like(decideServiceCondition(reachableCondition, undefined, reports), { status: "False" })
+  t.like(decideServiceCondition(serviceReachableCondition, undefined, reports), { status: "False" })
   t.true(reads < 10_000, `${reads} reads`)
   t.is(
-    decideServiceCondition(reachableCondition, undefined, reports.slice(1)),
+    decideServiceCondition(serviceReachableCondition, undefined, reports.slice(1)),
     undefined,
     "one node may have a session",
   )

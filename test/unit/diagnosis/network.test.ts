@@ -7,13 +7,13 @@ import type { DiagnosisCause } from "../../../diagnosis/diagnosis.ts"
 import { diagnose } from "../../../diagnosis/diagnose.ts"
 import type { DiagnosisInput, NetworkProbeResults } from "../../../diagnosis/input.ts"
 import type {
-  DiagnosticProbeObservationsByName,
+  ObservationsByDiagnosticProbeName,
   NeighborResolutionObservation,
   ConnectionProbeResult,
   EndpointConnectionResult,
   ObservedInterface,
   NodeDiagnosticProbeResults,
-  ObservedNeighborReply,
+  ObservedArpNdpReply,
   BgpConnectionAttempts,
 } from "../../../diagnosis/observations.ts"
 import { type JsonObject, getObjectAt } from "../../../kubernetes/client/json.ts"
@@ -40,10 +40,10 @@ const macs: Readonly<Record<string, string>> = {
 }
 const macOf = (node: string): string => macs[node] ?? ""
 
-const reply = (node: string, afterMs = 0.2): ObservedNeighborReply => ({ mac: macOf(node), node, afterMs })
-const foreignReply: ObservedNeighborReply = { mac: "5a:0c:1e:77:90:b2", afterMs: 0.3 }
-const probeResult = (replies: readonly ObservedNeighborReply[]) => ({ requestsSent: 3, replies })
-const three = (one: ObservedNeighborReply) => [one, one, one]
+const reply = (node: string, afterMs = 0.2): ObservedArpNdpReply => ({ mac: macOf(node), node, afterMs })
+const foreignReply: ObservedArpNdpReply = { mac: "5a:0c:1e:77:90:b2", afterMs: 0.3 }
+const probeResult = (replies: readonly ObservedArpNdpReply[]) => ({ requestsSent: 3, replies })
+const three = (one: ObservedArpNdpReply) => [one, one, one]
 
 const answerers = (
   node: string,
@@ -64,7 +64,7 @@ const accepted: ConnectionProbeResult = { outcome: "accepted", afterMs: 0.4 }
 const refused: ConnectionProbeResult = { outcome: "refused", afterMs: 0.4 }
 const silent: ConnectionProbeResult = { outcome: "silent", afterMs: 500 }
 
-const pods = (outcomes: readonly ConnectionProbeResult[]): DiagnosticProbeObservationsByName["endpoints"] => ({
+const pods = (outcomes: readonly ConnectionProbeResult[]): ObservationsByDiagnosticProbeName["endpoints"] => ({
   endpoints: nodes.map(
     (node, i): EndpointConnectionResult => ({
       address: `10.1.0.${i + 1}`,
@@ -91,12 +91,12 @@ const eth0 = (more: Partial<ObservedInterface> = {}): ObservedInterface => ({
   ...more,
 })
 
-const interfaces = (...seen: ObservedInterface[]): DiagnosticProbeObservationsByName["interfaces"] => ({
+const interfaces = (...seen: ObservedInterface[]): ObservationsByDiagnosticProbeName["interfaces"] => ({
   interfaces: seen.length === 0 ? [eth0()] : seen,
   neighbors: [],
 })
 
-const returnPath = (accepts: boolean, drops = 0): DiagnosticProbeObservationsByName["returnPath"] => ({
+const returnPath = (accepts: boolean, drops = 0): ObservationsByDiagnosticProbeName["returnPath"] => ({
   arriving: [
     {
       interface: "eth0",
@@ -117,7 +117,7 @@ const returnPath = (accepts: boolean, drops = 0): DiagnosticProbeObservationsByN
   reversePathDropsNow: drops,
 })
 
-type Seen = { readonly [Name in keyof DiagnosticProbeObservationsByName]?: DiagnosticProbeObservationsByName[Name] }
+type Seen = { readonly [Name in keyof ObservationsByDiagnosticProbeName]?: ObservationsByDiagnosticProbeName[Name] }
 const by = (node: string, seen: Seen): NodeDiagnosticProbeResults => ({
   service: "default/web",
   node,
@@ -169,9 +169,9 @@ function segment(
     readonly pods?: readonly ConnectionProbeResult[]
     readonly localPods?: readonly ConnectionProbeResult[]
     readonly received?: { readonly requests: number; readonly replies: number }
-    readonly interfaces?: DiagnosticProbeObservationsByName["interfaces"]
-    readonly own?: DiagnosticProbeObservationsByName["interfaces"]
-    readonly returnPath?: DiagnosticProbeObservationsByName["returnPath"]
+    readonly interfaces?: ObservationsByDiagnosticProbeName["interfaces"]
+    readonly own?: ObservationsByDiagnosticProbeName["interfaces"]
+    readonly returnPath?: ObservationsByDiagnosticProbeName["returnPath"]
     readonly clients?: readonly string[]
   } = {},
 ): NetworkProbeResults {

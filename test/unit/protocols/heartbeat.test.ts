@@ -2,13 +2,13 @@ import test from "ava"
 import {
   countHeartbeatsPerFrame,
   decodeHeartbeats,
-  deriveHeartbeatKeys,
+  deriveHeartbeatHmacKeys,
   encodeHeartbeats,
 } from "../../../protocols/heartbeat/frame.ts"
 import { type Heartbeat, maxServiceIpsPerHeartbeat } from "../../../protocols/heartbeat/message.ts"
 import { ip } from "../../support/arp/frames.ts"
 
-const keysOf = (...secrets: readonly string[]) => deriveHeartbeatKeys(secrets.map((secret) => Buffer.from(secret)))
+const keysOf = (...secrets: readonly string[]) => deriveHeartbeatHmacKeys(secrets.map((secret) => Buffer.from(secret)))
 const keys = keysOf("old")
 const ack: Heartbeat = {
   kind: "ack",

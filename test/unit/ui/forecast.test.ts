@@ -1,10 +1,14 @@
 import test from "ava"
-import type { HistoryEntryWithSource } from "../../../actors/history/merge.ts"
+import type { HistoryEntryWithSourceDaemon } from "../../../actors/history/merge.ts"
 import { estimatePoolExhaustionMs } from "../../../ui/model/forecast.ts"
 
 const dayMs = 86_400_000
 
-const entry = (days: number, what: "address-assigned" | "address-released", ip: string): HistoryEntryWithSource => ({
+const entry = (
+  days: number,
+  what: "address-assigned" | "address-released",
+  ip: string,
+): HistoryEntryWithSourceDaemon => ({
   atMs: days * dayMs,
   type: what,
   service: `default/of-${ip}`,

@@ -6,7 +6,7 @@ import {
   type TerminalViewState,
   applyKeyPressToTerminalView,
 } from "../../../ui/terminal/view-state.ts"
-import { renderTerminalUi, type TerminalUiContent } from "../../../ui/terminal/screen.ts"
+import { renderTerminalUi, type TerminalDashboardData } from "../../../ui/terminal/screen.ts"
 import { parseKeyPresses } from "../../../ui/terminal/terminal.ts"
 import { toTimelineEvents } from "../../../ui/model/events.ts"
 import { assessClusterHealth } from "../../../ui/model/health.ts"
@@ -38,7 +38,7 @@ const events = Array.from({ length: 40 }, (_, i) => ({
 }))
 const usual = { rows: 24, columns: 80 }
 const drawn = (
-  shown: Partial<TerminalUiContent>,
+  shown: Partial<TerminalDashboardData>,
   state: TerminalViewState = initialTerminalViewState,
   size = usual,
 ): readonly string[] =>

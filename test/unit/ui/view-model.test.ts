@@ -1,7 +1,7 @@
 import test from "ava"
 import { createKubernetesObjectMap } from "../../../admin/manifests/objects.ts"
 import { Layer2FailoverTracker } from "../../../ui/model/takeovers.ts"
-import type { Layer2Announcer } from "../../../ui/model/takeovers.ts"
+import type { Layer2AnnouncingNode } from "../../../ui/model/takeovers.ts"
 import { buildClusterViewModel } from "../../../ui/model/build-view-model.ts"
 import type { JsonObject } from "../../../kubernetes/client/json.ts"
 
@@ -38,7 +38,7 @@ const session = (bgpStatus: string): JsonObject => ({
 
 const rules = { cluster: "test", installNamespace, loadBalancerClass: "", atMs: 0, subnets: new Map() }
 
-function seen(objects: readonly JsonObject[], answering: ReadonlyMap<string, Layer2Announcer> = new Map()) {
+function seen(objects: readonly JsonObject[], answering: ReadonlyMap<string, Layer2AnnouncingNode> = new Map()) {
   const all = [node("node-1"), node("node-2"), speaker("node-2", true), ...objects]
   return buildClusterViewModel(createKubernetesObjectMap(all, installNamespace), { ...rules, answering }).services[0]
 }

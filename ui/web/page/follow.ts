@@ -1,12 +1,12 @@
 import { useEffect, useState } from "preact/hooks"
-import type { ClusterViewModel, ViewModelUpdate } from "../../model/view-model.ts"
+import type { ClusterViewModel, ClusterViewModelUpdate } from "../../model/view-model.ts"
 import { requestDashboardApi, DashboardApiError, describeDashboardApiError } from "./api.ts"
-import { type DetectedClusterChange, diffViewModels, mergeDetectedClusterChanges } from "./changes.ts"
+import { type DashboardDetectedChangeEvent, diffViewModels, mergeDetectedClusterChanges } from "./changes.ts"
 
 interface DashboardState {
   readonly model?: ClusterViewModel
   /** The changes in the cluster since the dashboard was opened, newest first. */
-  readonly changes: readonly DetectedClusterChange[]
+  readonly changes: readonly DashboardDetectedChangeEvent[]
   /** The error message while the dashboard has no connection to its server. */
   readonly lost?: string
 }
@@ -36,7 +36,7 @@ async function run(set: (change: (before: DashboardState) => DashboardState) => 
   let known = ""
   for (;;) {
     try {
-      const update = await requestDashboardApi<ViewModelUpdate>(`model?known=${known}`)
+      const update = await requestDashboardApi<ClusterViewModelUpdate>(`model?known=${known}`)
       if (update !== undefined) known = update.version
       set(({ model: before, changes }) => {
         if (update === undefined) return { changes, ...(before && { model: before }) }
@@ -57,7 +57,7 @@ async function run(set: (change: (before: DashboardState) => DashboardState) => 
 /** Returns the view model with an update applied. The objects of unchanged parts are reused. */
 function applyUpdate(
   before: ClusterViewModel | undefined,
-  { isFull, model, services, removed }: ViewModelUpdate,
+  { isFull, model, services, removed }: ClusterViewModelUpdate,
 ): ClusterViewModel {
   if (isFull || before === undefined) return { ...(model as ClusterViewModel), services }
   if (services.length + removed.length === 0) return { ...before, ...model }

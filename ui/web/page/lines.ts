@@ -8,7 +8,7 @@ interface Line {
 }
 
 /** Draws each BGP session as a line between a node and a router. Highlights the sessions that advertise the selected Service. */
-export function BgpSessionLines({
+export function BgpSessionDiagramLines({
   sessions,
   selected,
 }: {

@@ -2,7 +2,7 @@ import { html } from "htm/preact"
 import type { ClusterViewModel, NodeViewModel } from "../../model/view-model.ts"
 import type { ClusterMapDisplayOptions } from "./chip.ts"
 import { FaultInjectionButtons } from "./experiments.ts"
-import { BgpSessionLines } from "./lines.ts"
+import { BgpSessionDiagramLines } from "./lines.ts"
 import { useAddressMoveAnimation } from "./moves.ts"
 import { NodeCard, NodeTile } from "./node.ts"
 import { RouterCard } from "./router.ts"
@@ -63,7 +63,7 @@ export function ClusterMapView({ model, order = [], report, view, selected, high
           )}
         </section>`
       }
-      ${!isCompact && html`<${BgpSessionLines} sessions=${sessions} selected=${services.find(({ key }) => key === selected)} />`}
+      ${!isCompact && html`<${BgpSessionDiagramLines} sessions=${sessions} selected=${services.find(({ key }) => key === selected)} />`}
       ${isCompact && html`<p class="caption">Nodes</p>`}
       <div class="segments">
         ${segments.map(

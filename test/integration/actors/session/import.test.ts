@@ -2,7 +2,7 @@ import anyTest, { type ExecutionContext } from "ava"
 import { execFileSync, spawn, spawnSync, type ChildProcess } from "node:child_process"
 import { once } from "node:events"
 import { createInterface } from "node:readline"
-import type { BgpReport, DesiredBgpPeer, BgpSessionReport } from "../../../../actors/session/messages.ts"
+import type { BgpBackendStatusReport, DesiredBgpPeer, BgpSessionReport } from "../../../../actors/session/messages.ts"
 import type { PeerRouteImportSettings } from "../../../../config/snapshot.ts"
 import { birdRouter, frrRouter, gobgpRouter } from "../../../support/prerequisites.ts"
 import { requires } from "../../../support/requires.ts"
@@ -82,7 +82,7 @@ const programs = new Set<ChildProcess>()
 interface Speaker {
   want(...peers: DesiredBgpPeer[]): void
   kill(path: string): void
-  report(): BgpReport | undefined
+  report(): BgpBackendStatusReport | undefined
   session(peer: string): BgpSessionReport | undefined
   readonly log: LogLine[]
   shutDown(): Promise<void>
@@ -94,10 +94,10 @@ function startOnNode(t: ExecutionContext): Speaker {
   const child = spawn("ip", ["netns", "exec", node, process.execPath, script], { stdio: ["pipe", "pipe", "inherit"] })
   programs.add(child)
   const exited = once(child, "exit").then(() => void programs.delete(child))
-  let last: BgpReport | undefined
+  let last: BgpBackendStatusReport | undefined
   const log: LogLine[] = []
   createInterface({ input: child.stdout }).on("line", (line) => {
-    const parsed = JSON.parse(line) as { report: BgpReport } | { log: LogLine }
+    const parsed = JSON.parse(line) as { report: BgpBackendStatusReport } | { log: LogLine }
     if ("report" in parsed) last = parsed.report
     else log.push(parsed.log)
   })

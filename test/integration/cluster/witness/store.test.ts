@@ -6,8 +6,8 @@ import os from "node:os"
 import path from "node:path"
 import { once } from "node:events"
 import ava from "ava"
-import { parseSplitBrainRedisUrl } from "../../../../daemon/witness/address.ts"
-import { openRedisSplitBrainStore } from "../../../../daemon/witness/redis-store.ts"
+import { parseRedisWitnessUrl } from "../../../../daemon/witness/address.ts"
+import { openRedisWitnessStore } from "../../../../daemon/witness/redis-store.ts"
 import type {
   SplitBrainWitnessResponse,
   SplitBrainWitnessRequest,
@@ -40,9 +40,9 @@ async function store(
   url: string,
   over: { readonly prefix?: string; readonly password?: string; readonly ca?: string } = {},
 ) {
-  const address = parseSplitBrainRedisUrl(url, { prefix: "troupe:", ...over })
+  const address = parseRedisWitnessUrl(url, { prefix: "troupe:", ...over })
   if (!address.ok) throw new Error(address.error)
-  const made = await openRedisSplitBrainStore(address.value)
+  const made = await openRedisWitnessStore(address.value)
   open.push(made)
   return made
 }
@@ -255,7 +255,7 @@ for (const [what, answer] of [
 }
 
 test("the witness URL is parsed and formatted for display", (t) => {
-  const where = (text: string, over = {}) => parseSplitBrainRedisUrl(text, { prefix: "troupe:", ...over })
+  const where = (text: string, over = {}) => parseRedisWitnessUrl(text, { prefix: "troupe:", ...over })
   const rows: readonly (readonly [string, object])[] = [
     ["redis://redis.example", { displayUrl: "redis://redis.example:6379", host: "redis.example", port: 6379 }],
     ["redis://192.0.2.9:7000/3", { displayUrl: "redis://192.0.2.9:7000/3", host: "192.0.2.9", port: 7000, db: 3 }],

@@ -1,5 +1,5 @@
 import ava from "ava"
-import { formatAddressRetentionRecords, maxRetentionConfigMapBytes } from "../../../../config/address-records.ts"
+import { formatAddressRetentionRecords, maxAddressRetentionConfigMapBytes } from "../../../../config/address-records.ts"
 import { ipFromNumber } from "../../../../protocols/ip.ts"
 import { startSimulatedController as start } from "../../../support/allocator/simulated.ts"
 import { dualStack, service } from "../../../support/service.ts"
@@ -193,7 +193,7 @@ for (const problem of ["missing", "damaged", "forbidden"])
       if (problem === "forbidden") store.failure = problem
     })
     t.is(await create("new"), "10.0.0.2")
-    t.regex(JSON.stringify(log.lines), new RegExp(`"warn"[^}]*retained addresses[^}]*${problem}`))
+    t.regex(JSON.stringify(log.lines), new RegExp(`"warn"[^}]*retained[^}]*${problem}`))
   })
 
 test("beyond the size limit the oldest records are dropped and counted", async (t) => {
@@ -208,7 +208,7 @@ test("beyond the size limit the oldest records are dropped and counted", async (
   store.replace({ assignments: formatAddressRetentionRecords(new Map(records)) })
   await advance(40_000)
   const text = store.stored?.data["assignments"] ?? ""
-  t.true(text.length <= maxRetentionConfigMapBytes)
+  t.true(text.length <= maxAddressRetentionConfigMapBytes)
   t.deepEqual(
     ["/held ", "/s0 ", "/s9499 "].map((name) => text.includes(name)),
     [true, true, false],

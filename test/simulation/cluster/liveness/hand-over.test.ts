@@ -1,24 +1,24 @@
 // Make before break: the old leader answers until the new one has started.
 import test from "ava"
-import { SegmentSpeakerLivenessMonitor } from "../../../../cluster/liveness/segment.ts"
+import { SpeakerLivenessMonitor } from "../../../../cluster/liveness/segment.ts"
 import type {
   Layer2ElectionOverrides,
-  SegmentSpeakerLivenessConfig,
-  AddressElectionRank,
+  SpeakerLivenessMonitorConfig,
+  OwnElectionRankForAddress,
 } from "../../../../cluster/liveness/state.ts"
 import { RecordingHost } from "../../../support/liveness/recording-host.ts"
 import { ip } from "../../../support/arp/frames.ts"
 
 const vip = ip("192.0.2.200")
 const mac = { us: "02:00:00:00:00:02", next: "02:00:00:00:00:01", foreign: "02:00:00:00:00:ee" }
-const own: AddressElectionRank = { ip: vip, role: "own", ahead: [] }
-const handingOver: AddressElectionRank = { ip: vip, role: "handing-over", ahead: [] }
-const standby: AddressElectionRank = { ip: vip, role: "standby", ahead: ["next"] }
+const own: OwnElectionRankForAddress = { ip: vip, role: "own", ahead: [] }
+const handingOver: OwnElectionRankForAddress = { ip: vip, role: "handing-over", ahead: [] }
+const standby: OwnElectionRankForAddress = { ip: vip, role: "standby", ahead: ["next"] }
 
 function setUp(liveness = true) {
   const host = new RecordingHost()
-  const segment = new SegmentSpeakerLivenessMonitor(host, { session: 1, clockOffsetMs: 0 })
-  const desired = (...addresses: readonly AddressElectionRank[]): SegmentSpeakerLivenessConfig => ({
+  const segment = new SpeakerLivenessMonitor(host, { session: 1, clockOffsetMs: 0 })
+  const desired = (...addresses: readonly OwnElectionRankForAddress[]): SpeakerLivenessMonitorConfig => ({
     self: "us",
     mac: mac.us,
     members: [{ name: "next", address: ip("10.0.0.1"), port: 7946, macs: [mac.next], state: "alive" }],
@@ -27,8 +27,8 @@ function setUp(liveness = true) {
     conflictPolicy: "defend",
   })
   return {
-    publish: (...addresses: readonly AddressElectionRank[]) => segment.update(desired(...addresses)),
-    adopt: (adopt: Layer2ElectionOverrides, ...addresses: readonly AddressElectionRank[]) =>
+    publish: (...addresses: readonly OwnElectionRankForAddress[]) => segment.update(desired(...addresses)),
+    adopt: (adopt: Layer2ElectionOverrides, ...addresses: readonly OwnElectionRankForAddress[]) =>
       segment.update(desired(...addresses), undefined, adopt),
     claim: (by: string) => segment.onClaim({ ip: vip, mac: by, gratuitous: true }),
     pass: (ms: number) => host.run(segment, ms),

@@ -1,6 +1,6 @@
 // The Reachable condition of a Service whose ARP replies are dropped.
 import test from "ava"
-import { reachableCondition } from "../../../../decisions/service-conditions.ts"
+import { serviceReachableCondition } from "../../../../decisions/service-conditions.ts"
 import { serviceConditionsActor } from "../../../../actors/service-conditions/service-conditions.ts"
 import type { Log } from "../../../../supervision/actor.ts"
 import { decodeArpIpMacBinding } from "../../../../protocols/arp/claim.ts"
@@ -46,8 +46,9 @@ function cluster(seed: number, options?: Options) {
   return { ...it, guard: (on: boolean) => void (guarded = on) }
 }
 const condition = ({ api }: Pick<Cluster, "api">, service = key) =>
-  api.services.get(service)?.conditions?.[reachableCondition.type]
-const events = ({ api }: Pick<Cluster, "api">) => api.events.filter(({ reason }) => reason === reachableCondition.event)
+  api.services.get(service)?.conditions?.[serviceReachableCondition.type]
+const events = ({ api }: Pick<Cluster, "api">) =>
+  api.events.filter(({ reason }) => reason === serviceReachableCondition.event)
 const lost = `${key} does not answer at 192.0.2.10: the ARP replies from charlie are probably lost in transit`
 
 test("lost replies set the condition, and recovery clears it", async (t) => {

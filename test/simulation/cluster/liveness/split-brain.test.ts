@@ -1,7 +1,7 @@
 // The SplitBrain condition of a Service, with whole speakers and the controller's condition actor.
 import test from "ava"
 import { serviceConditionsActor } from "../../../../actors/service-conditions/service-conditions.ts"
-import { splitBrainCondition } from "../../../../decisions/service-conditions.ts"
+import { serviceSplitBrainCondition } from "../../../../decisions/service-conditions.ts"
 import { speakerReportTtlMs } from "../../../../config/cluster-api.ts"
 import type { ServiceCondition } from "../../../../config/facts.ts"
 import type { Log } from "../../../../supervision/actor.ts"
@@ -22,7 +22,7 @@ function cluster(seed: number, options?: Options): Cluster {
 
 const key = "default/web-0"
 const condition = ({ api }: Cluster): ServiceCondition | undefined =>
-  api.services.get(key)?.conditions?.[splitBrainCondition.type]
+  api.services.get(key)?.conditions?.[serviceSplitBrainCondition.type]
 const events = ({ api }: Cluster) => api.events.filter(({ reason }) => reason === "splitBrain")
 /** Returns the statuses in chronological order. */
 function history({ api }: Cluster): readonly string[] {
@@ -97,7 +97,9 @@ test("speaker restarts during a split do not make the condition flap", async (t)
   it.cutGossip("charlie")
   await it.sim.runFor(60_000)
   const split = () =>
-    [...it.api.services.values()].filter(({ conditions }) => conditions?.[splitBrainCondition.type] !== undefined)
+    [...it.api.services.values()].filter(
+      ({ conditions }) => conditions?.[serviceSplitBrainCondition.type] !== undefined,
+    )
   const before = split().length
   t.true(before > 1)
   for (const name of ["alpha", "bravo", "charlie"]) {
@@ -123,7 +125,7 @@ test("a stale report keeps an existing condition for a while, but creates none",
   await it.sim.runFor(10_000)
   t.is(condition(it), undefined)
   it.api.changeService(key, {
-    conditions: { [splitBrainCondition.type]: { status: "True", reason: "GossipSplit", message } },
+    conditions: { [serviceSplitBrainCondition.type]: { status: "True", reason: "GossipSplit", message } },
   })
   await it.sim.runFor(10_000)
   t.is(condition(it)?.status, "True")

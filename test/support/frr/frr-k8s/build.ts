@@ -3,7 +3,7 @@ import { chmodSync, cpSync } from "node:fs"
 import path from "node:path"
 import {
   buildGoBinariesIfRunAsScript,
-  getFastGoBuildFlags,
+  getGoFlagsForFastBuild,
   getGoCommand,
   getGoEnvironment,
   createGoBinaryBuilder,
@@ -14,7 +14,7 @@ export const frrK8sPrograms = createGoBinaryBuilder({
   directory: import.meta.dirname,
   name: "frr-k8s",
   sources: ["go.mod", "go.sum"],
-  flags: getFastGoBuildFlags(),
+  flags: getGoFlagsForFastBuild(),
   packages: ["github.com/metallb/frr-k8s/cmd/frr-k8s-controller", "github.com/metallb/frr-k8s/cmd/status"],
   finish(directory) {
     const where = ["list", "-m", "-f", "{{.Dir}}", "github.com/metallb/frr-k8s"]

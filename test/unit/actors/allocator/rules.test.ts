@@ -15,7 +15,7 @@ import {
 } from "../../../../decisions/allocation/request.ts"
 import type { IPAddressPoolSpec, NamespaceFacts, ServiceFacts } from "../../../../config/facts.ts"
 import { compileConfiguration } from "../../../../config/compile.ts"
-import type { Pool } from "../../../../config/snapshot.ts"
+import type { ValidatedAddressPool } from "../../../../config/snapshot.ts"
 import { omitUndefined } from "../../../../common/omit-undefined.ts"
 import { nothing } from "../../../support/configuration.ts"
 import { poolFactsOf, type PoolSpecs, poolsOf } from "../../../support/pools.ts"
@@ -23,7 +23,10 @@ import { dualStack, holding, service } from "../../../support/service.ts"
 
 /** MetalLB's allocation rules as tables. Each row has an input and the expected result. */
 
-const poolsWith = (specs: PoolSpecs, namespaces: readonly NamespaceFacts[]): ReadonlyMap<string, Pool> => {
+const poolsWith = (
+  specs: PoolSpecs,
+  namespaces: readonly NamespaceFacts[],
+): ReadonlyMap<string, ValidatedAddressPool> => {
   const result = compileConfiguration({ ...nothing, pools: poolFactsOf(specs), namespaces })
   if (!result.ok) throw new Error(result.error.map(({ text }) => text).join("; "))
   return result.value.pools

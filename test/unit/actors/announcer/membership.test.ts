@@ -1,8 +1,8 @@
 import test from "ava"
 import {
   storeGossipMemberList,
-  type Layer2ElectionMembership,
-  initialLayer2ElectionMembership,
+  type GossipMembersForLayer2Election,
+  initialGossipMembersForElection,
   useGossipMembersForElections,
   markGossipMemberListIncomplete,
 } from "../../../../actors/announcer/members.ts"
@@ -17,20 +17,21 @@ const ring = (states: Partial<Record<keyof typeof addresses, GossipMember["state
     port: 7946,
     state,
   }))
-const inForce = ({ speakers }: Layer2ElectionMembership) => (speakers === "unknown" ? speakers : [...speakers].join(""))
+const inForce = ({ speakers }: GossipMembersForLayer2Election) =>
+  speakers === "unknown" ? speakers : [...speakers].join("")
 
 test("alive and suspect members count, dead and departed ones do not", (t) => {
   t.is(
     inForce(
-      storeGossipMemberList(initialLayer2ElectionMembership, ring({ a: "alive", b: "suspect", c: "dead" }), pods),
+      storeGossipMemberList(initialGossipMembersForElection, ring({ a: "alive", b: "suspect", c: "dead" }), pods),
     ),
     "ab",
   )
-  t.is(inForce(storeGossipMemberList(initialLayer2ElectionMembership, ring({ a: "alive", b: "left" }), [])), "a")
+  t.is(inForce(storeGossipMemberList(initialGossipMembersForElection, ring({ a: "alive", b: "left" }), [])), "a")
 })
 
 test("an incomplete member list is accepted only after the start-up wait", (t) => {
-  const alone = storeGossipMemberList(initialLayer2ElectionMembership, ring({ a: "alive" }), pods)
+  const alone = storeGossipMemberList(initialGossipMembersForElection, ring({ a: "alive" }), pods)
   t.is(inForce(alone), "unknown")
   t.is(inForce(useGossipMembersForElections(alone)), "a")
   t.is(inForce(storeGossipMemberList(alone, ring({ a: "alive", b: "alive", c: "alive" }), pods)), "abc")
@@ -38,14 +39,14 @@ test("an incomplete member list is accepted only after the start-up wait", (t) =
 
 test("no member list is accepted before the Pods are listed", (t) => {
   t.is(
-    inForce(storeGossipMemberList(initialLayer2ElectionMembership, ring({ a: "alive", b: "alive" }), undefined)),
+    inForce(storeGossipMemberList(initialGossipMembersForElection, ring({ a: "alive", b: "alive" }), undefined)),
     "unknown",
   )
 })
 
 test("after the start-up wait, every member list is accepted", (t) => {
   const settled = storeGossipMemberList(
-    initialLayer2ElectionMembership,
+    initialGossipMembersForElection,
     ring({ a: "alive", b: "alive", c: "alive" }),
     pods,
   )
@@ -54,7 +55,7 @@ test("after the start-up wait, every member list is accepted", (t) => {
 
 test("restarted gossip must list all previous speakers, alive or dead", (t) => {
   const before = markGossipMemberListIncomplete(
-    storeGossipMemberList(initialLayer2ElectionMembership, ring({ a: "alive", b: "alive" }), []),
+    storeGossipMemberList(initialGossipMembersForElection, ring({ a: "alive", b: "alive" }), []),
   )
   const alone = storeGossipMemberList(before, ring({ a: "alive" }), [])
   t.is(inForce(alone), "ab")
@@ -62,6 +63,6 @@ test("restarted gossip must list all previous speakers, alive or dead", (t) => {
 })
 
 test("the start-up wait does not end without a member list", (t) => {
-  t.is(inForce(useGossipMembersForElections(initialLayer2ElectionMembership)), "unknown")
-  t.false(useGossipMembersForElections(initialLayer2ElectionMembership).isSettled)
+  t.is(inForce(useGossipMembersForElections(initialGossipMembersForElection)), "unknown")
+  t.false(useGossipMembersForElections(initialGossipMembersForElection).isSettled)
 })

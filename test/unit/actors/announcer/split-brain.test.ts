@@ -1,14 +1,14 @@
 import test from "ava"
 import {
   describeSplitBrainSeenByWitness,
-  describeSplitBrainSeenByGossip,
+  describeSplitBrainWithDeadMember,
 } from "../../../../actors/reports/split-texts.ts"
 
 const [macA, macB] = ["02:00:00:00:00:0a", "02:00:00:00:00:0b"]
 
 test("Event and condition name both nodes, both MACs and the address", (t) => {
   t.is(
-    describeSplitBrainSeenByGossip("alpha", {
+    describeSplitBrainWithDeadMember("alpha", {
       ip: "192.0.2.10",
       node: "bravo",
       mac: macB,

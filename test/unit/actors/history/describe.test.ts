@@ -1,7 +1,7 @@
 import test from "ava"
 import type { HistoryEntry } from "../../../../actors/history/entry.ts"
 import { historyActor, historyActorRef } from "../../../../actors/history/history.ts"
-import type { HistoryCommand, HistoryPage } from "../../../../actors/history/messages.ts"
+import type { HistoryActorCommand, DaemonHistoryPage } from "../../../../actors/history/messages.ts"
 import { describeHistoryEntry } from "../../../../actors/history/describe.ts"
 import type { BgpSessionReport } from "../../../../actors/session/messages.ts"
 import { poolNamed } from "../../../support/configuration.ts"
@@ -33,7 +33,7 @@ test("a speaker's events are described in order", async (t) => {
   await it.members("alpha", "bravo", "charlie")
   await it.pass(2000)
   const describeAll = async (): Promise<readonly string[]> => {
-    const reply = it.system.ask<HistoryCommand, HistoryPage>(
+    const reply = it.system.ask<HistoryActorCommand, DaemonHistoryPage>(
       historyActorRef,
       (replyTo) => ({ kind: "read", query: { subjects: [] }, waitMs: 0, replyTo }),
       1000,

@@ -1,6 +1,6 @@
 import test from "ava"
 import type { HistoryEntry } from "../../../../actors/history/entry.ts"
-import { type FetchedDaemonHistory, mergeHistories } from "../../../../actors/history/merge.ts"
+import { type DaemonHistoryWithRequestTimes, mergeHistories } from "../../../../actors/history/merge.ts"
 import { reconstructStateFromHistory } from "../../../../actors/history/historical-state.ts"
 
 const ips = ["192.0.2.1"]
@@ -13,7 +13,7 @@ const leads = (atMs: number): HistoryEntry => ({
 })
 
 /** A history requested at time 10,000 with a round trip of 20 ms. */
-const fetched = (name: string, entries: readonly HistoryEntry[], aheadMs = 0): FetchedDaemonHistory => ({
+const fetched = (name: string, entries: readonly HistoryEntry[], aheadMs = 0): DaemonHistoryWithRequestTimes => ({
   requestedAtMs: 10_000,
   receivedAtMs: 10_020,
   history: { component: "speaker", name, nowMs: 10_010 + aheadMs, entries },

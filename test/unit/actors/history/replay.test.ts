@@ -1,8 +1,8 @@
 import fs from "node:fs"
 import test from "ava"
-import { HistoryBuffer } from "../../../../actors/history/entry-list.ts"
+import { EventHistoryBuffer } from "../../../../actors/history/entry-list.ts"
 import type { HistoryEntry } from "../../../../actors/history/entry.ts"
-import type { DecisionInputHistoryRecord } from "../../../../actors/history/facts.ts"
+import type { DecisionInputSnapshot } from "../../../../actors/history/facts.ts"
 import { replayDecisions } from "../../../../actors/history/replay.ts"
 import { temporaryDirectory } from "../../../support/kubernetes/client/fake-api.ts"
 import { troupe } from "../../../support/lab/support.ts"
@@ -22,12 +22,12 @@ async function recorded(seed: number): Promise<ReadonlyMap<string, Disk>> {
 }
 
 /** Returns the lines that a small history keeps. */
-function newest(own: Disk): readonly (HistoryEntry | DecisionInputHistoryRecord)[] {
-  const list = new HistoryBuffer(20, "a")
+function newest(own: Disk): readonly (HistoryEntry | DecisionInputSnapshot)[] {
+  const list = new EventHistoryBuffer(20, "a")
   for (const one of own.recorded()) list.add(one)
   return list
     .read({ subjects: [], facts: true })
-    .lines.map((line) => JSON.parse(line) as HistoryEntry | DecisionInputHistoryRecord)
+    .lines.map((line) => JSON.parse(line) as HistoryEntry | DecisionInputSnapshot)
 }
 
 const seeds = Array.from({ length: Number(process.env["SEEDS"] ?? 5) }, (_, i) => i + 1)
@@ -61,7 +61,7 @@ test("`troupe history replay` shows differing decisions with their reasons", asy
 
   // Adding the exclude label to the facts changes the decision, as a different version might.
   const labels = { "node.kubernetes.io/exclude-from-external-load-balancers": "" }
-  const excluded = (line: DecisionInputHistoryRecord): DecisionInputHistoryRecord => ({
+  const excluded = (line: DecisionInputSnapshot): DecisionInputSnapshot => ({
     ...line,
     value: { ...(line.value as object), labels },
   })

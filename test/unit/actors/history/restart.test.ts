@@ -4,7 +4,11 @@ import path from "node:path"
 import test, { type ExecutionContext } from "ava"
 import type { HistoryEntry } from "../../../../actors/history/entry.ts"
 import { historyActor, historyActorMailboxLimits, historyActorRef } from "../../../../actors/history/history.ts"
-import type { HistoryCommand, EventHistoryMetrics, HistoryPage } from "../../../../actors/history/messages.ts"
+import type {
+  HistoryActorCommand,
+  EventHistoryMetrics,
+  DaemonHistoryPage,
+} from "../../../../actors/history/messages.ts"
 import { HistoryFileWriter } from "../../../../daemon/history-files.ts"
 import { pollUntil } from "../../../../lab/wait.ts"
 import { createRealActorEnvironment } from "../../../../supervision/real-environment.ts"
@@ -38,13 +42,13 @@ function startProcess(t: ExecutionContext, file: string, maxEntries = 1000) {
     config: { maxEntries, files },
     mailbox: historyActorMailboxLimits,
   })
-  const query = async <R>(make: (replyTo: ActorRef<R>) => HistoryCommand): Promise<R> => {
-    const reply = await system.ask<HistoryCommand, R>(historyActorRef, make, answerWithinMs)
+  const query = async <R>(make: (replyTo: ActorRef<R>) => HistoryActorCommand): Promise<R> => {
+    const reply = await system.ask<HistoryActorCommand, R>(historyActorRef, make, answerWithinMs)
     if (!reply.ok) throw new Error(JSON.stringify(reply.error))
     return reply.value
   }
   const read = (waitMs = 0, after?: string) =>
-    query<HistoryPage>((replyTo) => ({
+    query<DaemonHistoryPage>((replyTo) => ({
       kind: "read",
       query: { subjects: [], ...(after !== undefined && { after }) },
       waitMs,

@@ -1,11 +1,14 @@
 import test from "ava"
-import { mergeHeartbeatResultsOfInterfaces, updateMonitoredNodesByInterface } from "../../../../actors/layer2/report.ts"
-import type { Layer2State } from "../../../../actors/layer2/state.ts"
+import {
+  mergeHeartbeatResultsOfInterfaces,
+  updateHeartbeatResultsByInterface,
+} from "../../../../actors/layer2/report.ts"
+import type { Layer2RootActorState } from "../../../../actors/layer2/state.ts"
 
 test("a removed interface leaves no entry behind", (t) => {
-  let nodes: Layer2State["monitoredNodes"] = new Map()
+  let nodes: Layer2RootActorState["monitoredNodes"] = new Map()
   const report = (name: string, received: readonly string[]) => {
-    nodes = updateMonitoredNodesByInterface(nodes, {
+    nodes = updateHeartbeatResultsByInterface(nodes, {
       kind: "interface-nodes",
       name,
       nodes: { responsive: received, silent: [] },

@@ -1,6 +1,6 @@
 // The layer 2 thread records recent requesters. Those outside the cluster are clients.
 import test from "ava"
-import { listExternalClients } from "../../../../actors/probe/arrivals.ts"
+import { listArpNdpRequestersOutsideCluster } from "../../../../actors/probe/arrivals.ts"
 import { listArpNdpRequesters } from "../../../../actors/layer2/requesters.ts"
 import {
   type ArpNdpFrameCounts,
@@ -92,7 +92,7 @@ test("nodes are excluded from the clients by address and by MAC", (t) => {
     requester("192.0.2.11", 11, 100),
     requester("10.9.0.12", 12, 100),
   ]
-  t.deepEqual(listExternalClients(requesters, members, nodes), [
+  t.deepEqual(listArpNdpRequestersOutsideCluster(requesters, members, nodes), [
     { address: web, client: "192.0.2.50", lastAgoMs: 2_000 },
     { address: web, client: "192.0.2.51", lastAgoMs: 9_000 },
   ])

@@ -1,10 +1,14 @@
 import test from "ava"
-import type { DiagnosticProbeInterface } from "../../../../actors/probe/context.ts"
+import type { InterfaceWithAnnounceEligibility } from "../../../../actors/probe/context.ts"
 import type { AnnouncingNode } from "../../../../actors/probe/messages.ts"
 import { selectDiagnosticProbeInterfaces } from "../../../../actors/probe/segments.ts"
 import { ip } from "../../../support/announcer/facts.ts"
 
-const link = (name: string, canAnnounce: boolean, ...addresses: readonly string[]): DiagnosticProbeInterface => ({
+const link = (
+  name: string,
+  canAnnounce: boolean,
+  ...addresses: readonly string[]
+): InterfaceWithAnnounceEligibility => ({
   name,
   index: 1,
   mac: new Uint8Array(6),

@@ -8,7 +8,7 @@ import type {
 import type { DesiredBgpPeer } from "../../../../actors/session/messages.ts"
 import {
   diffKernelRoutesAndRules,
-  type ImportedPeerRoutes,
+  type RoutesImportedFromBgpPeer,
   planKernelRoutes,
   type NextHopResolver,
 } from "../../../../actors/session/kernel-plan.ts"
@@ -34,7 +34,7 @@ const route = (text: string, nextHop: string, more: Partial<ImportedBgpRoute> = 
   localPref: 100,
   ...more,
 })
-const from = (peer: string, ...routes: ImportedBgpRoute[]): ImportedPeerRoutes => ({
+const from = (peer: string, ...routes: ImportedBgpRoute[]): RoutesImportedFromBgpPeer => ({
   peer,
   table: 1,
   isExternal: true,

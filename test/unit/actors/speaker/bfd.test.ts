@@ -1,6 +1,6 @@
 import test from "ava"
 import { toBfdSessionKey, type BfdSessionId, type BfdSessionReport } from "../../../../actors/bfd/messages.ts"
-import type { BgpReport, BgpSessionReport } from "../../../../actors/session/messages.ts"
+import type { BgpBackendStatusReport, BgpSessionReport } from "../../../../actors/session/messages.ts"
 import type { SpeakerMessage } from "../../../../actors/speaker.ts"
 import { collectPrometheusMetrics } from "../../../../daemon/metrics/metrics.ts"
 import { exportSpeakerMetrics } from "../../../../daemon/metrics/speaker.ts"
@@ -109,7 +109,7 @@ test("BFD monitors internal peers single-hop or multihop, VRF peers in their VRF
     { peer: "10.9.0.4", ...one, multihopOffLink: true },
   ]
   t.deepEqual(harness.watched(), known)
-  const at = (address: string): BgpReport => ({ kind: "bgp-report", sessions: [unnumbered(address)] })
+  const at = (address: string): BgpBackendStatusReport => ({ kind: "bgp-report", sessions: [unnumbered(address)] })
   await harness.bgpReport(at("eth1"))
   t.deepEqual(harness.watched(), known, "no neighbor has been discovered yet")
   const found = (peer: string) => [known[0], known[1], { peer, interface: "eth1", ...one }, known[2], known[3]]

@@ -1,8 +1,8 @@
 // Tests what a speaker reports to the controller when its layer 2 thread detects many split brains at once.
 import test from "ava"
 import { maxServiceProblemsPerReport, speakerReportTtlMs } from "../../../../config/cluster-api.ts"
-import { splitBrainCondition } from "../../../../decisions/service-conditions.ts"
-import type { Layer2OwnershipEvent } from "../../../../actors/layer2/messages.ts"
+import { serviceSplitBrainCondition } from "../../../../decisions/service-conditions.ts"
+import type { ServiceIpOwnershipEventMessage } from "../../../../actors/layer2/messages.ts"
 import type { ActorRef } from "../../../../supervision/reference.ts"
 import { ip } from "../../../support/arp/frames.ts"
 import { member, put, type Speaker, speaker } from "../../../support/speaker/harness.ts"
@@ -11,7 +11,7 @@ const wire = { liveness: true, conflictPolicy: "defend" } as const
 
 async function split(speaker: Speaker, ...ips: readonly string[]): Promise<void> {
   const to = speaker.layer2.at(-1)?.findLast((message) => message.kind === "subscribe-events")
-    ?.to as ActorRef<Layer2OwnershipEvent>
+    ?.to as ActorRef<ServiceIpOwnershipEventMessage>
   for (const address of ips)
     speaker.system.send(to, {
       kind: "layer2-event",
@@ -86,7 +86,7 @@ test("a split brain lasts while this node yields the address, also across an ann
   const message = reports(speaker).at(-1)?.findings[0]?.message ?? ""
   // The condition that the controller derives from it.
   const condition = { status: "True", reason: "GossipSplit", message } as const
-  speaker.cluster.changeService("default/web-0", { conditions: { [splitBrainCondition.type]: condition } })
+  speaker.cluster.changeService("default/web-0", { conditions: { [serviceSplitBrainCondition.type]: condition } })
   await speaker.kill("/speaker/announcer")
   await speaker.members(member("alpha", "dead"), member("bravo", "dead"), member("charlie"))
   await speaker.layer2Report({ liveness: yielded })

@@ -7,7 +7,7 @@ import {
 import { memberlistProtocolVersionBytes } from "../../../../protocols/memberlist/numbers.ts"
 import { parseIp } from "../../../../protocols/ip.ts"
 import {
-  countNeededMemberFailureConfirmations,
+  countExpectedSuspicionConfirmations,
   computeGossipPushPullIntervalMs,
   computeGossipSuspicionTimeLeftMs,
   computeGossipRetransmitLimit,
@@ -39,7 +39,7 @@ test("the suspicion timeout matches memberlist", (t) => {
 
 test("the number of confirmations matches memberlist, and is zero with up to three nodes", (t) => {
   t.deepEqual(
-    [1, 2, 3, 4, 5, 100].map((nodes) => countNeededMemberFailureConfirmations(gossipSettingsByProfile.lan, nodes)),
+    [1, 2, 3, 4, 5, 100].map((nodes) => countExpectedSuspicionConfirmations(gossipSettingsByProfile.lan, nodes)),
     [0, 0, 0, 2, 2, 2],
   )
 })

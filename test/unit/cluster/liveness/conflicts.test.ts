@@ -1,6 +1,6 @@
 import test from "ava"
-import { SegmentSpeakerLivenessMonitor } from "../../../../cluster/liveness/segment.ts"
-import type { SegmentSpeakerLivenessConfig, PeerSpeakerGossipInfo } from "../../../../cluster/liveness/state.ts"
+import { SpeakerLivenessMonitor } from "../../../../cluster/liveness/segment.ts"
+import type { SpeakerLivenessMonitorConfig, PeerSpeakerGossipInfo } from "../../../../cluster/liveness/state.ts"
 import { ip } from "../../../support/arp/frames.ts"
 import { RecordingHost } from "../../../support/liveness/recording-host.ts"
 
@@ -8,9 +8,9 @@ const address = ip("192.0.2.200")
 const mac = "02:00:00:00:00:ee"
 const member: PeerSpeakerGossipInfo = { name: "other", address: ip("10.0.0.2"), port: 7946, macs: [mac], state: "dead" }
 
-function start(change: Partial<SegmentSpeakerLivenessConfig>, ahead: readonly string[] = []) {
+function start(change: Partial<SpeakerLivenessMonitorConfig>, ahead: readonly string[] = []) {
   const host = new RecordingHost()
-  const segment = new SegmentSpeakerLivenessMonitor(host, { session: 1, clockOffsetMs: 0 })
+  const segment = new SpeakerLivenessMonitor(host, { session: 1, clockOffsetMs: 0 })
   const addresses = [{ ip: address, role: "own", ahead } as const]
   segment.update({
     self: "self",

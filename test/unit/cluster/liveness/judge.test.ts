@@ -1,5 +1,8 @@
 import test from "ava"
-import { type MissedHeartbeatEvidence, diagnosePeerFailureCause } from "../../../../cluster/liveness/silence.ts"
+import {
+  type MissedHeartbeatEvidence,
+  diagnoseNodeFailureFromHeartbeats,
+} from "../../../../cluster/liveness/silence.ts"
 
 const gone: MissedHeartbeatEvidence = { missedPings: 6, silentMs: 90, timeoutMs: 15, port: "no-answer", wasSeen: true }
 
@@ -15,12 +18,12 @@ const cases: readonly (readonly [string, Partial<MissedHeartbeatEvidence>, strin
 for (const [title, change, cause] of cases)
   test(`${title} needs six missed pings and the full wait`, (t) => {
     const evidence = { ...gone, ...change }
-    t.is<unknown, string>(diagnosePeerFailureCause(evidence), cause)
-    t.is(diagnosePeerFailureCause({ ...evidence, silentMs: evidence.silentMs - 1 }), undefined)
-    t.is(diagnosePeerFailureCause({ ...evidence, missedPings: 5 }), undefined)
+    t.is<unknown, string>(diagnoseNodeFailureFromHeartbeats(evidence), cause)
+    t.is(diagnoseNodeFailureFromHeartbeats({ ...evidence, silentMs: evidence.silentMs - 1 }), undefined)
+    t.is(diagnoseNodeFailureFromHeartbeats({ ...evidence, missedPings: 5 }), undefined)
   })
 
 test("a refused connection needs four missed pings and no wait", (t) => {
-  t.is(diagnosePeerFailureCause({ ...gone, port: "refused", silentMs: 0, missedPings: 4 }), "process-dead")
-  t.is(diagnosePeerFailureCause({ ...gone, port: "refused", missedPings: 3 }), undefined)
+  t.is(diagnoseNodeFailureFromHeartbeats({ ...gone, port: "refused", silentMs: 0, missedPings: 4 }), "process-dead")
+  t.is(diagnoseNodeFailureFromHeartbeats({ ...gone, port: "refused", missedPings: 3 }), undefined)
 })

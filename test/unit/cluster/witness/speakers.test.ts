@@ -2,10 +2,10 @@
 // else depends on the witness.
 import test from "ava"
 import {
-  selectSplitBrainWithdrawals,
+  selectIpsToWithdrawForSplitBrain,
   type ReactionToSplitBrain,
 } from "../../../../actors/announcer/yield-to-witness.ts"
-import type { SplitBrainWitnessConflict } from "../../../../cluster/witness/messages.ts"
+import type { SplitBrainWitnessClaimConflict } from "../../../../cluster/witness/messages.ts"
 import { omitUndefined } from "../../../../common/omit-undefined.ts"
 import { type Cluster, cluster, web } from "../../../support/liveness/cluster.ts"
 import { member, put, speaker } from "../../../support/speaker/harness.ts"
@@ -183,7 +183,7 @@ test("settle: the older claim yields while gossip reaches the other node, and bo
   t.deepEqual(memory.holders(web), ["bravo", "charlie"], "a restarted witness actor gets the state again")
 })
 
-const conflict = (over: Partial<SplitBrainWitnessConflict> = {}): SplitBrainWitnessConflict => ({
+const conflict = (over: Partial<SplitBrainWitnessClaimConflict> = {}): SplitBrainWitnessClaimConflict => ({
   ip: web,
   node: "bravo",
   macs: [],
@@ -193,7 +193,7 @@ const conflict = (over: Partial<SplitBrainWitnessConflict> = {}): SplitBrainWitn
 })
 const rows: readonly (readonly [
   string,
-  SplitBrainWitnessConflict,
+  SplitBrainWitnessClaimConflict,
   ReactionToSplitBrain,
   number | undefined,
   boolean,
@@ -210,16 +210,16 @@ const rows: readonly (readonly [
 for (const [name, input, onSplit, aliveMs, left] of rows) {
   test(`yielded addresses: ${name}`, (t) => {
     const about = { self: "charlie", onSplit, getAliveMs: () => aliveMs }
-    t.deepEqual([...selectSplitBrainWithdrawals(new Set(), [input], about)], left ? [web] : [])
+    t.deepEqual([...selectIpsToWithdrawForSplitBrain(new Set(), [input], about)], left ? [web] : [])
   })
 }
 
 test("an address stays yielded while the other node's claim is valid", (t) => {
   const about = { self: "charlie", onSplit: "settle", getAliveMs: () => 0 } as const
   const { ownEpoch: _, ...watched } = conflict()
-  t.deepEqual([...selectSplitBrainWithdrawals(new Set([web]), [watched], about)], [web])
-  t.deepEqual([...selectSplitBrainWithdrawals(new Set(), [watched], about)], [])
-  t.deepEqual([...selectSplitBrainWithdrawals(new Set([web]), [], about)], [])
+  t.deepEqual([...selectIpsToWithdrawForSplitBrain(new Set([web]), [watched], about)], [web])
+  t.deepEqual([...selectIpsToWithdrawForSplitBrain(new Set(), [watched], about)], [])
+  t.deepEqual([...selectIpsToWithdrawForSplitBrain(new Set([web]), [], about)], [])
   const cut = { ...about, getAliveMs: () => undefined }
-  t.deepEqual([...selectSplitBrainWithdrawals(new Set([web]), [watched], cut)], [], "nor when it is cut off since")
+  t.deepEqual([...selectIpsToWithdrawForSplitBrain(new Set([web]), [watched], cut)], [], "nor when it is cut off since")
 })

@@ -8,12 +8,12 @@ import {
   stringMapSchema,
   arraySchema,
   objectSchema,
-  type TypedSchema,
+  type TypedOpenApiSchema,
   stringSchema,
 } from "../../../../config/resources/schema.ts"
 import { specSchemasByKind } from "../../../../config/resources/specs.ts"
 
-const against = (schema: TypedSchema, value: unknown): readonly string[] => {
+const against = (schema: TypedOpenApiSchema, value: unknown): readonly string[] => {
   const read = validateSchema(schema, value, "spec")
   return read.ok ? [] : read.error.map(({ path, rule }) => `${path} ${rule}`)
 }
@@ -51,7 +51,7 @@ for (const [schema, value, rule] of [
   [integerSchema(), 1.5, "must be a whole number"],
   [arraySchema(stringSchema()), "a", "must be a list"],
   [stringMapSchema(), [], "must be an object"],
-] as const satisfies readonly (readonly [TypedSchema, unknown, string])[])
+] as const satisfies readonly (readonly [TypedOpenApiSchema, unknown, string])[])
   test(`a wrong type: ${rule}`, (t) => {
     t.deepEqual(against(schema, value), [`spec ${rule}`])
     t.false(validateSchemaTypes<unknown>(schema, value, "spec").ok)
@@ -68,7 +68,7 @@ for (const [schema, good, bad, rule] of [
   [enumSchema({ enum: ["internal", "external"] }), "internal", "any", "must be internal or external"],
   [arraySchema(stringSchema(), { minItems: 1 }), ["a"], [], "must have at least 1 items"],
   [arraySchema(stringSchema(), { maxItems: 1 }), ["a"], ["a", "b"], "must have at most 1 items"],
-] as const satisfies readonly (readonly [TypedSchema, unknown, unknown, string])[])
+] as const satisfies readonly (readonly [TypedOpenApiSchema, unknown, unknown, string])[])
   test(`an exceeded limit: ${rule}`, (t) => {
     t.deepEqual(against(schema, good), [])
     t.deepEqual(against(schema, bad), [`spec ${rule}`])
@@ -84,7 +84,7 @@ test("validation never throws, and is idempotent", (t) => {
   fc.assert(
     fc.property(
       fc.anything(),
-      fc.constantFrom<TypedSchema>(field, ...Object.values(specSchemasByKind)),
+      fc.constantFrom<TypedOpenApiSchema>(field, ...Object.values(specSchemasByKind)),
       (value, schema) => {
         const read = validateSchema(schema, value, "spec")
         if (read.ok) t.deepEqual(validateSchema(schema, read.value, "spec"), read)

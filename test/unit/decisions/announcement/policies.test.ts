@@ -1,7 +1,7 @@
 // Tests the leader and the reasons under each election policy.
 import test from "ava"
 import { decideLayer2Announcement } from "../../../../decisions/announcement/layer2.ts"
-import { computeFailoverRank } from "../../../../decisions/announcement/failover-rank.ts"
+import { computeOwnLayer2FailoverRank } from "../../../../decisions/announcement/failover-rank.ts"
 import {
   describeLayer2AnnouncementReason,
   type Layer2AnnouncementReason,
@@ -9,11 +9,11 @@ import {
 import { decideServiceAnnouncement } from "../../../../decisions/announcement/service.ts"
 import {
   type Layer2ElectionPolicyInputs,
-  buildElectionPolicyInputs,
+  buildLayer2ElectionPolicyInputs,
 } from "../../../../decisions/announcement/policies.ts"
 import {
-  emptyAddressSpreadPolicyAssignment,
-  type AddressSpreadPolicyAssignment,
+  emptySpreadElectionPolicyAssignment,
+  type SpreadElectionPolicyAssignment,
 } from "../../../../decisions/announcement/spread.ts"
 import type { SpeakerClusterView } from "../../../../decisions/announcement/cluster-view.ts"
 import { hashIpAddress, hashInterfaceName, type NodeMeta } from "../../../../cluster/node-meta.ts"
@@ -30,9 +30,9 @@ const web6 = ip("2001:db8::5")
 type AdvertisedMeta = Partial<Pick<NodeMeta, "subnets" | "claims">>
 const on = (
   metas: Readonly<Record<string, AdvertisedMeta>>,
-  spread: AddressSpreadPolicyAssignment = emptyAddressSpreadPolicyAssignment,
+  spread: SpreadElectionPolicyAssignment = emptySpreadElectionPolicyAssignment,
 ): Layer2ElectionPolicyInputs =>
-  buildElectionPolicyInputs(
+  buildLayer2ElectionPolicyInputs(
     new Map(
       ["alpha", "bravo", "charlie"].map(
         (name) => [name, { version: 2, macs: [], claims: [], ...metas[name] }] as const,
@@ -46,7 +46,7 @@ const subnets = (...of: readonly (readonly [string, string])[]): AdvertisedMeta 
 const claims = (epoch: number, address = web): AdvertisedMeta => ({
   claims: [{ address: hashIpAddress(address), epoch }],
 })
-const spread = (...order: readonly string[]): AddressSpreadPolicyAssignment => ({
+const spread = (...order: readonly string[]): SpreadElectionPolicyAssignment => ({
   orders: new Map([[web, order]]),
   shares: new Map([[order[0] ?? "", 3]]),
 })
@@ -259,7 +259,7 @@ function standing(
   })
   const { decision } = decideServiceAnnouncement(facts, endpoints("alpha"), surround)
   if (decision.kind !== "considered") throw new Error(decision.kind)
-  return computeFailoverRank(facts, decision, advertisements, endpoints("alpha"), surround)
+  return computeOwnLayer2FailoverRank(facts, decision, advertisements, endpoints("alpha"), surround)
 }
 
 test("the fail-over order is the election order", (t) => {

@@ -1,15 +1,15 @@
 import test from "ava"
 import { compileConfiguration } from "../../../../config/compile.ts"
-import type { Pool, ConfigurationSnapshot } from "../../../../config/snapshot.ts"
+import type { ValidatedAddressPool, ConfigurationSnapshot } from "../../../../config/snapshot.ts"
 import { decideServiceAnnouncement } from "../../../../decisions/announcement/service.ts"
 import { bgp, endpoints, ip, l2, node, pool, service, snapshot, view } from "../../../support/announcer/facts.ts"
 import { l2Named, nothing, poolNamed } from "../../../support/configuration.ts"
-import { findEffectiveServiceAddressPool } from "../../../../decisions/announcement/service-pool.ts"
+import { findPoolForServiceAddresses } from "../../../../decisions/announcement/service-pool.ts"
 import { doesAddressUseProtocol } from "../../../../diagnosis/text.ts"
 
 const names = ["alpha", "bravo", "charlie"]
 const pair = ["192.0.2.10", "2001:db8::5"]
-const twoPools = (four: Partial<Pool>, six: Partial<Pool>) =>
+const twoPools = (four: Partial<ValidatedAddressPool>, six: Partial<ValidatedAddressPool>) =>
   snapshot(pool({ name: "four", ...four }, "192.0.2.0/24"), pool({ name: "six", ...six }, "2001:db8::/64"))
 
 function decideOn(nodeName: string, configuration: ConfigurationSnapshot, addresses = pair) {
@@ -49,7 +49,7 @@ test("a node's address is announced by that node only", (t) => {
 })
 
 test("diagnose checks each address from two pools with the protocol of its pool", (t) => {
-  const combined = findEffectiveServiceAddressPool(
+  const combined = findPoolForServiceAddresses(
     pair.map(ip),
     twoPools({ l2Advertisements: [l2()] }, { bgpAdvertisements: [bgp()] }),
     {},

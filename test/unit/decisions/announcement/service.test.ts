@@ -2,8 +2,8 @@ import test from "ava"
 import type { SpeakerClusterView } from "../../../../decisions/announcement/cluster-view.ts"
 import {
   decideServiceAnnouncement,
-  describeCommonAnnouncementReason,
-  type CommonAnnouncementReason,
+  describeBgpAndLayer2DecisionReason,
+  type BgpAndLayer2DecisionReason,
 } from "../../../../decisions/announcement/service.ts"
 import type { ServiceFacts } from "../../../../config/facts.ts"
 import { bgp, endpoints, l2, pool, service, snapshot, view } from "../../../support/announcer/facts.ts"
@@ -20,7 +20,7 @@ const table: readonly (readonly [
   Partial<ServiceFacts> | undefined,
   Partial<SpeakerClusterView>,
   object,
-  CommonAnnouncementReason["rule"],
+  BgpAndLayer2DecisionReason["rule"],
 ])[] = [
   ["deleted", undefined, {}, stopped("serviceDeleted"), "deleted"],
   ["deleted, and we have a class", undefined, { loadBalancerClass: "ours" }, stopped("serviceDeleted"), "deleted"],
@@ -56,7 +56,7 @@ for (const [name, facts, around, decision, rule] of table) {
       verdict.reasons.map(({ rule }) => rule),
       [rule],
     )
-    for (const reason of verdict.reasons) t.regex(describeCommonAnnouncementReason(reason), /^\S.*\S$/)
+    for (const reason of verdict.reasons) t.regex(describeBgpAndLayer2DecisionReason(reason), /^\S.*\S$/)
   })
 }
 

@@ -203,7 +203,7 @@ test.serial("a rotated token and CA are reloaded; otherwise connections are reus
 })
 
 test.serial("inline and file-based certificates and keys are used by both kubeconfig loaders", async (t) => {
-  const { loadAccessFromSimpleKubeconfig } = await import("../../../../kubernetes/client/plain-kubeconfig.ts")
+  const { loadKubeconfigWithStaticCredentials } = await import("../../../../kubernetes/client/plain-kubeconfig.ts")
   const { loadAccessFromKubeconfig } = await import("../../../../kubernetes/client/kubeconfig.ts")
   file("client.crt", "a certificate")
   const at = file(
@@ -213,7 +213,7 @@ test.serial("inline and file-based certificates and keys are used by both kubeco
       user: { "client-certificate": "client.crt", "client-key-data": btoa("a key"), token: "a-token" },
     }),
   )
-  const plain = loadAccessFromSimpleKubeconfig(at, undefined)
+  const plain = loadKubeconfigWithStaticCredentials(at, undefined)
   const library = loadAccessFromKubeconfig([at], undefined)
   if (plain === undefined || !library.ok) throw new Error("it cannot be read")
   t.deepEqual(await plain.loadCredentials(), await library.value.loadCredentials())
@@ -221,5 +221,5 @@ test.serial("inline and file-based certificates and keys are used by both kubeco
   t.is(plain.context, library.value.context)
   t.is(plain.namespace, library.value.namespace)
   const plugin = file("plugin", kubeconfig("https://10.0.0.1", { user: { exec: { command: "aws" } } }))
-  t.is(loadAccessFromSimpleKubeconfig(plugin, undefined), undefined)
+  t.is(loadKubeconfigWithStaticCredentials(plugin, undefined), undefined)
 })

@@ -1,6 +1,6 @@
 // Tests reports from a speaker to the controller, through an object that the speaker owns.
 import test from "ava"
-import type { ServiceReport, ReceivedServiceProblemReport } from "../../../../config/cluster-api.ts"
+import type { ServiceReport, ServiceReportWithRenewTime } from "../../../../config/cluster-api.ts"
 import { parseServiceReport } from "../../../../kubernetes/client/service-reports.ts"
 import { getObjectAt } from "../../../../kubernetes/client/json.ts"
 import { embeddedCluster, ours } from "../../../support/kubernetes/client/embedded-cluster.ts"
@@ -17,7 +17,7 @@ test("each report is delivered, and is owned by the speaker's Pod", async (t) =>
   pod("speaker-1")
   const speaker = await client("speaker-1")
   const controller = await client()
-  const received: ReceivedServiceProblemReport[] = []
+  const received: ServiceReportWithRenewTime[] = []
   controller.api.watch(
     { serviceReports: true },
     { synced() {}, serviceReports: (reports) => void received.push(...reports) },

@@ -5,7 +5,7 @@ import { encodeEthernetFrame, etherTypes } from "../../../../protocols/ethernet/
 import { type Ip, ipFromBytes, ipToBytes } from "../../../../protocols/ip.ts"
 import { decodePortProbeResponse } from "../../../../protocols/tcp/answer.ts"
 import { type TcpSegment, buildTcpFrame } from "../../../../protocols/tcp/packet.ts"
-import { classifyRawPortProbeResponse } from "../../../../actors/probe/handshakes.ts"
+import { classifyPortProbeResponse } from "../../../../actors/probe/handshakes.ts"
 
 const [us, them] = [Uint8Array.of(2, 0, 0, 0, 0, 1), Uint8Array.of(2, 0, 0, 0, 0, 2)]
 const port = fc.nat({ max: 65_535 })
@@ -98,7 +98,7 @@ test("responses are matched to their probe, and others are ignored", (t) => {
   }
   const outcome = (frame: Uint8Array, of = request) => {
     const answer = decodePortProbeResponse(frame)
-    return answer.ok ? classifyRawPortProbeResponse(of, answer.value) : answer.error
+    return answer.ok ? classifyPortProbeResponse(of, answer.value) : answer.error
   }
   // The sequence number wraps around.
   const answer = { ...back, acknowledgement: 0, ack: true }

@@ -1,6 +1,6 @@
 // The layer 2 thread, wired as in the speaker.
 import { type Layer2Config, type Layer2ActorMessage, layer2Actor } from "../../../../../actors/layer2/layer2.ts"
-import type { Layer2State } from "../../../../../actors/layer2/state.ts"
+import type { Layer2RootActorState } from "../../../../../actors/layer2/state.ts"
 import { createPacketSocketApi } from "../../../../../io/packet-port.ts"
 import { createPollLoop } from "../../../../../io/poll-loop.ts"
 import { createRealActorEnvironment } from "../../../../../supervision/real-environment.ts"
@@ -11,7 +11,7 @@ export interface ThreadConfig extends Layer2Config {
   readonly descriptors: SharedArrayBuffer
 }
 
-runActorInThisThread<ThreadConfig, Layer2State, Layer2ActorMessage>(layer2Actor, {
+runActorInThisThread<ThreadConfig, Layer2RootActorState, Layer2ActorMessage>(layer2Actor, {
   environment({ descriptors }) {
     const loop = createPollLoop(descriptors)
     return createRealActorEnvironment({
