@@ -104,7 +104,7 @@ export function toFrrPeerSettings(spec: BGPPeerSpec, profiles: ReadonlyMap<strin
 }
 
 /**
- * The BGPPeer fields that MetalLB omits from an FRRConfiguration, because frr-k8s could otherwise fail to merge it with others.
+ * The BGPPeer fields that MetalLB omits from an FRRConfiguration. If they were set, frr-k8s could fail to merge it with others.
  */
 const omittedByFrrK8s = ["sourceAddress", "localASN"] as const satisfies readonly (keyof BGPPeerSpec)[]
 

@@ -109,7 +109,7 @@ class ThreadHost {
   readonly #kernel: ActorRuntime
   readonly #thread: WorkerThreadSpec
   #worker: Worker | undefined
-  /** Cancels the thread's startup while it is still waiting for its configuration, before the worker exists. */
+  /** Cancels the thread's startup before the worker exists, while it waits for its configuration or for a hung worker to exit. */
   #cancelStart: ((reason: Error) => void) | undefined
   #cell: ThreadCell | undefined
   #resolveStart: ((outcome: ActorExit | undefined) => void) | undefined

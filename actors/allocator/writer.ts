@@ -13,7 +13,10 @@ import type { ServiceStatusWriterMessage } from "./messages.ts"
 /** Maximum number of concurrent status writes. */
 const maxInFlight = 16
 const backoffMs = { min: 200, max: 30_000 }
-/** After a failed write, a Service's `status.loadBalancer.ingress` is uncertain. At most this many possible values are kept. */
+/**
+ * Until the watch delivers the result of a write, a Service's `status.loadBalancer.ingress` is uncertain. At most this many
+ * possible values are kept per Service.
+ */
 const maxBaseIngresses = 4
 
 export interface ServiceStatusWriterConfig {

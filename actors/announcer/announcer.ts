@@ -385,7 +385,7 @@ function onMembership(
   yieldToWitness(state, context)
 }
 
-/** Updates the addresses that this node withdraws because the split-brain witness reports that another node announces them. */
+/** Updates the addresses that this node withdraws because the split-brain witness has a newer claim from another node. */
 function yieldToWitness(
   state: AnnouncerActorState,
   { environment, timers, log }: ActorContext<AnnouncerMessage>,

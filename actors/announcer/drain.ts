@@ -89,7 +89,7 @@ export function planShutdownHandOver(
  */
 const handOverWithinMs = 3000
 
-/** Records when this node starts to hand an address over to another node, which is when its election role stops being `own`. */
+/** Records when this node starts to hand an address over, which is when its election role changes from `own` to another role. */
 export function recordAddressHandOverStart(
   { handingOver }: NodeDrainState,
   ip: string,

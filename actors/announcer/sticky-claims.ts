@@ -30,7 +30,7 @@ export const initialStickyElectionPolicyState: StickyElectionPolicyState = { cla
 export interface OwnAddressUnderStickyPolicy {
   /** True if this node would win the election for the address if all nodes were alive and the policy `sticky` were off. */
   readonly isDefaultLeader: boolean
-  /** True if this node has just taken the address over from a failed node. The `sticky` claim is then made immediately. */
+  /** True if this node has just taken the address over from a failed node. The `sticky` claim then skips `claimAfterMs`. */
   readonly isTakenOver: boolean
 }
 
@@ -152,8 +152,9 @@ function findHeldAddresses(
     const { failoverRank, announcement } = decided ?? {}
     const [ip] = failoverRank?.ips ?? []
     if (failoverRank?.sticky === undefined || ip === undefined) continue
-    // Under the election policy `sticky`, the node with the newest claim keeps an address. Only a recent takeover justifies
-    // a claim. If old takeovers did too, two nodes would keep claiming the address from each other after a network partition.
+    // Under the election policy `sticky`, the node with the newest claim keeps an address. A node that is not the leader
+    // claims an address only just after it took the address over. Otherwise, two nodes would keep claiming the address from each
+    // other after a network partition.
     const isTakenOver = isJustTaken(ip)
     const isLeader = announcement?.layer2?.interfacesMissing === false && !isYielded(ip) && !yieldedToWitness.has(ip)
     if (isTakenOver || isLeader) held.set(ip, { isDefaultLeader: failoverRank.sticky.isDefaultLeader, isTakenOver })

@@ -22,8 +22,8 @@ interface YieldContext {
   readonly self: string
   readonly onSplit: ReactionToSplitBrain
   /**
-   * Returns how long gossip has shown the other node in a split brain as alive. Returns undefined if that node is not a live
-   * gossip member.
+   * Returns how long gossip has shown the other node as alive since the split brain was reported. Returns undefined if gossip
+   * does not show that node as alive.
    */
   readonly getAliveMs: (conflict: SplitBrainWitnessClaimConflict) => number | undefined
 }

@@ -109,7 +109,7 @@ function replayAllocation(
   const { atMs, service: key } = entry
   const inputs = facts.getService(key)
   if (inputs === undefined) return undefined
-  // A deleted Service has no allocation to recompute. Return the recorded result, so that the replay counts it as unchanged.
+  // A deleted Service has no allocation to recompute. Return the recorded result, so that the replay reports no difference.
   if (inputs === "gone") return entry
   const { service, hints = {}, exchanges } = inputs
   if (exchanges === undefined) return undefined

@@ -14,7 +14,7 @@ export function buildBgpSessionHistoryEntries(
     const earlier = known.get(peer)
     known.delete(peer)
     const [wasUp, isUp] = [earlier?.state === "established", state === "established"]
-    // A changed `sinceMs` means that the session went down and came back up since the previous status report.
+    // If the session is up in both status reports, a changed `sinceMs` means that it went down and came back up between them.
     const wasLost = wasUp && (!isUp || earlier?.sinceMs !== sinceMs)
     if (wasLost) entries.push({ peer, address, atMs: sinceMs, type: "session-down", reason: lastError })
     if (isUp && (!wasUp || wasLost)) entries.push({ peer, address, atMs: sinceMs, type: "session-up" })

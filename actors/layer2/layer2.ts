@@ -295,8 +295,8 @@ function onLinksChanged(state: Layer2RootActorState, context: Self): Layer2RootA
 }
 
 /**
- * Lists the network interfaces and updates the actor of each one. In the mode `resync`, the actors of unchanged interfaces are
- * updated too, so that those actors retry failed operations.
+ * Lists the network interfaces and updates the actor of each one that has changed. In the mode `resync`, the actors of unchanged
+ * interfaces are updated too, so that those actors retry failed operations.
  */
 function scan(state: Layer2RootActorState, mode: "changes-only" | "resync", context: Self): Layer2RootActorState {
   const scannedMs = context.environment.clock.monotonicMs()

@@ -113,7 +113,7 @@ export class AllocationSimulator {
 
   /**
    * Reconciles the queued Services until the queue is empty. Set `expectsPools` if more pools will be applied later. A Service
-   * then stays queued if no pool contains its previous address yet.
+   * that neither has nor requests an address then stays queued if no pool contains its retained address yet.
    */
   settle({ expectsPools = false } = {}): readonly SimulatedServiceAllocation[] {
     const results: SimulatedServiceAllocation[] = []

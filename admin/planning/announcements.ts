@@ -23,7 +23,10 @@ export interface ActiveSpeakerConfiguration extends Pick<ClusterFacts, "ignoresE
   readonly snapshots: ReadonlyMap<string, ConfigurationSnapshot>
   /** Returns the other Services that share an IP address, and therefore a layer 2 election, with this Service. */
   readonly listSharers: (service: ServiceFacts) => readonly ServiceWithEndpoints[]
-  /** The configuration with all BGPPeers and BGPAdvertisements, whichever nodes they select. Absent if it cannot be compiled. */
+  /**
+   * The configuration with all BGPPeers and BGPAdvertisements, whichever nodes they select. If it is invalid, the previous
+   * configuration or the valid resources are used instead. Absent if there is no valid configuration at all.
+   */
   readonly clusterWide?: ConfigurationSnapshot
   /** The validation errors in the current MetalLB resources, from compiling them for the whole cluster. */
   readonly errors: readonly ValidationError[]

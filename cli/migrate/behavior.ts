@@ -160,7 +160,7 @@ function listBehaviorChanges(
       impact: "different",
       kind: "BGPPeer",
       names: selectNames(peers, ({ spec }) => spec.myASN === spec.peerASN),
-      text: "If localPref is not set, Troupe sends LOCAL_PREF 100 instead of 0, as MetalLB's FRR mode does. During the rollout, iBGP peers therefore prefer the nodes that already run Troupe.",
+      text: "If localPref is not set, Troupe sends LOCAL_PREF 100, like MetalLB's FRR mode. MetalLB's native mode sends 0. During the rollout, iBGP peers therefore prefer the nodes that already run Troupe.",
     },
     {
       isApplicable: wasFrr && usesBuiltInBgp && !isInstallationOlderThan(installed, "0.14.9"),

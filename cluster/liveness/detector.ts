@@ -373,8 +373,8 @@ export class FailureDetector {
     const { suspicion } = peer
     if (suspicion === undefined || suspicion.confirmation !== undefined) return
     if (this.#subjects.includes(peer)) this.#ping(monitor)
-    // This node does not monitor the suspected speaker. Verify the reported failure only if this node would take over one of that
-    // speaker's addresses. Otherwise the nodes that reported the failure would be flooded with pings.
+    // This node does not monitor the suspected speaker. Ask the reporting nodes to confirm the failure only if this node would
+    // take over one of that speaker's addresses. Otherwise the reporting nodes would be flooded with pings.
     else if (this.#listener.isNextAfter(peer.name)) {
       suspicion.monitors = [...(suspicion.monitors ?? []), monitor].slice(-heartbeatMonitorsPerNode)
       this.#probePort(peer)
@@ -393,8 +393,8 @@ export class FailureDetector {
   /** Pings a suspected peer again, and declares it down when it has been silent long enough and the failure is confirmed. */
   #investigate(peer: RemoteSpeakerLivenessState, suspicion: PeerNodeFailureEvidence, nowMs: number): void {
     if (suspicion.hasLinkTestFailed === true && this.#context.host.receivedMs() >= (suspicion.linkTestMs ?? 0)) {
-      // This node's own link was down and is back. Stop suspecting the other speakers, and announce this node's addresses again,
-      // because another speaker may have taken them over.
+      // This node's own link was down and is back, so restart the timeouts of the suspected speakers. Announce this node's
+      // addresses again, because another speaker may have taken them over.
       this.#resetSuspicions()
       return this.#listener.onRejoin()
     }

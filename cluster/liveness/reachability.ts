@@ -72,8 +72,8 @@ export class ArpNdpReachabilityChecker {
     }
     const subject = this.#subject
     subject.sampledMs = host.nowMs()
-    // Alternate the ARP or NDP requests between the address in the peer's heartbeat reply (`sample`) and a retry of the oldest
-    // unanswered address. Stop the retries after `minMisses` unanswered requests in a row.
+    // Alternate the ARP or NDP requests between the address in the peer's heartbeat reply (`sample`) and the unanswered address
+    // that was tested longest ago. After `minMisses` unanswered requests in a row, test only `sample`.
     const [oldest = sample] = this.#unanswered.keys()
     const ip = subject.requests++ % 2 === 0 && subject.misses < minMisses ? oldest : sample
     const { sinceMs = host.nowMs(), misses = 0 } = this.#unanswered.get(ip) ?? {}

@@ -15,7 +15,7 @@ export function exportSpeakerMetrics(exporter: MetricsExporter, metrics: Speaker
   const { node, announced, layer2, sessions } = metrics
   exporter.gauge(
     "metallb_speaker_announced",
-    "Services that this node intends to announce. This desired state does not prove that they are reachable",
+    "Services being announced from this node. This desired state does not prove that they are reachable",
     ["service", "protocol", "node", "ip"],
     announced.map(({ service, protocol, ip }) => [[service, protocol, node, ip], 1]),
   )

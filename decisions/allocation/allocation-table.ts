@@ -116,7 +116,7 @@ export class AllocationTable {
     return this.#assignments.get(key)
   }
 
-  /** Passes changed address reservations, as returned by `Reservations.takeChanges`, to the pools that they belong to. */
+  /** Passes the changed address reservations from `AddressReservationTracker.takeChanges` to the pools that they belong to. */
   reserve(changes: ReadonlyMap<string, ReservationsByAddress>): void {
     for (const [pool, reservations] of changes) this.#allocators.get(pool)?.reserve(reservations)
   }

@@ -66,7 +66,7 @@ export function* assignSpecificAddresses(
   return ok({ addresses, pool: parts.map(({ pool }) => pool).join(",") })
 }
 
-/** Returns the fallback addresses in a `pool-exhausted` error. They are retained for other Services or used elsewhere. */
+/** Returns the fallback addresses in a `pool-exhausted` error. At least one is retained for a Service or used elsewhere. */
 export const listLastResortAddressOffers = (
   refusal: AddressAllocationError,
 ): readonly (readonly UnassignedPoolAddress[])[] =>

@@ -33,7 +33,7 @@ export type AddressAllocationError =
       readonly pool: string
       readonly wanted: readonly IpFamily[]
       readonly free: readonly IpFamily[]
-      /** Addresses to assign as a last resort, one per wanted IP family. Each is retained for a Service or used elsewhere. */
+      /** Last-resort addresses, one per wanted IP family. At least one of them is retained for a Service or used elsewhere. */
       readonly fallback?: readonly UnassignedPoolAddress[]
     }
   | { readonly kind: "address-excluded"; readonly address: Ip; readonly pool: string }

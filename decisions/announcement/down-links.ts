@@ -24,7 +24,7 @@ export function selectDownLinksAffectingLayer2(
 
 /**
  * Returns true if a node has lost its link to the network of `ip`. `interfaces` are those that the L2Advertisements allow. The
- * link is lost if all of them are down, or if the one whose subnet contains `ip` is down.
+ * link is lost if the one whose subnet contains `ip` is down, or if they are listed by name and all of them are down.
  */
 export function isLinkDownForAddress(
   ip: Ip,

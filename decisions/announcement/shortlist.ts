@@ -66,7 +66,10 @@ export function selectTopLayer2ElectionCandidates(input: Layer2ElectionInput): T
   return omitUndefined({ nodes: [...names].sort(), cutoff })
 }
 
-/** Returns true if `node` now outranks the cutoff of a Service's election shortlist, and is eligible if alive and undrained. */
+/**
+ * Returns true if `node` now outranks the cutoff of a Service's election shortlist and is eligible. A node also counts as
+ * eligible if its speaker is dead, or if it was drained with `troupe drain`.
+ */
 export function isTopLayer2ElectionCandidate(
   node: string,
   { cutoff }: TopLayer2ElectionCandidates,

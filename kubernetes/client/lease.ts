@@ -78,8 +78,8 @@ class Election {
   #isLeader = false
   #deadlineMs = 0
   /**
-   * Set when this process stops leading and calls the `stopped` handler. Resolves when that handler has finished. Cleared when
-   * this process becomes the leader again.
+   * Set when this process stops leading and calls the `stopped` handler. Resolves when that handler has finished. Cleared
+   * before this process tries to acquire the Lease again.
    */
   #draining: Promise<void> | undefined
   #isDrained = false

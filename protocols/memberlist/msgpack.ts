@@ -1,6 +1,6 @@
 /**
- * The reason why bytes cannot be decoded as msgpack. The accepted forms are those of memberlist's Go codec: structs of integers,
- * booleans, strings and bytes, in the old msgpack specification without `str8`, `bin` and `ext`.
+ * The reason why bytes cannot be decoded as msgpack. memberlist sends structs of integers, booleans, strings and bytes in the old
+ * msgpack specification, without `str8`, `bin` and `ext`. Like memberlist's Go codec, the reader also accepts `str8` and `bin`.
  */
 export type MsgpackError =
   /** The input is truncated. It has `actual` bytes, but at least `need` bytes are required. */

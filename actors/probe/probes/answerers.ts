@@ -34,7 +34,7 @@ const results = new WeakMap<DiagnosticProbeContext, Promise<ProbeResult<readonly
 
 /**
  * Finds the hosts that answer ARP or NDP for the Service's addresses. Sends more than one request per address and interface only
- * if the first goes unanswered. The result is cached per `DiagnosticProbeContext`, so that `probePortsViaLayer2` can reuse it.
+ * if the first gets no timely reply. The result is cached per `DiagnosticProbeContext`, so that `probePortsViaLayer2` reuses it.
  */
 export function probeAddressResolution(
   context: DiagnosticProbeContext,

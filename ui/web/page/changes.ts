@@ -37,7 +37,7 @@ export function mergeDetectedClusterChanges(
   return merged.slice(0, maxChanges)
 }
 
-/** Lists the changes to Services, nodes and BGP sessions between two versions of the dashboard's view model. */
+/** Lists the changes to Services, nodes and BGP sessions between two versions of the dashboard's view model, newest first. */
 export function diffViewModels(
   before: ClusterViewModel,
   after: ClusterViewModel,
