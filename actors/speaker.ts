@@ -120,15 +120,15 @@ interface SpeakerState {
   readonly probe: ActorRef<RunDiagnosticProbesCommand> | undefined
   readonly nodeWatch: ActorRef<UnreachableNodeReporterMessage> | undefined
   readonly api: ActorRef<never> | undefined
-  /** The last accepted configuration, for a restarted announcer. */
+  /** The last valid configuration. The speaker's root actor keeps it, so that it survives a restart of a child actor. */
   readonly lastValid: ConfigurationSnapshot | undefined
-  /** A copy of the table of Service addresses and this node's layer 2 role for each. It is sent to a restarted announcer. */
+  /** A copy of this node's layer 2 role for each Service address. It is sent to the announcer after that actor restarts. */
   readonly lastTable: DesiredStateReplica<GlobalLayer2Settings, Ip, LocalNodeRoleForLayer2Address>
-  /** A copy of the desired BGP peers and routes. When the `peers` actor restarts, it is sent this copy. */
+  /** A copy of the desired BGP peers and routes. It is sent to the `peers` actor after that actor restarts. */
   readonly lastPeers: DesiredStateReplica<DesiredPeersWithoutRoutes, string, AdvertisedRoutesForPrefix>
   /** The gossip encryption keys from the latest key rotation, if any. They are sent again when the gossip thread restarts. */
   readonly keyring?: GossipKeyring
-  /** True if `troupe drain` drained this node. The flag is kept here, so that it survives a restart of the announcer. */
+  /** True if `troupe drain` drained this node. The root actor keeps this flag, so that it survives a restart of a child actor. */
   readonly isDrained: boolean
 }
 
@@ -485,7 +485,7 @@ async function handOver(
   const logFields = { op: "shutdown", event: "handOver" }
   if (withoutSuccessor.length > 0) {
     const [service] = withoutSuccessor
-    context.log.warn("no other node can take over some of the Services", {
+    context.log.warn("this speaker is stopping, but some of its layer 2 Services have no other node to announce them", {
       ...logFields,
       services: withoutSuccessor.length,
       service,
@@ -529,5 +529,5 @@ async function closeSessions(state: SpeakerState, context: ActorContext<Message>
   await context.ask<BfdCommand, Done>(bfd, (replyTo) => ({ kind: "shutdown", replyTo }), leftMs)
 }
 
-/** The minimum time for sending BFD AdminDown at shutdown, even if BGP used up the time limit. */
+/** The minimum time allowed for sending BFD AdminDown at shutdown, even if closing the BGP sessions took all of `leaveMs`. */
 const minBfdShutdownMs = 100

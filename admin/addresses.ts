@@ -56,7 +56,7 @@ export async function importAddressRetentionRecords(
     const { records, stored } = await readRecords(store)
     if (stored?.data["retention"] === "0s")
       throw new UserError(
-        "Cannot import addresses: importing needs address retention, which the controller's --address-retention=0 turns off.",
+        "Cannot reserve the exported addresses for their Services because the controller runs with --address-retention=0.",
       )
     for (const [key, { addresses }] of records)
       if (!assigned.has(key) && addresses.some((ip) => claimed.has(ip))) records.delete(key)
@@ -74,7 +74,8 @@ export async function importAddressRetentionRecords(
 }
 
 function findConflicts(imported: AddressRetentionRecords, assigned: ReadonlyMap<ServiceKey, readonly Ip[]>) {
-  // Services can share an address. An assigned address is no conflict if the imported records list it for the same Service.
+  // Find the addresses that are taken. Services can share an address, so an address does not count as taken by a Service if the
+  // imported record of that Service also lists the address.
   const holders = new Map<Ip, ServiceKey>()
   for (const [key, addresses] of assigned)
     for (const ip of addresses) if (!imported.get(key)?.addresses.includes(ip)) holders.set(ip, key)

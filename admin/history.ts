@@ -5,7 +5,7 @@ import { fetchHistory, type DaemonEventHistoryQuery } from "./connect/debug-clie
 import type { Daemon } from "./connect/daemons.ts"
 import { doesHistoryEntryMentionAny } from "../actors/history/entry.ts"
 
-/** One daemon's history, with the times of request and response. */
+/** The event history fetched from one daemon, with the times at which the fetch started and ended. */
 export interface FetchedHistoryWithDaemon extends DaemonHistoryWithRequestTimes {
   readonly daemon: Daemon
   readonly history: DebugHistoryResponse
@@ -20,7 +20,7 @@ export interface DaemonHistoryFetchResults {
 
 /** Limits concurrent requests, because each needs its own connection through the API server. */
 const batchSize = 16
-/** The maximum number of names to filter by in a history URL. With more, the CLI filters the entries itself. */
+/** The maximum number of names in the filter of a history request. With more, the CLI fetches all entries and filters them. */
 const maxNamesInUrl = 40
 
 /** Fetches the entries for `troupe history` from each daemon. Also returns an error message for each daemon that fails. */
@@ -56,8 +56,8 @@ export async function tryFetchHistory(
 }
 
 /**
- * Returns the search terms for the daemons' event history: `name` and, if it names a Service, that Service's IP addresses. The
- * addresses are needed because layer 2 history entries do not name the Service.
+ * Returns the terms with which to search the controller's and speakers' history: `name` and, if it names a Service, that
+ * Service's IP addresses. Layer 2 history entries can be found only by address, because they do not name the Service.
  */
 export function listNameAndServiceIpsInHistory(
   name: string,

@@ -10,7 +10,7 @@ export interface FailureInjectionSettings {
   delayMs: number
   /** The fraction of requests that fail, from 0 to 1. */
   errorRate: number
-  /** The failures to choose from at random. */
+  /** The kinds of failure to inject. One is chosen at random for each request that must fail. */
   errors: readonly InjectedFailure[]
   /** Returns true for the requests into which failures are injected. By default, these are all requests. */
   applies: (method: string, path: string) => boolean

@@ -51,7 +51,7 @@ function getSubresourceKind(kind: ServedResourceKind, name: string): GroupVersio
   return otherKinds[`${kind.resource}/${name}`] ?? getOwnKind(kind)
 }
 
-/** Returns a resource's group, version and kind for API discovery. Only custom resources list their group and version there. */
+/** Returns a resource's group, version and kind for API discovery. The group and version are empty for built-in resources. */
 function getOwnKind(kind: ServedResourceKind): GroupVersionKind {
   return kind.isCustom ? [kind.group, kind.version, kind.kind] : ["", "", kind.kind]
 }

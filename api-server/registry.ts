@@ -12,7 +12,7 @@ export class ResourceKindRegistry {
   #kinds: readonly ServedResourceKind[] = []
   #openApi: JsonObject | undefined
 
-  /** Creates the registry. `conversions` is keyed by CRD name, such as `bgppeers.metallb.io`. */
+  /** `conversions` maps a CRD name, such as `bgppeers.metallb.io`, to the function that converts between its API versions. */
   constructor(builtin: readonly ServedResourceKind[], conversions: Readonly<Record<string, ApiVersionConverter>>) {
     this.#builtin = builtin
     this.#conversions = conversions
@@ -23,7 +23,7 @@ export class ResourceKindRegistry {
     return this.#kinds
   }
 
-  /** Caches the OpenAPI index until the kinds change. Computing it takes about 40 ms. */
+  /** Returns the OpenAPI index, which is cached until the served resource kinds change. Computing it takes about 40 ms. */
   getOpenApiIndex(compute: () => JsonObject): JsonObject {
     this.#openApi ??= compute()
     return this.#openApi

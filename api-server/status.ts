@@ -92,7 +92,7 @@ export function invalidObjectError(
   identifyBy: "kind" | "resource" = "kind",
 ): ApiError {
   const word = identifyBy === "kind" ? kind.kind : kind.resource
-  // Events are served in two API groups. Name the group in which the kind is stored, so that both return the same 422 error.
+  // Events are served in two API groups. Always name the group that stores the kind, so that the error is the same in both.
   const group = kind.storageKey.split("/")[0] ?? ""
   const full = group === "" ? word : `${word}.${group}`
   const texts = causes.map((cause) => (cause.field === undefined ? cause.message : `${cause.field}: ${cause.message}`))

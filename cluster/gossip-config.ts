@@ -14,7 +14,7 @@ export interface GossipConfig {
   readonly bindPort: number
   /** The address at which other nodes reach this one, if it differs from `bindAddress`. Required with `0.0.0.0` or `::`. */
   readonly advertise?: { readonly address?: string; readonly port?: number }
-  /** The raw content of MetalLB's secret, from which the AES-256 key is derived. Absent or empty disables encryption. */
+  /** The `secretkey` of the memberlist Secret, from which the AES-256 key is derived. Absent or empty disables encryption. */
   readonly secretKey?: Uint8Array | string
   /** The gossip timing: the name of a memberlist profile, or overrides of the LAN profile. */
   readonly profile: GossipProfileName | Partial<GossipProtocolSettings>

@@ -51,7 +51,7 @@ interface GossipState {
   /** The gossip encryption settings. `GossipStreams` shares this object, so a key rotation changes it in place. */
   readonly security: Omit<GossipDecryptionOptions, "keys"> & { keys: readonly Uint8Array[] }
   readonly machine: GossipProtocolState
-  /** Whether incoming gossip is handled. The option `isSilentUntilPeers` blocks it until this actor gets its list of peers. */
+  /** Whether incoming gossip is handled. If `isSilentUntilPeers` is set, gossip is ignored until the peers to join are known. */
   readonly inbound: { isOpen: boolean }
   readonly udp: BoundUdpSocket
   readonly listener: TcpListener
@@ -64,7 +64,7 @@ interface GossipState {
   readonly secrets: readonly Uint8Array[]
   readonly keySubscriber: ActorRef<GossipEncryptionKeysMessage> | undefined
   readonly subscriber: ActorRef<GossipMemberList> | undefined
-  /** When the member list was last published. */
+  /** When the gossip member list was last published to `subscriber`, on the monotonic clock. */
   readonly publishedMs: number
   readonly leaveWaiters: readonly ActorRef<{ readonly kind: "left" }>[]
   /** The pending requests to check whether a member responds, by ID. */

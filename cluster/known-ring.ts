@@ -1,6 +1,9 @@
 import { getNodeGossipEndpoint, type GossipProtocolState } from "./swim/state.ts"
 
-/** The IP addresses of current and expected gossip members. If inbound TCP connections must be shed, theirs are closed last. */
+/**
+ * The IP addresses of current and expected gossip members. If there are too many inbound TCP connections, those from these
+ * addresses are closed last.
+ */
 export class KnownGossipMemberAddresses {
   #machine: GossipProtocolState | undefined
   /** The IP addresses of the gossip members and expected peers. Computed on demand, and cleared when the membership changes. */

@@ -4,7 +4,7 @@ import type { NodeMeta } from "./node-meta.ts"
 
 /** Messages to the gossip actor. */
 export type GossipCommand =
-  /** The nodes to join, as `192.0.2.1` or `192.0.2.1:7946`. Joins are retried until they are members. */
+  /** The nodes to join by gossip, as `192.0.2.1` or `192.0.2.1:7946`. Each node is retried until it is a member. */
   | { readonly kind: "peers"; readonly addresses: readonly string[] }
   /** Requests the member list, now and after each change. Replaces the previous subscriber. */
   | { readonly kind: "subscribe"; readonly subscriber: ActorRef<GossipMemberList> }
@@ -20,7 +20,7 @@ export type GossipCommand =
   | GossipEncryptionKeysSubscription
   | { readonly kind: "counters"; readonly replyTo: ActorRef<GossipCounters> }
 
-/** Asks the gossip actor to send its secrets, now and after each change. Replaces the previous subscriber. */
+/** Asks the gossip actor to send the gossip secrets to `subscriber`, now and on each change. Replaces the previous subscriber. */
 export interface GossipEncryptionKeysSubscription {
   readonly kind: "subscribe-keys"
   readonly subscriber: ActorRef<GossipEncryptionKeysMessage>
@@ -49,7 +49,7 @@ export interface GossipMemberPingResult {
   readonly outcome: "alive" | "silent" | "unknown"
 }
 
-/** The gossip secrets during a rotation, byte for byte as in the Secret. Messages with any of them are accepted. */
+/** The gossip secrets during a rotation, byte for byte as in the Secret. Each of them can decrypt incoming messages. */
 export interface GossipKeyring {
   /**
    * The secrets that may encrypt outgoing gossip messages. The first is the default. Any other secret is used only for messages
@@ -67,7 +67,7 @@ export interface GossipCounters {
   readonly packetsSent: number
   readonly streamsAccepted: number
   readonly streamsOpened: number
-  /** The number of refused messages and errors, by reason. */
+  /** The number of gossip errors, including refused messages, by reason. */
   readonly errors: Readonly<Record<string, number>>
   /** The local health score. 0 is healthy; it rises when probes fail or other members suspect this node. */
   readonly healthScore: number

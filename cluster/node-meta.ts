@@ -22,8 +22,8 @@ const headBytes = 3
  */
 const maxSubnetBytes = 180
 /**
- * A node's gossip metadata lists at most this many down interfaces, and this many of their subnets. If more interfaces are
- * down, other nodes detect that through heartbeats.
+ * The maximum numbers of down interfaces, and of their subnets, that a node lists in its gossip metadata. Other nodes detect the
+ * failure of an unlisted interface through heartbeats.
  */
 const maxDown = { interfaces: 16, subnets: 8 } as const
 const ipv6From = 64
@@ -148,7 +148,7 @@ const claimsHeadBytes = 3
 const tagBytes = 3
 const maxGroupSize = 255
 
-/** Encodes the addresses that this node asks to keep announcing, for its gossip metadata. Stops when `budgetBytes` is used up. */
+/** Encodes the addresses that this node claims under the election policy `sticky`, in at most `budgetBytes` of NodeMeta. */
 function encodeStickyAddressClaims(claims: readonly StickyAddressClaim[], budgetBytes: number): readonly number[] {
   const groups: { readonly epoch: number; readonly tags: number[] }[] = []
   let remainingBytes = budgetBytes
@@ -167,7 +167,7 @@ function encodeStickyAddressClaims(claims: readonly StickyAddressClaim[], budget
   ])
 }
 
-/** Decodes the gossip metadata that lists the addresses that a node asks to keep announcing. Returns undefined if truncated. */
+/** Decodes a node's address claims for the election policy `sticky` from gossip metadata. Returns undefined if truncated. */
 function decodeStickyAddressClaims(bytes: Uint8Array): readonly StickyAddressClaim[] | undefined {
   const claims: StickyAddressClaim[] = []
   const view = new DataView(bytes.buffer, bytes.byteOffset, bytes.byteLength)
@@ -229,7 +229,7 @@ interface NodeMetaSubnet {
 }
 /** A node's request to keep announcing an address even if a higher-ranked node returns (the election policy `sticky`). */
 export interface StickyAddressClaim {
-  /** The hash of the Service address that the node asks to keep announcing, from `hashIpAddress`. */
+  /** The hash of the Service address that the node claims, as computed by `hashIpAddress`. */
   readonly address: number
   /** A counter that orders an address's successive owners (1 to 65535). A new owner uses the highest known value plus 1. */
   readonly epoch: number

@@ -15,7 +15,7 @@ export class GossipPeerEncryptionKeys {
     this.#defaultKey = keys[0]
   }
 
-  /** Replaces the encryption keys for sending. A peer keeps its current key if that key is in the new list. */
+  /** Replaces the keys that encrypt outgoing gossip. The key recorded for a peer is forgotten unless it is in `keys`. */
   replace(keys: readonly Uint8Array[]): void {
     const find = (old: Uint8Array) => keys.find((key) => Buffer.compare(key, old) === 0)
     this.#keys = keys
@@ -24,12 +24,12 @@ export class GossipPeerEncryptionKeys {
   }
 
   /**
-   * Records the key that a peer uses. Call it only after a successful decryption, so that unauthenticated senders cannot fill
-   * the map.
+   * Records the gossip encryption key that the peer at `address` uses. Call it only after a successful decryption, so that
+   * unauthenticated senders cannot fill the table of peers.
    */
   record(address: string, key: Uint8Array): void {
     if (!this.#keys.includes(key)) return
-    // Once any peer uses `#keys[1]`, the key that MetalLB v0.16 derives from the primary gossip secret, make it the default key.
+    // `#keys[1]` is the key that MetalLB v0.16 derives from the primary gossip secret. Once a peer uses it, use it for new peers.
     // Keys from other secrets never become the default here, because some nodes may not have those secrets yet.
     if (key === this.#keys[1]) this.#defaultKey = key
     if (this.#byAddress.get(address) === key) return

@@ -1,6 +1,6 @@
 /**
- * Limits for all inbound gossip TCP connections together. At a limit, an old connection is closed, so that idle connections
- * cannot lock members out.
+ * Limits for all inbound gossip TCP connections together. When a limit is reached, an old connection is closed, so that idle
+ * connections cannot lock members out.
  */
 export const inboundGossipStreamLimits = {
   /** The maximum number of concurrent inbound gossip TCP connections, as in memberlist. */

@@ -43,8 +43,8 @@ interface GossipStreamHandlers {
   noReply(exchange: string, reason: string): void
   onError(kind: string, detail: string): void
   /**
-   * Starts the timeout of a gossip TCP connection. The handler must call `expire(exchange)` after `afterMs`, unless
-   * `settled(exchange)` is called first.
+   * Starts the timeout of the gossip TCP connection `exchange`. The implementation must call `expire(exchange)` after `afterMs`,
+   * unless `settled(exchange)` is called first.
    */
   deadline(exchange: string, afterMs: number): void
   settled(exchange: string): void
@@ -54,7 +54,7 @@ interface Stream {
   /** Undefined until the connection is created. */
   connection: TcpConnection | undefined
   readonly isInbound: boolean
-  /** True if this node reads no more messages from the TCP connection. Each connection carries only one incoming message. */
+  /** True once the connection's only incoming gossip message has arrived or is no longer awaited. Later data is discarded. */
   hasReceived: boolean
 }
 
@@ -183,7 +183,7 @@ export class GossipStreams {
         opened: () => stream.connection?.send(this.#encode(message, "request", to.address)),
         data: (bytes) => {
           const result = stream.hasReceived || isReplaced ? undefined : decoder.push(bytes)
-          // The peer replied with an error that was encrypted with a different key. Retry once with the peer's key.
+          // If the peer's error reply used another gossip key than the request, retry once with the key of the reply.
           if (result?.ok && result.value.kind === "error" && attempt === 1 && peerKeys.getKey(to.address) !== key) {
             isReplaced = true
             stream.connection?.destroy()

@@ -39,7 +39,7 @@ export class ObjectNamesByKeyIndex<Key> {
     return this.#names.get(key) ?? []
   }
 
-  /** Lists the object `name` under the index keys in `after`, instead of under those in `before`. */
+  /** Updates the index for the object `name`, whose index keys have changed from `before` to `after`. */
   update(name: string, before: readonly Key[], after: readonly Key[]): void {
     for (const key of before) {
       if (after.includes(key)) continue

@@ -189,7 +189,7 @@ export type RoutingChange =
 
 /** Read-only access to the host's network configuration. */
 export interface HostNetworkReader {
-  /** Returns the effective IPv4 sysctls of an interface, including `conf.all`. */
+  /** Returns the effective IPv4 sysctls of an interface, which combine its own values with those in `net.ipv4.conf.all`. */
   settings(interfaceName: string): Outcome<{
     readonly arpIgnore: number
     readonly arpAnnounce: number

@@ -37,7 +37,7 @@ export interface WorkQueueCounts {
 export interface WorkQueueMetricsRecorder {
   /** Records that `key` was queued. Has no effect if it is in the queue already. */
   add(key: string): void
-  /** Records the start of a reconcile. A key that was not queued counts as queued now. */
+  /** Records the start of a reconcile. If `key` is not in the queue, calls `add` first. */
   begin(key: string): void
   end(key: string, result: ReconcileOutcomeLabel): void
   /** Stops tracking the work item `key`, whether it is queued or being reconciled. Without `key`, stops tracking all items. */

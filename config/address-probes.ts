@@ -28,8 +28,8 @@ export type NodeAddressConflictProbeResult =
 const isMac = (text: string): boolean => /^([0-9a-f]{2}:){5}[0-9a-f]{2}$/.test(text)
 
 /**
- * Encodes the ConfigMap entries with which the controller asks speakers to check by ARP or NDP whether an address is in use.
- * `conflicts` maps each address that was found in use to the MAC that replied.
+ * Encodes the controller's two ConfigMap entries for address conflict probes. `request` asks speakers to check by ARP or NDP
+ * whether an address is in use. `conflicts` maps each address that was already found in use to the MAC that replied.
  */
 export const encodeAddressConflictProbeRequest = (
   request: AddressConflictProbeRequest | undefined,
@@ -62,7 +62,7 @@ export function decodeDetectedAddressConflicts(data: ConfigMapData): ReadonlyMap
 
 const getResultKey = ({ nodes }: AddressConflictProbeRequest, node: string): string => `result-${nodes.indexOf(node)}`
 
-/** Encodes the ConfigMap entry with the probe result of `node`. */
+/** Encodes the result of a node's ARP or NDP probe for address conflicts as a ConfigMap entry. */
 export const encodeNodeAddressConflictProbeResult = (
   request: AddressConflictProbeRequest,
   node: string,
@@ -71,7 +71,10 @@ export const encodeNodeAddressConflictProbeResult = (
   [getResultKey(request, node)]: `${request.id} ${result.kind === "conflict" ? result.mac : result.kind}`,
 })
 
-/** Decodes the result of a node's ARP or NDP probe for address conflicts. Returns undefined if no valid one matches `request`. */
+/**
+ * Decodes the result of a node's ARP or NDP probe for address conflicts. Returns undefined if the node has not reported a valid
+ * result for `request`.
+ */
 export function decodeNodeAddressConflictProbeResult(
   data: ConfigMapData,
   request: AddressConflictProbeRequest,

@@ -30,7 +30,7 @@ export function rejectDuplicateListEntries(
   if (duplicate !== undefined) addError(field, `duplicate definition of ${label} ${quoteStringLikeGo(duplicate)}`)
 }
 
-/** Adds an error for each of an advertisement's lists of pool, node and Service selectors that contains a duplicate. */
+/** Checks an advertisement's pool, node and Service selectors for duplicates. Adds one error per list that has any. */
 export function rejectDuplicateSelectors(spec: AdvertisementSelectorFields, addError: ValidationErrorCallback): void {
   for (const field of ["ipAddressPoolSelectors", "nodeSelectors", "serviceSelectors"] as const) {
     const duplicate = findDuplicateSelector(spec[field] ?? [], field)
@@ -38,7 +38,7 @@ export function rejectDuplicateSelectors(spec: AdvertisementSelectorFields, addE
   }
 }
 
-/** Returns the names of the nodes that may announce. Without selectors, returns all. */
+/** Returns the names of the nodes that match an advertisement's `nodeSelectors`, or of all nodes if it has none. */
 export function selectAdvertisementNodes(
   name: string,
   spec: AdvertisementSelectorFields,

@@ -2,7 +2,7 @@ import { apiGroup } from "../common/api-group.ts"
 import type { ConfigurationKind, ValidationErrorCallback } from "./validation-error.ts"
 import { quoteStringLikeGo } from "./go-text.ts"
 
-/** Troupe's annotations by kind, each with a description. Any other one with the same prefix is probably a typo. */
+/** The descriptions of Troupe's annotations, by resource kind. An unlisted annotation with Troupe's prefix is probably a typo. */
 export const troupeAnnotationsByKind: { readonly [Kind in ConfigurationKind]?: Readonly<Record<string, string>> } = {
   IPAddressPool: {
     [`${apiGroup}/exclude`]: "comma-separated addresses, ranges and CIDRs to exclude from new assignments",
@@ -24,10 +24,11 @@ export const troupeAnnotationsByKind: { readonly [Kind in ConfigurationKind]?: R
     [`${apiGroup}/tcp-ao-receive-key-id`]: "TCP-AO KeyID for received segments, if it differs from tcp-ao-key-id",
     [`${apiGroup}/tcp-ao-algorithm`]: "hmac-sha-1-96 or aes-128-cmac-96",
     [`${apiGroup}/import-prefixes`]: "prefixes to import from the peer into a kernel routing table",
-    [`${apiGroup}/import-maximum`]: "maximum number of imported routes",
+    [`${apiGroup}/import-maximum`]: "maximum number of routes to import from the BGP peer",
     [`${apiGroup}/import-maximum-action`]: "what to do if the peer sends too many routes (warn or shutdown)",
     [`${apiGroup}/import-table`]: "ID of the kernel routing table for the routes imported from the BGP peer",
-    [`${apiGroup}/import-sources`]: "additional source prefixes whose packets use the routes imported from the peer",
+    [`${apiGroup}/import-sources`]:
+      "source prefixes, besides Service addresses, to which the imported BGP routes apply",
   },
 }
 

@@ -138,7 +138,7 @@ function checkAgainstPool(
   }
 }
 
-/** The route attributes that annotations set. Advertisements for the same route must agree on them. */
+/** The route attributes that are set by annotations. BGPAdvertisements for the same route must set the same values. */
 const annotatedAttributes = [
   ["med", `${apiGroup}/med`],
   ["prepend", `${apiGroup}/as-path-prepend`],

@@ -27,11 +27,14 @@ export interface ClusterApi {
    */
   writePoolStatus(status: IpAddressPoolStatusCounters): void
   reportConfiguration(report: ConfigurationStateReport): void
-  /** Sets the desired status objects of a node, and deletes the others. Nothing changes before the first call. */
+  /**
+   * Sets a node's desired ServiceL2Status or ServiceBGPStatus objects, and deletes its other objects of that kind. No objects are
+   * written or deleted before the first call.
+   */
   setDesiredServiceStatuses(desired: DesiredServiceStatuses): void
   /** Sets all desired BGPSessionStates of a node, and deletes the others. */
   setDesiredSessionStates(desired: DesiredBgpSessionStates): void
-  /** Sets the desired status condition of one type on the listed Services, and leaves others unchanged. Controller only. */
+  /** Sets the desired status condition of one type on the listed Services. Other Services are unchanged. Controller only. */
   setDesiredServiceConditions(desired: DesiredServiceConditions): void
   /** Publishes the problems that a speaker has detected for Services, so that the controller sees them for `speakerReportTtlMs`. */
   reportServices(report: ServiceReport): void
@@ -57,7 +60,7 @@ export interface ClusterApi {
 export interface KubernetesResourcesToWatch {
   readonly services?: boolean
   readonly endpoints?: boolean
-  /** If true, the custom resources in Troupe's namespace and all Nodes and Namespaces are watched. */
+  /** If true, watches all Nodes, all Namespaces, and the custom resources in Troupe's namespace. */
   readonly configuration?: boolean
   /** Includes the peers' password Secrets in `configuration`. */
   readonly passwordSecrets?: boolean
@@ -216,18 +219,18 @@ export interface ServiceReportWithRenewTime extends ServiceReport {
   readonly renewed: string
 }
 
-/** The result of one speaker's probes of other nodes. */
+/** One speaker's report of which other nodes answer its liveness probes and which do not. */
 export interface SilentNodeReport {
   readonly nodeName: string
   /** Time since the last response, by unresponsive node. */
   readonly silentForMs: ReadonlyMap<string, number>
   /** The nodes that answered the speaker in the round of probes that this report describes. */
   readonly answered: readonly string[]
-  /** The Unix time in milliseconds at which `silentForMs` was measured. The report's writer adds the time elapsed since then. */
+  /** When `silentForMs` was measured, in Unix milliseconds. Writing the report adds the time since then to each duration. */
   readonly wallMs: number
 }
 
-/** A SilentNodeReport as the controller receives it. */
+/** A speaker's report of unresponsive nodes, as the controller reads it from a SilentNodeReport object. */
 export interface ReceivedSilentNodeReport extends Omit<SilentNodeReport, "wallMs"> {
   /** The SilentNodeReport's `renewTime`. It changes with every write, so it shows whether the speaker has renewed the report. */
   readonly renewed: string

@@ -8,13 +8,13 @@ const electionPolicyAnnotation = `${apiGroup}/election-policy`
 const electionPolicies = ["spread", "sticky", "subnet-aware"] as const
 /**
  * Modifies MetalLB's hash-based election.
- * - `sticky`: the announcing node keeps an address while it is a candidate.
+ * - `sticky`: the announcing node keeps an address for as long as the node remains a candidate.
  * - `spread`: addresses are distributed evenly over the nodes.
  * - `subnet-aware`: only nodes with an interface in the address's subnet are candidates.
  */
 export type Layer2ElectionPolicy = (typeof electionPolicies)[number]
 
-/** Returns the distinct policies in name order, or undefined if the annotation is absent or invalid. */
+/** Parses the annotation `election-policy` into a sorted list of distinct policies. Undefined if it is absent or invalid. */
 export function readLayer2ElectionPolicies(
   annotations: Readonly<Record<string, string>>,
   addError: ValidationErrorCallback,

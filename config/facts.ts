@@ -95,7 +95,7 @@ export interface NamespaceFacts {
   readonly labels: Readonly<Record<string, string>>
 }
 
-/** A speaker Pod, found by `--ml-labels`. */
+/** A speaker Pod that matches the label selector in the flag `--ml-labels`. */
 export interface SpeakerPodFacts {
   readonly name: string
   readonly podIP: string

@@ -104,7 +104,8 @@ export function toFrrPeerSettings(spec: BGPPeerSpec, profiles: ReadonlyMap<strin
 }
 
 /**
- * The BGPPeer fields that MetalLB omits from an FRRConfiguration. If they were set, frr-k8s could fail to merge it with others.
+ * The BGPPeer fields that MetalLB omits from an FRRConfiguration. With these fields set, frr-k8s could fail to merge the
+ * FRRConfiguration with other FRRConfigurations.
  */
 const omittedByFrrK8s = ["sourceAddress", "localASN"] as const satisfies readonly (keyof BGPPeerSpec)[]
 

@@ -33,7 +33,7 @@ export function parseL2Advertisements(
   const addresses = nodes.flatMap(({ name, internalIPs }) =>
     internalIPs.map((ip) => ({ ip, number: ipToNumber(ip), node: name })),
   )
-  // If two Nodes report one address, all speakers must choose the same owner.
+  // Sort by node name, so that all speakers choose the same Node if two Nodes have the same internal IP address.
   addresses.sort((a, b) => (a.node < b.node ? -1 : 1))
   for (const facts of objects) {
     const { addError, isValid } = createValidationErrorCollector(errors, "L2Advertisement", facts.name)
@@ -108,8 +108,8 @@ function readScores(
 }
 
 /**
- * Returns true if two L2Advertisements differ only by name. Returns false if either has preferred nodes, because their
- * weights add up.
+ * Returns true if two L2Advertisements differ only by name. Returns false if either has preferred nodes, because a node's
+ * preference weights are summed over all L2Advertisements, so even a duplicate has an effect.
  */
 function isEquivalent(a: L2Advertisement, b: L2Advertisement): boolean {
   if (a.scores.size > 0 || b.scores.size > 0 || a.election?.join() !== b.election?.join()) return false

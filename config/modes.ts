@@ -60,7 +60,7 @@ const rules: Readonly<Record<BgpMode, readonly ModeRule[]>> = {
 export const validateForBgpMode = (mode: BgpMode, facts: ConfigurationFacts): ValidationError[] =>
   rules[mode].flatMap((rule) => [...rule(facts)])
 
-/** Returns warnings about valid settings that may not work in this mode. */
+/** Returns warnings about valid settings that may not work with the BGP backend `mode`. */
 export const findBgpModeWarnings = (mode: BgpMode, facts: ConfigurationFacts): readonly BgpBackendWarning[] =>
   mode === "frr" || mode === "frr-k8s"
     ? [...findUnsupportedFrrSettings(mode, facts)]

@@ -116,7 +116,7 @@ const actions = ["warn", "shutdown"] as const
 /** The highest allowed value of the limit on imported prefixes. Imported routes use memory in the speaker and in the kernel. */
 const maxImportLimit = 100_000
 const defaultMaximum = 1_000
-/** Maximum number of entries in the import filter. */
+/** The maximum number of prefixes in a BGPPeer's `import-prefixes` annotation. */
 const maxPrefixes = 64
 /** The maximum number of prefixes in a BGPPeer's `import-sources` annotation. They are typically Pod CIDRs. */
 const maxSources = 16

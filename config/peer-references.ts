@@ -12,7 +12,7 @@ export interface AvailableSecretsAndBfdProfiles {
   readonly namespace: string
   /** The Secrets of the namespace. If the list is absent, references to Secrets are not checked. */
   readonly secrets?: readonly KubernetesSecretFacts[]
-  /** The names of the BFD profiles. If the set is absent, references to them are not checked. */
+  /** The names of the existing BFDProfiles. If absent, validation does not check that a BGPPeer's BFD profile exists. */
   readonly profiles?: ReadonlySet<string>
 }
 

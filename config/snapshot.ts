@@ -47,7 +47,7 @@ export interface L2Advertisement {
   readonly serviceSelectors: readonly LabelSelector[]
   /** The addresses in the advertisement's pools that are also a node's InternalIP, with the node's name. Absent if empty. */
   readonly nodeAddresses?: ReadonlyMap<Ip, string>
-  /** The preference score of each node. A node that is not listed has the score 0. */
+  /** The sum of each node's weights from `preferredNodeSelectors`. A node that is not listed has the score 0. */
   readonly scores: ReadonlyMap<string, number>
   /** The election policies from `troupe.dev/election-policy`. If absent, MetalLB's election applies. */
   readonly election?: readonly Layer2ElectionPolicy[]

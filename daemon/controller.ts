@@ -44,7 +44,7 @@ import type { ActorRef } from "../supervision/reference.ts"
  * have hosted that API server, and the controller needs a working connection to learn of the failure.
  */
 const apiHealthCheckMs = 500
-/** How long the controller waits for its actors to stop after it loses leadership. Pending API writes take less time. */
+/** How long the controller waits for its actors to stop after it loses leadership. This is enough for pending API writes. */
 const standByWithinMs = 20_000
 
 /**

@@ -71,8 +71,9 @@ export function loadGossipSecret(
   }
 
   /**
-   * Starts a key rotation whenever the gossip key changes. It watches the Secret, which is much faster than waiting for kubelet
-   * to update the mounted file. The file may come from another Secret, so it is polled until the two keys have matched once.
+   * Starts a key rotation whenever the gossip key changes. Watching the Secret is much faster than waiting for kubelet to update
+   * the mounted key file. However, the file may come from a different Secret, so this function polls the file until the watched
+   * Secret has held the same key once.
    */
   function follow(initial: Uint8Array, onChange: (keyring: GossipKeyring) => void): void {
     if (initial.length === 0 || stopped.signal.aborted) return

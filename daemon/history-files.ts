@@ -57,8 +57,8 @@ export class HistoryFileWriter implements DaemonHistoryFileStore {
   }
 
   /**
-   * Reads the end of a history file. The read limit is up to eight times the size at which files are rotated, because the
-   * snapshot of all Services at the start of a file can make the file larger than that size.
+   * Reads the end of a history file, up to eight times the rotation size. A file can exceed the rotation size, because it starts
+   * with a snapshot of all Services.
    */
   async #readTail(file: string): Promise<string> {
     try {
@@ -103,7 +103,7 @@ export class HistoryFileWriter implements DaemonHistoryFileStore {
         // The first write starts with a newline, because the previous process may have been killed in the middle of a line.
         await fs.appendFile(this.#file, this.#hasWritten ? text : `\n${text}`, { mode: 0o600 })
         this.#hasWritten = true
-        if (this.#isFailing) this.#log.info("the event history file can be written again", { file: this.#file })
+        if (this.#isFailing) this.#log.info("writes to the event history file succeed again", { file: this.#file })
         this.#isFailing = false
       } catch (thrown) {
         for (const { count } of batch) this.lost += count

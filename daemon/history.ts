@@ -60,7 +60,7 @@ export function startEventHistory(
   if (maxEntries > 1_000_000) throw new UserError(`--history-entries must be at most 1000000, got ${maxEntries}`)
   if (maxEntries === 0) {
     const handler: HttpHandler = ({ path }) =>
-      path === "/debug/history" ? textResponse("the history is disabled (--history-entries is 0)", 404) : undefined
+      path === "/debug/history" ? textResponse("the event history is disabled by --history-entries=0", 404) : undefined
     return {
       handler,
       exportMetrics: async () => undefined,
@@ -136,8 +136,8 @@ function listSubnets(): readonly string[] {
 }
 
 /**
- * Parses the URL parameters of a history request, or returns an error. If the subjects include this node's name (`self`), the
- * subject filter is dropped, because every entry concerns this node.
+ * Parses the URL parameters of a history request, or returns an error. The `subject` parameters filter the history entries. They
+ * are ignored if one of them is this node's name (`self`), because every entry concerns this node.
  */
 function parseQuery(query: URLSearchParams, self: string): (DaemonHistoryQuery & { readonly waitMs: number }) | string {
   const [since, after, wait] = ["since", "after", "wait"].map((name) => query.get(name) ?? undefined)

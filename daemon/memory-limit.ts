@@ -14,6 +14,6 @@ export function getLowMemoryLimitWarning(limitBytes: number): string | undefined
   if (limitBytes === 0 || limitBytes >= minMib * mib) return undefined
   return (
     `the memory limit of this Pod is ${Math.floor(limitBytes / mib)} MiB, and a speaker needs ${minMib} MiB or more. ` +
-    "With less memory, the speaker may respond late or not at all. Raise the Helm value speaker.resources.limits.memory."
+    "A speaker with too little memory may respond late or not at all. Raise the Helm value speaker.resources.limits.memory."
   )
 }

@@ -44,7 +44,7 @@ export interface DaemonRunOptions {
   readonly guards?: readonly HttpHandler[]
   /** Handlers that change state. Only the debug socket serves them. */
   readonly socketHandlers?: readonly HttpHandler[]
-  /** Runs before the actors stop, to shut down gracefully toward peers. */
+  /** Runs the daemon's graceful shutdown steps, such as giving up leadership, before the actors stop. */
   readonly beforeStop: () => Promise<void>
 }
 

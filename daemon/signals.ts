@@ -8,7 +8,7 @@ export interface ShutdownCause {
   readonly hasFailed: boolean
 }
 
-/** How long a shutdown may take before a repeated signal ends the process at once. */
+/** Once a shutdown has taken this long, another termination signal ends the process immediately. */
 const shutdownTimeoutMs = 15_000
 
 /** Resolves on the first termination signal. Further signals are ignored for 15 s, to protect the graceful shutdown. */

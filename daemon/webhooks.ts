@@ -62,7 +62,7 @@ export function startWebhooks(
   if (mode === "disabled") {
     log.info(
       "webhooks are disabled. The API server checks each object only against its schema and CEL rules. " +
-        "Other configuration errors do not block a write, and are reported in this log and in ConfigurationState. " +
+        "An object that passes these checks is stored even if it is invalid. Its errors appear in this log and in ConfigurationState. " +
         "Without the conversion webhook, BGPPeers cannot be read or written as metallb.io/v1beta1",
       { op: "startup" },
     )
@@ -132,7 +132,7 @@ function createWebhookPort(
     newest = pair
     port?.server()?.use(pair)
     port ??= ports.keepOpen("webhook", open, (server) => {
-      // The certificate may have changed while the port was opening.
+      // The TLS certificate may have changed while the webhook server was starting to listen.
       server.use(newest)
       log.info("webhooks enabled", { op: "startup", action: "webhooks enabled", port: server.port })
     })

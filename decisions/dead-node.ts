@@ -6,7 +6,7 @@ export interface DeadNodeEvidence {
   readonly node: string
   /** The speakers' current reports of responsive and unresponsive nodes, by the name of the reporting node. */
   readonly reports: ReadonlyMap<string, NodeLivenessProbeSummary>
-  /** The speakers whose first report of `node` as unresponsive was delayed, and is not yet confirmed by a later report. */
+  /** The speakers that were late to report `node` as unresponsive. Their reports may be outdated, and are not confirmed yet. */
   readonly late: ReadonlySet<string>
   readonly nodes: ReadonlyMap<string, KubernetesNodeStatus>
   /** The nodes that currently count as dead, which may include this one. */
@@ -78,7 +78,7 @@ export function decideWhetherNodeIsDead(evidence: DeadNodeEvidence): DeadNodeVer
   const reports = [...evidence.reports].filter(([speaker]) => speaker !== node)
   for (const [speaker, { answered }] of reports)
     if (answered.includes(node)) return decideNotDead({ rule: "answers", to: speaker })
-  // Ignore the reports of a speaker that gets no reply from any node, because its own link is probably down.
+  // If no node answers a speaker's probes, that speaker's own link is probably down. Ignore its report of unresponsive nodes.
   const connected = reports.filter(([, { answered }]) => answered.length > 0)
   const silences = connected.flatMap(([to, { silentForMs }]) => {
     const forMs = silentForMs.get(node)
@@ -126,7 +126,7 @@ export function describeDeadNodeVerdictReason(reason: DeadNodeVerdictReason): st
     case "single-report":
       return "only one speaker reports the node as unresponsive, and two are required"
     case "reported-late":
-      return `two speakers must report the node as unresponsive, and the reports from ${reason.by.join(", ")} do not count because they arrived late`
+      return `fewer than two speakers reported the node as unresponsive in time; the reports from ${reason.by.join(", ")} arrived late`
     case "too-short":
       return `a node counts as dead only after it has been unresponsive for ${reason.afterMs / 1000} s (--dead-node-after)`
     case "others-silent":
@@ -140,6 +140,6 @@ export function describeDeadNodeVerdictReason(reason: DeadNodeVerdictReason): st
     case "recent-api-outage":
       return "the API server was recently unreachable, so the speakers' reports may be stale"
     case "too-many-dead":
-      return `at most ${reason.max} nodes may be declared dead at a time (currently dead: ${reason.dead.join(", ") || "none"})`
+      return `the controller declares at most ${reason.max} nodes dead at a time (currently dead: ${reason.dead.join(", ") || "none"})`
   }
 }

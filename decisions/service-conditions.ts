@@ -2,7 +2,7 @@ import { apiGroup } from "../common/api-group.ts"
 import type { ServiceProblemReason, DetectedServiceProblem } from "../config/cluster-api.ts"
 import type { ServiceCondition } from "../config/facts.ts"
 
-/** Defines a Service condition that the controller sets when speakers report certain problems. */
+/** Defines a Service condition that the controller sets when a speaker reports one of the problems listed in `reasons`. */
 export interface ServiceProblemToConditionMapping {
   readonly type: string
   readonly reasons: readonly ServiceProblemReason[]
@@ -11,11 +11,11 @@ export interface ServiceProblemToConditionMapping {
    * these codes together with a code from `reasons`, the condition shows the detailed code and its message.
    */
   readonly detailedReasons?: readonly ServiceProblemReason[]
-  /** The condition's status, such as `True`, for as long as a speaker reports one of the problems in `reasons`. */
+  /** The status, such as `True`, that the condition has while a speaker reports a problem listed in `reasons`. */
   readonly status: ServiceCondition["status"]
-  /** The condition to write when no speaker reports the problem any longer. */
+  /** The condition to write once speakers no longer report any of the problems in `reasons`. */
   readonly resolved: ServiceCondition
-  /** The `reason` of the Kubernetes Event that the controller emits for this condition. Absent if the speakers emit the Event. */
+  /** The `reason` of the Event that the controller emits for the Service condition. Absent if the speakers emit the Event. */
   readonly event?: string
 }
 
@@ -49,7 +49,7 @@ export const serviceReachableCondition: ServiceProblemToConditionMapping = {
 export interface SpeakerProblemReport extends Pick<DetectedServiceProblem, "reason" | "message" | "nodes"> {
   /**
    * True if the speaker reported the problem after this controller started. An older report may come from a node that no longer
-   * exists, so it can preserve an existing Service condition but cannot add one.
+   * exists. Such a report keeps an existing Service condition set, but never sets a new one.
    */
   readonly isFresh: boolean
 }

@@ -39,8 +39,8 @@ export function toRbacHelmTemplate(yaml: string): string {
 }
 
 /**
- * Generates the Helm template of the RBAC rules for `--dead-node-endpoints=fence`, which are rendered only with that flag. Their
- * admission policy is rendered whenever the cluster supports it.
+ * Generates the Helm template of the RBAC rules for `--dead-node-endpoints=fence`. Helm renders the rules only with that flag,
+ * but renders the accompanying ValidatingAdmissionPolicy whenever the cluster supports that kind.
  */
 export function toNodeFencingRbacHelmTemplate(yaml: string): string {
   const texts = parseAllDocuments(yaml).map((document) => {
@@ -57,8 +57,8 @@ export function toNodeFencingRbacHelmTemplate(yaml: string): string {
 }
 
 /**
- * Generates the Helm template for the validating webhooks. Helm renders it only if the controller serves webhooks. Otherwise, the
- * API server would reject every IPAddressPool.
+ * Generates the Helm template for the validating webhooks. Helm renders it only if the controller serves webhooks, because the
+ * API server would reject every IPAddressPool if it could not call them.
  */
 export function toWebhooksHelmTemplate(yaml: string): string {
   const texts = parseAllDocuments(yaml).map((document) => {

@@ -6,8 +6,8 @@ import { specSchemasByKind } from "../config/resources/specs.ts"
 type Schema = Readonly<Record<string, unknown>>
 
 /**
- * Builds the schema of the chart's values from the keys, types and comments of `values.yaml`. Other keys are allowed, as in
- * MetalLB's chart, and `NOTES.txt` lists them.
+ * Builds the schema of the chart's values from the keys, types and comments of `values.yaml`. As in MetalLB's chart, unknown keys
+ * are allowed. The chart's `NOTES.txt` shows the user any unknown keys.
  * @throws {Error} if the file is not a map, or a key has no default.
  */
 export function buildHelmValuesSchema(valuesYaml: string): Schema {
@@ -127,7 +127,7 @@ const constraints: Readonly<Record<string, Schema>> = {
 /** Chart values that are passed unchanged to Kubernetes or Prometheus. The schema allows any fields in them. */
 const passthroughKeys = new Set(["securityContext", "strategy", "updateStrategy", "tlsConfig", "labels"])
 
-/** The schemas of MetalLB's Helm values that Troupe's chart accepts although its `values.yaml` does not list them. */
+/** Schemas for Helm values that exist only for compatibility with MetalLB's chart. Troupe's `values.yaml` does not list them. */
 const metallbOnlyKeys: Readonly<Record<string, Readonly<Record<string, Schema>>>> = {
   "": {
     configInline: anything,

@@ -38,8 +38,8 @@ export interface ControlPlane {
 }
 
 /**
- * Starts etcd and the API server on the control-plane host or, if `isStacked`, on each of the first three nodes.
- * `localPort` is where programs outside the namespaces reach the API server.
+ * Starts etcd and the API server on the control-plane host or, if `isStacked`, on each of the cluster's first three nodes.
+ * Programs outside the cluster's network namespaces reach the API server at `localPort`.
  */
 export async function startControlPlane(
   cluster: DevClusterLayout,

@@ -30,13 +30,13 @@ export async function runClusterDemo(cluster: DevCluster, report: (line: string)
 }
 
 /**
- * Sends requests until the Pod of every node has responded, and returns the node names.
+ * Sends HTTP requests to `ip` until the demo web server on each node has responded, and returns the node names.
  * @throws {UserError} after 60 s.
  */
 export function waitForHttpResponseFromEveryNode(cluster: DevCluster, ip: string): Promise<string> {
   const nodes = cluster.layout.nodes.map(({ name }) => name)
   const responders = new Set<string>()
-  return pollUntil(`waiting for answers from ${nodes.join(", ")} by ${ip}`, 60_000, async () => {
+  return pollUntil(`waiting for the Pods on ${nodes.join(", ")} to answer HTTP requests to ${ip}`, 60_000, async () => {
     const { ok, text } = await curlFromLabClient(cluster.layout, ip, 1)
     if (ok) responders.add(text)
     return nodes.every((name) => responders.has(name)) && nodes.join(", ")

@@ -57,8 +57,8 @@ export function startHttpPollingClient(namespace: string, ip: string): HttpPolli
 }
 
 /**
- * Returns true if an earlier request from the same TCP source port failed. The conntrack entry of that request sends the new
- * request to the same Pod.
+ * Returns true if an HTTP request reuses the TCP source port of an earlier, failed request. The old conntrack entry then sends
+ * the new request to the same Pod as the failed one.
  */
 export const reusesPortOfFailedRequest = (
   { sourcePort, atMs }: HttpPollResult,

@@ -21,7 +21,7 @@ export async function installTroupe(cluster: ClusterAdminClient, ...options: rea
     ["upgrade", "--install", release, chart, ...inSystem, "--create-namespace", "--wait", ...options],
     { timeoutMs: rolloutMs },
   )
-  // Helm does not wait for the last speaker, because a rolling update allows one to be unavailable.
+  // Helm may return before the last speaker is ready, because a rolling update allows one unavailable Pod.
   await waitForSpeakerRollout(cluster)
 }
 
@@ -90,7 +90,7 @@ export function buildDemoDeployment(replicas: number): LabKubernetesObject {
 /** Creates a dual-stack LoadBalancer Service for the demo web servers, and waits until it has both addresses. */
 export async function createDemoService(cluster: DevCluster, name: string, pool?: string): Promise<DualStackAddresses> {
   await cluster.apply([buildLabServiceManifest(name, pool, true)])
-  return pollUntil(`waiting for two addresses for Service ${name}`, 30_000, async () => {
+  return pollUntil(`waiting for an IPv4 and an IPv6 address for Service ${name}`, 30_000, async () => {
     const found = JSON.parse(await cluster.kubectl(["get", "service", name, "--output=json"])) as LabKubernetesObject
     const [ipv4, ipv6] = getServiceIps(found)
     return ipv4 !== undefined && ipv6 !== undefined && { ipv4, ipv6 }

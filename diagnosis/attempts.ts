@@ -2,7 +2,7 @@ import type { Diagnosis } from "./diagnosis.ts"
 
 const maxAttempts = 3
 
-/** Returns true if no further attempt is needed: the last one passed, or the last two failed in the same way. */
+/** Returns true if the diagnosis need not be repeated, for example because it passed, or failed twice in the same way. */
 export function isDiagnosisConclusive(attempts: readonly Diagnosis[]): boolean {
   const [last, previous] = [attempts.at(-1), attempts.at(-2)]
   if (last?.state === "works" || last?.state === "unmanaged" || attempts.length >= maxAttempts) return true
@@ -14,7 +14,7 @@ export function isDiagnosisConclusive(attempts: readonly Diagnosis[]): boolean {
 /**
  * Combines two successive diagnoses of one Service. Normally returns the later one, with a warning if an earlier failure has
  * ended. Returns the earlier one if its failed check now has the result `unknown`. That result does not prove recovery, because
- * the host may only have rate-limited its ICMP errors.
+ * a host that rejected the earlier probe with an ICMP error may now be rate-limiting such errors.
  */
 export function combineSuccessiveDiagnoses(earlier: Diagnosis, later: Diagnosis): Diagnosis {
   const failure = earlier.checks.find(({ result }) => result === "failed")
@@ -28,6 +28,9 @@ export function combineSuccessiveDiagnoses(earlier: Diagnosis, later: Diagnosis)
   if (later.state === "broken") return later
   return {
     ...later,
-    warnings: [...later.warnings, `an earlier attempt of this diagnosis found a failure: ${earlier.reason}`],
+    warnings: [
+      ...later.warnings,
+      `the checks were repeated, and an earlier attempt found a failure: ${earlier.reason}`,
+    ],
   }
 }

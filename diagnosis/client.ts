@@ -6,7 +6,7 @@ import { getDataCollectedByDiagnosticProbe } from "./checks.ts"
 /** The client whose return path is checked. */
 export interface ClientForReturnPathCheck {
   readonly address: string
-  /** Says why this client was chosen, such as " (it sent an ARP request 5s ago)". Empty if the user chose it with `--from`. */
+  /** Why the diagnosis chose this client, such as " (it sent an ARP request 5s ago)". Empty if it was given with `--from`. */
   readonly origin: string
 }
 

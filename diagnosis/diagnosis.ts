@@ -5,7 +5,7 @@ import type { DiagnosticCheckOutcome, DiagnosticCheckStatus, DiagnosticCheckSumm
 export interface Diagnosis {
   readonly service: ServiceKey
   readonly state: DiagnosticCheckSummary["state"] | "unmanaged"
-  /** The one-line summary of the diagnosis. */
+  /** A one-line summary of the Service's diagnosis. */
   readonly line: string
   /** A code for the cause of the Service's failure. `cause`, `reason` and `certainty` are set if `state` is `broken`. */
   readonly cause?: DiagnosisCause
@@ -23,7 +23,7 @@ export interface Diagnosis {
   readonly fix: readonly DiagnosisAdvice[]
   /** Commands that show the problem. */
   readonly commands: readonly DiagnosisAdvice[]
-  /** Problems that are over, or that do not break this Service. */
+  /** Past problems, and current problems that do not break this Service. */
   readonly warnings: readonly string[]
   readonly skippedReason?: string
 }
@@ -72,7 +72,7 @@ export interface DiagnosisFinding
   readonly effect: string
   /** The cause of the failure, worded as one clause. If the evidence does not prove the cause, the text says "probably". */
   readonly reason: string
-  /** The observation that failed the check. */
+  /** A description of the observation that caused the check to fail. */
   readonly measured: string
 }
 
@@ -137,7 +137,7 @@ export const diagnosisCauses = [
   "bgp-not-agreed",
   "bgp-hold-timer",
   "bgp-session-down",
-  // These causes keep clients from finding the announcing node by ARP, NDP or routing (step `found` of `troupe diagnose`).
+  // Reasons why clients cannot find the announcing node by ARP, NDP or routing. `troupe diagnose` checks them in step `found`.
   "interface-down",
   "interface-is-port",
   "interface-unusable",

@@ -10,8 +10,8 @@ export const serviceFlapDetectionWindowMs = 5 * 60_000
 /** Number of disruptions that count as flapping. A normal fail-over or rollout causes one or two. */
 const minRepeats = 3
 /**
- * Returns the margin by which the next disruption may be overdue before a Service no longer counts as flapping. The margin is
- * larger if another controller keeps overwriting the Service's status, because such writes come at irregular intervals.
+ * Returns the extra time for which a Service still counts as flapping after its disruptions seem to have stopped. The time is
+ * longer if another controller keeps overwriting the Service's status, because such writes come at irregular intervals.
  */
 const getGraceMs = (kind: ServiceDisruption["kind"]): number => (kind === "overwritten" ? 30_000 : 5_000)
 
@@ -104,7 +104,7 @@ export const checkAnnouncementFlapping = (input: DiagnosisInput): readonly Servi
       ),
     )
 
-/** Describes the recent disruptions that do not fail a check. A single fail-over is normal operation. */
+/** Returns warnings about recent disruptions of the Service that do not fail its diagnosis. A single fail-over gets none. */
 export const listDisruptionWarnings = (input: DiagnosisInput): readonly string[] =>
   groupIntoSeries(input)
     .filter(({ kind, count, isOngoing }) => kind === "session-lost" || (!isOngoing && (kind !== "moved" || count > 1)))

@@ -78,8 +78,8 @@ export type NodeBgpSession = { readonly node: string; readonly families?: readon
 export interface ServiceDisruption {
   readonly kind: "overwritten" | "withdrawn" | "moved" | "session-lost"
   /**
-   * The name of the affected node. If `kind` is `overwritten`, it is instead the field manager that overwrote the Service's
-   * status, or empty if that is unknown.
+   * The node that withdrew an address, lost an address to another node, or lost a BGP session. If `kind` is `overwritten`, this
+   * is instead the field manager that overwrote the Service's status, or empty if that is unknown.
    */
   readonly by: string
   readonly reason: string

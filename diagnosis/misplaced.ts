@@ -2,8 +2,8 @@ import type { FailureCauseExplanation } from "./diagnosis.ts"
 import type { DiagnosisInput } from "./input.ts"
 
 /**
- * Explains a Service's failure by a resource of the given `kinds` that Troupe ignores because it is in the wrong namespace. If
- * `name` is omitted, a resource of any name matches, and the explanation is only `probable`.
+ * Looks for a resource of the given `kinds` that Troupe ignores because it is in the wrong namespace, and reports it as the cause
+ * of a Service's failure. If `name` is omitted, a resource of any name matches, and the cause is only `probable`.
  */
 export function findResourceInWrongNamespace(
   { misplaced, installNamespace }: DiagnosisInput,

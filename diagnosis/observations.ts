@@ -22,7 +22,7 @@ export interface DiagnosticProbeRequestOptions {
   readonly leader?: string
   /** The interfaces on which the `leader` node answers ARP and NDP. The default is all interfaces. */
   readonly interfaces?: readonly string[]
-  /** A node that announces the Service by BGP. The `nextHop` probe tests the Service's ports on it, bypassing the router. */
+  /** A node that announces the Service by BGP. The speaker tests the Service's ports on that node, bypassing the router. */
   readonly nextHop?: string
 }
 
@@ -87,7 +87,7 @@ export interface ObservationsByDiagnosticProbeName {
 export interface ObservedInterfacesAndNeighbors {
   /** The interfaces that can answer ARP or NDP, are named in the probe request, or are in the subnet of a Service address. */
   readonly interfaces: readonly ObservedInterface[]
-  /** The neighbor entries on these interfaces. At most 1,000 are listed. */
+  /** The ARP and NDP neighbor cache entries of the interfaces in `interfaces`. At most 1,000 are listed. */
   readonly neighbors: readonly ObservedNeighborCacheEntry[]
 }
 
@@ -100,7 +100,7 @@ export interface ObservedInterface {
   readonly up: boolean
   /** True if the speaker can answer ARP or NDP on the interface. */
   readonly canAnnounce: boolean
-  /** The first reason why the speaker cannot answer ARP or NDP on the interface, if any. */
+  /** Why the speaker cannot answer ARP or NDP on the interface. If several reasons apply, this is the first one checked. */
   readonly restriction?: "excluded" | "down" | "has-master" | "no-arp" | "no-broadcast" | "no-link-local"
   /** The bridge, bond or VRF that the interface is a port of. */
   readonly master?: string
@@ -147,7 +147,7 @@ export interface NeighborResolutionObservation {
 /** The result of one attempt to resolve an address by ARP or NDP: the number of requests sent, and the replies. */
 export interface NeighborRequestsAndReplies {
   readonly requestsSent: number
-  /** The replies, in order of arrival. */
+  /** The ARP replies or Neighbor Advertisements, in order of arrival. */
   readonly replies: readonly ObservedArpNdpReply[]
 }
 
@@ -197,7 +197,7 @@ export interface ConnectionProbeResult {
     | "silent"
     /** An ICMP error was received. */
     | "unreachable"
-  /** The time until the response or the timeout. */
+  /** The time from sending the probe until its response arrived or it timed out. */
   readonly afterMs: number
   /** The sender and meaning of the ICMP error. */
   readonly unreachable?: { readonly by: string; readonly reason: string }
@@ -239,11 +239,11 @@ export interface InboundInterfaceWithReturnRoutes {
   readonly rpFilter: number
   /** The routes that replies to clients take, by IPv4 client prefix. The longest prefix is first, so the first match applies. */
   readonly sources: readonly ReturnRouteToClientPrefix[]
-  /** The number of prefixes left out of `sources` by its size limit, plus one if the node's route list hit its own limit. */
+  /** The number of prefixes that did not fit into `sources`. If the node has too many routes to read, the rest count as one. */
   readonly omittedSources: number
 }
 
-/** How a node treats packets from one source prefix, and how it routes the replies. */
+/** A node's route back to the clients in one prefix, and whether their packets pass the node's reverse path filter. */
 export interface ReturnRouteToClientPrefix {
   /** A range of possible client addresses, such as `203.0.113.0/30` or `0.0.0.0/0`. It is taken from this node's routes. */
   readonly prefix: string
@@ -296,7 +296,10 @@ export interface ObservedBgpSession {
   readonly attempts?: BgpConnectionAttempts
 }
 
-/** Half-open test connections to a BGP peer, without TCP MD5 or TCP-AO. Its BGP process does not see them. */
+/**
+ * The results of half-open TCP test connections to a BGP peer, without TCP MD5 or TCP-AO. The peer's BGP process does not see
+ * these connections.
+ */
 export interface BgpConnectionAttempts {
   /** The result of connecting from the node's address to the peer's BGP port, without TCP MD5 or TCP-AO. */
   readonly unsigned: ProbeResult<ConnectionProbeResult>

@@ -10,8 +10,8 @@ export interface DiagnosisProbePlan {
   /** The nodes that probe the Service's addresses with ARP and NDP requests. */
   readonly resolvers: readonly string[]
   /**
-   * The nodes that announce the Service by BGP, except those whose sessions are known to be down. `prober` is the node that sends
-   * test packets to `node`.
+   * The BGP next hops to probe. Each `node` announces the Service by BGP, and `prober` is the node that sends test packets to it.
+   * Nodes whose BGP sessions are known to be down are omitted.
    */
   readonly nextHops: readonly { readonly node: string; readonly prober: string | undefined }[]
   /** All nodes that announce the Service, and therefore receive its client traffic. */
@@ -65,8 +65,8 @@ export function planDiagnosisProbes(input: DiagnosisInput): DiagnosisProbePlan {
 }
 
 /**
- * Selects the nodes that test the address with ARP or NDP requests. Candidates of its layer 2 election come first, because they
- * are on its segment. The election ranks them differently for each address, which spreads the load.
+ * Selects the nodes that test a Service address with ARP or NDP requests. Layer 2 election candidates come first, because they
+ * are on the address's network segment. Their order differs for each address, which spreads the load.
  */
 function selectResolvers(
   { announced, pool }: DiagnosisInput,

@@ -30,7 +30,7 @@ interface FailedSession {
   readonly lastError?: string
 }
 
-/** Builds the summary line for a Service without a BGP session. The cause is derived from the session's last error. */
+/** Builds the summary line for a Service whose BGP session is down. The cause is derived from the session's last error. */
 export const summarizeBgpSessionDown = (
   addresses: readonly string[],
   session: FailedSession,

@@ -9,8 +9,8 @@ export interface DiagnosticCheckOutcome {
   /** What the check observed, or why it could not run. The text is one statement without a final period. */
   readonly message: string
   /**
-   * Names what cannot be tested from inside the cluster, such as "UDP port 53". It is set only if `result` is `unknown`. Such a
-   * check is mentioned in the summary, but does not prevent the overall state `works`.
+   * Names what cannot be tested from inside the cluster, such as "UDP port 53". It is set only if `result` is `unknown`. The
+   * summary mentions untestable checks, but its `state` can still be `works`.
    */
   readonly untestable?: string
 }
@@ -22,7 +22,7 @@ export interface DiagnosticCheckSummary {
   readonly exitCode: number
   /** Messages of the failed checks. */
   readonly failed: readonly string[]
-  /** The messages of the checks that did not complete, except those that `untestable` covers. */
+  /** The messages of the checks with an unknown result. Omits checks that cannot be run from inside the cluster. */
   readonly unknown: readonly string[]
   /** Descriptions of the things that cannot be tested from inside the cluster, such as "UDP port 53". */
   readonly untestable: readonly string[]

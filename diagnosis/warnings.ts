@@ -54,7 +54,7 @@ function listSessionWarnings({ sessions = [] }: DiagnosisInput): readonly string
 function listNodeAddressWarnings(input: DiagnosisInput): readonly string[] {
   const leader = input.nodes.get(input.announced.layer2?.node ?? "")
   const own = leader?.internalIPs.filter((ip) => listServiceAddresses(input).includes(ip)) ?? []
-  return own.map((ip) => `${ip} is also the node IP of ${leader?.name}, so it cannot fail over`)
+  return own.map((ip) => `${ip} cannot fail over because it is also the node IP of ${leader?.name}`)
 }
 
 function listUnusedBgpWarnings(input: DiagnosisInput): readonly string[] {

@@ -5,13 +5,13 @@ import { getCapabilities, setCapabilities } from "./system-calls.ts"
 const version = 0x20080522
 
 /**
- * Makes the calling thread's permitted capabilities effective. In the image, the Node.js binary has file capabilities without the
- * effective bit. With that bit, it could not start in a container that lacks one of the capabilities.
+ * Makes the calling thread's permitted capabilities effective. The image's Node.js binary has file capabilities without the
+ * effective bit, because that bit would prevent Node.js from starting in a container that lacks one of the capabilities.
  */
 export function enablePermittedCapabilities(): SyscallResult<void> {
   const header = Buffer.alloc(8)
   header.writeUInt32LE(version, 0)
-  // Two structs, each with the effective, permitted and inheritable sets.
+  // Two `__user_cap_data_struct` entries, each with 32 bits of the effective, permitted and inheritable capability sets.
   const sets = Buffer.alloc(24)
   const status = getCapabilities(header, sets)
   if (status < 0) return toSyscallFailure("cannot read the Linux capabilities of this thread", status)

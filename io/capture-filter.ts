@@ -68,7 +68,7 @@ const ipv6Layout: Layout = {
   destination: { address: 38, port: loadAt("halfWord", 56) },
 }
 
-/** Returns BPF code that captures the speaker's gossip packets. It checks the address too, as other programs may use the port. */
+/** Returns BPF code that matches the speaker's gossip packets by both IP address and port, as other programs may use the port. */
 function acceptGossip(
   layout: Layout,
   gossip: PacketCaptureFilter["gossip"],
@@ -122,7 +122,7 @@ const buildIpv4Program = (bytes: Uint8Array, gossip: PacketCaptureFilter["gossip
   ...end,
 ]
 
-/** Builds the IPv6 filter, including Neighbor Discovery (RFC 4861 §4). Extension headers are not supported. */
+/** Builds the BPF capture filter for an IPv6 address, including NDP (RFC 4861 §4). Extension headers are not supported. */
 const buildIpv6Program = (bytes: Uint8Array, gossip: PacketCaptureFilter["gossip"]): readonly LabeledInstruction[] => [
   loadAt("halfWord", 12),
   jumpIfEqual(ipv6, undefined, "refuse"),

@@ -5,8 +5,8 @@ import { getInterfaceIndexByName } from "./system-calls.ts"
 import { toMissingDeviceFailure } from "./tcp-options.ts"
 
 /**
- * Returns the link-local address of the most recently confirmed router on an interface. The kernel flags senders of
- * Router Advertisements in its neighbor table (RFC 4861 §6.3.4), even if it does not accept their configuration.
+ * Returns the link-local address of the most recently confirmed router on an interface. The kernel's neighbor table marks each
+ * sender of Router Advertisements as a router (RFC 4861 §6.3.4), even if the kernel otherwise ignores the advertisements.
  */
 export function findRouterLinkLocalAddress(device: string): SyscallResult<string> {
   const index = getInterfaceIndexByName(device)
@@ -27,9 +27,9 @@ export function findRouterLinkLocalAddress(device: string): SyscallResult<string
 /** A Router Solicitation (RFC 4861 §4.1). The kernel adds the checksum. */
 const routerSolicitation = Uint8Array.of(133, 0, 0, 0, 0, 0, 0, 0)
 /**
- * An ICMPv6 Echo Request (RFC 4443 §4.1), sent to get the router into this node's neighbor table. The router's Neighbor
- * Solicitation before its reply creates the entry. Without the entry, a forwarding host ignores Router Advertisements that lack a
- * MAC address, such as BIRD's.
+ * An ICMPv6 Echo Request (RFC 4443 §4.1). Before the router replies, it sends a Neighbor Solicitation, which adds the router to
+ * this node's neighbor table. A forwarding host needs that entry to accept Router Advertisements without a MAC address, such as
+ * those of BIRD.
  */
 const echoRequest = Uint8Array.of(128, 0, 0, 0, 0x42, 0x47, 0, 1)
 

@@ -20,7 +20,7 @@ export class MulticastMemberships {
   readonly #packetFd: number
   readonly #interfaceIndex: number
   readonly #loop: Pick<PollLoop, "descriptors">
-  /** The joined multicast groups by MAC. Only a solicited-node group has a value: the UDP socket that joined it. */
+  /** Maps the MAC of each joined multicast group to the UDP socket that joined it. Only solicited-node groups have a socket. */
   readonly #joined = new Map<string, number | undefined>()
   /**
    * The UDP sockets that hold the multicast memberships, newest first. net.core.optmem_max limits each to a few hundred groups.

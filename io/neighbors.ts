@@ -19,7 +19,7 @@ export interface KernelNeighbor {
   readonly mac: Uint8Array
   readonly state: keyof typeof netlinkNeighborState
   readonly isRouter: boolean
-  /** The time since the entry was last confirmed, in clock ticks. */
+  /** The time since the neighbor's reachability was last confirmed, in clock ticks. */
   readonly age: number
 }
 

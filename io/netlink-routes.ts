@@ -164,7 +164,7 @@ export interface DecodedKernelRoute extends KernelRoute {
   readonly type: number
 }
 
-/** Decodes an rtmsg, without next hops that lack a gateway. Returns undefined if it is truncated or not an IP route. */
+/** Decodes an rtmsg. Keeps only next hops that have a gateway. Returns undefined if it is truncated or not an IP route. */
 export function decodeNetlinkRoute(body: DataView): DecodedKernelRoute | undefined {
   if (body.byteLength < bodyLength) return undefined
   const family = body.getUint8(0)

@@ -63,7 +63,7 @@ export class PollLoop {
     },
   }
 
-  /** Schedules a callback for the next iteration of the loop. Actors on this thread use it as `ActorEnvironment.immediate`. */
+  /** Schedules a callback for the poll loop's next iteration. Actors on this thread use it as `ActorEnvironment.immediate`. */
   readonly immediate = (run: () => void): CancelFunction => {
     const entry: { run: (() => void) | undefined } = { run }
     this.#immediates.push(entry)
@@ -119,7 +119,7 @@ export class PollLoop {
     setImmediate(this.#run)
   }
 
-  /** Polls once and runs the handlers. Returns true if Node's event loop has no work, so polling can continue. */
+  /** Polls the sockets once and runs their handlers. Returns true if the caller may poll again without yielding to Node.js. */
   #pollOnce(): boolean {
     this.#setTimeout()
     const entries = this.#entries
@@ -148,7 +148,7 @@ export class PollLoop {
     this.#timespec[2] = (waitMs - seconds * 1000) * 1e6
   }
 
-  /** Runs the timers that are due. Returns true if all their callbacks declared that they started no asynchronous work. */
+  /** Runs the due timers. Returns true if every callback returned "settled", meaning that it started no asynchronous work. */
   #runDue(): boolean {
     const first = this.#timers[0]
     if (first === undefined) return true
@@ -183,7 +183,7 @@ export class PollLoop {
 
 /**
  * Creates and starts the poll loop of the current worker thread. `descriptors` is a table of open file descriptors in shared
- * memory. Any that a previous worker left open are closed first. If the table is omitted, a terminated thread leaks its sockets.
+ * memory. Descriptors that a previous worker left open are closed first. Without the table, a terminated thread leaks sockets.
  */
 export function createPollLoop(descriptors: SharedArrayBuffer = createFileDescriptorTable()): PollLoop {
   closeLeakedFileDescriptors(descriptors)

@@ -71,7 +71,7 @@ export class RealTimePriorityController {
     }
     const [policy, priority] = isRealTime ? [schedulingPolicy.roundRobin, 1] : [schedulingPolicy.ordinary, 0]
     const result = setThreadSchedulingPolicy(0, policy, Uint8Array.of(priority, 0, 0, 0))
-    if (result < 0) return toSyscallFailure("cannot set the scheduling priority of this thread", result)
+    if (result < 0) return toSyscallFailure("cannot switch a thread between real-time and ordinary scheduling", result)
     this.#isRealTime = isRealTime
     return syscallSuccess
   }
@@ -83,8 +83,8 @@ export class RealTimePriorityController {
   }
 
   /**
-   * Drops or restores real-time priority depending on the thread's CPU use. If the priority is unchanged, returns "settled" to
-   * tell `PollLoop` that this timer callback started no asynchronous work.
+   * Drops or restores real-time priority depending on the thread's CPU use. Returns "settled" if the priority is unchanged. That
+   * value tells the thread's event loop, `PollLoop`, that this timer callback started no asynchronous work.
    */
   #checkCpuUse(): "settled" | undefined {
     const share = (readCpuTimeMs() - this.#usedMs) / (performance.now() - this.#checkedMs)
@@ -110,6 +110,6 @@ function readCpuTimeMs(): number {
 export function disableParallelGarbageCollection(): void {
   // Disable the helper threads for garbage collection of the young generation.
   v8.setFlagsFromString("--no-parallel-scavenge")
-  // Despite its name, this flag disables only the helper threads that sweep Node's native objects when it is set at run time.
+  // When set at run time, this flag disables only the helper threads that sweep Node's native objects, despite its name.
   v8.setFlagsFromString("--single-threaded-gc")
 }

@@ -29,7 +29,7 @@ import {
 import { syscallSuccess, type SyscallResult, toSyscallFailureWithoutErrnoName } from "./outcome.ts"
 import { getInterfaceIndexByName, receiveFromSocket, sendOnSocket } from "./system-calls.ts"
 
-/** Creates synchronous access to the kernel's routes and rules. `protocol` tags the entries that it manages. */
+/** Creates a synchronous API for the kernel's routes and rules. The protocol number `protocol` marks those that the API owns. */
 export const createKernelRoutingApi = (protocol: number): KernelRoutingApi => ({
   listOwned: () => listOwned(protocol),
   apply: (changes) => apply(changes, protocol),

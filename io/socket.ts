@@ -14,5 +14,8 @@ export function openSocket(
   if (fd < 0) return toSyscallFailure("cannot open a socket", fd)
   if (descriptors.keep(fd)) return { ok: true, value: fd }
   closeFileDescriptor(fd)
-  return toSyscallFailure("cannot add a socket to this thread's file descriptor table", errno.tooManyFiles)
+  return toSyscallFailure(
+    "cannot open a socket because the worker thread's file descriptor table is full",
+    errno.tooManyFiles,
+  )
 }

@@ -11,7 +11,7 @@ const bindFunction = <A extends unknown[]>(declaration: string): Call<A> => {
   try {
     call = self.func(declaration) as Call<A>
   } catch (error) {
-    // musl and macOS lack some of the C functions that this file binds. The controller does not need those functions.
+    // musl and macOS lack some of the C functions that this file declares. The controller does not need those functions.
     if (String(error).includes("Cannot find function")) return () => -constants.errno.ENOSYS
     throw error
   }

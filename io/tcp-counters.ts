@@ -26,13 +26,16 @@ interface SecurityOptions {
   readonly minimumTtl: number | undefined
 }
 
-/** The kernel's `TcpExt` counters of dropped TCP segments. Each has the explanation to show if it rises while connecting. */
+/**
+ * The kernel's `TcpExt` counters of dropped TCP segments. If a counter rises during a connection attempt, its text is shown as
+ * the explanation.
+ */
 const meanings = {
   md5: [
     ["TCPMD5Failure", "The MD5 signature was wrong, so the passwords differ"],
     [
       "TCPMD5NotFound",
-      "The MD5 signature was missing, so either the peer has no password for this node or it refused the connection",
+      "The peer sent no MD5 signature. Either the peer has no password for this node, or it refused the connection",
     ],
     ["TCPMD5Unexpected", "An MD5 signature arrived on a connection that has no password"],
   ],
@@ -41,7 +44,7 @@ const meanings = {
     ["TCPAOKeyNotFound", "The TCP-AO KeyID was unknown"],
     [
       "TCPAORequired",
-      "The TCP-AO signature was missing, so either the peer has no key for this node or it refused the connection",
+      "The peer sent no TCP-AO signature. Either the peer has no key for this node, or it refused the connection",
     ],
   ],
   ttl: [["TCPMinTTLDrop", "The TTL was too low, so the peer is too many hops away or does not send with TTL 255"]],
@@ -67,9 +70,9 @@ export function explainTcpConnectTimeout(
   if (increases.length > 0) return increases.join("; ")
   const hints = [
     ...(signed === undefined ? [] : [`a wrong or missing ${signed === "md5" ? "password" : "key"} on either side`]),
-    ...(minimumTtl === undefined ? [] : ["TTL security on one side only"]),
+    ...(minimumTtl === undefined ? [] : ["that only one side uses TTL security"]),
   ]
   if (hints.length === 0) return undefined
   const names = relevant.map(([name]) => name).join(", ")
-  return `the cause may be ${hints.join(", or ")}. This host dropped no TCP segments for such a reason. On the peer, check the kernel counters ${names}`
+  return `the cause may be ${hints.join(", or ")}. Check the kernel's drop counters ${names} on the peer, because they did not rise on this host`
 }

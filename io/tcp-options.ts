@@ -97,7 +97,7 @@ function setTcpMd5Key(fd: number, peer: string, password: string): SyscallResult
   signature.fill(0)
   if (result !== errno.noProtocolOption)
     return result < 0 ? toSyscallFailureWithoutErrnoName("cannot set a TCP MD5 password", result) : syscallSuccess
-  return toUnsupportedFailure("TCP MD5 signatures (CONFIG_TCP_MD5SIG)")
+  return toUnsupportedFailure("this kernel has no TCP MD5 signatures (CONFIG_TCP_MD5SIG)")
 }
 
 /**
@@ -152,16 +152,16 @@ function addAuthenticationKey(
   request.fill(0)
   if (result !== errno.noProtocolOption)
     return result < 0 ? toSyscallFailureWithoutErrnoName("cannot set a TCP-AO key", result) : syscallSuccess
-  return toUnsupportedFailure("TCP-AO (Linux 6.7 or later with CONFIG_TCP_AO)")
+  return toUnsupportedFailure("this kernel has no TCP-AO (Linux 6.7 or later with CONFIG_TCP_AO)")
 }
 
 const toKeyLengthFailure = (description: string): SyscallResult<void> => ({
   ok: false,
   error: { code: "EINVAL", message: `${description} must have 1 to ${maxKeyBytes} octets` },
 })
-const toUnsupportedFailure = (description: string): SyscallResult<void> => ({
+const toUnsupportedFailure = (message: string): SyscallResult<void> => ({
   ok: false,
-  error: { code: "ENOPROTOOPT", message: `this kernel has no ${description}` },
+  error: { code: "ENOPROTOOPT", message },
 })
 
 /** Encodes a struct tcp_md5sig. Returns undefined if the password is too long. */

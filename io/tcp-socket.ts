@@ -148,7 +148,8 @@ export function listenTcpWithOptions(options: ListenAt): Promise<SyscallResult<T
 
 function setMinimumTtl(socket: net.Socket, minimumTtl: number): SyscallResult<void> {
   const fd = getDescriptor(socket)
-  if (fd === undefined) return toSyscallFailureWithoutErrnoName("cannot set the minimum TTL", errno.badDescriptor)
+  if (fd === undefined)
+    return toSyscallFailureWithoutErrnoName("cannot set the minimum TTL of a TCP socket", errno.badDescriptor)
   return setTcpOptions(fd, { minimumTtl }, socket.localAddress ?? "")
 }
 

@@ -209,7 +209,7 @@ class ReceiveBuffer {
   }
 
   receive(fd: number): number {
-    // Reset the lengths, which the kernel overwrites.
+    // Reset `msg_namelen` and `msg_controllen`, which each `recvmsg` call overwrites.
     this.#header.writeUInt32LE(iovecAt - nameAt, 8)
     this.#header.writeBigUInt64LE(BigInt(controlLength), 40)
     return receiveMessage(fd, this.#header, socketMessageFlag.doNotWait)

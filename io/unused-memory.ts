@@ -3,7 +3,7 @@ import { setFlagsFromString } from "node:v8"
 import { adviseMemory, mallocTrim } from "./system-calls.ts"
 
 const everyMs = 30_000
-/** V8's flag `--optimize-for-size` invalidates the code cache that threads load at start-up, so it is set after this delay. */
+/** How long after startup V8's `--optimize-for-size` is set. The flag invalidates the code cache that starting threads load. */
 const startedMs = 10_000
 
 // From asm-generic/mman-common.h.

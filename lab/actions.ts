@@ -49,7 +49,7 @@ export async function createLabService(lab: Lab, name: string, pool?: string): P
 /** Creates a dual-stack Service and waits for both addresses. */
 export async function createDualStackLabService(lab: Lab, name: string, pool?: string): Promise<DualStackAddresses> {
   await lab.kube.apply(buildLabServiceManifest(name, pool, true))
-  return pollUntil(`waiting for two addresses for Service ${name}`, 30_000, async () => {
+  return pollUntil(`waiting for an IPv4 and an IPv6 address for Service ${name}`, 30_000, async () => {
     const [ipv4, ipv6] = await readServiceAddresses(lab, name)
     return ipv4 !== undefined && ipv6 !== undefined && { ipv4, ipv6 }
   })

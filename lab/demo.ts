@@ -138,9 +138,11 @@ async function runBgpSteps(lab: Lab, step: DemoStepRunner, victim: string) {
      * prove that BIRD's log would have shown a route change.
      */
     async end(): Promise<void> {
-      await step("actor and speaker crashes changed no BGP route", () => waitForGracefulRestarts(3 * restartsPerCrash))
+      await step("BGP routes survived all actor and speaker crashes", () =>
+        waitForGracefulRestarts(3 * restartsPerCrash),
+      )
       for (const prefix of prefixes)
-        await step(`the router still has next hops for ${prefix}`, () => actions.waitForBgpRoute(lab, prefix, names))
+        await step(`the router still routes ${prefix} to the nodes`, () => actions.waitForBgpRoute(lab, prefix, names))
       await step("routes are withdrawn when Service shop is deleted", async () => {
         await lab.kube.remove(buildLabServiceManifest("shop"))
         return pollUntil("waiting for the router to drop the routes", 30_000, async () => {

@@ -6,7 +6,7 @@ import type { Lab } from "./lab.ts"
 import { labInstallNamespace } from "./objects.ts"
 import { isInLabNodeSubnet, getServiceIps } from "./observe.ts"
 
-/** Time limit for a fail-over. */
+/** How long to wait for another node to take over a layer 2 address after an injected fault. */
 const failoverTimeoutMs = 15_000
 
 /** Creates the fault injector for the lab's dashboard. It can kill a speaker, take a node's link down, or block its gossip. */
@@ -58,7 +58,7 @@ export function createFaultInjector(lab: Lab): FaultInjector {
       await change(wanted)
       const done = descriptions[target](node, isBroken)
       if (!isBroken) return done
-      if (target === "gossip") return `${done}. No fail-over of the node's addresses is expected.`
+      if (target === "gossip") return `${done}. The node should keep announcing its addresses.`
       if (ip === undefined) return `${done}. The node had no layer 2 address to fail over.`
       const to = await waitForArpReply(lab, ip, { not: node, limitMs: failoverTimeoutMs })
       return `${done}. Fail-over of ${ip} to ${to} took ${Math.round(performance.now() - startMs)} ms.`

@@ -68,9 +68,9 @@ async function printChanges(lab: Lab, stopped: AbortSignal): Promise<void> {
 }
 
 const keyHelp = [
-  "k r  Kill the speaker that announces Service web. Restart killed speakers.",
+  "k    Kill the speaker that announces Service web. Press r to restart it.",
   "a    Crash a random actor. Its supervisor restarts it.",
-  "s d  Add a Service. Delete the last added Service.",
+  "s    Add a Service. Press d to delete the last added Service.",
 ]
 
 function defineKeys(lab: Lab, added: string[]): Readonly<Record<string, KeyboardShortcut>> {

@@ -33,8 +33,8 @@ export async function buildLabNetwork(lab: LabLayout): Promise<void> {
  */
 export async function connectLabHosts(lab: LabLayout, hosts: readonly LabHost[]): Promise<void> {
   for (const host of hosts) {
-    // When `ip netns add` finishes, it switches back to its original network namespace. A process in a user namespace may not
-    // switch to the machine's network namespace, so `unshare` runs the command in a temporary one.
+    // Run `ip netns add` in a temporary network namespace. The command ends by reentering the namespace in which it started, and
+    // a process in a user namespace is not allowed to enter the machine's network namespace.
     const added = await runProgram("unshare", ["--net", "ip", "netns", "add", host.namespace])
     if (added.code !== 0)
       throw new UserError(`cannot create the network namespace ${host.namespace}: ${getFirstLine(added.error)}`)

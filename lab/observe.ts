@@ -14,7 +14,7 @@ interface ServiceReachability {
   readonly ip: string | undefined
   /** The node whose MAC address the lab's client has cached for this address. Set only for layer 2 addresses. */
   readonly arp: string | undefined
-  /** The body of the HTTP response that the client got from the address, or the error message. */
+  /** The body of the HTTP response that the lab's client got from the Service address, or the error message. */
   readonly answer: string | undefined
   readonly ok: boolean
 }

@@ -11,7 +11,7 @@ export const zeroPerThreadActorCounters: PerThreadActorCounters = {
   deadLetters: {},
 }
 
-/** Sums two threads' counts of actors, messages, restarts and dead letters. The dead letter total is recomputed. */
+/** Sums two threads' counts of actors, messages, restarts and dead letters. Dead letters are summed by reason and in total. */
 export function sumPerThreadActorCounters(
   a: PerThreadActorCounters,
   b: PerThreadActorCounters,

@@ -15,16 +15,16 @@ import type { ActorRef } from "./reference.ts"
 
 /** A full or incremental update of an actor's desired state, for other actors that keep a copy. It can cross threads. */
 export interface DesiredStateUpdate<Header, Key, Value> {
-  /** The actor that sent this update. When it restarts, its `uid` changes and the numbering of `version` starts over. */
+  /** The actor that owns the desired state. When it restarts, it gets a new `uid` and its version numbers start over. */
   readonly owner: ActorRef<DesiredStateResyncRequest>
   /** The name of the data set that this update belongs to, such as `routes`. One actor can publish several data sets. */
   readonly topic: string
-  /** The version of the desired state that the recipient must have to apply this update. Absent if the update is a full copy. */
+  /** The version of the desired state that this incremental update applies to. Absent if the update is a full copy. */
   readonly baseVersion?: number
   readonly version: number
-  /** The part of the desired state that is not stored by key in `entries`. Absent if this update does not change it. */
+  /** The desired state consists of this header and the key-value pairs in `entries`. Absent if the header is unchanged. */
   readonly header?: Header
-  /** The new value of each changed key. An undefined value deletes the key. */
+  /** The changed entries of the desired state. An undefined value deletes the entry. */
   readonly entries: ReadonlyMap<Key, Value | undefined>
 }
 
@@ -40,7 +40,7 @@ export interface DesiredStateSavedForActorRestart<Header, Key, Value> {
   readonly entries: ReadonlyMap<Key, Value>
 }
 
-/** How often the owner of a desired state sends its version number to the recipients, so that they notice a lost update. */
+/** How often an actor sends the version number of its desired state to the replicas, so that they notice a lost update. */
 export const desiredStateVersionSendIntervalMs = 10_000
 
 /**
@@ -62,12 +62,12 @@ export class VersionedDesiredState<Header, Key, Value> {
     return this.#entries
   }
 
-  /** The settings that apply to all entries of the desired state. Undefined until `commit` or `restore` is first called. */
+  /** The part of the desired state that is not stored by key. Undefined until `commit` or `restore` is first called. */
   get header(): Header | undefined {
     return this.#header
   }
 
-  /** True once the `commit` method has created the first version of this desired state. */
+  /** True once `commit` has created the first version of the desired state. */
   get isPublished(): boolean {
     return this.#version > 0
   }
@@ -111,14 +111,14 @@ export class VersionedDesiredState<Header, Key, Value> {
 
   /**
    * Returns an empty update that carries only the current version number, so that an actor with a copy of the desired state can
-   * detect a missed update. Returns undefined before the first call of `commit` has created a version.
+   * detect a missed update. Returns undefined before the first `commit`.
    */
   versionCheck(): DesiredStateUpdate<Header, Key, Value> | undefined {
     if (!this.isPublished) return undefined
     return { ...this.#origin, baseVersion: this.#version, version: this.#version, entries: new Map() }
   }
 
-  /** Restores the state that was saved before the owning actor restarted. Call it before the first `commit`. */
+  /** Restores the desired state that was saved before its actor restarted. Call this method before the first call of `commit`. */
   restore({ header, entries }: DesiredStateSavedForActorRestart<Header, Key, Value>): void {
     this.#header = header
     this.#entries = new Map(entries)
@@ -137,7 +137,7 @@ export class DesiredStateReplica<Header, Key, Value> {
     return this.#entries
   }
 
-  /** The part of the desired state that is not specific to one key. Undefined until this replica receives the full state. */
+  /** The part of the desired state that is stored outside `entries`. Undefined until this replica receives the full state. */
   get header(): Header | undefined {
     return this.#header
   }
@@ -155,8 +155,8 @@ export class DesiredStateReplica<Header, Key, Value> {
     const isFull = baseVersion === undefined
     const isVersionCheck = baseVersion === version
     if (!isFull && (owner.uid !== this.#ownerUid || baseVersion !== this.#version)) {
-      // This replica missed an update, so request the full state from the owning actor. While waiting, repeat the request only
-      // in response to a version check, not to every update.
+      // This copy of the desired state missed an update, so request the full state from the owning actor. Until it arrives,
+      // repeat the request only when the owner sends a version check, not on every update.
       if (!this.#isResyncing || isVersionCheck) context.send(owner, { kind: "resync", topic })
       this.#isResyncing = true
       return undefined
@@ -175,7 +175,7 @@ export class DesiredStateReplica<Header, Key, Value> {
     return previous
   }
 
-  /** Returns a copy of the desired state that this replica has received, or undefined if no full update has arrived yet. */
+  /** Returns a copy of the desired state received from the owning actor, or undefined if no full update has arrived yet. */
   save(): DesiredStateSavedForActorRestart<Header, Key, Value> | undefined {
     return this.#header === undefined ? undefined : { header: this.#header, entries: new Map(this.#entries) }
   }

@@ -164,13 +164,13 @@ export interface TcpHandlers {
   /** Called once when the connection has closed. `error` is absent after an orderly close. */
   closed(error?: NetworkError): void
 }
-/** One end of a TCP connection. */
+/** A TCP connection, as seen from the local host. */
 export interface TcpConnection {
   /** The local address and port. Undefined until the connection is established. */
   readonly local: Endpoint | undefined
   /** All IP addresses of the interface that has this TCP connection's local address. Available once it is established. */
   readonly interfaceAddresses?: readonly string[]
-  /** The peer's address and port. For an unnumbered target, this is the discovered router. */
+  /** The peer's address and port. For an unnumbered BGP peer, the address is that of the router discovered on the interface. */
   readonly remote: Endpoint
   /** Queues the bytes. Returns false if the caller should wait for `drained`. */
   send(bytes: Uint8Array): boolean
@@ -181,6 +181,6 @@ export interface TcpConnection {
   /** Stops reading until `resume`, which applies backpressure to the peer. Absent if unsupported. */
   pause?(): void
   resume?(): void
-  /** Makes the kernel drop later segments with a lower TTL or hop limit. Absent if unsupported. */
+  /** From now on, makes the kernel drop TCP segments whose TTL or hop limit is below `minimumTtl`. Absent if unsupported. */
   readonly setMinimumTtl?: (minimumTtl: number) => Outcome<void>
 }

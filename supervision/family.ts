@@ -230,7 +230,7 @@ export class ChildSupervisor {
     this.#scheduleNextStart()
   }
 
-  /** Starts the next queued child once the previous one is ready or has failed. */
+  /** Starts the next queued child actor once the previous one is ready or has failed. */
   #scheduleNextStart(): void {
     if (this.#isStartScheduled || this.#starting !== undefined || this.#toStart.length === 0) return
     this.#isStartScheduled = true
@@ -280,7 +280,7 @@ export class ChildSupervisor {
   }
 }
 
-/** Returns the first actor instance that has not exited, starting at `cell` and following the `predecessor` links. */
+/** Returns the given actor instance if it has not exited, or else its nearest predecessor that has not exited. */
 function findLivePredecessor(cell: ActorInstance | undefined): ActorInstance | undefined {
   while (cell?.phase === "dead") cell = cell.predecessor
   return cell

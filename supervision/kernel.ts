@@ -180,7 +180,10 @@ export class ActorRuntime {
     return () => {}
   }
 
-  /** Sends a request and awaits the reply, the target's exit or the timeout. Adds a cancel function to `pending`. */
+  /**
+   * Sends a request and awaits the reply, the target's exit or the timeout. While the request is open, the set `pending` holds a
+   * function that cancels it.
+   */
   ask<M, R>(
     from: string,
     to: ActorRef<M>,

@@ -9,7 +9,7 @@ export const defaultMailboxLimits: MailboxLimits = { capacity: 10_000, overflow:
  * mailbox's capacity.
  */
 export interface ActorTimerOrLifecycleNotification {
-  /** Builds the message for the actor. Returns undefined if the actor has since cancelled the timer or stopped watching. */
+  /** Builds the message to deliver. Returns undefined if the actor has canceled the timer or watch in the meantime. */
   open(): { readonly message: unknown } | undefined
 }
 

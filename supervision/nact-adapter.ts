@@ -41,7 +41,9 @@ export class NactLibraryAdapter {
     const reply = await this.#kernel.ask(guardian.location, to, createRequest, timeoutMs, new Set())
     if (reply.ok) return reply.value
     throw new Error(
-      reply.error.kind === "timeout" ? `${to.path} did not answer in ${timeoutMs} ms` : `${to.path} stopped`,
+      reply.error.kind === "timeout"
+        ? `actor ${to.path} did not answer in ${timeoutMs} ms`
+        : `actor ${to.path} stopped`,
     )
   }
 

@@ -1,4 +1,4 @@
-// Types for the internal modules of nact 7.6.2 that we use. nact ships none, so its version is pinned.
+// Type declarations for internal modules of the actor library nact, which ships none. They match the pinned version 7.6.2.
 
 declare module "nact/lib/actor.js" {
   interface Parent {
@@ -7,7 +7,7 @@ declare module "nact/lib/actor.js" {
     childSpawned(child: Actor): void
     childStopped(child: Actor): void
   }
-  /** The methods that nact's `dispatch`, `query`, `stop` and `spawn` call. */
+  /** The methods that the actor library nact calls on an actor, from its functions `dispatch`, `query`, `stop` and `spawn`. */
   interface Target {
     dispatch(message: unknown): void
     query(message: unknown, timeoutMs: number): Promise<unknown>
@@ -26,7 +26,7 @@ declare module "nact/lib/actor.js" {
     readonly path: object
     readonly system: System
     readonly children: Map<string, Actor>
-    /** The actor reference that nact's `spawn` returns for this actor. */
+    /** The reference to this actor, as returned by the `spawn` function of the actor library nact. */
     reference: object
     stopped: boolean
     childSpawned(child: Actor): void

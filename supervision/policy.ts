@@ -13,7 +13,7 @@ export interface SupervisedChildActor {
   readonly restart: ActorRestartPolicy
   /** The number of consecutive restarts, which determines the backoff. It is reset once the child has run long enough. */
   readonly failures: number
-  /** The monotonic time at which `start` succeeded. Undefined until then. */
+  /** The monotonic time at which the child actor finished starting. Undefined until then. */
   readonly readySinceMs: number | undefined
 }
 
@@ -35,8 +35,8 @@ export type ActorSupervisorAction =
   | { readonly kind: "give-up"; readonly error: string }
 
 /**
- * Decides which child actors to stop and restart after child `id` has exited. The caller performs the returned actions. If there
- * is a `start` action, the caller must also copy its `failures` count to the child that exited.
+ * Decides which child actors to stop and restart after child `id` has exited. The caller performs the returned actions. For a
+ * `start` action, it must also set the exited child's `failures` to the action's value, which determines the next back-off.
  */
 export function planRestartsAfterActorExit(
   supervisor: ActorSupervisorState,

@@ -59,12 +59,12 @@ function createSecureRandom(): RandomNumberSource {
 }
 
 const createUnsupportedError = (message: string) => err({ code: "ENOSYS", message })
-const unavailable = createUnsupportedError("this actor's environment provides no packet sockets")
+const unavailable = createUnsupportedError("packet sockets are not available to this actor")
 const noPackets: PacketSocketApi = {
   interfaces: () => unavailable,
   watchInterfaces: () => unavailable,
   open: () => unavailable,
 }
 const noDatagrams: DatagramSocketApi = {
-  open: () => createUnsupportedError("this actor's environment provides no datagram sockets"),
+  open: () => createUnsupportedError("datagram sockets are not available to this actor"),
 }

@@ -16,7 +16,7 @@ import { err, ok, type Result } from "../common/result.ts"
 /** A TCP socket that is ready to connect. Its socket options and source address are already set. */
 interface UnconnectedTcpSocket {
   readonly socket: net.Socket
-  /** The address to connect to. Default: the target's address. */
+  /** The IP address to connect to. Defaults to the `address` in `TcpConnectOptions`. */
   readonly host?: string
   /** Returns the likely cause of a connection timeout, if one is known. */
   readonly explain?: () => string | undefined

@@ -6,7 +6,7 @@ export interface ActorRef<in M> {
   readonly thread: string
   /** The actor's full path in the actor tree of all threads, such as `/speaker/layer2/eth0`. */
   readonly path: string
-  /** Identifies one run of the actor, between two restarts. If 0, the reference follows the actor at `path` across restarts. */
+  /** Identifies one run of the actor, between two restarts. If 0, the reference stays valid when the actor restarts. */
   readonly uid: number
   readonly [accepts]?: (message: M) => void
 }

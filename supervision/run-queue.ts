@@ -7,7 +7,7 @@ export interface RunnableTask {
 
 /** The time for which actors may run before they yield to timers and sockets. */
 const sliceMs = 2
-/** The number of actor messages between checks for the end of the time slice. While handling is slow, the number is 1. */
+/** How many actor messages are handled between checks of whether `sliceMs` has passed. Slow messages get one check each. */
 const checkEvery = 4
 const slowMs = 0.1
 

@@ -109,7 +109,7 @@ class ThreadHost {
   readonly #kernel: ActorRuntime
   readonly #thread: WorkerThreadSpec
   #worker: Worker | undefined
-  /** Cancels the thread's startup before the worker exists, while it waits for its configuration or for a hung worker to exit. */
+  /** Cancels a thread startup that is still waiting for the configuration, or for a hung previous worker to exit. */
   #cancelStart: ((reason: Error) => void) | undefined
   #cell: ThreadCell | undefined
   #resolveStart: ((outcome: ActorExit | undefined) => void) | undefined
@@ -138,10 +138,13 @@ class ThreadHost {
       : this.#thread.config
     const hung = hungWorkers.get(url)
     if (hung !== undefined && hung.size >= maxHungWorkers) {
-      this.#kernel.log.error("too many hung worker threads; no replacement starts until one of them exits", {
-        thread: id,
-        hung: hung.size,
-      })
+      this.#kernel.log.error(
+        "too many hung worker threads; this worker thread is not restarted until a hung one exits",
+        {
+          thread: id,
+          hung: hung.size,
+        },
+      )
       await this.#awaitUnlessCancelled(Promise.race(hung))
     }
     // Give the worker a random range of actor `uid`s, so that two workers are unlikely to use the same `uid`.
@@ -239,7 +242,7 @@ class ThreadHost {
     const { link } = this
     if (link === undefined || this.#exit !== undefined) return undefined
     return new Promise((resolve) => {
-      // After the timeout, wait one more event loop iteration. The snapshot may have arrived while this thread was blocked.
+      // After the timeout, wait one more event loop iteration. The worker may have replied while this thread was blocked.
       const { environment } = this.#kernel
       const cancel = environment.timers.after(snapshotMs, () => void environment.immediate(() => resolve(undefined)))
       void link.snapshot().then((tree) => {
@@ -274,7 +277,7 @@ class ThreadHost {
 
   #count({ counted }: Extract<ThreadControlMessage, { counted: unknown }>): void {
     if (this.#cell === undefined) return
-    // Subtract the worker's top-level actor from the number of actors, because the parent thread already counts its proxy.
+    // Do not count the worker thread's top-level actor twice. The parent thread already counts a proxy for that actor.
     const actors = Math.max(0, counted.counters.actors - 1)
     this.#kernel.threadCounters.set(this.#cell.uid, { ...counted, counters: { ...counted.counters, actors } })
   }

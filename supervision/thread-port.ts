@@ -139,10 +139,13 @@ export class WorkerThreadChannelEndpoint implements InterThreadChannel {
       if (envelope.kind !== "message") throw error
       this.#credit++
       this.#options.kernel.deadLetter(envelope.to, envelope.message, "not-cloneable")
-      this.#options.kernel.log.error("cannot serialize a message for another thread", {
-        to: envelope.to.path,
-        error: String(error),
-      })
+      this.#options.kernel.log.error(
+        "dropped a message to an actor in another thread because it cannot be serialized",
+        {
+          to: envelope.to.path,
+          error: String(error),
+        },
+      )
     }
   }
 

@@ -62,7 +62,7 @@ export interface AllocatorServiceRecord {
 interface RunningReconcile {
   readonly key: ServiceKey
   readonly mode: ServiceReconcileRequest["mode"]
-  /** True if a pool may have freed an address or port during this reconcile, so a "pool exhausted" result may be out of date. */
+  /** True if an address or Service port may have been freed during this reconcile, so a "pool exhausted" result may be stale. */
   mayHaveChanged: boolean
 }
 
@@ -71,7 +71,7 @@ export interface AllocatorState {
   readonly config: AllocatorConfig
   readonly pools: Map<string, PoolActorEntry>
   directory: AddressPoolActorDirectory
-  /** True once every pool actor has started. */
+  /** True once the actor of every IPAddressPool has started. */
   arePoolsUp: boolean
   /** Names of pools whose status must be updated. */
   readonly poolStatusesDue: Set<string>
@@ -80,7 +80,7 @@ export interface AllocatorState {
   readonly waitingForRelease: Set<ServiceKey>
   /** True once all Kubernetes watches have delivered their initial list of objects. */
   isSynced: boolean
-  /** The active pools. Undefined until a configuration is valid. */
+  /** The pools of the active configuration, by name. Undefined until the first valid configuration has been loaded. */
   snapshot: ReadonlyMap<string, ValidatedAddressPool> | undefined
   /** Errors in the latest configuration. If there are any, the last valid configuration stays active. */
   errors: readonly ValidationError[]
@@ -90,7 +90,7 @@ export interface AllocatorState {
    * assigns new addresses.
    */
   phase: "adopting" | "serving"
-  /** The Services whose existing addresses must still be registered with the pools, in order. */
+  /** The queue of Services whose existing addresses the pools must still mark as allocated. */
   adopting: Set<ServiceKey>
   /** The queue of Services whose address allocation must be reconciled. */
   readonly converging: ServiceReconcileQueue
@@ -102,11 +102,11 @@ export interface AllocatorState {
   retentionSync: AddressRetentionConfigMapSyncer | undefined
   readonly probes: AddressConflictProbeCoordinator | undefined
   /**
-   * The Services whose allocation is postponed because no pool contains their previous address yet. Services wait only for a
-   * few seconds after a pool is created, in case more pools follow. Undefined at all other times.
+   * The Services whose allocation is postponed because no pool contains their previous address. After a pool is created, they
+   * wait a few seconds in case a pool with that address is created too. Undefined at all other times.
    */
   waitingForPool: Set<ServiceKey> | undefined
-  /** The Services whose actor crashed during a reconcile, each with the kind of reconcile to repeat after the restart. */
+  /** The Services whose actor crashed during a reconcile. The reconcile is repeated in the same mode once the actor restarts. */
   readonly crashed: Map<ServiceKey, ServiceReconcileRequest["mode"]>
   /** The Services to reconcile again shortly, because the actor that manages an address pool was restarting. */
   readonly stalled: Set<ServiceKey>
@@ -114,11 +114,11 @@ export interface AllocatorState {
   reconciles: number
   /** The work queue metrics of Service reconciles. */
   readonly deciding: WorkQueueMetricsRecorder
-  /** Records each update of the pool configuration in the work queue metrics. */
+  /** The work queue metrics of pool configuration updates. */
   readonly configuring: WorkQueueMetricsRecorder
   /** The number of Service changes and configuration changes that the allocator has received. */
   updates: number
-  /** The number of changes after which a Service was left waiting for an address. */
+  /** How many times a changed Service was still waiting for an address after it was reconciled. */
   updateErrors: number
   /** True once every Service from the initial list has been reconciled. */
   isReady: boolean

@@ -151,7 +151,7 @@ function onSynced(state: AllocatorState, existing: ReadonlySet<ServiceKey>, cont
 function onProbeResults(state: AllocatorState, data: ConfigMapData | "timeout", context: AllocatorContext): void {
   const { address, mac, services = [] } = state.probes?.evaluate(data) ?? {}
   for (const key of services) enqueueServiceForAllocation(state, key)
-  // Record the Event on the Service that would have been assigned the address.
+  // If another host uses the probed address, record an Event on the first Service that was waiting for the address.
   const { key, uid } = state.services.get(services[0] ?? "")?.facts ?? {}
   if (mac === undefined || key === undefined || uid === undefined) return
   const message = `Skipped ${address} because the host with MAC ${mac} already uses it`

@@ -41,9 +41,9 @@ import type { ActorContext } from "../../supervision/actor.ts"
 export type PoolActorMessage =
   /** Allows the pool to assign free addresses. Sent once the addresses that Services already have are registered. */
   | { readonly kind: "serve" }
-  /** Tells the pool which addresses are retained for a former Service or used elsewhere, and the results of conflict probes. */
+  /** Tells the pool actor about address reservations: retained addresses, known address conflicts and conflict probe results. */
   | { readonly kind: "reserve"; readonly reservations: ReservationsByAddress }
-  /** Registers addresses that a Service already has. The pool actor accepts this even before `serve` lets it assign new ones. */
+  /** Marks addresses that a Service already has as allocated. This works even before the pool may assign new addresses. */
   | {
       readonly kind: "adopt"
       readonly terms: AddressSharingConstraints
@@ -168,7 +168,7 @@ export interface AllocatorMetrics {
   readonly configuring: WorkQueueCounts
   /** Number of Service and configuration updates received. */
   readonly updates: number
-  /** How often a Service was still waiting for addresses after a change to it had been reconciled. */
+  /** The number of Service updates that count as errors because the reconcile left the Service waiting for an address. */
   readonly updateErrors: number
   readonly configuration: {
     /** True once a valid configuration has been loaded. */
@@ -177,7 +177,7 @@ export interface AllocatorMetrics {
     readonly stale: boolean
     readonly errors: readonly ValidationError[]
   }
-  /** True once all existing Services have been reconciled. Also true if only an invalid configuration has been seen. */
+  /** True once all existing Services have been reconciled, or if that is impossible because no configuration has been valid. */
   readonly isReady: boolean
 }
 

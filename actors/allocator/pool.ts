@@ -26,7 +26,8 @@ export const poolActor: Actor<PoolActorConfig, PoolState, PoolActorMessage> = {
   start({ pool, allocator }, context) {
     const addresses = new PoolAllocator(pool)
     const state: PoolState = { allocator, addresses, isServing: false, lastSent: addresses.getCounters() }
-    // `context.self` expires when this actor restarts, so a `serve` message from before a restart cannot enable allocation.
+    // `context.self` becomes invalid when this actor restarts. A `serve` message that was sent before the restart therefore
+    // cannot enable allocation in the restarted pool.
     context.send(allocator, { kind: "pool-up", pool: pool.name, incarnation: context.self })
     return sendCounters(state, context)
   },

@@ -61,7 +61,10 @@ export class AddressConflictProbeCoordinator {
     this.#context = context
   }
 
-  /** Stores the configuration and watches the ConfigMap of address conflict probes. Call it only if a pool enables them. */
+  /**
+   * Stores the MetalLB configuration, and watches the ConfigMap that carries the requests and results of address conflict probes.
+   * Call this method only if a pool enables those probes.
+   */
   configure(configuration: ConfigurationFacts): void {
     this.#configuration = configuration
     for (const node of this.#inconclusiveAtMs.keys())
@@ -80,7 +83,7 @@ export class AddressConflictProbeCoordinator {
     setOrDelete(this.#waiting, key, address)
   }
 
-  /** Returns true if the Service's address conflict probe timed out and should be skipped. Clears that flag. */
+  /** Returns true if the Service's address conflict probe timed out and should be skipped. Each timeout is reported only once. */
   takeTimeout(key: ServiceKey): boolean {
     return this.#timedOut.delete(key)
   }
@@ -93,7 +96,7 @@ export class AddressConflictProbeCoordinator {
     this.#setResult(address, { kind: "free" })
   }
 
-  /** Starts the next address conflict probe if none is running. Writes that probe and the known conflicts to the ConfigMap. */
+  /** Starts the next address conflict probe if none is running. Publishes the request and the known conflicts in a ConfigMap. */
   advance(): void {
     const context = this.#context
     const [address] = this.#waiting.values()
@@ -138,7 +141,7 @@ export class AddressConflictProbeCoordinator {
 
   /**
    * Removes expired results of address conflict probes. Returns true if a removed result was a conflict. Does nothing while
-   * probes are pending. Otherwise a long search for a free address could forget its results and repeat its probes forever.
+   * probes are pending, so that a long search for a free address does not lose its results and repeat its probes forever.
    */
   expire(): boolean {
     if (this.#request !== undefined || this.#waiting.size > 0) return false

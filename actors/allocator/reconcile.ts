@@ -70,7 +70,7 @@ export function reconcileNextService(state: AllocatorState, context: AllocatorCo
     if ([...state.crashed.values()].includes("adopt")) return
     state.phase = "serving"
     state.reservations.markAllChanged()
-    // Requeue the waiting Services. Their order depends on their former addresses, which may have been loaded only now.
+    // Reorder the allocation queue. The order depends on each Service's retained addresses, which may have just been loaded.
     for (const key of Array.from(state.converging)) enqueueServiceForAllocation(state, key)
     for (const { incarnation } of pools.values()) if (incarnation) context.send(incarnation, { kind: "serve" })
   }
@@ -82,7 +82,7 @@ export function reconcileNextService(state: AllocatorState, context: AllocatorCo
   context.log.info("initial sync complete", { services: state.services.size })
 }
 
-/** Defers a Service's allocation and returns true if the pool of its previous address is missing but may be created soon. */
+/** Defers a Service's allocation if the pool of its previous address is missing but may appear soon. Returns true if deferred. */
 function deferForPool(state: AllocatorState, key: ServiceKey): boolean {
   const { waitingForPool, reservations, directory } = state
   const facts = state.services.get(key)?.facts
@@ -186,7 +186,7 @@ export function onServiceReconciled(
     state.waitingForRelease.add(key)
     if (mayHaveChanged) enqueueServiceForAllocation(state, key)
   } else state.waitingForRelease.delete(key)
-  // Retry only in the mode `converge`. After a failure in the mode `adopt`, the Service is requeued when the pool actor restarts.
+  // Retry only a full reconcile. If adopting existing addresses fails, the Service is requeued when the pool actor restarts.
   if (mode === "converge" && outcome.kind === "retry") {
     state.stalled.add(key)
     context.timers.set("retry", retryMs, { kind: "retry" })

@@ -28,7 +28,7 @@ const fields = { op: "addressRetention", configMap: addressRetentionConfigMapNam
 export class AddressRetentionConfigMapSyncer {
   /** True once the ConfigMap with each Service's last addresses has been read, or reading it has failed repeatedly. */
   isLoaded = false
-  /** How often a request for the address retention ConfigMap failed, or the ConfigMap was found missing or damaged. */
+  /** Counts errors with the ConfigMap that stores each Service's last addresses: failed requests, and missing or damaged data. */
   errors = 0
   readonly #table: ServiceAddressRetentionTable
   readonly #store: ConfigMapStore
@@ -70,8 +70,8 @@ export class AddressRetentionConfigMapSyncer {
   }
 
   /**
-   * Schedules the next read or write of the ConfigMap of retained addresses. Call it after every allocator message. `canWrite`
-   * must be false until all existing Services have been reconciled.
+   * Schedules the next read or write of the ConfigMap of retained addresses. Call it after each message that the allocator actor
+   * handles. `canWrite` must be false until all existing Services have been reconciled.
    */
   schedule(canWrite: boolean): void {
     this.#canWrite = canWrite
@@ -86,7 +86,7 @@ export class AddressRetentionConfigMapSyncer {
     this.#context.timers.set("retention", delayMs, { kind: "retention-due" })
   }
 
-  /** Reads the ConfigMap if another writer changed it, otherwise writes pending changes. Does not block the actor. */
+  /** Reads the ConfigMap of retained addresses if another writer changed it, or else saves pending changes. Does not block. */
   sync(): void {
     this.#dueMs = Number.POSITIVE_INFINITY
     this.#running ??= (this.#isStale ? this.#read() : this.#write()).finally(() => {
@@ -118,7 +118,7 @@ export class AddressRetentionConfigMapSyncer {
     if (result.ok) this.#merge(result.value, nowMs)
     else
       this.#fail(
-        "cannot read which addresses are retained for their former Services, so allocation continues without these records",
+        "cannot read the ConfigMap of retained addresses, so a Service may not get its previous address back",
         result.error,
       )
     this.#table.prune(nowMs)
@@ -129,8 +129,8 @@ export class AddressRetentionConfigMapSyncer {
     const text = stored?.data["assignments"]
     const { records, invalidLines } = parseAddressRetentionRecords(text ?? "")
     const isIntact = text !== undefined && invalidLines.length === 0
-    // `merge` treats a record as deleted if it is in `base`, the ConfigMap's previous contents, but not in its current contents.
-    // A damaged ConfigMap may have lost records by accident, so leave those out of `base` to keep them in memory.
+    // The merge deletes records that were in the previous ConfigMap (`base`) and are now missing. A damaged ConfigMap may have
+    // lost records by accident. In that case, leave the missing records out of `base`, so that they stay in memory.
     const base = [...parseAddressRetentionRecords(this.#storedText).records].filter(
       ([key]) => isIntact || records.has(key),
     )
@@ -138,7 +138,7 @@ export class AddressRetentionConfigMapSyncer {
     if (!isIntact && this.#table.retentionMs > 0 && (stored !== undefined || this.#isExpected)) {
       this.errors++
       const problem = stored === undefined ? "missing" : "damaged"
-      const message = `the ConfigMap of retained addresses is ${problem} and will be rebuilt from the known assignments`
+      const message = `the ConfigMap of retained addresses is ${problem} and will be rebuilt from the records in the controller's memory`
       this.#context.log.warn(message, { ...fields, invalidLines: invalidLines.length })
     }
     this.#stored = stored

@@ -37,7 +37,7 @@ import type { AddressAssignment } from "../../decisions/allocation/pool-allocato
 import { getAddressSharingConstraints } from "../../decisions/allocation/request.ts"
 import { groupByPermittedPool } from "../../decisions/allocation/assign.ts"
 
-/** The timeout for requests to a pool actor or the status writer actor. Both reply from memory, so a timeout means a failure. */
+/** The timeout for requests to a pool actor or the status writer actor. Both reply without I/O, so a timeout means a failure. */
 const requestTimeoutMs = 10_000
 
 export interface ServiceAllocationConfig {
@@ -52,8 +52,8 @@ interface ServiceState extends ServiceAllocationConfig {
   /** The addresses that the pools have allocated to this Service. */
   readonly assignment: MultiPoolAddressAssignment | undefined
   /**
-   * True if `assignment` is known to list every address allocated to this Service. It is false after a restart or an unanswered
-   * request, because a pool may then hold an allocation that this actor does not know of.
+   * True if `assignment` is known to list every address allocated to this Service. It is false after this actor restarts or a
+   * pool fails to answer a request, because a pool may then have allocated an address without this actor's knowledge.
    */
   readonly isCertain: boolean
   /** True if the status writer may have a pending write for this Service. */
@@ -62,7 +62,7 @@ interface ServiceState extends ServiceAllocationConfig {
 
 type Self = ActorContext<ServiceReconcileRequest>
 
-/** Reconciles one LoadBalancer Service: requests addresses from the pools and sends the status to the writer. */
+/** Reconciles one LoadBalancer Service: requests addresses from the pools, and sends the status to the status writer actor. */
 export const serviceAllocationActor: Actor<ServiceAllocationConfig, ServiceState, ServiceReconcileRequest> = {
   kind: "service",
   start(config, context) {
@@ -84,7 +84,7 @@ export const serviceAllocationActor: Actor<ServiceAllocationConfig, ServiceState
   },
 }
 
-/** Returns the Service's status update that the Kubernetes watch has not delivered yet, if the status writer actor has one. */
+/** Asks the status writer actor for a pending update of the Service's status, which the Kubernetes watch does not show yet. */
 async function fetchPendingWrite(
   state: ServiceState,
   facts: ServiceFacts,
@@ -138,7 +138,7 @@ async function adopt(
   const wanted = state.assignment ?? readAddressAssignment(observed.effective)
   const byPool = wanted && groupByPermittedPool(observed.effective, pools.definitions, wanted.addresses)
   if (wanted === undefined || !byPool?.ok) {
-    // The Service has no addresses to keep. It gets new ones later, after all existing addresses are registered with the pools.
+    // The Service has no addresses to keep. It can get new ones once the pools know the existing addresses of all Services.
     const isCertain = state.isCertain && state.assignment === undefined
     const next = { ...state, assignment: undefined, isCertain }
     return [next, toResult("done", next)]
@@ -198,8 +198,8 @@ async function decideAndApply(
 }
 
 /**
- * Returns the cached "pool exhausted" response to an allocation request, if any. Bypasses the cache if the Service may hold an
- * address from that pool. The Service may have just released the address, so the pool may no longer be exhausted.
+ * Returns the cached "pool exhausted" response to an allocation request, if any. Bypasses the cache if the Service may have had
+ * an address from that pool, because releasing that address would make the cached response stale.
  */
 const findCachedResponse = (
   { isCertain, assignment }: ServiceState,
@@ -235,7 +235,7 @@ async function sendRequest(
   return { state: replaceAssignment(state, assignment, pools, context), response }
 }
 
-/** Replaces the Service's assignment, and releases its addresses in the pools that the new assignment does not use. */
+/** Replaces the Service's address assignment. Pools that the new assignment does not use release the Service's addresses. */
 function replaceAssignment(
   state: ServiceState,
   next: MultiPoolAddressAssignment | undefined,

@@ -14,8 +14,8 @@ import type { ServiceStatusWriterMessage } from "./messages.ts"
 const maxInFlight = 16
 const backoffMs = { min: 200, max: 30_000 }
 /**
- * Until the watch delivers the result of a write, a Service's `status.loadBalancer.ingress` is uncertain. At most this many
- * possible values are kept per Service.
+ * The maximum number of possible values of `status.loadBalancer.ingress` that are remembered per Service. The actual value is
+ * unknown until the watch delivers the result of a write.
  */
 const maxBaseIngresses = 4
 
@@ -38,7 +38,7 @@ interface Entry extends PendingServiceStatusWrite {
   readonly phase: "ready" | "in-flight" | "delayed" | "written"
   /** The newest desired status that arrived while a write was running. It is written next. */
   readonly next?: { readonly service: ServiceFacts; readonly desired: DesiredServiceStatus }
-  /** True if the Service's status no longer needs to be written. This entry is deleted when the write in flight ends. */
+  /** True if the Service's status no longer needs to be written. The writer forgets the Service when the write in flight ends. */
   readonly isSettled: boolean
   readonly failures: number
 }
@@ -144,8 +144,8 @@ const createEntry = (service: ServiceFacts, desired: DesiredServiceStatus): Entr
 })
 
 /**
- * Replaces the status that is to be written for a Service. If the cached Service predates the last status write, the next write
- * uses the `resourceVersion` from the response to that write.
+ * Sets the next status to write for a Service. If the watch has not delivered the previous status write yet, `service` has a
+ * stale `resourceVersion`, so the entry keeps the version that the previous write returned.
  */
 function updateEntry(entry: Entry, service: ServiceFacts, desired: DesiredServiceStatus): Entry {
   if (!entry.basedOn.includes(service.resourceVersion)) return createEntry(service, desired)

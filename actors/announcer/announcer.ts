@@ -105,7 +105,7 @@ export const announcerActor: Actor<AnnouncerConfig, AnnouncerActorState, Announc
   },
 }
 
-/** Updates and publishes what depends on the announcer's state, such as gossip metadata. Compares fields by reference. */
+/** Updates and publishes derived data, such as gossip metadata, if a field of `state` is not identical to that of `before`. */
 function propagateChanges(
   before: AnnouncerActorState,
   state: AnnouncerActorState,
@@ -242,7 +242,7 @@ function handle(state: AnnouncerActorState, message: AnnouncerMessage, context: 
         schedulePublishingToLayer2AndBgp(state, context)
       return
     case "evaluate-due":
-      // Each Service actor's reply triggers an update of the announcements. If no actor is asked, schedule that update here.
+      // A Service actor's reply schedules publishing to layer 2 and BGP. If no request was sent, schedule the publishing now.
       if (!requestDecisionsForQueuedServices(state, context)) schedulePublishingToLayer2AndBgp(state, context)
       return
     case "decided":
@@ -255,7 +255,7 @@ function handle(state: AnnouncerActorState, message: AnnouncerMessage, context: 
       return
     case "drain":
       if (message.isDrained === drain.isDrained) return
-      context.log.info(message.isDrained ? "this node is being drained" : "the manual drain has ended", {
+      context.log.info(message.isDrained ? "this node is being drained" : "the manual drain of this node has ended", {
         event: message.isDrained ? "drain" : "undrain",
         node: config.nodeName,
       })
@@ -297,7 +297,7 @@ function onSynced(
   for (const key of state.facts.records.keys())
     if (!listed.services.has(key)) storeServiceAndQueueEvaluation(state, key, undefined, context)
   state.facts = pruneDeletedNodesAndEndpoints(state.facts, listed)
-  // Without a watch on the speaker Pods, their IP addresses are never reported. Continue as if there were no such Pods.
+  // If the speaker Pods are not watched, this actor never receives their IP addresses. Continue with an empty list.
   if (state.members.speakerAddresses === undefined) onSpeakerPods(state, [], context)
   configure(state, context)
   queueAllAnnouncementDecisions(state, context)
@@ -385,7 +385,7 @@ function onMembership(
   yieldToWitness(state, context)
 }
 
-/** Updates the addresses that this node withdraws because the split-brain witness has a newer claim from another node. */
+/** Recomputes which addresses this node must withdraw because the split-brain witness has a newer claim from another node. */
 function yieldToWitness(
   state: AnnouncerActorState,
   { environment, timers, log }: ActorContext<AnnouncerMessage>,

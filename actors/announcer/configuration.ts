@@ -10,7 +10,7 @@ import type { Log } from "../../supervision/actor.ts"
 import type { ServiceAnnouncements } from "./facts.ts"
 import { findPoolForServiceAddresses } from "../../decisions/announcement/service-pool.ts"
 
-/** The newest custom resources, and the active configuration. */
+/** The speaker's active configuration, and the newest custom resources, which may have been rejected. */
 export interface SpeakerConfigurationState {
   /** The newest configuration resources from the API server, valid or not. */
   readonly facts: ConfigurationFacts | undefined
@@ -21,7 +21,7 @@ export interface SpeakerConfigurationState {
   /** True if the newest custom resources were rejected. */
   readonly isStale: boolean
   readonly errors: readonly string[]
-  /** The announced Service that caused the newest configuration to be refused, because the Service would lose its pool. */
+  /** If the newest configuration was refused because an announced Service would lose its pool, the key of that Service. */
   readonly refusedFor: ServiceKey | undefined
   /** The condition last written to the ConfigurationState. */
   readonly reported: ConfigurationCondition | undefined
@@ -132,7 +132,7 @@ function listErrorTexts(verdict: ConfigurationActivationResult): readonly string
   return verdict.kind === "refused" ? [`${verdict.service}: ${refusalMessage}`] : []
 }
 
-/** Logs whether a configuration was accepted. If it keeps being refused because one Service would lose its pool, logs once. */
+/** Logs whether a configuration was accepted. Consecutive refusals that protect the same Service's pool are logged only once. */
 export function logConfigurationActivation(
   verdict: ConfigurationActivationResult,
   { refusedFor }: SpeakerConfigurationState,

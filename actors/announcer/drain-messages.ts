@@ -4,7 +4,7 @@ import type { NodeIneligibleReason } from "../../decisions/announcement/node-eli
 /** Which Services other nodes take over when this speaker shuts down. Sent once the layer 2 hand-over has been requested. */
 export interface ShutdownHandOverPlan {
   readonly kind: "prepared"
-  /** The number of Services that another node takes over. */
+  /** The number of Services that other nodes take over when this speaker shuts down. */
   readonly handOverCount: number
   /** Layer 2 Services that no other node can announce. */
   readonly withoutSuccessor: readonly ServiceKey[]
@@ -38,7 +38,7 @@ export interface NodeDrainProgressForService {
    * - `unannounced`: no other node can announce the Service.
    */
   readonly state: "announced" | "handing-over" | "moved" | "retained" | "unannounced"
-  /** The node that answers ARP and NDP for the Service after the drain. Absent if there is none, and for BGP. */
+  /** The node that answers ARP and NDP for the Service once this node is drained. Absent for BGP, or if no node does. */
   readonly to?: string
   /** True if no other node can announce the Service. */
   readonly isOnlyCandidate: boolean

@@ -47,8 +47,8 @@ export const createNodeDrainState = (): NodeDrainState => ({
 })
 
 /**
- * Returns the Services whose announcement this node must re-evaluate before it tells other speakers that it is drained. A Service
- * is included only if its actor has started. The set is empty if the speaker cannot evaluate Services yet (`canDecide`).
+ * Returns the Services that this node must re-evaluate before it tells other speakers that it is drained. Omits Services whose
+ * actors have not started. Returns an empty set if `canDecide` is false, because the speaker cannot evaluate Services yet.
  */
 export const listServicesToReevaluateForDrain = (
   records: AnnouncerPerServiceStates,
@@ -56,7 +56,7 @@ export const listServicesToReevaluateForDrain = (
 ): Set<ServiceKey> => new Set(canDecide ? [...records].flatMap(([key, { starts }]) => (starts > 0 ? [key] : [])) : [])
 
 /**
- * Removes a re-evaluated Service from the Services that a drain or shutdown of this node waits for. Does nothing if this node's
+ * Records that a Service has been re-evaluated, so that this node's drain or shutdown no longer waits for it. Does nothing if the
  * drain or shutdown state has changed since the evaluation started.
  */
 export function markServiceReevaluatedForDrain(

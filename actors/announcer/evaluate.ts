@@ -38,7 +38,7 @@ function buildView(state: AnnouncerActorState): SpeakerClusterView | undefined {
   const { snapshot } = configuration
   if (snapshot === undefined) return undefined
   const { drained, withoutDrainSupport } = findDrainedNodes(drain, members, config.nodeName)
-  // The cluster view lists the speakers without drain support only while a node is being drained. They do not matter otherwise.
+  // Speakers that ignore drains matter only while a node is being drained. At other times, omit `withoutDrainSupport`.
   const isRelevant = drained !== undefined || facts.nodes.values().some(hasDrainingTaint)
   const isMetallbSpeaker = (member: GossipMember) =>
     member.name !== config.nodeName && member.nodeMeta === undefined && isLiveGossipMember(member)
@@ -83,8 +83,8 @@ const listNamedInterfaces = ({ pools }: ConfigurationSnapshot): ReadonlySet<stri
   )
 
 /**
- * Returns the nodes that no BGPPeer selects. Returns undefined if there are no BGPPeers, or if one has no node selector. It
- * reads the raw resources, because the compiled configuration contains only this node's BGPPeers.
+ * Returns the nodes that no BGPPeer selects. Returns undefined if there are no BGPPeers, or if a BGPPeer has no node selector.
+ * Reads the BGPPeer resources directly, because this speaker's compiled configuration omits the BGPPeers of other nodes.
  */
 function findNodesWithoutPeer({ configuration, facts }: AnnouncerActorState): ReadonlySet<string> | undefined {
   const selectors = configuration.facts?.peers.map(({ spec }) => spec.nodeSelectors ?? []) ?? []
@@ -142,7 +142,7 @@ function logElection(
 ): void {
   if (now === undefined || (before?.kind === now.kind && (now.kind === "on" || isDeepStrictEqual(before, now)))) return
   if (now.kind === "on")
-    return log.info("layer 2 election policies are on, so the L2Advertisements' policies choose the announcing nodes", {
+    return log.info("the election-policy annotations of L2Advertisements now apply when announcing nodes are chosen", {
       event: "electionPolicies",
     })
   log.warn(
@@ -201,7 +201,7 @@ function scheduleEvaluation(
   return true
 }
 
-/** Asks the actor of each queued Service whether this node announces the Service. Returns false if no request was sent. */
+/** For each queued Service, asks that Service's actor whether this node should announce it. Returns true if any was asked. */
 export function requestDecisionsForQueuedServices(
   state: AnnouncerActorState,
   context: ActorContext<AnnouncerMessage>,
@@ -293,12 +293,12 @@ export function storeServiceAndQueueEvaluation(
   queueAnnouncementDecision(state, key, context)
 }
 
-/** A speaker evaluates all Services before it announces any. It stops waiting for one whose actor restarted this many times. */
+/** A speaker evaluates all Services before it announces any, but does not wait for a Service whose actor restarted this often. */
 const maxBlockingStarts = 3
 
 /**
- * Queues a Service's announcement decision after the Service's actor has started or restarted. If the actor keeps crashing, the
- * announcer stops waiting for its first decision, so that other Services can be announced. Returns true when that happens.
+ * Queues a Service's announcement decision after the Service's actor has started or restarted. Returns true if the actor has
+ * crashed so often that the announcer now stops waiting for its first decision, so that other Services can be announced.
  */
 export function onServiceAnnouncementActorStarted(
   state: AnnouncerActorState,

@@ -19,15 +19,15 @@ import type { NewServiceEndpointHoldDownState } from "./stabilizing-endpoints.ts
 export interface SpeakerServiceAndNodeCache {
   /** Each Service that this speaker may announce, or still announces. Mutated in place, because it may have 10,000 entries. */
   readonly records: AnnouncerPerServiceStates
-  /** An index of the Services by IP address. It covers the addresses in each one's status and last announcement decision. */
+  /** Finds Services by IP address. A Service is indexed by the addresses in its status and in its last announcement decision. */
   readonly byAddress: ObjectNamesByKeyIndex<Ip>
   /** Finds the Services in `records` by a BGP prefix that they advertise. */
   readonly byPrefix: ObjectNamesByKeyIndex<string>
-  /** The endpoints that elections use, by Service. Mutated in place. */
+  /** The endpoints of each Service that announcement decisions are currently based on. Mutated in place. */
   readonly endpoints: Map<ServiceKey, EndpointFacts>
-  /** The Services with new endpoints that elections do not use yet. Mutated in place. */
+  /** The Services whose new endpoints are kept out of layer 2 elections until a hold-down time ends. Mutated in place. */
   readonly stabilizing: Map<ServiceKey, NewServiceEndpointHoldDownState>
-  /** The Services whose endpoints the current watch has delivered. Once it has synced, other Services' endpoints are evicted. */
+  /** The Services whose endpoints the current watch has listed. When the watch has synced, all other endpoints are evicted. */
   readonly listedEndpoints: Set<ServiceKey>
   readonly nodes: ReadonlyMap<string, NodeFacts>
   /** True once the Kubernetes watches have delivered their initial list of objects. */
@@ -48,7 +48,7 @@ export interface AnnouncerPerServiceState {
   starts: number
   /** The latest result of evaluating whether this node announces the Service. It survives a restart of the Service's actor. */
   decided: LocalServiceAnnouncementState | undefined
-  /** The inputs with which the Service's actor is currently evaluating the Service. Undefined once the actor has replied. */
+  /** The inputs of the announcement decision that the Service's actor is computing. Undefined once the actor has replied. */
   requested: AnnouncementDecisionInput | undefined
   /** The valid addresses in the Service's status. */
   ips: readonly Ip[]
@@ -83,16 +83,16 @@ export function cacheServiceEndpoints(
   else endpoints.set(key, serviceEndpoints)
 }
 
-/** Returns a copy of the cache with the Node stored, or removed if `node` is undefined. Returns `facts` if nothing changes. */
+/** Returns a copy of the cache with the Node stored, or removed if `node` is undefined. Returns `cache` if nothing changes. */
 export function updateNodeInResourceCache(
-  facts: SpeakerServiceAndNodeCache,
+  cache: SpeakerServiceAndNodeCache,
   name: string,
   node: NodeFacts | undefined,
 ): SpeakerServiceAndNodeCache {
-  if (isDeepStrictEqual(facts.nodes.get(name), node)) return facts
-  const nodes = new Map(facts.nodes)
+  if (isDeepStrictEqual(cache.nodes.get(name), node)) return cache
+  const nodes = new Map(cache.nodes)
   setOrDelete(nodes, name, node)
-  return { ...facts, nodes }
+  return { ...cache, nodes }
 }
 
 /** Removes cached Nodes and endpoints that were missing when the watch listed all objects, and marks the cache as synced. */

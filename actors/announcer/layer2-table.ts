@@ -32,8 +32,8 @@ export interface Layer2AddressTableState {
    */
   readonly taken: Map<Ip, number>
   /**
-   * The time at which this node gave up each address to another node that also answered ARP or NDP for it. An entry is needed
-   * only until the layer 2 thread's next status report shows the change. Mutated in place.
+   * When this node gave up each address because another node also answered ARP or NDP for it. An entry is needed only until the
+   * layer 2 thread's next status report includes the change. Mutated in place.
    */
   readonly yielded: Map<Ip, number>
 }
@@ -47,8 +47,8 @@ export const createLayer2AddressTableState = (table: Layer2AddressTableState["ta
 })
 
 /**
- * The time within which the layer 2 thread's periodic report shows that this node took over or gave up an address. The announcer
- * keeps its own record of the change for this long.
+ * How long this node remembers that it took over or gave up an address. After this time, the layer 2 thread's periodic status
+ * report includes the change.
  */
 const reportWithinMs = 1500
 
@@ -74,8 +74,8 @@ export function applyLayer2StatusReport(
 }
 
 /**
- * Records at once that this node took an address over or gave it up, because the layer 2 thread's periodic report can take up to
- * one second to show the change.
+ * Updates the announcer's state as soon as this node takes an address over or gives it up. The layer 2 thread's periodic status
+ * report can take up to one second to show the same change.
  */
 export function recordAddressTakenOverOrGivenUp(
   { taken, yielded }: Layer2AddressTableState,

@@ -21,8 +21,8 @@ export interface KnownGossipMembers {
 }
 
 /**
- * The gossip member list that layer 2 elections use. Right after it starts, gossip knows only this node, which would win every
- * election. So elections keep using the previous list until gossip has found all speaker Pods or a timeout expires.
+ * The gossip member list that layer 2 elections use. After a start or restart, gossip knows only this node, which would win every
+ * election. Elections therefore ignore the new list until it includes all speaker Pods or a timeout expires.
  */
 export interface GossipMembersForLayer2Election {
   /** The names of the live speakers that take part in layer 2 elections. */
@@ -98,8 +98,8 @@ function listsAllSpeakers(
 const syncIntervalMs = 5_000
 
 /**
- * Decides whether to start a gossip push/pull with a member that also announces one of this node's addresses. Either that member
- * or this node has outdated state, and the periodic push/pull takes 30 seconds or more. Returns the member as `syncWith`.
+ * Decides whether to start a gossip push/pull with a member that also announces one of this node's addresses, and returns that
+ * member as `syncWith`. One of the two nodes has outdated state, which the periodic push/pull may not fix for 30 s or more.
  */
 export function planGossipSyncOnAddressConflict(
   members: KnownGossipMembers,
@@ -109,7 +109,7 @@ export function planGossipSyncOnAddressConflict(
   if (event.kind !== "contested") return { next: members, syncWith: undefined }
   const { by } = event
   const lastSyncMs = new Map([...members.lastSyncMs].filter(([, atMs]) => nowMs - atMs < syncIntervalMs))
-  // Start at most one push/pull per `syncIntervalMs` with a speaker, even if it announces several of this node's addresses.
+  // Start at most one gossip push/pull per speaker and `syncIntervalMs`, even if both nodes announce several of the same IPs.
   if (lastSyncMs.has(by)) return { next: members, syncWith: undefined }
   return { next: { ...members, lastSyncMs: lastSyncMs.set(by, nowMs) }, syncWith: by }
 }
@@ -147,8 +147,8 @@ export function decideFastFailoverState(
 }
 
 /**
- * Stores the latest gossip member list. Also rebuilds the index `byName`, unless gossip is still discovering the speakers after
- * its start. A member that is missing from the list stays in the index as dead while its Node exists.
+ * Stores the latest gossip member list. Once gossip has finished its initial discovery of the speakers, also rebuilds the index
+ * `byName`. The index keeps a former member, marked as dead, until its Node is deleted.
  */
 export function updateKnownGossipMembers(
   members: KnownGossipMembers,

@@ -36,11 +36,11 @@ export type AnnouncerCommand =
   | { readonly kind: "thread-started"; readonly thread: "gossip" | "layer2" | "witness" }
   /** The BGP peer manager (`peers`) or the status reporter (`reports`) has started or restarted, and needs its full state. */
   | { readonly kind: "peers-started" | "reports-started" }
-  /** Restores the last valid configuration after a restart of the announcer. It stays active if the current one is invalid. */
+  /** Gives a restarted announcer actor the last valid configuration, to use if the latest configuration is invalid. */
   | { readonly kind: "last-valid"; readonly snapshot: ConfigurationSnapshot }
   /**
-   * Gives a restarted announcer the layer 2 addresses that it had last sent to the layer 2 thread. The announcer needs them if
-   * that thread also restarts before all Services have been re-evaluated.
+   * Restores the layer 2 address table after the announcer actor has restarted. The actor must resend this table if the layer 2
+   * thread also restarts before all Services have been re-evaluated.
    */
   | {
       readonly kind: "restore"
@@ -48,7 +48,7 @@ export type AnnouncerCommand =
         | DesiredStateSavedForActorRestart<GlobalLayer2Settings, Ip, LocalNodeRoleForLayer2Address>
         | undefined
     }
-  /** Starts or ends a drain by `troupe drain`. Sent again after a restart of the announcer. */
+  /** Drains or undrains this node for `troupe drain`. The message is resent if the announcer restarts during a drain. */
   | { readonly kind: "drain"; readonly isDrained: boolean }
   /** Requests this node's drain status. `bgp` is the state of the BGP sessions, which is needed to compute that status. */
   | { readonly kind: "drain-status"; readonly replyTo: ActorRef<DrainStatus>; readonly bgp: BgpPeeringStatus }
@@ -70,8 +70,8 @@ export type AnnouncerCommand =
 /** A query that selects the Services in a speaker's status. The default is the first page of all Services. */
 export interface SpeakerStatusQuery {
   /**
-   * Limits the status to this Service. The status then explains the layer 2 election result for every node. Otherwise, in a
-   * large cluster, it covers only the best-ranked nodes.
+   * Selects one Service, and requests its layer 2 election result for every node. If absent, the election results in a large
+   * cluster cover only the best-ranked nodes.
    */
   readonly service?: ServiceKey
   /** The Services to list. `announced` selects those that this node announces. */
@@ -141,7 +141,7 @@ export interface FastFailoverStatus {
 
 interface ConfigurationStatus {
   readonly loaded: boolean
-  /** True if the newest custom resources were rejected. */
+  /** True if the speaker has rejected the latest configuration. The previous one, if any, stays active. */
   readonly stale: boolean
   readonly errors: readonly string[]
 }
@@ -197,7 +197,7 @@ export interface SpeakerMetrics extends BgpPeeringStatus {
   >
   readonly policies?: Layer2ElectionPoliciesStatus
   readonly witness?: SplitBrainWitnessStatus
-  /** The number of handled changes to Services, nodes and the configuration. */
+  /** How many updates of Services, endpoints, nodes and the configuration this speaker has processed. */
   readonly updates: number
   readonly updateErrors: number
   readonly isConfigurationLoaded: boolean

@@ -8,9 +8,9 @@ export interface AnnouncerWorkQueues {
   readonly due: Set<ServiceKey>
   /** True while an `evaluate-due` message, which triggers the evaluation of the queued Services, is waiting in the mailbox. */
   isEvaluating: boolean
-  /** The addresses whose Services changed. The layer 2 election must be repeated for all Services that share such an address. */
+  /** The addresses of changed Services. The layer 2 election must be repeated for all Services that share such an address. */
   readonly sharing: Set<Ip>
-  /** The addresses whose entry in the layer 2 table must be computed again. */
+  /** The addresses for which this node must recompute whether it answers ARP and NDP or is a standby. */
   readonly addresses: Set<Ip>
   /** The prefixes whose BGP routes must be computed again. */
   readonly prefixes: Set<string>
@@ -25,9 +25,9 @@ export interface AnnouncerWorkQueues {
   isDirty: boolean
   /** True while a `flush` message, which triggers the publishing of changed addresses and routes, is waiting in the mailbox. */
   isFlushScheduled: boolean
-  /** The latest time to send changed Services to the actor that writes their statuses. Undefined if no update is pending. */
+  /** The deadline for sending changed Services to the actor that writes their statuses. Undefined if no update is pending. */
   reportDeadlineMs: number | undefined
-  /** The work queue metrics for evaluating which Services this node announces. */
+  /** Records the metrics of the work queue of Services that wait for an announcement decision. */
   readonly deciding: WorkQueueMetricsRecorder
 }
 

@@ -24,7 +24,7 @@ import { computeOwnStickyElectionClaims, buildOwnGossipMetadata } from "./sticky
 import type { AnnouncerConfig, AnnouncerMessage } from "./wiring.ts"
 import { buildAnnouncedIpsMessageForWitness } from "./witness.ts"
 
-/** If announcements have changed, schedules `publishToLayer2AndBgp` to run after the announcer actor's queued messages. */
+/** Schedules sending changed addresses to the layer 2 thread and changed routes to BGP, after the announcer's queued messages. */
 export function schedulePublishingToLayer2AndBgp(
   { pending }: AnnouncerActorState,
   context: ActorContext<AnnouncerMessage>,
@@ -47,11 +47,11 @@ export function publishToLayer2AndBgp(state: AnnouncerActorState, context: Actor
   scheduleReports(pending, context)
 }
 
-/** Schedules a debounced update to the actor that reports statuses and Events. Changes postpone it, but not past a deadline. */
+/** Schedules sending the changed Services to the `reports` actor. Each call postpones the sending, but not past a deadline. */
 function scheduleReports(pending: AnnouncerWorkQueues, { timers, environment }: ActorContext<AnnouncerMessage>): void {
   const nowMs = environment.clock.monotonicMs()
   pending.reportDeadlineMs ??= nowMs + reportAtLatestMs
-  // Each change restarts the debounce timer, unless the timer would then fire after the deadline.
+  // Debounce the status reports, but do not postpone them beyond `reportDeadlineMs`.
   if (nowMs + reportWithinMs <= pending.reportDeadlineMs) timers.set("reports", reportWithinMs, { kind: "reports-due" })
 }
 
@@ -170,8 +170,8 @@ export function updateOwnStickyElectionClaims(
   context: ActorContext<AnnouncerMessage>,
 ): void {
   const { config, facts, members, layer2, witness, sticky, pending } = state
-  // After a restart, this node knows what it announces only once it has evaluated all Services. Until then, keep its `sticky`
-  // claims unchanged.
+  // After a restart, this node knows what it announces only once it has evaluated all Services. Until then, do not change which
+  // addresses it claims under the election policy `sticky`.
   if (!layer2.table.isPublished || pending.undecided.size > 0) return
   const nowMs = context.environment.clock.monotonicMs()
   const records: SpeakerServiceAndNodeCache["records"] = state.view?.election?.kind === "on" ? facts.records : new Map()
@@ -266,7 +266,7 @@ export function resendAllServiceIpsToLayer2Thread(
     )
 }
 
-/** Subscribes to the reports of a newly started gossip, layer 2 or split-brain witness thread, and sends it its state. */
+/** Subscribes to a newly started gossip, layer 2 or split-brain witness thread, and sends the thread the state that it needs. */
 export function subscribeToThreadAndSendState(
   state: AnnouncerActorState,
   thread: "gossip" | "layer2" | "witness",

@@ -48,7 +48,7 @@ export interface AnnouncementDecisionResult {
 export interface LocalServiceAnnouncementState {
   /** The Service's addresses. Empty if it has no valid address in a pool. */
   readonly ips: readonly Ip[]
-  /** The Service's layer 2 addresses. They differ from `ips` only if those come from two pools and just one pool uses layer 2. */
+  /** The addresses in `ips` that use layer 2. One is left out if the Service has two pools and only one pool uses layer 2. */
   readonly layer2Ips: readonly Ip[]
   /** How this node announces the Service, if it does. The same object is reused until the announcement changes. */
   readonly announcement: ServiceAnnouncement | undefined
@@ -77,7 +77,7 @@ interface ServiceState {
   readonly last?: { readonly announcement: ServiceAnnouncement | undefined; readonly warnings: readonly string[] }
 }
 
-/** Decides whether this node announces one Service, emits the Events and log lines, and sends the result to the announcer. */
+/** Decides whether this node announces one Service, emits the Events and log lines, and reports to the parent announcer actor. */
 export const serviceAnnouncementActor: Actor<ServiceConfig, ServiceState, AnnouncementDecisionRequest> = {
   kind: "announced-service",
   start: (config) => ({ config }),

@@ -2,19 +2,19 @@ import type { EndpointFacts } from "../../config/facts.ts"
 import { isEndpointReady, listEndpointNodes, listServingEndpoints } from "../../decisions/announcement/endpoints.ts"
 
 /**
- * The time for which elections ignore the first endpoint on a node, if other nodes can serve the Service. kube-proxy
- * learns of an endpoint at the same time as the speakers, and needs up to a second to install its rules, or more on a
- * busy node. With `externalTrafficPolicy: Local`, the node drops requests until then. All speakers apply the same
+ * How long layer 2 elections ignore a node that has just got its first endpoint of a Service, if other nodes can serve the
+ * Service. kube-proxy learns of an endpoint at the same time as the speakers, and needs up to a second to install its rules, or
+ * more on a busy node. With `externalTrafficPolicy: Local`, the node drops requests until then. All speakers apply the same
  * delay, so they agree on the leader.
  */
 const delayMs = 3_000
 /**
- * Replaces `delayMs` if all of the Service's older endpoints are terminating. Those may stop serving soon, so layer 2 elections
- * ignore the first endpoint on a node for only this long.
+ * The time for which layer 2 elections ignore the first endpoint on a node, if all of the Service's older endpoints are
+ * terminating. It is shorter than `delayMs`, because the terminating endpoints may stop serving soon.
  */
 const shortDelayMs = 1_000
 
-/** The hold-down state of a Service that has endpoints which are too new to count in layer 2 elections. */
+/** Tracks a Service's new endpoints, which layer 2 elections ignore until a hold-down time has passed. */
 export interface NewServiceEndpointHoldDownState {
   readonly all: EndpointFacts
   /**
@@ -22,7 +22,7 @@ export interface NewServiceEndpointHoldDownState {
    * hold-down time, and only the nodes that are still within that time are listed.
    */
   readonly sinceMs: ReadonlyMap<string, number>
-  /** The monotonic time at which the oldest of the held-back endpoints starts to count in layer 2 elections. */
+  /** The monotonic time at which the next hold-down ends, so that a new endpoint starts to count in layer 2 elections. */
   readonly dueMs: number
 }
 

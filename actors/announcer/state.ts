@@ -21,8 +21,8 @@ import type { AnnouncerConfig, AnnouncerMessage } from "./wiring.ts"
 import { initialSplitBrainWitnessClientState, type SplitBrainWitnessClientState } from "./witness.ts"
 
 /**
- * The announcer's state. To change a field, assign a new object, because changes are detected by reference. The exceptions are
- * documented as mutated in place.
+ * The state of the actor that decides what this node announces. Changes are detected by reference, so replace a field's value
+ * instead of mutating it, unless the field's comment says "mutated in place".
  */
 export interface AnnouncerActorState {
   readonly config: AnnouncerConfig
@@ -41,7 +41,7 @@ export interface AnnouncerActorState {
   readonly routes: VersionedDesiredState<BgpPeerSelectionInputs, string, AdvertisedRoutesForPrefix>
   /** The Services and their announcements, as sent to the actor that writes status objects and Events. */
   readonly services: VersionedDesiredState<AnnounceableServicesUpdateHeader, ServiceKey, AnnounceableService>
-  /** The live gossip members, ARP and NDP counters and address conflicts that were last sent to the `reports` actor. */
+  /** What the status reporter actor was last told about live gossip members, ARP and NDP counters, and address conflicts. */
   networkState: GossipAndArpNdpState | undefined
 }
 

@@ -85,7 +85,7 @@ function buildServicePage(
     const { service, decided, shared, requested } = facts.records.get(key) ?? {}
     if (decided === undefined || (query.services === "announced" && decided.announcement === undefined)) continue
     if (bytes >= pageBytes) return { services, continue: key }
-    // If no node won the election, evaluate all nodes instead of the shortlist, so that the status says why each is excluded.
+    // If no node won the election, evaluate all nodes and not only the best-ranked, so that the status says why each is excluded.
     const shortlist =
       only === undefined && requested === undefined && decided.leader !== undefined ? decided.shortlist : undefined
     const verdict = decideServiceAnnouncement(service, facts.endpoints.get(key), view, { shared, shortlist })

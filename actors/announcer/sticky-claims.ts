@@ -19,7 +19,10 @@ import type { AnnouncerConfig } from "./wiring.ts"
  * claim for such addresses in its gossip metadata, and the newest claim wins. `nodeMeta` is the metadata last sent.
  */
 export interface StickyElectionPolicyState {
-  /** This node's claims under the election policy `sticky`. Undefined until addresses are first sent to the layer 2 thread. */
+  /**
+   * The addresses that this node claims under the election policy `sticky`. Undefined until addresses are first sent to the layer
+   * 2 thread.
+   */
   readonly claiming: OwnStickyElectionClaims | undefined
   readonly nodeMeta: NodeMeta | undefined
 }
@@ -30,13 +33,13 @@ export const initialStickyElectionPolicyState: StickyElectionPolicyState = { cla
 export interface OwnAddressUnderStickyPolicy {
   /** True if this node would win the election for the address if all nodes were alive and the policy `sticky` were off. */
   readonly isDefaultLeader: boolean
-  /** True if this node has just taken the address over from a failed node. The `sticky` claim then skips `claimAfterMs`. */
+  /** True if this node has just taken the address over from a failed node. It then need not wait `claimAfterMs` to claim it. */
   readonly isTakenOver: boolean
 }
 
-/** The addresses that this node claims under the election policy `sticky`, and when it will claim the next one. */
+/** This node's claims to keep announcing addresses under the election policy `sticky`, and the time of its next claim. */
 export interface OwnStickyElectionClaims {
-  /** This node's claims to keep announcing addresses, most important first. Gossip sends only those that fit into NodeMeta. */
+  /** The claims by which this node keeps its addresses, most important first. Gossip sends only those that fit into NodeMeta. */
   readonly claims: readonly StickyAddressClaim[]
   /** For each address, the time since which this node has announced it without interruption. */
   readonly sinceMs: ReadonlyMap<Ip, number>
@@ -81,8 +84,8 @@ export function computeStickyClaimsToAnnouncedIps(
       isDefaultLeader: isDefaultLeader && (claims.get(address)?.isDefaultLeader ?? true),
     })
   }
-  // Put the most important `sticky` claims first, because gossip metadata has limited space and the list may be truncated. A
-  // claim matters most if this node would lose the address without it. Among equals, existing claims precede new ones.
+  // Sort the address claims by importance, because only the first ones may fit into the gossip metadata. First come addresses
+  // that this node would lose without the election policy `sticky`. Among equals, existing claims precede new ones.
   const places = new Map(before.claims.map(({ address }, i) => [address, i]))
   const getPlace = (address: number) => places.get(address) ?? before.claims.length
   const inOrder = [...claims].sort(
@@ -98,7 +101,7 @@ export function computeStickyClaimsToAnnouncedIps(
  */
 export const stickyElectionClaimBatchDelayMs = 10
 
-/** The inputs of `computeOwnStickyElectionClaims`, which selects the addresses that this node asks to keep announcing. */
+/** The inputs from which this node computes which addresses it claims under the election policy `sticky`. */
 export interface StickyElectionClaimInput {
   readonly nodeName: string
   readonly records: AnnouncerPerServiceStates
@@ -110,7 +113,7 @@ export interface StickyElectionClaimInput {
 
 /**
  * Computes the addresses that this node claims under the election policy `sticky`, which keeps an address on its current node.
- * A claim takes effect only once it is published through gossip, even on this node, so that all speakers elect the same leader.
+ * All speakers must elect the same node, so even this node ignores its own claim until the claim is published through gossip.
  */
 export function computeOwnStickyElectionClaims(
   before: OwnStickyElectionClaims | undefined,
@@ -130,7 +133,7 @@ export function computeOwnStickyElectionClaims(
   return computeStickyClaimsToAnnouncedIps({ claims, sinceMs }, held, (address) => epochs.get(address), nowMs)
 }
 
-/** Returns the addresses that this node claims under the election policy `sticky`. After a restart, reads its NodeMeta. */
+/** Returns this node's address claims for the election policy `sticky`. After a restart, recovers them from gossip's NodeMeta. */
 const getOwnClaims = (
   claiming: OwnStickyElectionClaims | undefined,
   nodeName: string,
@@ -152,9 +155,9 @@ function findHeldAddresses(
     const { failoverRank, announcement } = decided ?? {}
     const [ip] = failoverRank?.ips ?? []
     if (failoverRank?.sticky === undefined || ip === undefined) continue
-    // Under the election policy `sticky`, the node with the newest claim keeps an address. A node that is not the leader
-    // claims an address only just after it took the address over. Otherwise, two nodes would keep claiming the address from each
-    // other after a network partition.
+    // Under the election policy `sticky`, the node with the newest claim keeps an address. A node may claim an address only if it
+    // is the elected announcer or has just taken the address over. Without this rule, two nodes would keep claiming the address
+    // from each other after a network partition.
     const isTakenOver = isJustTaken(ip)
     const isLeader = announcement?.layer2?.interfacesMissing === false && !isYielded(ip) && !yieldedToWitness.has(ip)
     if (isTakenOver || isLeader) held.set(ip, { isDefaultLeader: failoverRank.sticky.isDefaultLeader, isTakenOver })
@@ -172,8 +175,8 @@ export function buildOwnGossipMetadata(
   view: SpeakerClusterView | undefined,
 ): NodeMeta | undefined {
   if (config.gossip === undefined || config.livenessConfig === undefined || report?.macs === undefined) return undefined
-  // After a restart, publish no NodeMeta until gossip has returned the address claims that this node made under the election
-  // policy `sticky`. New NodeMeta would overwrite them.
+  // Under the election policy `sticky`, this node's NodeMeta holds its claims to addresses. After a restart, wait to learn the
+  // old claims from gossip, because publishing new NodeMeta would overwrite them.
   if (claiming === undefined && members.membership.received === undefined) return undefined
   return omitUndefined({
     version: gossipNodeMetaVersion,

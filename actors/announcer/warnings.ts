@@ -42,7 +42,7 @@ export function findAnnouncementWarnings({
     if (reason.rule === "conflicting-local-pref") {
       addWarning("error", describeBgpAnnouncementReason(reason), { event: "skipping should announce bgp" })
     } else if (reason.rule === "node-ineligible" && !isNodeStillEligibleInMetallb(reason.reason)) {
-      // Warn only for the reasons that MetalLB warns about. A drain is intentional, and its route withdrawal is logged elsewhere.
+      // Warn only if MetalLB would also exclude this node. A drain is intentional, and its route withdrawal is logged elsewhere.
       const message = `this node may not announce Services because ${describeNodeIneligibleReason(reason.reason)}`
       addWarning("warn", message, {
         event: "skipping should announce bgp",

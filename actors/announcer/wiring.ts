@@ -12,7 +12,7 @@ import type { SplitBrainHandlingConfig } from "./yield-to-witness.ts"
 import type { AnnouncerCommand } from "./messages.ts"
 import type { AnnouncementDecisionResult } from "./service.ts"
 
-/** The configuration of the announcer actor, which decides what this node announces, and the actors that it sends messages to. */
+/** The announcer actor's settings and its references to other actors. The announcer decides what this node announces. */
 export interface AnnouncerConfig {
   readonly nodeName: string
   readonly api: Pick<ClusterApi, "recordEvent" | "reportConfiguration">
@@ -23,7 +23,7 @@ export interface AnnouncerConfig {
   readonly reports: ActorRef<SpeakerStatusReporterCommand>
   /** The actor that records decisions for `troupe history`. Absent if the history is off. */
   readonly history?: ActorRef<HistoryActorCommand>
-  /** The actor that keeps the accepted configuration and the layer 2 table across restarts of the announcer. */
+  /** The actor that keeps the accepted configuration and the layer 2 election results while the announcer actor restarts. */
   readonly stateHolder: ActorRef<
     { readonly kind: "accepted"; readonly snapshot: ConfigurationSnapshot } | Layer2AddressTableUpdate
   >
@@ -33,7 +33,10 @@ export interface AnnouncerConfig {
   readonly ignoreExcludeLoadBalancer?: boolean
   /** The connection to the witness, an external store that detects split brains. Absent if none is configured. */
   readonly witness?: SplitBrainHandlingConfig
-  /** The fast fail-over switch and the reaction to address conflicts. Absent if fast fail-over and conflict detection are off. */
+  /**
+   * Whether fast fail-over is on, and how to react to address conflicts. Absent if fast fail-over and conflict detection are both
+   * off.
+   */
   readonly livenessConfig?: { readonly liveness: boolean; readonly conflictPolicy: "defend" | "cease" }
 }
 
@@ -45,7 +48,7 @@ export type AnnouncerMessage =
   | InternalMessage
 type InternalMessage =
   | { readonly kind: "service-started"; readonly key: ServiceKey }
-  /** A timer message that ends the delay during which layer 2 elections ignore a Service's new endpoints. */
+  /** A timer message: the hold-down time of a Service's new endpoints has ended, so layer 2 elections now count them. */
   | { readonly kind: "endpoints-due"; readonly key: ServiceKey }
   /** A timer message that ends the start-up wait for gossip to discover all speakers. */
   | { readonly kind: "settle" }

@@ -17,7 +17,7 @@ export interface SplitBrainWitnessClientState {
   readonly lastSent: SplitBrainWitnessCommand | undefined
   /** The addresses that this node withdrew because the split-brain witness shows that another node announced them later. */
   readonly yielded: ReadonlySet<string>
-  /** The time since which gossip has shown the other node in a split brain as alive. The key is `IP NODE`. */
+  /** For each split-brain conflict, the time since which gossip has reported the other node as alive. The key is `IP NODE`. */
   readonly aliveSinceMs: ReadonlyMap<string, number>
 }
 
@@ -45,7 +45,7 @@ export function updateIpsWithdrawnForSplitBrain(
   const conflicts = witness.report?.conflicts ?? []
   const since = new Map<string, number>()
   for (const { ip, node } of conflicts) {
-    // Time a conflict only while gossip reports the other node as alive. A suspect node may be behind a network partition.
+    // Measure how long a split brain lasts only while gossip reports the other node as alive. A suspect node may be partitioned.
     if (inputs.members.get(node)?.state !== "alive") continue
     const pair = `${ip} ${node}`
     since.set(pair, witness.aliveSinceMs.get(pair) ?? nowMs)
@@ -67,7 +67,7 @@ export function updateIpsWithdrawnForSplitBrain(
   }
 }
 
-/** Logs each address that this node stops or resumes announcing because of another node's claim in the split-brain witness. */
+/** Logs when this node stops announcing an address because the witness store shows a split brain, and when it may resume. */
 export function logSplitBrainWithdrawals(
   before: SplitBrainWitnessClientState,
   { yielded, report }: SplitBrainWitnessClientState,
@@ -75,12 +75,15 @@ export function logSplitBrainWithdrawals(
 ): void {
   for (const ip of yielded.difference(before.yielded)) {
     const { node, epoch } = report?.conflicts.find((conflict) => conflict.ip === ip) ?? {}
-    log.warn("no longer announcing the address: another node claimed it more recently in the external witness store", {
-      event: "witnessYield",
-      ip,
-      node,
-      epoch,
-    })
+    log.warn(
+      "this node stops announcing the address because the split-brain witness shows a newer claim by another node",
+      {
+        event: "witnessYield",
+        ip,
+        node,
+        epoch,
+      },
+    )
   }
   for (const ip of before.yielded.difference(yielded)) {
     log.info("the split-brain witness (Redis) no longer prevents this node from announcing the address", {
@@ -91,8 +94,8 @@ export function logSplitBrainWithdrawals(
 }
 
 /**
- * Builds the message that tells the split-brain witness actor which addresses this node announces. Returns undefined until the
- * layer 2 thread has been told which addresses to answer for.
+ * Builds the message that lists this node's announced addresses, for the actor that records them in the split-brain witness.
+ * Returns undefined until the layer 2 thread has been told which addresses to answer for.
  */
 export function buildAnnouncedIpsMessageForWitness(
   witness: SplitBrainWitnessClientState,

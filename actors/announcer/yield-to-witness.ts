@@ -12,33 +12,33 @@ export type ReactionToSplitBrain = "report" | "settle" | "fence"
 /** The valid reactions to a split brain. */
 export const validReactionsToSplitBrain: readonly ReactionToSplitBrain[] = ["report", "settle", "fence"]
 
-/** The actor that communicates with the split-brain witness, and this node's configured reaction to a split brain. */
+/** The settings for handling a split brain: which actor communicates with the witness, and how this node reacts. */
 export interface SplitBrainHandlingConfig {
   readonly ref: ActorRef<SplitBrainWitnessCommand>
   readonly onSplit: ReactionToSplitBrain
 }
 
-interface YieldContext {
+interface SplitBrainWithdrawalContext {
   readonly self: string
   readonly onSplit: ReactionToSplitBrain
   /**
-   * Returns how long gossip has shown the other node as alive since the split brain was reported. Returns undefined if gossip
-   * does not show that node as alive.
+   * Returns how long the other node in a split brain has been alive according to gossip. Time before the split brain was reported
+   * does not count. Returns undefined if gossip does not show that node as alive.
    */
   readonly getAliveMs: (conflict: SplitBrainWitnessClaimConflict) => number | undefined
 }
 
 /**
- * With the split-brain reaction `settle`, this node withdraws an address only after gossip has shown the other announcing node as
- * alive for this long. Gossip detects a network partition sooner, so the two nodes are then known to reach each other.
+ * With the split-brain reaction `settle`, how long gossip must show the other announcing node as alive before this node withdraws
+ * the address. Gossip detects a network partition in less time, so this delay shows that the two nodes can reach each other.
  */
 export const splitBrainAddressWithdrawalDelayMs = 20_000
 
-/** Returns the addresses that this node must stop announcing, because the split-brain witness has another node's newer claim. */
+/** Returns the addresses that this node must withdraw, because another node claimed them later in the split-brain witness. */
 export function selectIpsToWithdrawForSplitBrain(
   alreadyWithdrawn: ReadonlySet<string>,
   conflicts: readonly SplitBrainWitnessClaimConflict[],
-  { self, onSplit, getAliveMs }: YieldContext,
+  { self, onSplit, getAliveMs }: SplitBrainWithdrawalContext,
 ): ReadonlySet<string> {
   const yielded = conflicts.filter((conflict) => {
     const aliveMs = getAliveMs(conflict)

@@ -56,7 +56,7 @@ export interface BfdActorState {
   /** True while a `publish` message, which sends a BFD report to the subscribers, is waiting in the mailbox. */
   readonly isPublishScheduled: boolean
   readonly droppedReported: number
-  /** The callers that wait for the shutdown to complete. Once this is set, new sessions are ignored. */
+  /** The actors to notify when all BFD sessions have closed. Once this is set, changes to the desired sessions are ignored. */
   readonly shutdown?: readonly ActorRef<{ readonly kind: "shut-down" }>[]
 }
 type Self = ActorContext<BfdActorMessage>

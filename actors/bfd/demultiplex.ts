@@ -60,8 +60,8 @@ export function findSessionForBfdPacket<Owner>(
 }
 
 /**
- * Returns the reason to drop an Echo packet that is addressed to this node. Returns undefined if a single-hop BFD peer sent the
- * packet.
+ * Returns the reason to drop an Echo packet that is addressed to this node. Returns undefined to accept the packet, which
+ * requires that a single-hop BFD peer sent it.
  */
 export function findBfdEchoDropReason(
   lookupTable: BfdSessionLookupTable<unknown>,

@@ -7,8 +7,8 @@ type Link = Pick<NetworkInterface, "name" | "index" | "masterIndex" | "addresses
 
 /**
  * Selects single-hop BFD (RFC 5881) if the peer is in a directly connected subnet of its VRF, and multihop BFD (RFC 5883)
- * otherwise. FRR does the same for iBGP. Returns the session unchanged if it does not ask for this selection with
- * `multihopOffLink`, or if the node's interfaces (`links`) are unknown.
+ * otherwise. FRR does the same for iBGP. Returns the session unchanged if `multihopOffLink` is not set, or if the node's
+ * interfaces (`links`) are unknown.
  */
 export function selectBfdSingleOrMultihop(
   desired: DesiredBfdSession,

@@ -19,7 +19,7 @@ import {
 export interface ReceivedBfdControlPacket {
   readonly kind: "packet"
   readonly packet: BfdPacket
-  /** The destination address of the packet. `interfaceIndex` is the interface that received it. */
+  /** The destination IP address of the packet. */
   readonly to: string
   readonly interfaceIndex: number
 }
@@ -128,8 +128,8 @@ export class BfdReceiver {
     const { to, ttl, interfaceIndex } = arrival
     const envelope = { from: from.address, to, ttl, multihop, vrf, interface: this.interfaces.get(interfaceIndex) }
     if (spec.isEcho) {
-      // FRR addresses its IPv6 Echo packets to its peer, so this process must reflect them. A standard Echo packet is addressed
-      // to its own sender (RFC 5881 §4), so the kernel forwards it back.
+      // A standard Echo packet is addressed to its own sender (RFC 5881 §4), so the kernel forwards it back. FRR addresses its
+      // IPv6 Echo packets to this node instead, so this process must send them back.
       const reason = findBfdEchoDropReason(this.#directory, envelope)
       if (reason !== undefined) return this.#drop(reason)
       return void this.#sockets.get(toSocketKey(spec))?.socket.send(bytes, from, interfaceIndex)

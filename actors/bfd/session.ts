@@ -214,8 +214,8 @@ function onControlPacket(
 }
 
 /**
- * Opens the sender of Echo packets on the interface that receives the peer's Control packets. It is called again if they arrive
- * on another interface.
+ * Opens a `BfdEchoSender` on the interface that receives the peer's BFD Control packets. This function is called again if the
+ * Control packets start to arrive on another interface.
  */
 function openEchoLink(
   state: BfdSessionActorState,

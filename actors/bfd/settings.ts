@@ -4,7 +4,7 @@ import { getIpFamily, type Ip, parseIp, isIpv6LinkLocal } from "../../protocols/
 import { err, ok, type Result } from "../../common/result.ts"
 import type { BfdProfile, DesiredBfdSession } from "./messages.ts"
 
-/** Maximum number of sessions per thread. The source ports are divided among them. */
+/** The maximum number of BFD sessions per thread. Each session gets an equal share of the UDP source port range. */
 export const maxBfdSessions = 512
 
 /** Start of the source port range. Each session needs its own port (RFC 5881 §4). */

@@ -39,7 +39,7 @@ export const packetCaptureSupervisorActor: Actor<
   },
 }
 
-/** The configuration of the capture thread. */
+/** The configuration of the thread that captures packets. */
 export type FrameCaptureConfig = Pick<PacketCaptureFilter, "gossip">
 
 interface Capture {
@@ -58,7 +58,7 @@ interface FramesState {
 
 const maxCaptures = 4
 const maxInterfaces = 8
-/** The maximum number of frames that are buffered between two polls. */
+/** The maximum number of frames that a packet capture buffers until its client fetches them. */
 const maxFrames = 5_000
 const maxBytes = 2 * 1024 * 1024
 const pollTimeoutMs = 10_000

@@ -37,8 +37,8 @@ interface StoredReport {
   readonly report: ReceivedSilentNodeReport
   readonly atMs: number
   /**
-   * The nodes that had already been unresponsive for over `maxPromptSilenceMs` when this speaker first reported them. Such a
-   * report may be outdated, so the node stays here until a later report confirms it. The value is the report's arrival time.
+   * The unresponsive nodes that the speaker must confirm in another report, each with the time at which that wait began. A node
+   * needs confirmation if it had already been unresponsive for over `maxPromptSilenceMs` when the speaker first reported it.
    */
   readonly late: ReadonlyMap<string, number>
 }
@@ -59,18 +59,18 @@ interface DeadNodesState {
   suspected: ReadonlyMap<string, DeadNodeVerdict>
   /** For each unresponsive node, the last logged reason why it is not declared dead. */
   readonly loggedRules: Map<string, string>
-  /** Dead nodes whose NodeDead Event was recorded. */
+  /** The dead nodes for which a Kubernetes Event with the reason `NodeDead` has been recorded. */
   readonly nodesWithEvent: Set<string>
   /** Nodes whose Pods this controller has marked not ready. */
   readonly fenced: Set<string>
   /**
-   * The kubelet Lease of each unresponsive node: the time of the last read, the first `renewTime` that was read, and whether
-   * `renewTime` has changed since that first read.
+   * Tracks whether the kubelet of each unresponsive node still renews its Lease. `readMs` is when this controller last requested
+   * the Lease. `first` is the first `renewTime` that it saw, and `isRenewed` is true if `renewTime` has changed since.
    */
   readonly leases: Map<string, { readonly readMs: number; readonly first?: string; readonly isRenewed: boolean }>
   /**
-   * The last time that any speaker stopped reporting a node as unresponsive. That may mark the end of a network partition, so the
-   * controller ignores the results of its own earlier TCP probes.
+   * The last time that any speaker stopped reporting a node as unresponsive. A network partition may have ended at that time, so
+   * the controller ignores the results of TCP probes that it made before then.
    */
   lastRecoveryMs: number
   /** The time and result of this controller's last TCP probe of each unresponsive node. */
@@ -80,11 +80,14 @@ interface DeadNodesState {
   returns: number
 }
 
-/** If a node has been unresponsive for longer than this when a speaker first reports it, a second report must confirm it. */
+/**
+ * A speaker's first report of a node is late if the node was already unresponsive for longer than this. A second report must then
+ * confirm that the node is unresponsive.
+ */
 const maxPromptSilenceMs = 1_000
 /**
- * If a speaker's first report of an unresponsive node is late, a second report confirms it only after this delay. The delay gives
- * the speaker time to probe the node again.
+ * The minimum time between a speaker's first report of an unresponsive node and a second report that confirms the first. The
+ * delay gives the speaker time to probe the node again.
  */
 const confirmAfterMs = 400
 /** How long a speaker's report of unresponsive nodes stays valid. Speakers renew it about every second or faster. */
@@ -94,7 +97,7 @@ const readLeaseEveryMs = 2_000
 const probeEveryMs = 1_000
 /** The timeout of the controller's own probe of a node. It covers two attempts, because a packet may be lost. */
 const probeTimeoutMs = 100
-/** The ports of kubelet and speaker. A refused connection also proves that the node is alive. */
+/** The TCP ports to probe: the kubelet's and the speaker's. An accepted or a refused connection proves that the node is alive. */
 const probePorts = [10_250, 17_472]
 const component = "metallb-controller"
 
@@ -193,7 +196,7 @@ function storeReports(state: DeadNodesState, reports: readonly ReceivedSilentNod
     for (const [node, forMs] of report.silentForMs) {
       const isNewAndLate = !before?.report.silentForMs.has(node) && forMs > maxPromptSilenceMs
       const sinceMs = before?.late.get(node)
-      // A report that follows a long gap may be stale, so it cannot confirm that a node is unresponsive. Wait for another one.
+      // If a speaker has not reported for long, its next report may be stale. Wait for another to confirm an unresponsive node.
       const hasGap = before !== undefined && nowMs - before.atMs >= reportTtlMs
       if (isNewAndLate || (sinceMs !== undefined && hasGap)) late.set(node, nowMs)
       else if (sinceMs !== undefined && nowMs - sinceMs < confirmAfterMs) late.set(node, sinceMs)

@@ -3,7 +3,7 @@ import type { ActorRef } from "../../supervision/reference.ts"
 /** Requests a `DeadNodeDetectionStatus`. */
 export interface DeadNodeDetectionStatusRequest {
   readonly kind: "status"
-  /** A node that the returned status must list even if no speaker reports it as unresponsive. */
+  /** A node to include in the `DeadNodeDetectionStatus` even if no speaker reports that node as unresponsive. */
   readonly node?: string
   readonly replyTo: ActorRef<DeadNodeDetectionStatus>
 }

@@ -30,7 +30,7 @@ interface FrrState {
   /** The desired BGP peers. Undefined before the first update. */
   readonly peers: readonly DesiredBgpPeer[] | undefined
   readonly table: DesiredBgpPeerTable
-  /** True once a BGP peer has been configured. Until then, this speaker only removes leftover FRR configuration. */
+  /** True once this speaker has had a BGP peer. Until then, it only removes any FRR configuration from before its start. */
   readonly isConfigured: boolean
   /** The configuration that was last sent to FRR. It includes empty `router bgp` blocks that are about to be removed. */
   readonly lastSent: FrrConfiguration

@@ -91,7 +91,7 @@ function listPeerPrefixes({ session, routes }: DesiredBgpPeer): readonly string[
   return [...all].filter((prefix) => families.includes(getPrefixFamily(prefix)))
 }
 
-/** Returns the desired routes for a BGP peer, limited to the prefixes that FRR already advertises. */
+/** Returns the part of a BGP peer's desired routes that FRR already advertises. */
 export const listRoutesAnnouncedByFrr = (
   { routes }: DesiredBgpPeer,
   { announced }: FrrStatus,

@@ -9,7 +9,7 @@ export const formatHistoryEntrySource = ({
 
 /** Describes a history entry, as in "shuts down". The caller puts the name of the node or controller in front. */
 export function describeHistoryEntry(entry: HistoryEntry): string {
-  // Remove the leading "<addresses> from " of an allocation's reason, because `describeAction` already names the addresses.
+  // Shorten the reason "<addresses> from pool …" to "pool …", because `describeAction` already names the addresses.
   const reason = entry.reason?.replace(/^[\da-f.:, ]+ from (?=pool )/, "") ?? ""
   if (reason === "") return describeAction(entry)
   const isDetail = /^(pool |leader: |on \S+$)/.test(reason)

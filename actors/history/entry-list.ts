@@ -27,11 +27,11 @@ export class EventHistoryBuffer {
   #characters = 0
   /** How many lines in the buffer are input data for `troupe history replay` rather than events. */
   #facts = 0
-  /** The number of history entries added to this buffer so far, not counting recorded decision inputs. */
+  /** The total number of events added to the history. Input data for `troupe history replay` is not counted. */
   #written = 0
   /**
-   * The latest history entry for each thing that is still in effect, such as a BGP announcement (key `bgp default/web`). These
-   * entries are kept even when the history is full and drops its oldest entries.
+   * The latest history entry for each ongoing state, such as a BGP announcement (key `bgp default/web`). These entries are kept
+   * even when the history is full and drops its oldest entries.
    */
   readonly #active = new Map<string, { readonly line: string; readonly atMs: number; readonly position: number }>()
 
@@ -49,7 +49,7 @@ export class EventHistoryBuffer {
     const line = JSON.stringify(entry)
     const position = this.#dropped + this.#lines.length
     const subject = getSubject(entry)
-    // A daemon restart ends all ongoing state, such as announcements, except address assignments and recorded decision inputs.
+    // After a daemon restart, only address assignments and decision input snapshots remain in effect. Announcements do not.
     if (entry.type === "started") this.#deactivate(/^(?!address |fact )/)
     if (entry.type === "fact" && entry.subject === "everything" && entry.value === undefined) this.#deactivate(/^fact /)
     if (subject !== undefined) {
@@ -125,8 +125,8 @@ export class EventHistoryBuffer {
   }
 
   /**
-   * Stops keeping the `DecisionInputSnapshot` of each Service that has no address and is not announced. The record would
-   * otherwise be kept forever, because deleting such a Service writes no history entry. The next decision writes a new record.
+   * Stops keeping the `DecisionInputSnapshot` of each Service that has no address and is not announced. Deleting such a Service
+   * writes no history entry, so its snapshot would be kept forever. The Service's next decision writes a new snapshot.
    */
   #dropIdleServices(): void {
     const listSubjects = (service: string) => ["address", "bgp", "layer2"].map((kind) => `${kind} ${service}`)
@@ -137,7 +137,7 @@ export class EventHistoryBuffer {
     }
   }
 
-  /** Forgets the ongoing states, such as announcements, whose key matches `pattern`. An example key is `bgp default/web`. */
+  /** Marks history entries as no longer in effect if their key, such as `bgp default/web`, matches `pattern`. */
   #deactivate(pattern: RegExp): void {
     for (const subject of this.#active.keys()) if (pattern.test(subject)) this.#active.delete(subject)
   }

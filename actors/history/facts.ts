@@ -22,15 +22,15 @@ export interface DecisionInputSnapshot {
   readonly atMs: number
   readonly type: "fact"
   /**
-   * The object whose state is recorded, such as `speaker`, `node alpha`, `pool default` or `service default/web`. The special
-   * subject `everything` with no `value` invalidates all earlier records. The history actor writes it at start and on rotation.
+   * The object whose state is recorded, such as `speaker`, `node alpha`, `pool default` or `service default/web`. A record with
+   * the subject `everything` and no `value` invalidates all earlier records. It marks the start or a rotation of the history.
    */
   readonly subject: string
   /** The state of the object that `subject` names, such as a node, a pool or a Service. Absent if the object was deleted. */
   readonly value?: unknown
 }
 
-/** Creates the record after which decisions can be replayed. The history has dropped some inputs of earlier decisions. */
+/** Creates a history marker. Only decisions after the marker can be replayed, because inputs of earlier ones were dropped. */
 export const createReplayableHistoryStartMarker = (atMs: number): DecisionInputSnapshot => ({
   atMs,
   type: "fact",
@@ -60,22 +60,25 @@ export interface RecordedServiceDecisionInputs {
   readonly service: ServiceFacts
   readonly endpoints?: EndpointFacts
   readonly shared?: SharedAddressElectionInput
-  /** For the election policy `sticky`: the sequence number of each node's claim to the Service's first address. */
+  /** For the election policy `sticky`: the sequence number of each node's claim to announce the Service's first address. */
   readonly claims?: ReadonlyMap<string, number>
-  /** For the election policy `spread`: the preferred nodes for the Service's first address. */
+  /** The nodes that the election policy `spread` prefers for the Service's first IP address, best first. */
   readonly order?: readonly string[]
   /**
-   * The controller's allocation requests to the address pools, with the responses. Absent in a speaker's history, and if the
-   * decision made more than `maxExchanges` requests.
+   * The requests that the controller sent to the address pools for this allocation, with the responses. Absent in a speaker's
+   * history, or if there were more than `maxExchanges` requests.
    */
   readonly exchanges?: readonly RecordedPoolRequestAndResponse[]
   readonly hints?: AddressAllocationHints
 }
 
-/** The maximum number of requests to address pools that the history records for one allocation, which may try many full pools. */
+/** If an allocation sends more requests than this to address pools, the history records none of those requests. */
 const maxExchanges = 50
 
-/** Yields history records with the inputs of a Service's announcement decision. Omits cluster state that equals `before`. */
+/**
+ * Yields history records with the inputs of a Service's announcement decision. `before` is the previously recorded cluster
+ * state. The parts of that state that have not changed are not recorded again.
+ */
 export function* serializeAnnouncementInputsForReplay(
   atMs: number,
   key: ServiceKey,
@@ -106,7 +109,7 @@ export function* serializeAnnouncementInputsForReplay(
   yield createFact(atMs, `service ${key}`, known)
 }
 
-/** Yields history records of an address allocation's inputs. Omits pools that equal their last recorded state in `before`. */
+/** Yields history records of an address allocation's inputs. Omits pools that are unchanged since `before` was recorded. */
 export function* serializeAllocationInputsForReplay(
   atMs: number,
   key: ServiceKey,
@@ -124,7 +127,7 @@ export function* serializeAllocationInputsForReplay(
   yield createFact(atMs, `service ${key}`, state)
 }
 
-/** Creates a history record that marks `subject`, such as `node alpha`, as deleted. `everything` stands for all subjects. */
+/** Creates a history record that marks an object as deleted. `subject` is a name like "node alpha", or "everything" for all. */
 export const createObjectDeletionHistoryRecord = (atMs: number, subject: string): DecisionInputSnapshot => ({
   atMs,
   type: "fact",
@@ -150,7 +153,7 @@ function* recordChanges<T>(
     if (!now.has(name)) yield createObjectDeletionHistoryRecord(atMs, `${kind} ${name}`)
 }
 
-/** Removes the per-address data of the election policies `sticky` and `spread`. The history stores it with each Service. */
+/** Removes the per-address data of the election policies `sticky` and `spread`, which is stored in each Service's record. */
 const withoutAddresses = (election: Layer2ElectionPolicyInputs): Layer2ElectionPolicyInputs =>
   election.kind === "off" ? election : { ...election, claims: new Map(), spread: emptySpreadElectionPolicyAssignment }
 

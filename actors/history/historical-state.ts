@@ -46,7 +46,7 @@ export function reconstructStateFromHistory(
         break
       case "announcement-ended":
         if (entry.protocol === "bgp") change(entry.ips, (address) => ({ ...address, bgp: removeName(address.bgp, by) }))
-        // If another node was elected (`entry.to`), the old node answers ARP and NDP until the history shows `handed-over`.
+        // Remove the announcer only if no other node was elected. Otherwise it answers ARP and NDP until a `handed-over` entry.
         else if (entry.to === undefined) change(entry.ips, (address) => replaceAnnouncer(address, by))
         break
       case "taken-over":

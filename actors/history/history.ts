@@ -39,7 +39,7 @@ export interface DaemonHistoryFileStore {
   readonly lost: number
 }
 
-/** The mailbox limits of the history actor. A starting speaker may announce thousands of Services at once. */
+/** The history actor's mailbox is large, because a starting speaker may announce thousands of Services at once. */
 export const historyActorMailboxLimits = { capacity: 20_000, overflow: "drop-oldest" } as const
 
 /** The address of the history actor in every daemon. */
@@ -172,7 +172,10 @@ const truncateReason = (entry: HistoryEntry | DecisionInputSnapshot): HistoryEnt
     ? entry
     : { ...entry, reason: truncateText(entry.reason, maxReasonLength) }
 
-/** Appends lines to the history file. If it is full, starts a new file and copies the entries that are still in effect to it. */
+/**
+ * Appends lines to the history file, and rotates the file if it is full. The new file starts with a copy of the entries that
+ * describe the current state, such as active announcements.
+ */
 function persist(state: EntriesState, lines: readonly string[]): EntriesState {
   const { files } = state.config
   if (files === undefined) return state
@@ -192,8 +195,8 @@ function persist(state: EntriesState, lines: readonly string[]): EntriesState {
 }
 
 /**
- * Returns the length at which the history file is rotated. A new file starts with `activeCharacters` of entries that describe the
- * current state, so the threshold is at least twice that.
+ * Returns the length at which the history file is rotated. A new file starts with entries that describe the current state.
+ * Their total length is `activeCharacters`, and the threshold is at least twice that.
  */
 const computeRotationThreshold = ({ maxEntries }: EventHistoryConfig, activeCharacters: number): number =>
   Math.max(maxEntries * historyBudgetPerEntryChars, 2 * activeCharacters)

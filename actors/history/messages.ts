@@ -90,7 +90,7 @@ export interface HistoryPageRequest {
 
 /** A filter for history entries, and the position from which to continue reading. */
 export interface DaemonHistoryQuery {
-  /** Selects the entries that mention any of these addresses, Services, nodes or peers. An empty list selects all entries. */
+  /** Selects the history entries that mention any of these addresses, Services, nodes or peers. An empty list selects all. */
   readonly subjects: readonly string[]
   /** If true, also returns the recorded inputs from which `troupe history replay` recomputes allocations and announcements. */
   readonly facts?: boolean

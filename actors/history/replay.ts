@@ -26,7 +26,7 @@ import type { RecordedPoolRequestAndResponse } from "./messages.ts"
 
 /** The result of recomputing a daemon's recorded allocation or announcement decisions with this version of Troupe. */
 export interface HistoryReplayResult {
-  /** The node whose speaker recorded the history. Absent if a controller recorded it, or if there is nothing to replay. */
+  /** The node whose speaker recorded the history. Absent if a controller recorded it, or if no decision inputs were recorded. */
   readonly nodeName?: string
   /** The number of recorded allocation and announcement decisions that had the same result when they were replayed. */
   readonly same: number
@@ -37,7 +37,7 @@ export interface HistoryReplayResult {
 
 /**
  * An allocation or announcement decision that had a different result when replayed. `was` is the recorded result, and `now` is
- * the new one. If the replay needs a pool response that was not recorded, `now` is the unanswered request.
+ * the new one. If the replay made a request to a pool for which the history has no response, `now` is that request.
  */
 export interface HistoryReplayMismatch {
   readonly was: Decision
@@ -123,8 +123,8 @@ function replayAllocation(
 }
 
 /**
- * Replays an address allocation. Its requests to address pools get the responses that the history recorded. Returns the verdict,
- * or the first request that differs from the recorded one.
+ * Replays an address allocation, and answers its requests to address pools with the responses recorded in the history. Returns
+ * the allocation's verdict, or the first request that differs from the recorded one.
  */
 function runWithRecordedResponses(
   steps: ReturnType<typeof reconcileServiceAddressAllocation>,
@@ -161,11 +161,11 @@ class FactStore {
   /** Returns what the history recorded about a Service for replay, `gone` if it was deleted, or undefined if data is missing. */
   getService(key: ServiceKey): RecordedServiceDecisionInputs | "gone" | undefined {
     const fact = this.#facts.get(`service ${key}`) as RecordedServiceDecisionInputs | "gone" | undefined
-    // Return `gone` even if the history is incomplete, because the decision about a deleted Service needs no other input.
+    // Report a deleted Service even if the history is incomplete, because replaying its decision needs no other recorded data.
     return this.#isComplete || fact === "gone" ? fact : undefined
   }
 
-  /** The address pools from the history, sorted by name as in a running daemon's configuration. */
+  /** The address pools that the event history has recorded. They are sorted by name, as in a running daemon. */
   get pools(): ReadonlyMap<string, ValidatedAddressPool> {
     return new Map([...this.#listFacts<ValidatedAddressPool>("pool")].sort(([a], [b]) => (a < b ? -1 : 1)))
   }

@@ -25,8 +25,8 @@ export function locateAnnouncingInterface(
 }
 
 /**
- * Returns whether this node announces an address on this interface (`here`), on others (`elsewhere`), or not at all. This is the
- * election result `elected`, unless failure detection overrides it, as after a takeover from a failed node.
+ * Returns whether this node announces an address on this interface (`here`), on others (`elsewhere`), or not at all. `elected` is
+ * the result of the layer 2 election. Failure detection can override it, as after a takeover from a failed node.
  */
 export function applyLayer2ElectionOverrides(
   elected: AnnouncingInterfaceLocation,
@@ -39,7 +39,7 @@ export function applyLayer2ElectionOverrides(
 
 const none: ReadonlySet<Ip> = new Set()
 
-/** Returns the addresses whose override of the layer 2 election, such as a takeover, differs between `before` and `after`. */
+/** Returns the addresses for which a layer 2 election override, such as a takeover, began or ended since `before`. */
 export const diffLayer2ElectionOverrides = (
   before: Layer2ElectionOverrides,
   after: Layer2ElectionOverrides,

@@ -8,7 +8,7 @@ export type GratuitousAnnouncementSchedule = ReadonlyMap<Ip, Burst>
 interface Burst {
   readonly left: number
   readonly dueMs: number
-  /** True if a one-time gratuitous announcement is queued for immediate sending. It does not change the schedule. */
+  /** True if one extra gratuitous announcement is due immediately. The address's scheduled announcements are not affected. */
   readonly hasExtra?: true
 }
 
@@ -31,8 +31,8 @@ export function updateAnnouncementBursts(
 }
 
 /**
- * Schedules more gratuitous ARP or NDP announcements for addresses that this node already announces. Each gets one announcement
- * fewer than a new address, and the first announcements of new addresses are sent before them.
+ * Schedules another burst of gratuitous ARP or NDP for addresses that this node already announces. This burst is one packet
+ * shorter than that of a new address, and has lower priority than a new address's first packet.
  */
 export function restartAnnouncementBursts(
   bursts: GratuitousAnnouncementSchedule,

@@ -22,8 +22,8 @@ export interface ArpNdpFrameCounts {
 export type ArpNdpCounterName = Exclude<keyof ArpNdpFrameCounts, "dropped" | "inquiries" | "requesters">
 
 /**
- * Counts the `troupe diagnose` probes that this node has received from one speaker. An ARP probe is recognized by its missing
- * sender address (RFC 5227 §2.1.1), and an NDP probe by its nonce (RFC 3971 §5.3.2).
+ * Counts the ARP or NDP probes that one speaker sent to this node for `troupe diagnose`. Unlike an ordinary request, an ARP probe
+ * has no sender IP address (RFC 5227 §2.1.1), and an NDP probe has a nonce (RFC 3971 §5.3.2).
  */
 export interface ReceivedDiagnosticProbeCounts {
   readonly ip: Ip
@@ -32,7 +32,7 @@ export interface ReceivedDiagnosticProbeCounts {
   readonly byBroadcast: number
   readonly unicastToThisNode: number
   readonly answered: number
-  /** The monotonic time at which the last of these ARP or NDP probes was received. */
+  /** The monotonic time at which the sender's last ARP or NDP probe for `ip` was received. */
   readonly atMs: number
 }
 const maxProbeSenders = 256
@@ -44,8 +44,8 @@ export class ArpNdpFrameCounter {
   #isEmpty = true
 
   /**
-   * `onFirstCount` signals that there are new counts to collect. It is called for the first ARP or NDP frame after each `take`.
-   * It is also called for the first probe from `troupe diagnose`, with `isUrgent` set, because that command is waiting.
+   * `onFirstCount` signals that `take` has new counts to collect. It is called for the first ARP or NDP frame after each `take`.
+   * It is also called with `isUrgent` set for the first ARP or NDP probe from `troupe diagnose`, because that command is waiting.
    */
   constructor(onFirstCount: (isUrgent: boolean) => void) {
     this.#onFirstCount = onFirstCount
@@ -98,7 +98,7 @@ export class ArpNdpFrameCounter {
 
 export const emptyArpNdpFrameCounts: ArpNdpFrameCounts = createCounts()
 
-/** The maximum number of addresses whose frame counts are kept after this node has stopped serving them. */
+/** The maximum number of addresses that keep their ARP and NDP counters after they leave this node's layer 2 address table. */
 const maxDeparted = 4096
 
 const counters: readonly ArpNdpCounterName[] = ["requestsReceived", "responsesSent", "gratuitousSent"]
@@ -132,8 +132,8 @@ export class NodeWideArpNdpFrameCounter {
   }
 
   /**
-   * Marks those of `ips` that have left the layer 2 table as departed. Keeps the ARP and NDP counters of only the last
-   * `maxDeparted` departed addresses.
+   * Records which of `ips` are no longer in this node's layer 2 address table. ARP and NDP counters are kept for at most
+   * `maxDeparted` such addresses, and the oldest are deleted first.
    */
   prune(ips: Iterable<Ip>): void {
     for (const ip of ips) {

@@ -13,7 +13,7 @@ export interface PendingAddressHandOver {
 
 const maxWaiters = 16
 
-/** Registers the actor `waiter` to be notified when all `interfaces` have handed their addresses over to other nodes. */
+/** Registers the actor `waiter` to be notified when this node has handed its addresses to other nodes on all `interfaces`. */
 export const addActorAwaitingAddressHandOver = (
   handOver: PendingAddressHandOver | undefined,
   waiter: ActorRef<AddressHandOverReply>,
@@ -24,8 +24,8 @@ export const addActorAwaitingAddressHandOver = (
 })
 
 /**
- * Records that an interface has handed its addresses over to other nodes. A removed or restarted interface counts as
- * finished.
+ * Records that the hand-over of this node's addresses to other nodes is complete on one interface. It also counts as complete if
+ * the interface was removed or its actor restarted.
  */
 export const markAddressHandOverDoneOnInterface = (
   handOver: PendingAddressHandOver | undefined,

@@ -62,11 +62,11 @@ interface InterfaceDesiredState {
   readonly link: NetworkInterface
   readonly arp: boolean
   readonly ndp: boolean
-  /** The addresses to check because their layer 2 election result has changed. A newly started actor also checks all others. */
+  /** The addresses to re-evaluate, because their layer 2 election result has changed. A new actor re-evaluates all addresses. */
   readonly changed: readonly Ip[]
   /**
-   * The settings for detecting failed nodes on this interface. Both undefined and `frozen` turn the detection off. With
-   * `frozen`, the interface keeps the addresses that it took over from failed nodes.
+   * The settings for detecting failed nodes on this interface. Undefined turns the detection off. `frozen` turns it off for the
+   * speaker's shutdown, but the interface still answers for the addresses that it took over from failed nodes.
    */
   readonly watch: HeartbeatAndAddressConflictConfig | "frozen" | undefined
   /**
@@ -92,16 +92,16 @@ export interface Layer2InterfaceActorState {
   readonly activity: InboundArpNdpActivityTracker
   readonly desired: InterfaceDesiredState | undefined
   /**
-   * For each address that this node is elected to announce: whether to announce it on this actor's interface, or only on other
-   * interfaces. Addresses that were taken over from failed nodes are not included.
+   * Says for each address whether this node announces it on this actor's interface, or only on other interfaces. It lists the
+   * addresses that this node is elected for, but not those taken over from failed nodes.
    */
   readonly answers: Map<Ip, AnnouncingInterfaceLocation>
   /**
-   * New layer 2 election results that take effect once the actor that detects failed nodes has acknowledged them, or after
-   * `watchLateMs`. Undefined if there are none.
+   * The layer 2 election results that are not in effect yet, if any. They take effect when the failure detection actor
+   * acknowledges them, or after `watchLateMs` at the latest.
    */
   readonly waiting: Map<Ip, AnnouncingInterfaceLocation> | undefined
-  /** The addresses that the interface's failure detection actor tracks. */
+  /** The Service addresses to which fast fail-over or address conflict detection applies on this interface. */
   readonly watched: Set<Ip>
   readonly isWatchStarted: boolean
   readonly watch: ActorRef<NodeFailureDetectorMessage> | undefined
@@ -111,7 +111,7 @@ export interface Layer2InterfaceActorState {
   /** The addresses that this interface announces. An address is listed only while its ARP or NDP socket is open. */
   readonly announced: Set<Ip>
   readonly bursts: GratuitousAnnouncementSchedule
-  /** The interface name to report once all addresses are handed over to other nodes. Absent if no such report was requested. */
+  /** This interface's name. Set only while the parent actor waits for all addresses to be handed over to other nodes. */
   readonly handingOver?: string
 }
 type Self = ActorContext<Layer2InterfaceActorMessage>
@@ -120,7 +120,7 @@ type Self = ActorContext<Layer2InterfaceActorMessage>
 const flushMs = 2000
 const urgentFlushMs = 200
 const limitRetryMs = 100
-/** How long new election results wait for the failure detection actor to process them. They are then applied without it. */
+/** The maximum time that new election results wait for the failure detection actor's acknowledgment before they take effect. */
 const watchLateMs = 50
 
 /** Answers ARP and NDP on one interface, and announces new addresses. */
@@ -187,8 +187,8 @@ export const layer2InterfaceActor: Actor<
 }
 
 /**
- * Applies the interface's new desired state. New layer 2 election results first go to the failure detection actor, which tracks
- * the addresses that other nodes still answer for. This keeps two nodes from announcing the same address.
+ * Applies the interface's new desired state. New layer 2 election results take effect after the failure detection actor has
+ * checked which addresses other nodes still answer for, or after a timeout. This keeps two nodes from announcing one address.
  */
 function applyDesired(
   before: Layer2InterfaceActorState,
@@ -233,7 +233,7 @@ function applyDesired(
     return commit({ ...state, watch: undefined, isWatchStarted: false }, overrides, context)
   }
   const next = { ...state, watch: state.watch ?? spawnWatch(state, context), generation: state.generation + 1 }
-  // Limit the wait for the failure detection actor's acknowledgment. Later changes must not restart this timer.
+  // Limit how long new election results wait for the failure detection actor. Later results must not restart the timer.
   if (before.waiting === undefined) context.timers.set("watch-late", watchLateMs, { kind: "watch-late" })
   if (state.isWatchStarted) updateWatch(next, readsAll ? undefined : changed, context)
   return state.watch === undefined && taken !== undefined
@@ -294,8 +294,8 @@ function updateWatch(state: Layer2InterfaceActorState, changed: readonly Ip[] | 
 }
 
 /**
- * Returns the takeovers, hand-overs and other election overrides that a new failure detection actor inherits. An address that
- * this node still announces counts as a hand-over, unless this node is elected for it or took it over from a failed node.
+ * Returns this node's deviations from the layer 2 election, as the initial state of a new failure detection actor. If this node
+ * announces an address that it neither won in the election nor took over from a failed node, adds the address to `handingOver`.
  */
 function getInheritedOverrides(
   { overrides, announced }: Layer2InterfaceActorState,

@@ -13,8 +13,8 @@ export class InboundArpNdpActivityTracker {
   /** When the last ARP or NDP packet arrived. */
   receivedMs = -Infinity
   /**
-   * The last two hosts that sent an ARP or NDP request. This node tests its own link by sending requests to them. Two are kept
-   * because one of them may be the node that is suspected of having failed.
+   * The last two hosts that sent an ARP or NDP request. When a peer speaker goes silent, this node tests its own link by sending
+   * requests to these hosts. Two are kept, because one of them may be the silent peer.
    */
   neighbors: readonly Ip[] = []
   #sampledMs = -Infinity

@@ -63,7 +63,7 @@ export function logAddressOwnerOrConflictEvent(
       return log.info("another node has taken over an address from this node", fields)
     }
     case "paused":
-      return log.debug("the layer 2 thread stalled, so the heartbeat timeouts for other speakers restart", {
+      return log.debug("the layer 2 thread stalled, so speakers that missed heartbeats get more time to answer", {
         lateMs: event.lateMs,
         ...logFields,
       })

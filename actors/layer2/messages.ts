@@ -36,8 +36,8 @@ export type Layer2Command =
     }
 
 /**
- * An update of the address table, which lists the addresses that this node is elected for or is a standby for. The layer 2
- * thread announces each address that this node is newly elected for.
+ * An update of the layer 2 address table. The table lists each address for which this node is the elected node or a standby. The
+ * layer 2 thread announces an address when this node becomes its elected node.
  */
 export interface Layer2AddressTableUpdate {
   readonly kind: "table"
@@ -77,13 +77,13 @@ export interface LocalNodeRoleForLayer2Address {
   /** The nodes that rank higher than this node in the election, highest first. The list includes failed nodes. */
   readonly ahead?: readonly string[]
   /**
-   * The nodes that are not in `ahead`, but that a speaker with outdated gossip data may rank higher than this node. That speaker
+   * The nodes that outrank this node in the election only from the view of a speaker with outdated gossip data. Such a speaker
    * may not know that those nodes are drained, or that this node claims the address under the election policy `sticky`.
    */
   readonly aheadWithStaleGossip?: readonly string[]
   /**
-   * The interfaces on which each higher-ranked node would announce the address. Nodes that use all interfaces are omitted.
-   * Set only if this node is a standby.
+   * The interfaces on which other nodes would announce the address, by node name. Set only if this node is a standby. It lists
+   * the nodes that rank higher in the election, except those that use all interfaces.
    */
   readonly interfacesOf?: Readonly<Record<string, readonly string[]>>
 }
@@ -117,7 +117,7 @@ export interface HeartbeatAndAddressConflictConfig {
  */
 export interface Layer2StatusReport {
   readonly kind: "layer2-report"
-  /** The names of this node's interfaces that are not excluded from layer 2, even those that cannot answer ARP or NDP. */
+  /** The names of this node's interfaces, except those excluded from layer 2. Some may be unable to answer ARP or NDP. */
   readonly interfaces: readonly string[]
   /** The master of each interface that is a port of a bridge, bond or VRF. */
   readonly masters?: ReadonlyMap<string, string>
@@ -125,11 +125,11 @@ export interface Layer2StatusReport {
   readonly macs?: readonly string[]
   /** The subnets of the interfaces that can currently answer ARP or NDP. */
   readonly subnets?: NodeInterfaceSubnets
-  /** The interfaces that are down, and the subnets that only they reach. Absent if all are up. */
+  /** The interfaces that are down, and those of their subnets that no answering interface is in. Absent if all are up. */
   readonly down?: { readonly interfaces: readonly string[]; readonly subnets: NodeInterfaceSubnets["list"] }
   /**
-   * True if this report is incremental. Its ARP and NDP counters then omit the addresses that are unchanged since the last
-   * report. A counter of 0 tells the receiver to delete that address.
+   * True if this layer 2 report is incremental. Its ARP and NDP counters then list only the addresses whose counts have changed
+   * since the last report. A count of 0 means that the receiver must delete its counter for that address.
    */
   readonly isPartial?: true
   readonly requestsReceived: Readonly<Record<string, number>>
@@ -145,7 +145,7 @@ export interface HeartbeatAndFailoverReport {
   readonly counts: HeartbeatAndTakeoverCounters
   /** The state of heartbeats on each interface. Interfaces without other speakers are left out. */
   readonly heartbeats?: Readonly<Record<string, HeartbeatStatus>>
-  /** Addresses that this node has taken over from a failed leader. */
+  /** Addresses that this node has taken over because their elected node failed. */
   readonly taken: readonly string[]
   /** Addresses that this node is elected for but does not answer for, because another host does. */
   readonly yielded: readonly string[]

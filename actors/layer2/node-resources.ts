@@ -7,7 +7,7 @@ import { parsePrefix, type Prefix, prefixContains } from "../../protocols/prefix
 import type { ActorEnvironment } from "../../supervision/environment.ts"
 import { getLinkSubnets } from "./subnets.ts"
 
-/** The maximum number of ARP requests and Neighbor Solicitations per second, for all interfaces of this thread together. */
+/** The maximum number of ARP requests and Neighbor Solicitations that the layer 2 thread sends per second, on all interfaces. */
 const maxRequestsPerSecond = 3
 const checkIntervalMs = 1000
 /**
@@ -17,8 +17,8 @@ const checkIntervalMs = 1000
 const unsolicitedShare = 2 / 3
 
 /**
- * The lowest allowed rate limit for ARP and NDP, in packets per second. Announcements may use two thirds of the limit, and an ARP
- * announcement needs two packets: a gratuitous request and a gratuitous reply.
+ * The lowest allowed rate limit for ARP and NDP, in packets per second. Announcements may use only two thirds of the limit, so a
+ * lower limit would not allow the two packets of one ARP announcement: a gratuitous request and a gratuitous reply.
  */
 export const minArpNdpRateLimitPerSecond = 3
 
@@ -65,8 +65,8 @@ export class HeartbeatKeysAndArpNdpRateLimits {
   }
 
   /**
-   * Applies the rate limits to ARP or NDP packets that the interface with this MAC wants to send. Returns false if they
-   * exceed a limit.
+   * Checks whether the interface with this MAC may send `count` ARP or NDP packets now, and counts them toward the rate limits.
+   * Returns false if sending them would exceed a limit.
    */
   trySend(kind: "reply" | "announcement" | "request", mac: string, count = 1): boolean {
     if (kind === "request" && !this.#requests.tryAdd(this.#clock.monotonicMs(), maxRequestsPerSecond)) return false
@@ -81,7 +81,7 @@ export class HeartbeatKeysAndArpNdpRateLimits {
     )
   }
 
-  /** Returns when an interface may next ask a peer to check an address by ARP or NDP. Each call takes a node-wide time slot. */
+  /** Reserves and returns the next time to ask another speaker for an ARP or NDP test. All interfaces share one rate limit. */
   reserveCheckMs(): number {
     this.#nextCheckMs = Math.max(this.#clock.monotonicMs(), this.#nextCheckMs) + checkIntervalMs
     return this.#nextCheckMs

@@ -18,7 +18,7 @@ export function getAddressElectionRankOnInterface(
   if (address === undefined || !includesInterface(address.interfaces, link.name)) return undefined
   if (!(getIpFamily(ip) === "ipv4" ? arp : ndp)) return undefined
   const { role, ahead = [], aheadWithStaleGossip, interfacesOf } = address
-  // Without gossip, this node cannot tell whether a host that announces the address is a speaker, so it detects no conflicts.
+  // Do not watch this node's own addresses for conflicts without gossip, which is needed to tell speakers from other hosts.
   if (role === "own" && livenessConfig.gossip === undefined) return undefined
   const elsewhere = ahead.filter((name) => interfacesOf?.[name]?.includes(link.name) === false)
   return omitUndefined({

@@ -44,8 +44,8 @@ function describeDownLinks({ down, answering }: Layer2RootActorState): NonNullab
 }
 
 /**
- * Returns the map of monitored nodes, updated with the report from one interface. An interface that monitors no nodes is
- * removed from the map, because Pod interfaces come and go.
+ * Applies one interface's report to the heartbeat results by interface, and returns the new map. An interface on which no nodes
+ * are monitored is removed from the map, because Pod interfaces come and go.
  */
 export function updateHeartbeatResultsByInterface(
   nodesByInterface: Layer2RootActorState["monitoredNodes"],
@@ -101,8 +101,8 @@ const collectHeartbeats = (watchReports: Layer2RootActorState["watchReports"]) =
   )
 
 /**
- * Returns the addresses whose elected node does not answer ARP or NDP, each with that node's name. An address is omitted if its
- * node answers on another of this node's interfaces.
+ * Maps each address for which this node gets no ARP or NDP reply to the node that announces it. Omits the address if this node
+ * does get replies from the announcing node on another interface.
  */
 function findUnreachableAddresses(
   watchReports: Layer2RootActorState["watchReports"],

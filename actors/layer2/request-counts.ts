@@ -2,7 +2,7 @@ import type { NeighborRequestCounters } from "../../diagnosis/observations.ts"
 import type { Ip } from "../../protocols/ip.ts"
 import type { ArpNdpFrameCounts } from "./counts.ts"
 
-/** Returns the numbers of ARP and NDP requests and replies for each address, including the probes that other speakers sent. */
+/** Returns the numbers of ARP and NDP requests and replies for each address, including other speakers' diagnostic probes. */
 export const listArpNdpCountersByAddress = (
   { requestsReceived, responsesSent, inquiries }: ArpNdpFrameCounts,
   addresses: readonly Ip[],

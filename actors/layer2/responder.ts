@@ -231,7 +231,7 @@ export class ArpNdpResponder {
     this.#setup.log.error("failed to send ARP reply", fields)
   }
 
-  /** Closes the socket if the interface is gone. The parent learns of other link errors from the interface list. */
+  /** Closes the socket if the interface is gone. Other errors are ignored, because the parent actor watches the interfaces. */
   #onError(error: NetworkError): void {
     if (error.code === "ENODEV") this.stop()
   }

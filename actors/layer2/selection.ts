@@ -6,7 +6,7 @@ import type { Verdict } from "../../decisions/verdict.ts"
 
 /** The protocols that this node answers on one interface. */
 export interface InterfaceArpNdpSupport {
-  /** False if the interface's name matches the pattern of excluded interfaces. This node then ignores the interface entirely. */
+  /** True unless the interface is excluded by name. This node treats an excluded interface as if it did not exist. */
   readonly isPresent: boolean
   readonly arp: boolean
   readonly ndp: boolean
@@ -16,7 +16,7 @@ export type InterfaceSkipReason =
   | { readonly rule: "excluded"; readonly pattern: string }
   /** The interface is administratively down or has no carrier. */
   | { readonly rule: "down" }
-  /** The interface is a port of a bridge, bond, team or VRF. Its master answers instead, with its own MAC. */
+  /** The interface is a port of a bridge, bond, team or VRF. That master device answers ARP and NDP instead, with its own MAC. */
   | { readonly rule: "has-master" }
   | { readonly rule: "no-arp" }
   | { readonly rule: "no-broadcast" }
@@ -25,8 +25,8 @@ export type InterfaceSkipReason =
 const silent = { isPresent: true, arp: false, ndp: false }
 
 /**
- * Decides whether an interface answers ARP and NDP, by MetalLB's rules and in their order. An interface needs no IPv4
- * address to answer ARP (VLAN interfaces without addresses work); for NDP it needs a usable IPv6 link-local address.
+ * Decides whether an interface answers ARP and NDP. Applies the same checks as MetalLB, in the same order. ARP needs no IPv4
+ * address, so VLAN interfaces without addresses work. NDP needs a usable IPv6 link-local address.
  */
 export function decideInterfaceArpNdpSupport(
   link: NetworkInterface,

@@ -57,14 +57,14 @@ export interface Layer2RootActorState {
   readonly scannedMs: number
   readonly totals: NodeWideArpNdpFrameCounter
   readonly livenessTotals: HeartbeatAndTakeoverCounters
-  /** By interface, the last report from the actor that detects failed nodes and address conflicts on that interface. */
+  /** The latest report from each interface's failure detection actor, keyed by interface name. */
   readonly watchReports: ReadonlyMap<string, Pick<FailureDetectionReport, "overrides" | "reachability" | "heartbeats">>
   readonly reportedMs: number
   readonly subscribers: readonly ActorRef<Layer2StatusReport>[]
   readonly eventSubscriber: ActorRef<ServiceIpOwnershipEventMessage> | undefined
-  /** The nodes that this node monitors by heartbeats, by interface name. */
+  /** For each interface name, the nodes that this node monitors with heartbeats on that interface. */
   readonly monitoredNodes: ReadonlyMap<string, NodeNamesByHeartbeatState>
-  /** The actor that subscribes to the state of the monitored nodes. */
+  /** The actor that receives reports on which nodes answer this node's heartbeats. */
   readonly nodeWatch: ActorRef<NodeHeartbeatReport> | undefined
   readonly handingOver: PendingAddressHandOver | undefined
 }

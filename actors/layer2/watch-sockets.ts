@@ -17,7 +17,7 @@ export interface NodeFailureDetectionSocketHandlers {
   onDrop(reason: "malformed-claim" | "group-claim"): void
 }
 
-/** The decoder's error codes for frames that claim no address, such as ARP probes. These frames do not count as drops. */
+/** The decoding errors that are not counted as drops. They occur for harmless frames, such as ARP probes. */
 const harmless: ReadonlySet<string> = new Set(["ether-type", "operation", "not-gratuitous", "probe"])
 
 /** The sockets on one interface that exchange heartbeats and receive the ARP and NDP replies and announcements of other hosts. */

@@ -41,8 +41,8 @@ export type FailureDetectorToRootActorMessage =
 /** Messages from a failure detection actor to its interface actor. */
 export type FailureDetectorToInterfaceMessage =
   /**
-   * Reports the addresses that this node has taken over or given up, contrary to the layer 2 election. Sent when the addresses
-   * change, and to acknowledge each desired state update. `generation` is the sequence number of the latest update.
+   * Reports the addresses for which this node overrides the layer 2 election, by taking them over or giving them up. Sent when
+   * they change, and to acknowledge each desired state update. `generation` is the sequence number of the latest update.
    */
   | { readonly kind: "overrides"; readonly generation: number; readonly overrides: Layer2ElectionOverrides }
   | { readonly kind: "announce"; readonly ips: readonly Ip[]; readonly mode: "burst" | "once" }
@@ -80,13 +80,15 @@ interface LivenessDesiredState {
   readonly desired: SpeakerLivenessMonitorConfig
   /** The addresses to remove. If present, `desired.addresses` holds only the addresses that have changed. */
   readonly removed?: readonly Ip[]
-  /** The address takeovers and hand-overs in effect on the interface. A newly started failure detection actor adopts them. */
+  /** The interface's exceptions to the election result, such as takeovers. A newly started failure detection actor keeps them. */
   readonly adopt: Layer2ElectionOverrides
 }
 
 export type NodeFailureDetectorMessage =
   | LivenessDesiredState
+  /** Makes the failure detector report its counters and state. */
   | { readonly kind: "count" }
+  /** Makes the failure detector send its pending election overrides and announcements, and log a batch of queued events. */
   | { readonly kind: "flush" }
   | { readonly kind: "failed"; readonly error: Error }
 
@@ -94,7 +96,7 @@ export type NodeFailureDetectorMessage =
 export const gossipPortConnectTimeoutMs = 900
 const countDelayMs = 200
 const countIntervalMs = 10_000
-/** The number of events that are logged at a time, so that a thousand log lines do not delay the announcements. */
+/** The maximum number of address ownership events to log in one batch, so that logging does not delay announcements. */
 const eventBatchSize = 64
 
 /**
@@ -108,7 +110,7 @@ class Watch implements SpeakerLivenessMonitorEnvironment {
   #current: LivenessDesiredState | undefined
   #sockets: NodeFailureDetectionSockets | undefined
   #timer: { readonly dueMs: number; readonly cancel: CancelFunction } | undefined
-  /** The number of pending TCP probes of other speakers' gossip ports. They need the Node.js event loop to keep running. */
+  /** The number of pending TCP probes of other speakers' gossip ports. The Node.js event loop must run while any is pending. */
   #connections = 0
   readonly #events: ServiceIpOwnershipEvent[] = []
   readonly #announcements = { burst: [] as Ip[], once: [] as Ip[] }

@@ -67,7 +67,7 @@ interface NodeWatchState {
   round: number
   requestedAtMs: number
   answered: Set<string>
-  /** The TCP port on which each node last replied. Routine probes use it, because a firewall may block the default port. */
+  /** The TCP port on which each node last answered a probe. Later probes prefer this port, as a firewall may block others. */
   readonly portOf: Map<string, number>
 }
 
@@ -176,8 +176,8 @@ function schedule(state: NodeWatchState, probeRound: NodeLivenessProbeRound, con
 }
 
 /**
- * Reschedules the TCP probes of other nodes if the round `next` would start before the scheduled round. A round that is already
- * running is canceled only if `next` probes several ports of each node and the running round does not.
+ * Schedules the TCP probe round `next` if it would start earlier than the scheduled round. If a round is already running, `next`
+ * replaces it only if `next` is thorough and the running round is not. A thorough round probes several ports per node.
  */
 function scheduleEarlier(state: NodeWatchState, next: NodeLivenessProbeRound, context: ActorContext<Message>): void {
   const { probeRound, planned } = state

@@ -47,7 +47,7 @@ export interface BgpPeerManagerConfig {
   readonly reports: ActorRef<SpeakerStatusReporterCommand>
   /** The actor that records the speaker's decisions for the `troupe history` command. Absent if recording is disabled. */
   readonly history?: ActorRef<HistoryActorCommand>
-  /** The actor that starts and stops the BGP and BFD threads. It restores the desired state when the peer manager restarts. */
+  /** The actor that starts and stops the BGP and BFD threads. It also keeps a backup of the desired peers and routes. */
   readonly stateHolder: ActorRef<BgpAndBfdUsageMessage | DesiredPeersUpdate>
   readonly secrets?: BgpPasswordSecretReader
 }

@@ -30,7 +30,7 @@ export function buildBgpSessionStates(
   peers: DesiredPeersWithoutRoutes,
   reports: readonly BgpSessionReport[],
   bfdSessions: BfdSessionsByPeer | undefined,
-  bfd: readonly BfdSessionReport[],
+  bfdReports: readonly BfdSessionReport[],
 ): BgpSessionStatesByPeer {
   const byName = new Map(reports.map((report) => [report.name, report]))
   return new Map(
@@ -38,7 +38,8 @@ export function buildBgpSessionStates(
       const { state = "idle", sinceMs, lastError, bfd: reportedBfd } = byName.get(name) ?? {}
       const path = bfdSessions?.get(name)
       const bfdState =
-        reportedBfd ?? (path === undefined ? undefined : bfd.find(({ key }) => key === toBfdSessionKey(path))?.state)
+        reportedBfd ??
+        (path === undefined ? undefined : bfdReports.find(({ key }) => key === toBfdSessionKey(path))?.state)
       const status: BgpSessionStatus = omitUndefined({
         peer: address,
         vrf,

@@ -18,8 +18,8 @@ export interface SourceAndDestinationIps {
 const anyLinkLocal = "fe80::1" as Ip
 
 /**
- * Finds addresses for a test connection that needs no password, because the router has no BGP neighbor configured for them.
- * Uses a second address of this node as the source, or else link-local addresses. Returns undefined if neither is available.
+ * Finds source and destination IPs for testing a router's BGP port. The router requires no password from a source that is not its
+ * BGP neighbor, so this uses a second address of this node, or else link-local addresses. Returns undefined if neither exists.
  */
 export async function findIpsToProbeBgpPeerWithoutPassword(
   { link, peer, gateway }: NextHopToBgpPeer,

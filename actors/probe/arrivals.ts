@@ -9,7 +9,7 @@ import type { ArpNdpRequestStatisticsMessage, Layer2Command } from "../layer2/me
 import { buildFailedDiagnosticProbeResults, sleepOnActorClock, toProbeSuccess } from "./context.ts"
 import type { StatisticsOnlyDiagnosticProbeName } from "./messages.ts"
 
-/** The delay before the ARP and NDP request counters are read, so that the layer 2 thread has counted the latest requests. */
+/** How long to wait for the layer 2 thread to count the latest ARP and NDP requests before reading its counters. */
 const countedWithinMs = 300
 const answerWithinMs = 500
 

@@ -31,7 +31,7 @@ export interface InterfaceWithAnnounceEligibility extends NetworkInterface {
 /** The maximum number of neighbor entries that are read from the kernel. A node with many Pods has many irrelevant ones. */
 export const maxNeighborEntriesToRead = 20_000
 
-/** Adds to each interface whether the speaker can announce on it. `exclude` matches the names of ignored interfaces. */
+/** Returns the interfaces with `canAnnounce` and `restriction` added. `exclude` matches the names of ignored interfaces. */
 export function markInterfacesThatCanAnnounce(
   interfaces: readonly NetworkInterface[],
   exclude: InterfaceNamePattern | undefined,

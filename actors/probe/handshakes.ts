@@ -17,7 +17,7 @@ import type { Result } from "../../common/result.ts"
 /** The first source port of TCP probes, above Linux's ephemeral range. The socket filter passes only the probes' ports. */
 const firstPort = 61_440
 const ports = 64
-/** The number of probes sent. It rotates the source port, so that concurrent probes are different flows. */
+/** The number of probes sent. The source port is derived from this count, so that concurrent probes use different ports. */
 let probesSent = 0
 /** How long a port probe waits for a response to its SYN or UDP datagram. The probe tries twice. */
 const timeoutMs = 500
@@ -36,7 +36,7 @@ export interface PacketSocketPortProbeTarget {
 
 export interface PacketSocketPortProbeResult extends Omit<ConnectionProbeResult, "outcome"> {
   readonly outcome: ConnectionProbeResult["outcome"] | "looped-back"
-  /** The source MAC of the response. */
+  /** The source MAC of the frame that answered the port probe. */
   readonly mac?: string
 }
 

@@ -28,7 +28,7 @@ export type RunDiagnosticProbesReply =
   /** This speaker manages no Service of that name. */
   | { readonly kind: "unknown-service" }
 
-/** The names of the `troupe diagnose` probes that run in a separate thread. The rest only read ARP/NDP request statistics. */
+/** The names of the `troupe diagnose` probes that run in a worker thread: all except those that only read ARP/NDP statistics. */
 export type WorkerThreadDiagnosticProbeName = Exclude<DiagnosticProbeName, StatisticsOnlyDiagnosticProbeName>
 export type StatisticsOnlyDiagnosticProbeName = "receivedRequests" | "clients"
 

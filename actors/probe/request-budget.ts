@@ -24,7 +24,7 @@ export class ArpNdpProbeRateLimiter {
   async acquire(): Promise<void> {
     if (this.#available > 0) this.#available--
     else if (this.#queue.length >= maxQueueLength)
-      throw new Error("too many ARP and NDP probes are queued by this speaker's rate limiter")
+      throw new Error("cannot send the ARP or NDP probe because the speaker's probe queue is full")
     else await new Promise<void>((resolve) => this.#queue.push(resolve))
     this.#timers.after(1_000, () => {
       const next = this.#queue.shift()

@@ -142,7 +142,7 @@ const readReplyDestination = (frame: Uint8Array, family: "ipv4" | "ipv6"): Ip =>
 
 const linkLocal = "fe80::1" as Ip
 
-/** The maximum number of collected replies, because any host on the segment can send a flood of them. */
+/** The maximum number of ARP or NDP replies to store. Any host on the segment could send a flood of them. */
 const maxReplies = 1_000
 
 /** Returns the link's address in the subnet of `target`, if it has one. */

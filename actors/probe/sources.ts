@@ -30,7 +30,10 @@ export function pickAddressInPrefix(
   return undefined
 }
 
-/** Sorts source prefixes longest first, and omits each one that is filtered and routed like its closest covering prefix. */
+/**
+ * Sorts return routes by client prefix, longest first. Omits a route whose closest covering prefix has the same `rp_filter`
+ * result and return path.
+ */
 export function removeRedundantReturnRoutes(
   sources: readonly ReturnRouteToClientPrefix[],
 ): readonly ReturnRouteToClientPrefix[] {
@@ -48,8 +51,8 @@ export function removeRedundantReturnRoutes(
 }
 
 /**
- * Returns true if two client prefixes have the same `rp_filter` result and the same return interface. Dropped prefixes must also
- * have the same gateway. Accepted prefixes need not, so that the Pod subnets of all nodes can be merged.
+ * Returns true if this node treats two source prefixes alike: `rp_filter` gives the same result, and replies leave by the same
+ * interface. Gateways are compared only if `rp_filter` drops the packets, so that the Pod subnets of all nodes can be merged.
  */
 const hasSameResult = (a: ReturnRouteToClientPrefix, b: ReturnRouteToClientPrefix): boolean =>
   a.accepted === b.accepted && a.returnInterface === b.returnInterface && (a.accepted || a.gateway === b.gateway)

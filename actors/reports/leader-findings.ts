@@ -21,10 +21,10 @@ interface CounterSample {
 
 /** The minimum time for which this node counts ARP and NDP packets before it reports why a Service is unreachable. */
 const minObservationMs = 20_000
-/** The time added to `minObservationMs` for each unreachable Service, because their addresses are probed one at a time. */
+/** The extra time to count ARP and NDP packets for each unreachable Service, because addresses are probed one at a time. */
 const perServiceMs = 2_000
 
-/** Returns true if this node announces the Service and other nodes report that they get no reply. */
+/** Returns true if this node announces the Service by layer 2, but other nodes report that the Service is unreachable. */
 export const isServiceUnreachableFromOtherNodes = (service: AnnounceableService | undefined): boolean =>
   service?.conditions?.[serviceReachableCondition.type]?.status === serviceReachableCondition.status &&
   service.layer2?.interfacesMissing === false

@@ -20,11 +20,11 @@ export interface AnnounceableServicesUpdate {
   readonly update: DesiredStateUpdate<AnnounceableServicesUpdateHeader, ServiceKey, AnnounceableService>
 }
 
-/** The part of an `AnnounceableServicesUpdate` that is not specific to one Service. */
+/** The node-wide state that the announcer actor sends to the status reporter actor along with the Services. */
 export interface AnnounceableServicesUpdateHeader {
   /**
-   * True once the announcer actor has told the layer 2 thread which addresses to answer for. Until then, no ServiceL2Status is
-   * changed, because the thread may still answer for an earlier set of addresses.
+   * True once the announcer actor has told the layer 2 thread which addresses to answer for. While this is false, ServiceL2Status
+   * objects are left unchanged, because the thread may still be using an earlier set of addresses.
    */
   readonly hasLayer2Table: boolean
 }

@@ -242,7 +242,7 @@ function checkFindings(before: ReportsState, context: ActorContext<Message>): Re
   const { services } = before.statuses
   const nowMs = context.environment.clock.monotonicMs()
   const state = { ...before, checkedMs: nowMs, isCheckScheduled: false }
-  // Wait for the announcer's first update.
+  // Postpone the check until the announcer actor has sent the state of the Services.
   if (services === undefined) return scheduleCheck(state, context)
   const splits = refreshDetectedSplitBrains(state.splits, networkState, config.nodeName, nowMs)
   const own = diagnoseUnreachableServices(state.baselines, state.unreachable, networkState, config.nodeName, nowMs)

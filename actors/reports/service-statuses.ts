@@ -17,7 +17,7 @@ export class AnnouncementStatusTracker {
   readonly #byAddress = new ObjectNamesByKeyIndex<string>()
   readonly #byPrefix = new ObjectNamesByKeyIndex<string>()
   readonly #dirty = new Set<ServiceKey>()
-  /** By protocol and Service, the interfaces (layer 2) or peers (BGP) that `takeChanges` last returned for the status object. */
+  /** The interfaces of each ServiceL2Status and the peers of each ServiceBGPStatus, as `takeChanges` last returned them. */
   readonly #written: { [K in Kind]?: Map<ServiceKey, readonly string[]> } = {}
 
   /** The Services that this node may announce. Undefined until the announcer has evaluated every Service. */
@@ -45,8 +45,8 @@ export class AnnouncementStatusTracker {
   }
 
   /**
-   * Applies an update to this actor's copy of the BGP routes. Returns false if nothing was applied, because the update was only
-   * a version check or because an earlier update was missed.
+   * Applies an update to this actor's copy of the BGP routes. Returns false if nothing was applied: either the update carries
+   * only a version number, or an earlier update was missed.
    */
   applyRoutes({ update }: DesiredPeersUpdate, context: Sender): boolean {
     const previous = this.#routes.apply(update, context)

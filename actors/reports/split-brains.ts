@@ -96,8 +96,8 @@ export function listSplitBrainServiceProblems(
 }
 
 /**
- * Rebuilds a split-brain report from the Service's condition, so that the condition survives a speaker restart. Returns undefined
- * unless one of the Service's addresses is in `yielded`, the addresses that this node gave up because another node claims them.
+ * Rebuilds this speaker's report from a Service's split-brain condition, so that the condition survives a speaker restart.
+ * Returns undefined unless the Service has an address in `yielded`, which lists those that this node gave up to another node.
  */
 function buildFindingFromCondition(
   { conditions, ips }: AnnounceableService,

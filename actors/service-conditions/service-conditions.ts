@@ -46,7 +46,7 @@ interface ServiceConditionsState {
   /** True once the initial list of ServiceReports has arrived. */
   hasListedReports: boolean
   isSynced: boolean
-  /** The desired Service conditions that were last sent to the API client, by condition type. */
+  /** The Service conditions that this actor last asked the Kubernetes client to write, by condition type. */
   readonly lastSent: Map<string, DesiredServiceConditions["services"]>
 }
 

@@ -41,7 +41,7 @@ export interface AdjRibOut {
   readonly wanted: number
   /** A snapshot of the routes that the peer will have received from this node once all `pending` UPDATEs are sent. */
   readonly baseline?: AdjRibOutSnapshot
-  /** A snapshot of the routes from the last time that all UPDATEs had been sent. New UPDATEs are computed against it. */
+  /** A snapshot of the routes sent to the peer, saved whenever no UPDATE is pending. New UPDATEs are computed against it. */
   readonly sentBaseline?: AdjRibOutSnapshot
 }
 

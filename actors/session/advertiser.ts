@@ -16,7 +16,7 @@ export interface SendRouterAdvertisementMessage {
 
 interface AdvertiserState {
   readonly device: string
-  /** The number of Router Advertisements sent since the last error, up to `initialAdvertisements`. */
+  /** How many of the initial Router Advertisements, which use a short interval, have been sent. A send error resets the count. */
   readonly sent: number
   /** The last send error. It is logged once. */
   readonly error?: string
@@ -53,7 +53,7 @@ function advertise(state: AdvertiserState, context: ActorContext<SendRouterAdver
       context.log.warn("cannot send Router Advertisements to BGP peers", { op: "advertiseRouter", device, error })
     }
     scheduleNext(retryMs)
-    // Routers may drop this node as a neighbor while sending fails. Reset `sent` to return to the short initial interval.
+    // Without Router Advertisements, routers may forget this node. Reset `sent`, so that the next ones are sent more often.
     return { device, sent: 0, error }
   }
   if (state.sent === 0) {

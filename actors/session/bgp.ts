@@ -48,7 +48,7 @@ type Message =
 interface PeerEntry {
   readonly ref: ActorRef<BgpPeerActorMessage>
   readonly desired: DesiredBgpPeer
-  /** True from the notification that the peer's actor has started until the notification that it has exited. */
+  /** True if the BGP peer's actor is running, according to the latest start or exit notification. */
   readonly isAlive: boolean
   /** True while the session closes. Its actor is stopped afterwards. */
   readonly isClosing: boolean
@@ -207,8 +207,8 @@ function onImports(
 }
 
 /**
- * Sends the kernel routes actor its input: the routes imported from BGP peers, and the prefixes advertised to those peers. The
- * prefixes become the sources of policy routing rules.
+ * Sends the routes imported from BGP peers to the actor that installs them in the kernel. Also sends the prefixes advertised to
+ * those peers, so that policy routing rules can match packets with a source address in these prefixes.
  */
 function syncKernelRoutes(state: BgpState, context: BgpContext): BgpState {
   if (state.kernel === undefined) return state

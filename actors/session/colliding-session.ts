@@ -58,7 +58,7 @@ export function stepCollidingBgpSessionFsm(
   return isClosed ? undefined : { session, connection: number }
 }
 
-/** Performs a state machine effect on the second connection of a BGP collision. Returns true if that connection has ended. */
+/** Runs an action of the BGP state machine for the second of two colliding connections. Returns true if that connection ended. */
 function perform(
   effect: BgpFsmEffect,
   connection: BgpConnection | undefined,

@@ -38,7 +38,7 @@ export interface BgpConnectionHandlers {
   events(events: readonly BgpFsmEvent[]): void
   /** Called when the buffer has space again after `write` returned false. */
   drained(): void
-  /** Called once when the connection is gone, also after `finish`. */
+  /** Called once when the connection has closed, even if this node closed it by calling `finish`. */
   onClosed(): void
 }
 

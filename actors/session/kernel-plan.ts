@@ -43,8 +43,8 @@ export interface PolicyRoutingSourcePrefixes {
   readonly table: number
   readonly prefixes: readonly string[]
   /**
-   * Additional source prefixes for policy routing. Packets from these prefixes try the main routing table first, ignoring its
-   * default route. They use the imported routes only if no route matches there.
+   * Source prefixes whose packets use the routes imported from the BGP peer only as a fallback. The kernel first looks for a
+   * route in the main routing table, ignoring the default route.
    */
   readonly sources?: readonly string[]
 }

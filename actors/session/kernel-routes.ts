@@ -28,7 +28,7 @@ export interface KernelRoutesReportMessage {
 }
 
 export type KernelRoutesActorMessage =
-  /** Sets all imported routes, and the source prefixes that need policy routing rules. */
+  /** Sets all routes imported from BGP peers, and the advertised prefixes that policy routing rules match as source addresses. */
   | {
       readonly kind: "desired"
       readonly imports: readonly RoutesImportedFromBgpPeer[]
@@ -219,7 +219,10 @@ function recordChange(installed: NonNullable<KernelRoutesState["installed"]>, ch
   }
 }
 
-/** Records the first error of a kernel route update. Logs it if route import is in use, unless it was just reported. */
+/**
+ * Records an error of a kernel route update, unless one is already recorded. Logs the error if route import is in use and the
+ * last status report did not have the same error.
+ */
 function recordError(state: KernelRoutesState, error: string, log: KernelContext["log"]): void {
   if (state.error !== undefined) return
   state.error = error

@@ -55,7 +55,7 @@ interface ListenerState {
   /** The ifindex that the socket is bound to. A recreated VRF has the same name and another index. */
   readonly deviceIndex?: number | undefined
   readonly error?: string
-  /** The peers that may connect, by address. */
+  /** The BGP peers that may connect to this listening socket, by IP address. */
   readonly admitted: ReadonlyMap<string, AllowedInboundPeer>
   /** The addresses of the peers whose TCP MD5 or TCP-AO key is installed on the listening socket. */
   readonly keyed: ReadonlySet<string>

@@ -31,7 +31,7 @@ export interface DesiredPeersUpdate {
 /** The desired BGP sessions, without their routes. */
 export type DesiredPeersWithoutRoutes = readonly Omit<DesiredBgpPeer, "routes">[]
 
-/** The distinct routes that Services request for one prefix, ordered by the namespace and name of the Service. */
+/** The distinct BGP routes to advertise for one prefix, ordered by the namespace and name of the Service that needs each. */
 export type AdvertisedRoutesForPrefix = readonly AdvertisedRoute[]
 
 /** A BGP session to run, with its routes. */
@@ -144,8 +144,8 @@ export interface BgpSessionReport {
   /** The time at which the session last left Established, in Unix milliseconds. Absent if it has not since the actor started. */
   readonly lostMs?: number
   /**
-   * The time of the last change of the password or key, in Unix milliseconds. Absent if there was none since the actor
-   * started.
+   * When the BGP session's TCP MD5 password or TCP-AO key last changed, in Unix milliseconds. Absent if neither has changed
+   * since the peer actor started.
    */
   readonly passwordChangedMs?: number
   /** Human-readable reason for the last failure. */
@@ -188,7 +188,7 @@ export interface BgpCapabilityReport {
   readonly text: string
 }
 
-/** The TCP parameters of a session, without keys. */
+/** The TCP parameters of a BGP session. Passwords and authentication keys are left out. */
 export interface BgpTcpConnectionReport {
   /** The local address and port. Absent while there is no connection. */
   readonly local?: Endpoint

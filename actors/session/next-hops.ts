@@ -9,7 +9,7 @@ interface NextHopInputs {
   /** This node's address on the connection. */
   readonly local: Ip
   readonly peer: string
-  /** All addresses of the interface that holds this node's address on the BGP connection. */
+  /** All addresses of the interface that has the address `local`. */
   readonly interfaceAddresses: readonly string[]
   /** Configured address families. */
   readonly families: readonly IpFamily[]

@@ -18,7 +18,7 @@ import { listCapabilities, extractLastNotification } from "./report.ts"
 import { needsNextHopFromInterface, shouldReplaceNextHop } from "./next-hops.ts"
 import { buildBgpUpdateEncodingParameters } from "./routes.ts"
 
-/** Passes an event to the state machine and performs its effects, without collision handling. */
+/** Passes an event to the BGP state machine and performs its effects. `dispatchBgpSessionEvent` also resolves collisions. */
 export function stepBgpSession(
   state: BgpPeerActorState,
   event: BgpFsmEvent,
@@ -172,7 +172,7 @@ function establish(state: BgpPeerActorState, context: BgpPeerActorContext): BgpP
 /** The interval at which the interface's addresses are read again, if one of them has to serve as a BGP next hop. */
 const nextHopCheckMs = 5_000
 
-/** Selects the next hops again after the interface's addresses may have changed, and readvertises routes with a new next hop. */
+/** Selects the BGP next hops again, as the interface's addresses may have changed. Readvertises routes whose next hop changed. */
 export function recheckNextHops(state: BgpPeerActorState, context: BgpPeerActorContext): BgpPeerActorState {
   const { ribOut, desired, session } = state
   const connection = getCurrentBgpConnection(state)

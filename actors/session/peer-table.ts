@@ -10,7 +10,7 @@ import type {
 import { applyPrefixChangesToRouteGroups, groupRoutesForPeer } from "./route-groups.ts"
 
 /**
- * A BGP peer's routes are grouped by path attributes. Up to this many changed prefixes, the groups are updated incrementally.
+ * A BGP peer's routes are grouped by path attributes. The groups are updated incrementally if at most this many prefixes changed.
  * With more changes, it is cheaper to group and sort all routes again.
  */
 const maxPatchedPrefixes = 256
@@ -21,8 +21,8 @@ export class DesiredBgpPeerTable {
   #peers: readonly DesiredBgpPeer[] = []
 
   /**
-   * Applies an incremental update, and returns all desired peers with their routes. Returns undefined if an earlier update was
-   * missed, or if this update only checks that the sender and the receiver are in sync.
+   * Applies an incremental update, and returns all desired BGP peers with their routes. Returns undefined if nothing was applied:
+   * either the update carries only a version number, or an earlier update was missed.
    */
   apply(
     { update }: DesiredPeersUpdate,

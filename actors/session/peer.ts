@@ -41,7 +41,7 @@ export const bgpPeerActor: Actor<BgpPeerActorConfig, BgpPeerActorState, BgpPeerA
     rejected: createRejectedRouteCounts(),
   }),
   receive: (state, message, context) => report(handle(state, message, context), context),
-  /** Drops all connections without a NOTIFICATION. Unless a `close` message came first, the actor is only being restarted. */
+  /** Drops all connections without a NOTIFICATION. Without an earlier `close` message, this is a restart and not a shutdown. */
   stop(state) {
     for (const connection of state.open.values()) connection.destroy()
   },
@@ -142,8 +142,8 @@ function configure(state: BgpPeerActorState, peer: DesiredBgpPeer, context: BgpP
 }
 
 /**
- * Selects the Cease subcode for a session whose settings have changed. A new peer address, interface or VRF gives Peer
- * De-configured, so that the old router drops the routes instead of waiting for a graceful restart.
+ * Selects the Cease subcode for a session whose settings have changed. If the peer address, interface or VRF has changed, the
+ * subcode is "Peer De-configured", so that the old router drops the routes instead of waiting for a graceful restart.
  */
 const selectCeaseSubcode = (before: DesiredBgpPeer | undefined, { session }: DesiredBgpPeer): number =>
   before === undefined || hasSameBgpPeerAddress(before.session, session)
@@ -151,8 +151,8 @@ const selectCeaseSubcode = (before: DesiredBgpPeer | undefined, { session }: Des
     : ceaseSubcode.peerDeconfigured
 
 /**
- * On a drained node, advertises removed routes with GRACEFUL_SHUTDOWN, and withdraws them `drainMs` later. Further changes of
- * the desired routes do not extend that time.
+ * On a drained node, keeps advertising routes that are no longer desired, with the GRACEFUL_SHUTDOWN community, and withdraws
+ * them `drainMs` later. Further changes of the desired routes do not extend that time.
  */
 function withGracefulShutdown(
   state: BgpPeerActorState,

@@ -34,7 +34,7 @@ export function buildBgpSessionReport(state: BgpPeerActorState, desired: Desired
     lostMs: state.lostMs,
     passwordChangedMs: state.passwordChangedMs,
     lastError: session?.state === "established" ? lastError : (listenError ?? lastError),
-    // Until routes are first advertised, this is an estimate. A prefix with two sets of path attributes may count twice.
+    // Without an Adj-RIB-Out, the prefix count is an estimate: a prefix with two sets of path attributes may count twice.
     prefixesDesired: ribOut?.wanted ?? countPrefixesInPeerFamilies(desired.session, desired.routes),
     prefixesSent: ribOut?.sent.size ?? 0,
     updatesSent: state.updatesSent,
@@ -49,7 +49,7 @@ export function buildBgpSessionReport(state: BgpPeerActorState, desired: Desired
   })
 }
 
-/** The maximum number of capabilities in a report. An OPEN can hold two thousand, but real routers send fewer than twenty. */
+/** The maximum number of BGP capabilities to report per OPEN. An OPEN can hold 2000, but real routers send fewer than 20. */
 const maxCapabilities = 64
 
 export const listCapabilities = ({ capabilities }: BgpOpenMessage): readonly BgpCapabilityReport[] =>

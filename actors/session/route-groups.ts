@@ -66,8 +66,8 @@ const buildAttributes = (
 })
 
 /**
- * Merges the path attributes of two routes to one prefix. The resulting MED, AS path prepend count and communities are the same
- * in either order.
+ * Merges the path attributes of two routes to one prefix. The result has the lower MED, the lower AS path prepend count, the
+ * communities of both routes, and the LOCAL_PREF of `first`.
  */
 function mergeAttributes(first: Attributes, second: Attributes): Attributes {
   const med = pickLowest(first.med, second.med)

@@ -74,7 +74,7 @@ function readCurrentContext(file: string): string | undefined {
   }
 }
 
-/** Returns a local test cluster's kubeconfig path. The result also has the name, as `lab`, if `troupe lab` started it. */
+/** Returns a local test cluster's kubeconfig path. If `troupe lab` started the cluster, also sets `lab` to the cluster's name. */
 function selectLab(name: string) {
   const directory = getLabDirectory(name)
   const kubeconfig = `${directory}/kubeconfig`

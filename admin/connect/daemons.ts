@@ -28,7 +28,7 @@ export interface Daemon {
 /** The flags that select daemons. */
 export interface DaemonSelectionOptions extends ClusterSelectionOptions {
   readonly troupeNamespace?: string
-  /** Selects only the speaker on this node. */
+  /** The name of a node. If set, only the speaker on that node is selected. */
   readonly node?: string
   readonly socket?: string
   readonly address?: string

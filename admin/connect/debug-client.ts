@@ -131,7 +131,7 @@ export async function fetchCapturedFrames(
 
 /** Selects entries of a daemon's history. */
 export interface DaemonEventHistoryQuery {
-  /** Addresses, Services, nodes or BGPPeers to filter by. An empty list selects all entries. */
+  /** Selects the history entries that mention any of these addresses, Services, nodes or BGPPeers. An empty list selects all. */
   readonly subjects: readonly string[]
   /** If true, the response also has the inputs of each allocation and announcement decision, which are needed to replay it. */
   readonly includesFacts?: boolean

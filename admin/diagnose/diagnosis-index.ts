@@ -162,7 +162,7 @@ export function buildServiceDiagnosisInputs(gathered: ObservedClusterState): Ser
   }
 }
 
-/** Removes the nodes without a ready speaker Pod. During a rollout, a node can have both an old and a new Pod. */
+/** Keeps only the nodes with at least one ready speaker Pod. During a rollout, a node can have both an old and a new Pod. */
 function filterReadySpeakers(
   speakers: ClusterFacts["speakers"],
   objects: KubernetesObjectMap,

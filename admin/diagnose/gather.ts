@@ -16,7 +16,7 @@ import { listSpeakerStatusCollections } from "../manifests/reported-status.ts"
 import { readSpeakerStatuses } from "../status/read.ts"
 import type { ObservedClusterState } from "./diagnosis-index.ts"
 
-/** The maximum number of speakers that are asked to list all Services. The diagnosis predicts the other speakers' decisions. */
+/** The maximum number of speakers to ask for the status of every Service. The other speakers' announcements are computed. */
 const maxFullStatuses = 8
 
 /** Options that tell `gatherClusterState` which Troupe installation and which Services to read. */

@@ -12,7 +12,7 @@ import { listServiceAddresses } from "../../diagnosis/text.ts"
 import type { Daemon } from "../connect/daemons.ts"
 import { RateLimitError, requestServiceDiagnosticProbes } from "../connect/debug-client.ts"
 
-/** The pause per ARP or NDP probe before a node is asked to probe again. It keeps below the speaker's 10 requests per second. */
+/** Each ARP or NDP probe delays the node's next probe request by this long, to stay below the speaker's limit of 10 a second. */
 const packetIntervalMs = 150
 /** The maximum number of Services that one node probes at a time. It keeps the queue for the speaker's rate limiter short. */
 const maxServicesPerNode = 4
@@ -34,7 +34,7 @@ export class ServiceProbeRunner {
   }
 
   /**
-   * Runs the network probes for one Service. First waits until the nodes involved can take another probe. If
+   * Runs the network probes for one Service. First waits until the per-node rate and concurrency limits allow it. If
    * `shouldCountRequests` is true, also counts the ARP and NDP probes that reached the announcing node.
    */
   async probe(input: DiagnosisInput, shouldCountRequests: boolean): Promise<NetworkProbeResults> {
@@ -114,8 +114,8 @@ export class ServiceProbeRunner {
 }
 
 /**
- * Returns how many ARP and NDP probes the announcing node received between two readings of its counters. Returns an empty list
- * if a reading is missing.
+ * Subtracts two readings of the announcing node's counters of received ARP and NDP probes. Returns a list with the difference as
+ * its only item, or an empty list if a reading is missing.
  */
 function subtractCounters(
   before: NodeDiagnosticProbeResults,
@@ -129,7 +129,7 @@ function subtractCounters(
       const earlier = old.observation
         .find(({ address }) => address === counts.address)
         ?.probes.find((probe) => probe.mac === count.mac && probe.interface === count.interface)
-      // If the count is lower than in the earlier reading, the speaker's counters were reset in between.
+      // If the count of broadcast requests has decreased, the speaker's counters were reset, so there is nothing to subtract.
       if (earlier === undefined || earlier.byBroadcast > count.byBroadcast) return count
       return {
         ...count,

@@ -58,7 +58,10 @@ export function validateMetallbResource(object: JsonObject): ResourceValidationR
   }
 }
 
-/** Returns an error if a MetalLB resource is outside Troupe's namespace. It starts with the admission webhook's message. */
+/**
+ * Returns an error if a MetalLB resource is outside Troupe's namespace. The error's first line is the same as the admission
+ * webhook's message.
+ */
 export const checkMetallbResourceNamespace = (
   object: JsonObject,
   installNamespace: string,

@@ -42,14 +42,17 @@ export interface ManifestCheckReport {
   readonly findings: readonly ManifestCheckFinding[]
 }
 
-/** The settings of the Troupe installation that the manifests are meant for. */
+/** Options for validating Kubernetes manifests, including the settings of the Troupe installation that will use them. */
 export interface ManifestCheckOptions {
   readonly mode: BgpMode
   /** The namespace of the installation. */
   readonly installNamespace: string
   /** True if the objects to validate include every object that MetalLB resources can refer to, such as Secrets. */
   readonly isComplete: boolean
-  /** Patches and templates, which cannot be checked fully. If there are any, references to missing objects are not reported. */
+  /**
+   * Manifests that cannot be checked fully because they are patches or templates. If there are any, references to missing objects
+   * are not reported.
+   */
   readonly unrendered?: readonly UnrenderedManifest[]
 }
 

@@ -32,7 +32,7 @@ export interface ClusterFacts {
   readonly endpoints: ReadonlyMap<ServiceKey, EndpointFacts>
   readonly nodes: ReadonlyMap<string, NodeFacts>
   readonly configuration: ConfigurationFacts
-  /** The nodes that have a speaker Pod with an IP address, or "off" if none is known. Every node is then assumed to run one. */
+  /** The nodes that have a speaker Pod with an IP address. If none is known, it is "off" and all nodes count as speakers. */
   readonly speakers: ReadonlySet<string> | "off"
   /** True if the speakers run with `--ignore-exclude-lb`. */
   readonly ignoresExcludeLabel: boolean

@@ -25,7 +25,9 @@ export function* findAddressPoolWarnings(facts: ConfigurationFacts) {
     if (inUse.length > 0) {
       const lines = inUse.slice(0, maxListed).map(([ip, use]) => `${ip} is ${use}.`)
       if (inUse.length > maxListed) lines.push(`There are ${inUse.length - maxListed} more.`)
-      lines.push("Troupe avoids node and BGP peer addresses, but assigns one on request or if no other is free.")
+      lines.push(
+        "Troupe assigns the address of a node or BGP peer only if a Service requests it or no other address is free.",
+      )
       lines.push(`To keep an address from being assigned, list it in the annotation ${apiGroup}/exclude.`)
       yield { object, field: "addresses", text: lines.join("\n") }
     }

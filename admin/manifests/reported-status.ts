@@ -28,7 +28,7 @@ export interface SpeakerReportedBgpSession {
 
 /** The nodes that report announcing a Service. */
 export interface NodesReportingServiceAnnouncement {
-  /** Nodes that answer ARP and NDP: usually one. */
+  /** The nodes that answer ARP and NDP for the Service's addresses. There is usually one. */
   readonly layer2: readonly string[]
   readonly bgp: readonly { readonly node: string; readonly peers: readonly string[] }[]
 }

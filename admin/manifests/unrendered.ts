@@ -21,11 +21,11 @@ import {
 
 /** A kustomize patch, or a document with variables, that must be rendered before it is applied. `text` tells the user how. */
 export interface UnrenderedManifest extends ManifestFileError {
-  /** The schema errors that would remain even after the patch is applied or the variables are substituted. */
+  /** The schema errors that would remain even after this manifest is rendered by kustomize or by variable substitution. */
   readonly errors: readonly ManifestFileError[]
 }
 
-/** Parsed manifests, split into complete objects and documents that must be rendered first, such as kustomize patches. */
+/** Parsed manifests. Documents that are not complete objects yet, such as templates and kustomize patches, are listed apart. */
 export interface ManifestsWithPatchesAndTemplates extends ParsedManifests {
   readonly unrendered: readonly UnrenderedManifest[]
   /** The namespace of the MetalLB resources. Undefined if no file names one. */
@@ -76,7 +76,7 @@ export function separateManifestPatchesAndTemplates(
       const text =
         first.name === undefined
           ? unrenderedTemplateMessage
-          : `The variable \${${first.name}} has no value here. Substitute it, for example with envsubst, and pass the output with \`-f -\`.`
+          : `The variable \${${first.name}} has not been substituted. Render the manifest, for example with envsubst, and pass the output with \`-f -\`.`
       skip(first.field, text, (error) => variables.some(({ field }) => field.startsWith(error.path)))
     } else complete.push(withKustomizedNamespace(manifest, kustomizations))
   }

@@ -45,7 +45,7 @@ interface SimulationOptions {
 
 /** The maximum number of reconciles per Service in a simulated allocation, so that Services cannot requeue each other forever. */
 const maxReconcilesPerService = 50
-/** The simulation's clock. It is far in the future, so a simulated release of an address counts as later than any real one. */
+/** The simulation's time. It is far in the future, so simulated address releases sort after all real releases in the cluster. */
 const nowMs = Number.MAX_SAFE_INTEGER
 
 /**
@@ -64,7 +64,7 @@ export class AllocationSimulator {
     const { namespace, objects } = options
     const readConfigMap = (name: string) =>
       asStringMap(objects?.get(toKubernetesObjectKey({ kind: "ConfigMap", namespace, name }))?.["data"])
-    // After `troupe addresses import`, the ConfigMap may have no retention time yet. Assume the default, 168h.
+    // After `troupe addresses import`, the ConfigMap of retained addresses may lack `retention`. Assume the default, 168h.
     const { assignments = "", retention = assignments === "" ? "0" : "168h" } =
       readConfigMap(addressRetentionConfigMapName)
     this.#options = options
@@ -113,7 +113,7 @@ export class AllocationSimulator {
 
   /**
    * Reconciles the queued Services until the queue is empty. Set `expectsPools` if more pools will be applied later. A Service
-   * that neither has nor requests an address then stays queued if no pool contains its retained address yet.
+   * then stays queued until a pool contains its retained address, unless the Service already has or requests an address.
    */
   settle({ expectsPools = false } = {}): readonly SimulatedServiceAllocation[] {
     const results: SimulatedServiceAllocation[] = []
@@ -142,7 +142,7 @@ export class AllocationSimulator {
     return results
   }
 
-  /** Returns the addresses that the controller would allocate to a Service, with the reasons. Does not change the simulation. */
+  /** Returns the addresses that the controller would allocate to a Service, with the reasons. The allocation is not kept. */
   preview(service: ServiceFacts): AllocationVerdict {
     const assignment = this.#table.getAssignment(service.key)
     const verdict = this.#decide(service)
@@ -160,7 +160,7 @@ export class AllocationSimulator {
     return this.#services.keys()
   }
 
-  /** Returns the Service as the simulated allocation has left it, or undefined if the controller does not manage the Service. */
+  /** Returns the Service's current state in the allocation simulation, or undefined if the controller does not manage it. */
   facts(key: ServiceKey): ServiceFacts | undefined {
     return this.#services.get(key)?.facts
   }

@@ -18,14 +18,14 @@ import type { ClusterFacts } from "../manifests/facts.ts"
 import type { SpeakerStatusLookup } from "./live-state.ts"
 import { listElectionCandidates } from "../../diagnosis/steps/unannounced/reasons.ts"
 
-/** The configuration that each node's speaker is expected to use. */
+/** The configuration that is presumably active on each node's speaker. It is used to predict announcements. */
 export interface ActiveSpeakerConfiguration extends Pick<ClusterFacts, "ignoresExcludeLabel"> {
   readonly snapshots: ReadonlyMap<string, ConfigurationSnapshot>
   /** Returns the other Services that share an IP address, and therefore a layer 2 election, with this Service. */
   readonly listSharers: (service: ServiceFacts) => readonly ServiceWithEndpoints[]
   /**
-   * The configuration with all BGPPeers and BGPAdvertisements, whichever nodes they select. If it is invalid, the previous
-   * configuration or the valid resources are used instead. Absent if there is no valid configuration at all.
+   * The configuration with all BGPPeers and BGPAdvertisements, whichever nodes they select. If it is invalid, the previous one is
+   * used. Without a previous one, only the valid resources are used. Absent if there is no valid configuration at all.
    */
   readonly clusterWide?: ConfigurationSnapshot
   /** The validation errors in the current MetalLB resources, from compiling them for the whole cluster. */
@@ -120,8 +120,8 @@ export interface AnnouncingNodePredictionInputs {
 export const noServiceAnnouncers: ServiceAnnouncingNodes = { bgp: [], verdicts: new Map() }
 
 /**
- * Predicts which nodes announce a Service, by computing each speaker's decision. Once the winner of the layer 2 election is
- * known, the election is not repeated for the other speakers, unless `electsOnEveryNode` is set.
+ * Predicts which nodes announce a Service, by computing each speaker's decision. Once the layer 2 winner is known, the remaining
+ * speakers that did not win skip the layer 2 election. Set `electsOnEveryNode` to run the election for every speaker.
  */
 export function predictAnnouncements(
   service: ServiceFacts,
@@ -159,7 +159,7 @@ export function predictAnnouncements(
       if (selected.length > 0) bgp.push({ node, prefix, peers: selected })
     }
   }
-  // Evaluate the Service again for the winner of the layer 2 election. The loop above may have skipped the election for it.
+  // Recompute the elected node's announcement decision, because the loop above may have skipped the layer 2 election there.
   const own = leader === undefined ? undefined : snapshots.get(leader)
   if (leader !== undefined && own !== undefined) {
     const verdict = decideOn(leader, own, true)

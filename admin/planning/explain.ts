@@ -42,7 +42,7 @@ import { listServiceAddresses } from "../../diagnosis/text.ts"
 export interface ServiceExplanation {
   readonly service: ServiceKey
   readonly addresses: readonly string[]
-  /** The name of the pool that the Service's annotation records. */
+  /** The pool name in the Service's `metallb.io/ip-allocated-from-pool` annotation. */
   readonly pool?: string
   /** The Service's fields and annotations that affect address allocation, formatted for display. */
   readonly request: readonly string[]
@@ -50,11 +50,11 @@ export interface ServiceExplanation {
     readonly state: "assigned" | "waiting" | "not-wanted" | "not-decided"
     /** The reasons why the controller does or does not assign addresses to the Service. */
     readonly reasons: readonly string[]
-    /** A description of the rule by which the controller chooses the Service's address pool. */
+    /** Explains how the controller chooses the Service's address pool. */
     readonly rule?: string
     /** Whether each pool could give the Service an address, in the order in which the allocator tries the pools. */
     readonly pools: readonly { readonly pool: string; readonly result: string }[]
-    /** A note for the user. It is set only if the controller still has to update the Service's addresses. */
+    /** A message that names the addresses that the Service should have. Set only if the controller has yet to update them. */
     readonly due?: readonly string[]
   }
   readonly sharesWith: readonly ServiceKey[]
@@ -142,7 +142,7 @@ function explainOne(
     notes: [
       ...errors.map(
         ({ object, text }) =>
-          `the controller keeps its last valid pools because ${object.kind} ${object.name} is invalid: ${text}`,
+          `the controller keeps using the last valid pool configuration because ${object.kind} ${object.name} is invalid: ${text}`,
       ),
       ...facts.unreadable.map(
         ({ id, text }) => `${formatKubernetesObjectId(id)} is ignored because it does not match its schema: ${text}`,
@@ -150,7 +150,7 @@ function explainOne(
       ...(active.omitted === undefined || options.live !== undefined
         ? []
         : [
-            `the speakers keep their last valid configuration and may behave differently. This output uses the current configuration without the invalid ${active.omitted.join(", ")}`,
+            `the speakers keep their last valid configuration, so their announcements may differ from this output, which uses the current configuration without the invalid ${active.omitted.join(", ")}`,
           ]),
       ...(facts.speakers === "off" ? ["no speaker Pod was found, so every node is assumed to run one"] : []),
     ],

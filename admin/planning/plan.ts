@@ -41,7 +41,7 @@ export interface ManifestChangePlan {
   readonly valid: boolean
   readonly objects: readonly PlannedObjectChange[]
   readonly errors: readonly ManifestPlanError[]
-  /** Services that change, in key order. */
+  /** The Services that would change if the manifests were applied, sorted by `namespace/name`. */
   readonly services: readonly PlannedServiceChange[]
   /** The number of Services that Troupe manages and that would not change if the manifests were applied. */
   readonly unchanged: number
@@ -132,10 +132,10 @@ export function planManifestChanges(
     unchanged: changes.length - moving.length,
     notes: [
       ...(initialErrors.length > 0
-        ? ["the plan cannot predict address assignments because the cluster's current IPAddressPools are invalid"]
+        ? ["address assignments cannot be predicted because the cluster's current IPAddressPools are invalid"]
         : []),
       ...(before.errors.length > 0
-        ? ["the current configuration is invalid, so the current announcements are unknown"]
+        ? ["the plan cannot compute the current announcements because the cluster's current configuration is invalid"]
         : []),
       ...planned.unreadable.map(
         ({ id, text }) => `${formatKubernetesObjectId(id)} is ignored because it does not match its schema: ${text}`,
@@ -149,12 +149,12 @@ export function planManifestChanges(
 
 interface AppliedManifests {
   readonly objects: KubernetesObjectMap
-  /** The object that results from each applied manifest, in order. */
+  /** One element per applied manifest, in order. Each holds the object as it is after that manifest was applied. */
   readonly steps: readonly { readonly key: string; readonly object: JsonObject }[]
   readonly changes: readonly PlannedObjectChange[]
   readonly errors: readonly ManifestPlanError[]
   readonly notes: readonly string[]
-  /** Returns the MetalLB configuration after applying the manifests in order, up to and including the object `key`. */
+  /** Returns the MetalLB configuration just after the object with this key is applied. Manifests are applied in order. */
   readonly getConfigurationAfter: (key: string) => ClusterFacts["configuration"]
 }
 
@@ -312,7 +312,7 @@ const withDue = (change: PlannedServiceChange, due: ReadonlySet<ServiceKey>): Pl
   due.has(change.service)
     ? {
         ...change,
-        notes: [...change.notes, "the controller will update this Service even without these manifests"],
+        notes: [...change.notes, "the controller will update this Service even if you do not apply the manifests"],
       }
     : change
 

@@ -88,7 +88,7 @@ export function describeSpeakerStatus(status: SpeakerStatus): string {
 
 function describeHeartbeats(interfaces: Readonly<Record<string, HeartbeatStatus>>): string[][] {
   const rows = Object.entries(interfaces).map(([name, { responsive, unresponsive }]) => {
-    if (responsive.length === 0) return ["heartbeats", `${name}: no speaker answers, so failover relies on gossip`]
+    if (responsive.length === 0) return ["heartbeats", `${name}: no heartbeat acks, so failover relies on gossip`]
     const missing = unresponsive.length === 0 ? "" : `; no answer from ${unresponsive.join(", ")}`
     return ["heartbeats", `${name}: monitors ${responsive.join(", ")}${missing}`]
   })
@@ -97,7 +97,7 @@ function describeHeartbeats(interfaces: Readonly<Record<string, HeartbeatStatus>
 
 function describePolicies({ state, reason, claims }: Layer2ElectionPoliciesStatus): string {
   if (state === "off") return `policies are off: ${reason}`
-  return `policies are on; the sticky policy keeps ${claims} addresses here`
+  return `policies are on; "sticky" keeps ${claims} addresses on this node`
 }
 
 function describeWitness({ displayUrl, up, claims, conflicts, yielded }: SplitBrainWitnessStatus): string {

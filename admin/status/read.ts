@@ -10,7 +10,7 @@ export interface SpeakerStatusesAndErrors {
   readonly silent: ReadonlyMap<string, string>
 }
 
-/** Limits concurrent requests, because each needs its own connection through the API server. */
+/** The maximum number of speakers to query at once. Each query needs its own connection through the API server. */
 const batchSize = 16
 
 /** Reads the status of each speaker. The answers are in the order of `speakers`. */

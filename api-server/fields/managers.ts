@@ -24,10 +24,10 @@ export interface ManagedFieldsWriteContext {
   readonly manager: string
   readonly apiVersion: string
   readonly subresource: string
-  /** The time of the write in RFC 3339 format, in whole seconds. */
+  /** The timestamp for the `managedFields` entry, in RFC 3339 format and whole seconds. */
   readonly time: string
   readonly schema: OpenApiSchema | undefined
-  /** The top-level fields that this request cannot change, such as `status` in a write to the main resource. */
+  /** The top-level fields that the write ignores and so does not own, such as `status` in a write to the main resource. */
   readonly ignored: readonly string[]
 }
 

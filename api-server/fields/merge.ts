@@ -32,8 +32,8 @@ export function mergeAppliedFields(schema: OpenApiSchema | undefined, live: unkn
 }
 
 /**
- * Removes the fields in `removed`, which a field manager has left out of its new server-side apply configuration. A field stays
- * if it contains a field that is in `kept`.
+ * Deletes the fields that a field manager has left out of its new server-side apply configuration. `removed` lists those fields.
+ * A field is not deleted if one of its nested fields is listed in `kept`.
  */
 export function pruneFieldsOmittedFromApply(
   schema: OpenApiSchema | undefined,

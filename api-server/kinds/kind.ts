@@ -25,7 +25,7 @@ export interface ServedResourceKind {
   /** The fields, other than `metadata`, that an object of this kind has even if the client sets none. */
   readonly empty: JsonObject
   readonly columns: readonly TableColumn[]
-  /** The `additionalPrinterColumns` of a custom resource. They replace `columns`. */
+  /** The `additionalPrinterColumns` of a custom resource. If set, tables show the name and these instead of `columns`. */
   readonly printerColumns?: readonly AdditionalPrinterColumn[]
   readonly deprecationWarning?: string
   readonly rules: ApiServerRulesForKind

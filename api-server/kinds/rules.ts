@@ -76,7 +76,7 @@ export const apiServerRulesForNodes: ApiServerRulesForKind = {
     if (old !== undefined) enforceStatusSubresource(node, old, subresource)
     node.status = { ...cloneJson(emptyNodeStatus), ...node.status }
     if (old !== undefined) return
-    // kube-apiserver's admission adds this taint to new nodes.
+    // kube-apiserver's admission adds the `not-ready` taint to new Nodes.
     const taints = getArrayAt(node, "spec", "taints")
     const notReady = { key: "node.kubernetes.io/not-ready", effect: "NoSchedule" }
     const hasTaint = taints.some(

@@ -8,7 +8,7 @@ import tar from "tar-stream"
 export interface SupportArchive {
   /** Adds a file, or lists it in `omitted` if it would exceed the size limit. */
   add(name: string, content: string): Promise<void>
-  /** Adds a file even if it exceeds the archive's size limit. */
+  /** Adds a final file, such as the list of errors, regardless of the archive's size limit. */
   addLast(name: string, content: string): Promise<void>
   /** Resolves when everything is written. Rejects if the output fails. */
   finish(): Promise<void>

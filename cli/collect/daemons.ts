@@ -3,7 +3,7 @@ import { omitUndefined } from "../../common/omit-undefined.ts"
 import type { ApiServerClient } from "../../kubernetes/client/cluster.ts"
 import { readStreamTail } from "../../admin/connect/log-text.ts"
 
-/** A controller or speaker, with the clients that can reach its debug endpoint. The preferred client comes first. */
+/** The ways to reach the debug endpoint of one controller or speaker, in order of preference. */
 export interface DaemonDebugConnectionMethods {
   readonly name: string
   readonly transports: readonly DebugEndpointClient[]
@@ -58,7 +58,9 @@ async function addStatusPages(
     const answer =
       page > maxStatusPages ? undefined : await transport.get(`/debug/status?continue=${encodeURIComponent(next)}`)
     if (answer === undefined || "failure" in answer || answer.status !== 200)
-      return [`${name}: the archive lacks the status of Service ${next} and of all Services that follow it`]
+      return [
+        `${name}: the speaker's status in the archive is incomplete. The first missing page starts at Service ${next}`,
+      ]
     files[`status-${page}.json`] = body = answer.body
   }
 }

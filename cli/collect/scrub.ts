@@ -1,8 +1,8 @@
-/** The length limits for the secrets that `troupe collect` searches for and removes from the files that it collects. */
+/** `troupe collect` searches its files for a secret only if the secret has `minLength` to `maxLength` characters. */
 const minLength = 6
 const maxLength = 8 * 1024
 const lineOfKey = 24
-/** Limits on the length and number of suspected secrets to redact. Any user can add such strings through an annotation. */
+/** Limits for redacting strings that only look like secrets. They are needed because any user can put these in an annotation. */
 const maxUncertainLength = 512
 const maxPerPrefix = 16
 
@@ -77,14 +77,14 @@ export class SecretScrubber {
 const hashAt = (text: string, at: number): number =>
   ((text.charCodeAt(at) * 31 + text.charCodeAt(at + 1)) * 31 + text.charCodeAt(at + 2)) & 0xffff
 
-/** Returns the base64 encodings of the bytes at each of the three possible alignments. */
+/** Returns the forms that a secret can take inside longer base64 text. The form depends on the secret's byte offset modulo 3. */
 function listBase64Forms(bytes: Buffer): readonly string[] {
   return [0, 1, 2].flatMap((offset) => {
     const encoded = Buffer.concat([Buffer.alloc(offset), bytes])
       .toString("base64")
       .replace(/={1,2}$/, "")
     const from = Math.ceil((offset * 8) / 6)
-    // Omit the last base64 character if the secret fills only part of it, because its other bits come from the data that follows.
+    // Omit the last base64 character if it encodes only a few bits of `bytes`. Its other bits depend on the data that follows.
     const to = ((offset + bytes.length) * 8) % 6 === 0 ? encoded.length : encoded.length - 1
     const inner = encoded.slice(from, to)
     return inner.length < minLength ? [] : [inner, inner.replaceAll("+", "-").replaceAll("/", "_")]

@@ -10,7 +10,7 @@ export function addCollectCommand(program: TroupeCommand, exit: (code: number) =
     .option("--max-log-size <MiB>", "Size limit of each log. The newest part is kept", "10")
     .option("--max-size <MiB>", "Size limit of the uncompressed archive", "500")
     .option("--socket <path...>", "Also collect from the daemons at these debug sockets")
-    .option("--local", "Include this host's network state, and query the daemon that runs on it")
+    .option("--local", "Also collect this host's network state, and query its Troupe daemon")
     .notes(`
 The archive contains the metallb.io resources, Services, EndpointSlices, Nodes and Namespaces; the Pods, workloads, ConfigMaps,
 Leases and Events of Troupe's namespace; the daemons' current and previous logs, metrics, actor trees and status; and an

@@ -253,7 +253,8 @@ const createSecretRecorder =
 
 function listLabDaemons({ errors }: CollectContext, directory: string): readonly DaemonDebugConnectionMethods[] {
   const sockets = listFiles(directory, ".debug.sock")
-  if (sockets.length === 0) errors.push(`daemons: no debug socket was found in the lab directory ${directory}`)
+  if (sockets.length === 0)
+    errors.push(`no daemon was queried because the lab directory ${directory} has no debug socket`)
   return sockets.map((file) => ({
     name: getSocketName(file),
     transports: [createUnixSocketDebugClient(`${directory}/${file}`)],

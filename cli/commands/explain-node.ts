@@ -37,6 +37,6 @@ function describeNode({ node, dead, reasons }: DeadNodeDetectionStatus["nodes"][
   if (!dead) return `${node} does not count as dead: ${reason}`
   const consequence = isFencing
     ? "The node's Pods get no Service traffic until the node responds again."
-    : "The node's Pods get Service traffic until Kubernetes detects the failure, after about 40 s. --dead-node-endpoints=fence removes their endpoints at once."
+    : "The dead node's Pods get Service traffic until Kubernetes marks the node NotReady, after about 40 s. --dead-node-endpoints=fence removes their endpoints at once."
   return `${node} counts as dead${reason === "" ? "" : `: ${reason}`}\n${consequence}`
 }

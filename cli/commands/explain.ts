@@ -24,7 +24,7 @@ export interface ExplainCommandOptions extends ClusterOrFilesOptions, ServiceFil
   readonly output: CliOutputFormat
 }
 
-/** One speaker's reported state for the Service. */
+/** One speaker's report of whether it announces the Service by layer 2 and BGP, and why. */
 interface SpeakerReport {
   readonly node: string
   readonly layer2: boolean

@@ -44,8 +44,8 @@ export async function runPlanCommand(options: PlanCommandOptions): Promise<numbe
   const { manifests, namespace: fileNamespace = defaultTroupeNamespace } = files
   throwFirst([...files.errors, ...files.unrendered])
   if (manifests.length === 0) throw new UserError(`No Kubernetes objects found in ${options.filename.join(", ")}.`)
-  // Troupe reads resources only in its own namespace, so prefer that namespace to the one that the manifests name.
   const state = options.state && (await readState(options.state))
+  // Troupe reads resources only in the namespace in which it is installed. The manifests' namespace is only a fallback.
   const installNamespace =
     options.troupeNamespace ??
     (state ? (inferInstallNamespace(state) ?? fileNamespace) : await findTroupeNamespace(options, fileNamespace))

@@ -108,7 +108,7 @@ Exit code: 0 ready; 2 action is needed first, or a setting would be lost; 1 the 
     .command("configmap")
     .description("Convert the ConfigMap of MetalLB before 0.13 to resources")
     .addOption(new Option("-f, --filename <path>", "File with the ConfigMap, or -").makeOptionMandatory())
-    .option("--only-data", "Read the file as data.config only, not as a whole ConfigMap")
+    .option("--only-data", "The file contains only the value of the ConfigMap's config key")
     .option("--out <file>", "Output file (default: standard output)")
     .notes(`
 Reports renamed objects and ignored keys on standard error.

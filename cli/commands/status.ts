@@ -125,7 +125,7 @@ export async function runStatusCommand(options: StatusCommandOptions): Promise<n
   return summary.exitCode
 }
 
-/** Runs a `troupe status` subcommand and returns its exit code. `show` prints the speakers' statuses and checks their health. */
+/** Runs a `troupe status` subcommand and returns its exit code. The callback `show` prints statuses and returns health checks. */
 async function showSpeakers(
   options: StatusCommandOptions,
   show: (

@@ -129,7 +129,7 @@ function listBehaviorChanges(
       impact: "different",
       kind: "Node",
       names: selectObjectNames("Node", ({ unschedulable }) => unschedulable === true),
-      text: "Cordoning a node no longer stops its announcements. MetalLB changed this in 0.15. Use troupe drain to take a node out.",
+      text: "Cordoned nodes keep announcing, as in MetalLB 0.15 and later. To stop a node's announcements, use troupe drain.",
     },
     {
       isApplicable: wasFrr && isInstallationOlderThan(installed, "0.15.0"),
@@ -153,7 +153,7 @@ function listBehaviorChanges(
       impact: "different",
       kind: "IPAddressPool",
       names: selectNames(pools, ({ spec }) => spec.serviceAllocation !== undefined && spec.autoAssign !== false),
-      text: "Troupe retains a released address in case its Service needs it again. If all unused addresses of this pool are retained, a new Service gets a free address from another eligible pool (docs/backup.md).",
+      text: "Troupe retains a released address for its previous Service. If only retained addresses are left in this pool, a new Service gets a free address from another eligible pool. See docs/backup.md.",
     },
     {
       isApplicable: !wasFrr && bgpAdvertisements.some(({ spec }) => !spec.localPref),
@@ -167,7 +167,7 @@ function listBehaviorChanges(
       impact: "different",
       kind: "BGPPeer",
       names: selectNames(peers, ({ spec }) => (spec.holdTime ?? spec.keepaliveTime) === undefined),
-      text: "The default hold time is 90 s instead of 180 s.",
+      text: "The default hold time changes from 180 s with FRR to 90 s with built-in BGP.",
     },
   ]
 }

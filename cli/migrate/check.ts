@@ -37,8 +37,8 @@ export interface MigrationCheckResult {
 }
 
 /**
- * Predicts what changes if Troupe `version` replaces the installed MetalLB. `unreadable` has an error message for each optional
- * kind that could not be listed. Performs no I/O.
+ * Predicts what changes if Troupe `version` replaces the installed MetalLB. `unreadable` has an error message for each resource
+ * kind that may be absent and could not be listed, such as PrometheusRule. Performs no I/O.
  */
 export function checkMigration(
   objects: readonly JsonObject[],
@@ -114,7 +114,7 @@ function* checkInstallation(
     yield createMigrationFinding(
       "unknown",
       "value speaker.frr.enabled",
-      "MetalLB is a subchart, so Helm does not record whether your chart sets this value. If your chart enables FRR, the speakers keep the FRR sidecar.",
+      "MetalLB is a subchart, so Helm does not record whether your chart enables FRR. If it does, the speakers keep the FRR sidecar.",
     )
   yield* checkBgpBackend(installed, kept)
 }
@@ -128,22 +128,18 @@ function* checkBgpBackend({ bgp }: MetallbOrTroupeInstallation, kept: KeptFrr | 
       "FRR stays in the speaker Pods. Each BGP session restarts once.",
     )
   else if (bgp === "native")
-    yield createMigrationFinding(
-      "same",
-      "BGP backend",
-      "The speakers still use built-in BGP. Each session restarts once.",
-    )
+    yield createMigrationFinding("same", "BGP backend", "Built-in BGP stays in use. Each BGP session restarts once.")
   else
     yield createMigrationFinding(
       "different",
       "BGP backend",
-      `Built-in BGP replaces ${bgp}. A speaker connects after FRR on its node has stopped, so routes can be missing for some seconds (docs/from-metallb.md).`,
+      `Built-in BGP replaces ${bgp}. On each node, FRR stops before the speaker connects to the BGP peers, so the node's routes can be missing for a few seconds (docs/from-metallb.md).`,
     )
 }
 
 type KeptFrr = "frr" | "frr-k8s"
 
-/** Returns the FRR backend that the Helm values explicitly enable, if any. Only such a backend remains after the migration. */
+/** Returns the FRR backend that the Helm values explicitly enable, if any. The migration keeps FRR only in that case. */
 function findKeptFrr(release: HelmRelease | undefined): KeptFrr | undefined {
   const values = release?.values
   if (getObjectAt(values, "frrk8s")["external"] === true) return "frr-k8s"
@@ -194,7 +190,7 @@ function* checkCustomFrr(
     )
 }
 
-/** Validates the existing configuration with Troupe's rules. */
+/** Validates the cluster's MetalLB configuration with Troupe's rules. */
 function* checkConfiguration(
   objects: readonly JsonObject[],
   installNamespace: string,

@@ -51,14 +51,14 @@ export function convertLegacyConfigMap(
     )
     if (duplicate)
       return err(
-        `two entries of the ConfigMap would both become ${formatKubernetesObjectId(getKubernetesObjectId(duplicate, installNamespace))}. Rename one of them.`,
+        `two entries in the MetalLB ConfigMap would be converted to the same ${formatKubernetesObjectId(getKubernetesObjectId(duplicate, installNamespace))}. Rename one of them.`,
       )
     const { configuration, unreadable } = buildClusterFacts(objects, installNamespace)
     const [refused] = unreadable
     if (refused) return err(`${refused.id.kind} ${refused.id.name}: ${refused.text}`)
     const compiled = compileConfiguration(configuration, { mode: "any", namespace: installNamespace })
     if (!compiled.ok) return err(compiled.error[0]?.text ?? "")
-    // The legacy ConfigMap format allowed names that are not valid for Kubernetes objects.
+    // Validate the converted resources, because the legacy ConfigMap format allowed names that Kubernetes rejects.
     for (const resource of resources)
       for (const { text } of validateMetallbResource(resource).errors)
         return err(`${formatKubernetesObjectId(getKubernetesObjectId(resource, installNamespace))}: ${text}`)

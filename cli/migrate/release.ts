@@ -15,9 +15,12 @@ export interface HelmRelease {
   readonly name: string
   /** Name of the top-level chart. */
   readonly chart: string
-  /** Names or aliases of the subcharts that lead to MetalLB's chart. Empty if it is the top-level chart. */
+  /** The path from the top-level chart to MetalLB's chart, as subchart names or aliases. Empty if they are the same chart. */
   readonly subchartPath: readonly string[]
-  /** The Helm values that a migration would pass to Troupe's chart. For a subchart, they may include MetalLB's defaults. */
+  /**
+   * The Helm values that a migration would pass to Troupe's chart. If MetalLB's chart is a subchart, they may include MetalLB's
+   * defaults, because Helm does not record which subchart values the user set.
+   */
   readonly values: JsonObject
   /** Objects that MetalLB's chart rendered. `template` is relative to that chart. */
   readonly objects: readonly { readonly template: string; readonly object: JsonObject }[]
@@ -71,8 +74,8 @@ function decodeRecord(data: string): JsonObject {
 }
 
 /**
- * Clears the Helm values whose defaults differ between MetalLB's chart and Troupe's. Helm does not record which subchart values
- * the user set, so these are assumed to be MetalLB's defaults. At worst, that causes a needless migration warning.
+ * Clears the Helm values whose defaults differ between MetalLB's chart and Troupe's. Helm does not record whether the user set a
+ * subchart's value, so this assumes that the user did not. At worst, that causes a needless migration warning.
  */
 function withoutChangedDefaults(values: JsonObject): JsonObject {
   const { metricsPort } = getObjectAt(values, "prometheus")

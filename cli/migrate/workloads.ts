@@ -54,7 +54,7 @@ export function readWorkloadsToMigrate(
     const workload = { component, live, applied, before }
     if (by === "operator") return { ...workload, after: before }
     if (by !== "manifests" && release === undefined) return { ...workload, after: undefined }
-    // An upgrade replaces the container's `args` as a whole, but keeps `env` entries that were added by hand.
+    // Find the `env` entries that were added by hand. The upgrade to Troupe keeps them, but replaces all of the `args`.
     const readVariables = (object: JsonObject) =>
       readDaemonSettings(component, { env: findDaemonContainer(object, component)?.["env"] })
     const addedManually = [...readVariables(live)].filter(([name]) => !readVariables(applied).has(name))
@@ -82,7 +82,7 @@ export function* checkDaemonSettingChanges(
     return yield createMigrationFinding(
       "unknown",
       subject,
-      `The running Pods use these settings: ${flags}. Check whether the output of helm template keeps them.`,
+      `The running Pods set ${flags}. Check that the output of helm template still contains these settings.`,
     )
   }
   let unchanged = 0

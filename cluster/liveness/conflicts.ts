@@ -4,14 +4,14 @@ import type { AddressOwnershipTracker } from "./ownership.ts"
 import { addressDefendIntervalMs, pausedSpeakerGracePeriodMs } from "./settings.ts"
 import type { ArpNdpAddressClaim, SpeakerLivenessMonitorContext } from "./state.ts"
 
-/** A conflict in which another host has recently sent ARP or NDP packets for an address of this node. */
+/** An address conflict: another host has recently claimed one of this node's addresses in an ARP or NDP packet. */
 interface Dispute {
-  /** The conflicting ARP or NDP packet that this node will handle at `dueMs`. If there is none by then, the conflict ends. */
+  /** The conflicting ARP or NDP packet to handle at `dueMs`. If this is undefined at `dueMs`, the conflict ends. */
   claim: ArpNdpAddressClaim | undefined
   dueMs: number
   defendedMs: number
   reportedMs: number
-  /** The number of announcements with which this node has defended the address against other members. */
+  /** The number of times that this node has tried to defend the address against another speaker by announcing it again. */
   defences: number
 }
 
@@ -23,7 +23,7 @@ const graceMs = 150
 /** The minimum time between two announcements that defend an address against another speaker. At most `maxDefences` are sent. */
 const minDefenceIntervalMs = 500
 const maxDefences = 16
-/** The time for which a conflicting host must be silent before this node answers again, with the policy `cease`. */
+/** Under the conflict policy `cease`, this node answers for an address again once no other host has claimed it for this long. */
 const ceaseMs = 60_000
 const lookupValidMs = 60_000
 
@@ -73,8 +73,8 @@ export class AddressConflictHandler {
     const dispute = this.#disputes.get(ip) ?? createDispute()
     if (dispute.claim !== undefined) return
     const nowMs = this.#context.host.nowMs()
-    // A competing speaker that does not answer heartbeats will not give up the address, so skip the grace period. Wait only 10
-    // ms, so that this node reacts once to both frames of a gratuitous ARP (request and reply).
+    // A competing speaker that does not answer heartbeats will not give up the address, so do not wait for it to do so. Wait
+    // only 10 ms, so that the two frames of a gratuitous ARP (request and reply) cause a single reaction.
     const isUnresponsive = name !== undefined && this.#detector.peers.get(name)?.cause !== undefined
     const isUrgent = isUnresponsive && (this.#ownership.getState(ip) === "taken" || !this.#isAhead(name, ip))
     const delayMs = name === undefined || isUrgent ? 10 : graceMs
@@ -113,11 +113,11 @@ export class AddressConflictHandler {
   #onAnnouncement(ip: Ip, name: string): void {
     const peer = this.#detector.peers.get(name)
     const isReplaced = peer?.failure !== undefined && this.#isAhead(name, ip) && this.#ownership.isTakenOver(ip)
-    // An announcement from a peer that was declared down means that the network probably filters the peer's heartbeats. The
-    // exception is a peer whose heartbeats do arrive: it can send but not receive, so it still counts as down.
+    // A speaker that was declared down still sends gratuitous ARP or NDP, so the network probably filters its heartbeats.
+    // However, if its heartbeats do arrive, the speaker can send but not receive, and it still counts as down.
     if (isReplaced && !peer.isFiltered && this.#context.host.nowMs() - peer.lastSeenMs > pausedSpeakerGracePeriodMs) {
       peer.isFiltered = true
-      // Monitor the peer by TCP probes instead. Its speaker may just be restarting, and if it fails again, this node must notice.
+      // Use TCP probes instead of heartbeats to notice if the peer fails again, because its speaker may only be restarting.
       this.#detector.forwarding.track(peer)
       this.#ownership.evaluateAll()
     }
@@ -157,8 +157,8 @@ export class AddressConflictHandler {
     dispute.reportedMs = nowMs
     host.report({ kind: "contested", ip, by, mac, defended })
     if ((members.get(by)?.state ?? "dead") !== "dead") return
-    // Gossip considers the other announcing node dead, which suggests a split brain. Do not report one if that node ranks higher
-    // in the election and exchanges heartbeats with this node, because its speaker may just have restarted.
+    // Another node announces the address although gossip considers it dead. Report a split brain, unless that node ranks higher
+    // in the election and exchanges heartbeats with this node. In that case, its speaker may just have restarted.
     if (this.#isAhead(by, ip) && !isOutranked) return
     counts.splits++
     host.report({ kind: "split-brain", ip, node: by, mac })

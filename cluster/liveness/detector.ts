@@ -19,15 +19,15 @@ import {
 import type { PeerSpeakerGossipInfo, SpeakerLivenessMonitorContext } from "./state.ts"
 
 /**
- * The callbacks through which a `FailureDetector` reports that other speakers have failed or recovered, and gets the claims to
- * Service addresses that it sends in heartbeats.
+ * The callbacks of a failure detector. They are called when another speaker fails or recovers. They also supply this node's
+ * claims to Service addresses, which the detector sends in heartbeats.
  */
 export interface FailureDetectorListener {
-  /** Returns true if the named speaker's failure or recovery can change for which addresses this node answers ARP and NDP. */
+  /** Returns true if the named speaker's failure or recovery can make this node start or stop answering for an address. */
   dependsOn(name: string): boolean
   /** Returns true if this node would take over at least one address if the peer failed. */
   isNextAfter(name: string): boolean
-  /** Returns the speakers that the next heartbeat pings must ask whether they answer ARP or NDP for an address. */
+  /** Returns the speakers to query in the next heartbeat pings. A query asks if the speaker answers ARP or NDP for an address. */
   listQueriedPeers(): Iterable<string>
   buildPingPayload(name: string): Heartbeat["addresses"]
   buildAckPayload(ping: Heartbeat): Pick<Heartbeat, "addresses" | "sample">
@@ -66,17 +66,17 @@ export class FailureDetector {
   readonly #listener: FailureDetectorListener
   readonly #options: FailureDetectorOptions
   readonly #outbox: HeartbeatSendQueue
-  /** The peer speakers to ping once the heartbeat rate limit has spare capacity, in the order in which they were queued. */
+  /** The speakers whose heartbeat ping is deferred until the rate limit has spare capacity, oldest first. */
   readonly #deferred = new Set<RemoteSpeakerLivenessState>()
   /** Peers with an unanswered ping that are not down yet. */
   readonly #suspects = new Set<RemoteSpeakerLivenessState>()
-  /** The other speakers that have been seen on this segment and are not down, in name order, starting after this node. */
+  /** The live peers seen on this layer 2 segment, as a ring sorted by name. The first entry is this node's successor. */
   #ring: RemoteSpeakerLivenessState[] = []
   /** The speakers that this node monitors with heartbeat pings. */
   #subjects: readonly RemoteSpeakerLivenessState[] = []
-  /** The peers that monitor this node. */
+  /** The speakers that monitor this node with heartbeat pings. */
   #monitors: readonly RemoteSpeakerLivenessState[] = []
-  /** True if this thread was paused while no speaker answered its heartbeats. The next ack then ends this node's isolation. */
+  /** True if no speaker was answering heartbeats when this thread stalled. The next ack means that this node has rejoined. */
   #wasIsolatedBeforePause = false
   #nextRoundMs = Infinity
   #nextHelloMs = 0
@@ -103,7 +103,7 @@ export class FailureDetector {
     return dueMs
   }
 
-  /** The live peer just before this node in name order, wrapping around. That peer monitors this node with heartbeats. */
+  /** A speaker that monitors this node with heartbeats: its predecessor in the ring of live speakers, sorted by name. */
   get firstMonitor(): string | undefined {
     return this.#ring.at(-1)?.name
   }
@@ -114,8 +114,8 @@ export class FailureDetector {
   }
 
   /**
-   * Returns true if heartbeats reliably show whether the named speaker is up. This requires that the network does not filter its
-   * heartbeats, that it can receive as well as send, and that at least one speaker that this node monitors answers heartbeats.
+   * Returns true if heartbeats reliably show whether the named speaker is up. They do not if the network filters that speaker's
+   * heartbeats, if that speaker can send but not receive, or if none of the monitored speakers answers this node.
    */
   covers(name: string): boolean {
     const peer = this.peers.get(name)
@@ -138,8 +138,8 @@ export class FailureDetector {
         this.#suspects.delete(peer)
         this.#deferred.delete(peer)
       } else if (hasChanged) {
-        // A refused connection counts as a crash of the peer's speaker only if its gossip port is known to be open. Test the port
-        // again, because a new firewall rule may now refuse connections.
+        // The speaker's gossip state changed, perhaps because of a new firewall rule, so test its gossip port again. A refused
+        // connection counts as a crash of the speaker only if that port is known to be open.
         this.#retestPort(peer)
         if (peer.suspicion?.cause !== undefined) peer.suspicion.dueMs = this.#context.host.nowMs()
       }
@@ -150,8 +150,8 @@ export class FailureDetector {
   }
 
   /**
-   * Sends a heartbeat ping to another speaker, unless one was just sent. A `deferred` ping waits for the rate limit. A speaker
-   * that this detector does not track yet is pinged only if at least one live speaker is known on this segment.
+   * Sends a heartbeat ping to another speaker, unless one was just sent. A `deferred` ping waits for the rate limit. While no
+   * live speaker is known on this layer 2 segment, only speakers that are already in `peers` are pinged.
    */
   probe(name: string, when: "now" | "deferred" = "now"): void {
     const peer = this.#ring.length > 0 ? this.#getPeer(name) : this.peers.get(name)
@@ -205,7 +205,7 @@ export class FailureDetector {
     if (peer.cause !== undefined) this.probe(peer.name)
     else if (message.kind === "hello") peer.helloMs = peer.lastSeenMs
     else if (message.kind === "alert") this.#onAlert(peer, message.suspects)
-    // If no monitored speaker responds, ping the speaker that sent this message. Its reply proves that this node's link works.
+    // If none of the speakers that this node monitors answers, ping this heartbeat's sender. An ack proves that the link works.
     else if (!this.#subjects.some((subject) => subject.isResponsive)) this.probe(peer.name)
   }
 
@@ -215,7 +215,7 @@ export class FailureDetector {
     const member = members.get(name)
     if (peer === undefined || member === undefined) return
     // A reply to the TCP probe shows that the probed node's kernel is running, but the reply may have come over another network.
-    // Count it as a sign of life only if the node's address is on this layer 2 segment, or if its speaker has crashed.
+    // Record that the kernel is alive only if the node's address is on this layer 2 segment, or if its speaker process is gone.
     const hasCrashed = result === "refused" || peer.failure?.cause === "process-dead"
     if (hasCrashed || host.isNeighbor(member.address)) peer.kernelSeenMs = host.nowMs()
     if (result === "accepts" && !peer.isPortOpen) {
@@ -234,7 +234,7 @@ export class FailureDetector {
     this.#nextRoundMs =
       nowMs + layer2HeartbeatIntervalMs - ((nowMs + this.#options.clockOffsetMs) % layer2HeartbeatIntervalMs)
     for (const peer of this.#subjects) this.#ping(peer)
-    // If a peer that monitors this node has broadcast a hello since it was last pinged, ping it so that it discovers this node.
+    // Answer each new hello broadcast from a speaker that monitors this node with a ping, so that it discovers this node.
     for (const peer of this.#monitors) if (peer.helloMs > peer.pingedMs) this.#defer(peer)
     const queried = [...this.#listener.listQueriedPeers()].flatMap((name) => this.peers.get(name) ?? [])
     for (const peer of queried.sort((a, b) => a.pingedMs - b.pingedMs).slice(0, heartbeatMonitorsPerNode))
@@ -316,8 +316,8 @@ export class FailureDetector {
     for (const { name } of ping.suspects) {
       const peer = this.#getPeer(name)
       if (peer === undefined) continue
-      // Another node asks whether this node can reach the peer. Ping the peer only if the question is repeated, because one late
-      // ack is enough to make that node ask once.
+      // Another node asks whether this node can reach the peer. Ping the peer only if the question is repeated, because a single
+      // question may only mean that one of the peer's acks was late.
       const isRepeated = nowMs - peer.queriedMs < 2 * layer2HeartbeatIntervalMs
       peer.queriedMs = nowMs
       if (peer.failure !== undefined) suspects.push({ name, cause: peer.failure.cause, isConfirmed: true })
@@ -347,8 +347,8 @@ export class FailureDetector {
     this.#deferred.delete(peer)
     if (cause === undefined) this.#confirm(peer.name, ack.suspects, nowMs)
     else {
-      // A silent peer answers again, so the fault may have been this node's link or the switch. Restart the timeouts of the other
-      // suspected peers.
+      // A peer that had stopped answering is back, so the fault may have been in this node's link or the switch. The other
+      // suspected peers may then be healthy too, so restart their timeouts.
       this.#resetSuspicions()
       this.#retestPort(peer)
       this.#scheduleHello()
@@ -373,8 +373,8 @@ export class FailureDetector {
     const { suspicion } = peer
     if (suspicion === undefined || suspicion.confirmation !== undefined) return
     if (this.#subjects.includes(peer)) this.#ping(monitor)
-    // This node does not monitor the suspected speaker. Ask the reporting nodes to confirm the failure only if this node would
-    // take over one of that speaker's addresses. Otherwise the reporting nodes would be flooded with pings.
+    // This node does not monitor the suspected speaker. Ask the alert's sender to confirm the failure only if this node would
+    // take over one of that speaker's addresses. If every node asked, the sender would be flooded with pings.
     else if (this.#listener.isNextAfter(peer.name)) {
       suspicion.monitors = [...(suspicion.monitors ?? []), monitor].slice(-heartbeatMonitorsPerNode)
       this.#probePort(peer)
@@ -390,7 +390,7 @@ export class FailureDetector {
     }
   }
 
-  /** Pings a suspected peer again, and declares it down when it has been silent long enough and the failure is confirmed. */
+  /** Pings a suspected speaker again. Declares it down once it has been silent long enough and other evidence agrees. */
   #investigate(peer: RemoteSpeakerLivenessState, suspicion: PeerNodeFailureEvidence, nowMs: number): void {
     if (suspicion.hasLinkTestFailed === true && this.#context.host.receivedMs() >= (suspicion.linkTestMs ?? 0)) {
       // This node's own link was down and is back, so restart the timeouts of the suspected speakers. Announce this node's
@@ -438,15 +438,15 @@ export class FailureDetector {
     if (isRetry && (isSubject || monitor !== undefined)) this.#ping(peer)
     else if (isRetry || (!isSubject && nowMs - peer.pingedMs >= evidence.silentMs / 4)) this.#defer(peer)
     if (isRetry && monitor !== undefined && !isConfirmed) this.#ping(monitor)
-    // Probe an open gossip port again. A killed speaker's port can stay open until the kernel has freed the process's memory.
+    // Keep probing a gossip port that accepts connections. A killed speaker's port can stay open until its memory is freed.
     if (suspicion.port !== "accepts" || cause !== undefined || nowMs < peer.nextPortProbeMs) return
     peer.nextPortProbeMs = nowMs + 2 * computeHeartbeatPingRetryIntervalMs(evidence.timeoutMs)
     this.#probePort(peer)
   }
 
   /**
-   * Returns a description of the evidence that the peer has failed, and not this node's own link. Returns undefined if there is
-   * no such evidence.
+   * Describes the evidence that the fault lies with the peer speaker rather than with this node's own link. Returns undefined if
+   * there is no such evidence.
    */
   #findConfirmation(
     peer: RemoteSpeakerLivenessState,
@@ -489,8 +489,8 @@ export class FailureDetector {
   }
 
   /**
-   * Returns how long to wait for a speaker's heartbeat ack. For a speaker that this node does not monitor, the timeout of a
-   * monitored speaker serves as an estimate.
+   * Returns how long to wait for a heartbeat ack from `peer`. If this node does not monitor `peer`, the timeout of the last
+   * speaker in the list of monitored speakers is used as an estimate.
    */
   #getTimeoutMs(peer: RemoteSpeakerLivenessState): number {
     if (peer.ackedMs === -Infinity && peer.mac !== undefined && this.#subjects.includes(peer))

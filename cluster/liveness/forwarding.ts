@@ -3,14 +3,14 @@ import { layer2HeartbeatIntervalMs, maxGratuitousArpNdpDelayOnTakeoverMs } from 
 import type { SpeakerLivenessMonitorContext } from "./state.ts"
 
 /**
- * Tracks nodes whose speaker has failed while their kernel still answers TCP probes. Such a node still forwards the
- * traffic of its addresses, and moving its clients would break their connections.
+ * Tracks nodes whose speaker has failed while their kernel still answers TCP probes. Such a node still forwards traffic for the
+ * Service addresses that it announced. Redirecting the clients to another node would break their connections.
  */
 export class NodeAliveAfterSpeakerFailureTracker {
-  /** When `tick` has to run next. */
+  /** When `tick` must send the next TCP probes to the nodes whose speaker has failed. */
   dueMs = Infinity
   /**
-   * When this node last received a heartbeat ack from any peer. Without recent acks, this node's own link may be down, so
+   * The time of the last heartbeat ack from any other speaker. Without recent acks, this node's own link may be down, so
    * unanswered TCP probes are not counted.
    */
   lastAckMs = -Infinity
@@ -49,7 +49,7 @@ export class NodeAliveAfterSpeakerFailureTracker {
     peer.isFiltered = false
   }
 
-  /** Sends a TCP probe to each tracked node whose speaker has failed. Returns the nodes that this call stopped tracking. */
+  /** Checks by TCP whether the nodes of failed speakers are still up. Returns the nodes for which this call ended the checks. */
   tick(): readonly RemoteSpeakerLivenessState[] {
     const { host, members } = this.#context
     const nowMs = host.nowMs()

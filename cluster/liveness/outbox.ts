@@ -35,8 +35,8 @@ export class HeartbeatSendQueue {
   }
 
   /**
-   * The earliest time at which a low-priority ping may be sent. The token bucket of the heartbeat rate limit is then at most one
-   * token short of full, so the ping never delays regular heartbeats.
+   * The earliest time at which a low-priority ping may be sent. Such a ping must not delay regular heartbeats, so it waits until
+   * the token bucket of the heartbeat rate limit lacks at most one token.
    */
   get spareMs(): number {
     return this.#emptyMs + (maxHeartbeatFramesPerBurst - 1) * frameIntervalMs
@@ -46,8 +46,8 @@ export class HeartbeatSendQueue {
   send(message: Heartbeat, mac: string | undefined, priority: "high" | "normal"): void {
     if (this.dueMs === Infinity && this.#takeToken()) return this.#host.send([message], mac)
     const queue = this.#queues[priority]
-    // Queue only the newest heartbeat of each kind for a recipient. Comparing `sentMs` keeps the ack of an old, replayed
-    // ping from replacing a newer ack.
+    // Queue only the newest heartbeat of each kind for a recipient. Compare `sentMs`, because an old ping may be replayed, and
+    // its ack must not replace a newer ack.
     const key = `${message.kind} ${message.to || message.suspects[0]?.name} ${message.session}`
     const queued = queue.get(key)
     if (queued === undefined && queue.size >= maxQueued) this.#host.countDrop("heartbeat-queue-full")

@@ -19,7 +19,7 @@ import type { Layer2ElectionOverrides, SpeakerLivenessMonitorContext, OwnElectio
 /** The state of an address that this node answers for or has given up. An address for which it is only a standby has no entry. */
 type Entry =
   | Active
-  /** This node has given the address up to the node `holder`, for as long as heartbeats confirm that `holder` answers for it. */
+  /** This node leaves the address to the node `holder` for as long as heartbeats confirm that `holder` answers for it. */
   | { readonly state: "yielded"; readonly holder: string; readonly sinceMs: number; isReported?: true }
   /** This node has given up the address because of an address conflict. */
   | { readonly state: "ceased" }
@@ -29,9 +29,9 @@ interface Active {
   /**
    * The reason why this node answers for the address:
    * - `own`: this node is elected.
-   * - `taken`: it replaces a failed node.
-   * - `covering`: another node's speaker has failed, but that node still forwards traffic. This node answers requests but sends
-   *   no gratuitous announcements, so existing clients keep using the other node.
+   * - `taken`: this node has taken the address over from a failed node.
+   * - `covering`: the previous node still forwards traffic, although its speaker has failed. This node answers ARP and NDP
+   *   requests but sends no gratuitous announcements, so existing clients keep using the previous node.
    */
   readonly state: "own" | "taken" | "covering"
   announcedMs: number
@@ -50,7 +50,7 @@ interface HandOver {
 
 /** How long an address's old owner keeps answering after the new owner has started, so that no ARP or NDP request is lost. */
 const overlapMs = 50
-/** The assumed duration of a burst of gratuitous ARP or NDP. By default, no new burst for the address starts during this time. */
+/** The default minimum time from the start of a burst of gratuitous ARP or NDP until `reannounce` may start another. */
 const burstMs = 3000
 /** The delay before `reclaim` repeats its gratuitous ARP or NDP, in case the first frame is lost. */
 const repeatMs = 200
@@ -80,7 +80,7 @@ export class AddressOwnershipTracker {
   }
   /** For each address, when to repeat the gratuitous ARP or NDP announcement that corrects clients' neighbor caches. */
   readonly #repeats = new Map<Ip, number>()
-  /** The peers whose failure or recovery changes which addresses this node answers ARP or NDP for. */
+  /** The other speakers whose failure or recovery changes which addresses this node answers ARP or NDP for. */
   #dependencies = new Set<string>()
   #previousDependencies = new Set<string>()
 
@@ -129,8 +129,8 @@ export class AddressOwnershipTracker {
   }
 
   /**
-   * Stores this node's role and rank in the election for an address. `wasAnswered` is true if the interface was already answering
-   * ARP or NDP for the address when failure detection started.
+   * Stores this node's role and rank in the layer 2 election for an address. Set `wasAnswered` if the interface answered ARP or
+   * NDP for the address before failure detection started. A newly stored address then starts in the state `own`.
    */
   upsert(watched: OwnElectionRankForAddress, wasAnswered: boolean): void {
     if (wasAnswered && !this.table.has(watched.ip)) this.#set(watched.ip, { state: "own", announcedMs: -Infinity })
@@ -145,7 +145,7 @@ export class AddressOwnershipTracker {
   evaluateAll(): void {
     this.#previousDependencies = this.#dependencies
     this.#dependencies = new Set()
-    // If the segment has no other speakers, as on a Pod's veth, no takeover is possible, so evaluate only this node's addresses.
+    // Without other speakers on the segment, there is nothing to take over, so skip their addresses. A Pod's veth is an example.
     for (const ip of (this.#detector.peers.size === 0 ? this.#entries : this.table).keys()) this.evaluate(ip)
     this.#previousDependencies.clear()
     for (const name of this.queries.keys()) if (!this.#isReachable(name)) this.queries.delete(name)
@@ -166,8 +166,8 @@ export class AddressOwnershipTracker {
       replaced ??= { ...failure, from: name }
       isForwarded &&= this.#detector.forwarding.has(this.#detector.peers.get(name))
     }
-    // Keep an address that this node has taken over from a failed node. Gossip can report the failure shortly before the
-    // election assigns the address to this node, and releasing it in between would interrupt traffic.
+    // Keep an address that this node has taken over from a failed node. There can be a short gap between gossip reporting the
+    // failure and this node winning the election. Releasing the address in that gap would interrupt traffic.
     const isKept = watched.role === "standby" && isTakenOver(entry) && this.#context.config.liveness
     if (replaced !== undefined)
       this.#acquire(watched, entry, isForwarded && !isAnnouncing(entry) ? "covering" : "taken", replaced)
@@ -190,8 +190,8 @@ export class AddressOwnershipTracker {
   }
 
   /**
-   * Returns the Service addresses that the next heartbeat ping asks the peer about, each with this node's own claim. The peer
-   * replies whether it announces them. Addresses that do not fit are sent in later pings.
+   * Returns the Service addresses for the next heartbeat ping to the node `name`, which replies whether it announces them. Each
+   * entry also has this node's view of who should announce the address. Addresses that do not fit are sent in later pings.
    */
   buildPingPayload(name: string): readonly ServiceIpClaimInHeartbeat[] {
     const ips = this.queries.get(name)
@@ -202,8 +202,8 @@ export class AddressOwnershipTracker {
   }
 
   /**
-   * Returns whether this node announces each address that a peer's heartbeat ping asks about. If the peer has just released one
-   * of this node's addresses, this node repeats its gratuitous ARP or NDP, so that clients switch to this node.
+   * Returns whether this node announces each address in another speaker's heartbeat ping. If that speaker has just stopped
+   * announcing an address that this node announces, this node repeats its gratuitous ARP or NDP, so that clients switch over.
    */
   buildAckPayload({ from, addresses }: Heartbeat): readonly ServiceIpClaimInHeartbeat[] {
     return addresses.map(({ ip, precedence }) => {
@@ -234,7 +234,7 @@ export class AddressOwnershipTracker {
     if (this.queries.get(from)?.size === 0) this.queries.delete(from)
   }
 
-  /** Called when another host starts to answer for an address that this node is handing over. Schedules when this node stops. */
+  /** Schedules the end of this node's ARP and NDP replies for an address in hand-over, once another host answers for it. */
   onSuccessor(ip: Ip, to: string | undefined, mac: string): void {
     const entry = this.#entries.get(ip)
     if (entry?.state !== "handing-over" || entry.successor !== undefined) return
@@ -258,8 +258,8 @@ export class AddressOwnershipTracker {
   }
 
   /**
-   * Sends gratuitous ARP or NDP for the address, because clients may have cached another node's MAC. Sends it now, and again
-   * after `repeatMs` in case the frame is lost. Also starts a burst of announcements, unless one began within `burstMs`.
+   * Sends gratuitous ARP or NDP for the address, because clients may have cached another node's MAC. Sends a burst, or a single
+   * announcement if a burst began within the last `burstMs`. Announces once more after `repeatMs`, in case a frame is lost.
    */
   reclaim(ip: Ip): void {
     const { host } = this.#context
@@ -312,7 +312,7 @@ export class AddressOwnershipTracker {
 
   /**
    * Sends gratuitous ARP or NDP for an address that another speaker has stopped announcing, because clients may be using that
-   * speaker's MAC. This also ends any delay that was meant to keep clients on a node whose speaker has failed.
+   * speaker's MAC. If this node was delaying gratuitous ARP or NDP to keep clients on a failed speaker's node, it stops delaying.
    */
   #onReleased(ip: Ip): void {
     const { peers, forwarding } = this.#detector
@@ -326,8 +326,8 @@ export class AddressOwnershipTracker {
   }
 
   /**
-   * Returns a node's failure as detected by heartbeats, which can be earlier than gossip detects it. Returns undefined if no
-   * failure is known, or if the node may still answer ARP or NDP for `ip`.
+   * Returns the failure of the node `name` as detected by heartbeats, which can be faster than gossip. Returns undefined if no
+   * failure is known, or if missing heartbeats do not prove that the node has stopped answering ARP or NDP for `ip`.
    */
   #getFailure(name: string, { ip, elsewhere }: OwnElectionRankForAddress): PeerSpeakerFailure | undefined {
     const { peers } = this.#detector
@@ -359,14 +359,14 @@ export class AddressOwnershipTracker {
     }
     if (entry.state === state) return
     this.#set(ip, { state, announcedMs: this.#context.host.nowMs() })
-    // This node took the address over from a failed node, and has now also won its election. Announce the address again, as
-    // MetalLB would at this point, in case the earlier announcements were lost.
+    // This node took the address over from a failed node, and has now also won the election for the address. Announce the address
+    // again, as MetalLB would at this point, in case the earlier announcements were lost.
     if (entry.state === "taken") this.#context.host.announce(ip, "burst")
   }
 
   /**
-   * Starts answering ARP and NDP for the address, unless a node that ranks higher in the election is dead in gossip but still
-   * answers heartbeats. In that case, this node leaves the address to that node.
+   * Starts answering ARP and NDP for the address. However, a node that gossip has declared dead may still answer heartbeats. If
+   * such a node ranks higher in the election, this node leaves the address to it.
    */
   #succeed(
     { ip, role, ahead }: OwnElectionRankForAddress,
@@ -418,8 +418,8 @@ export class AddressOwnershipTracker {
   }
 
   /**
-   * Resolves a conflict in which this node and a peer both answer ARP or NDP for an address. The node with the weaker claim
-   * yields. Returns true if this node's heartbeats must keep asking whether the peer answers for the address.
+   * Resolves a conflict in which this node and another speaker both answer ARP or NDP for an address. The node whose claim has
+   * the lower precedence yields. Returns true if this node must keep checking by heartbeat whether the other still answers.
    */
   #contest(
     ip: Ip,

@@ -2,8 +2,8 @@ import type { NodeFailureCause } from "../../protocols/heartbeat/message.ts"
 import { minHeartbeatAckTimeoutMs } from "./settings.ts"
 
 /**
- * The evidence that a peer has failed. It is collected from the first unanswered ping until the peer answers or is declared
- * down.
+ * The evidence that a peer speaker has failed. It is collected from the first unanswered heartbeat ping until the speaker answers
+ * or is declared down.
  */
 export interface PeerNodeFailureEvidence {
   readonly sinceMs: number
@@ -11,13 +11,13 @@ export interface PeerNodeFailureEvidence {
   /** When to ping the suspected peer again, or to re-evaluate whether it has failed. */
   dueMs: number
   port?: "accepts" | "refused"
-  /** The cause of the failure according to this node's own evidence. Absent until that evidence is sufficient. */
+  /** Why the suspected speaker has failed, according to this node's own evidence. Absent until that evidence is sufficient. */
   cause?: NodeFailureCause
-  /** The time of this node's last ARP or NDP test of its own link. It runs if no other node confirms the suspected failure. */
+  /** When this node last tested its own link with ARP or NDP. It does so if no other node confirms the peer's failure. */
   linkTestMs?: number
   /** True if this node has tested its own link with ARP or NDP requests and got no reply. */
   hasLinkTestFailed?: boolean
-  /** The nodes that broadcast an alert about the suspected speaker. This node pings them, as a reply can confirm the failure. */
+  /** The nodes that reported the suspected speaker as down in an alert. This node pings them to ask for confirmation. */
   monitors?: readonly RemoteSpeakerLivenessState[]
   /**
    * A report from another node (`by`) that also cannot reach the suspected speaker. `isConfirmed` is true if the reporting node
@@ -57,8 +57,8 @@ export class RemoteSpeakerLivenessState {
   suspicion: PeerNodeFailureEvidence | undefined
   failure: PeerSpeakerFailure | undefined
   /**
-   * True if the peer answers ARP or NDP although its heartbeats do not arrive. Then only gossip decides whether the peer is
-   * up.
+   * True if the peer speaker still answers ARP or NDP for a Service address although its heartbeats do not arrive. The network
+   * probably filters the heartbeats, so only gossip decides whether that speaker is up.
    */
   isFiltered = false
   /** True if the peer's gossip port has accepted a connection. Only then is a refusal or a timeout evidence of a failure. */

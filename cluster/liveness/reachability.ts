@@ -5,7 +5,7 @@ import type { SpeakerLivenessMonitorContext } from "./state.ts"
 
 /** The results of checking, on one segment, whether other speakers answer ARP and NDP for their Service addresses. */
 export interface ArpNdpReachabilityResult {
-  /** The addresses that get no ARP or NDP reply although the announcing node answers heartbeats, with that node's name. */
+  /** Maps an address to its announcing node, if that node answers heartbeats but not ARP or NDP requests for the address. */
   readonly addresses: ReadonlyMap<Ip, string>
   /** The nodes on this segment that answered when this node sent a test ARP or NDP request for an address that they announce. */
   readonly responsive: ReadonlySet<string>
@@ -25,7 +25,7 @@ export class ArpNdpReachabilityChecker {
   readonly #ownership: AddressOwnershipTracker
   #samples: Iterator<Ip, undefined> | undefined
   #nextSampleMs = 0
-  /** The speaker that this node is checking for ARP or NDP replies. `misses` counts the requests since the last reply. */
+  /** The speaker whose addresses this node tests with ARP or NDP requests. `misses` counts the requests since the last reply. */
   #subject: { readonly name: string; sampledMs: number; requests: number; misses: number } | undefined
   readonly #unanswered = new Map<Ip, { readonly sinceMs: number; readonly misses: number }>()
 
@@ -50,8 +50,8 @@ export class ArpNdpReachabilityChecker {
   }
 
   /**
-   * Returns the next Service address that this node announces, so that another speaker can test by ARP or NDP that it is
-   * reachable. Returns undefined if no test is due.
+   * Selects a Service address for another speaker to test with an ARP or NDP request. Cycles through the addresses that this
+   * node announces. Returns undefined if no test is due.
    */
   takeSample(): Ip | undefined {
     const { host } = this.#context
@@ -72,14 +72,14 @@ export class ArpNdpReachabilityChecker {
     }
     const subject = this.#subject
     subject.sampledMs = host.nowMs()
-    // Alternate the ARP or NDP requests between the address in the peer's heartbeat reply (`sample`) and the unanswered address
-    // that was tested longest ago. After `minMisses` unanswered requests in a row, test only `sample`.
+    // Alternate the ARP or NDP requests between two addresses: `sample`, which the peer speaker says it announces, and the
+    // unanswered address that was tested longest ago. After `minMisses` unanswered requests in a row, test only `sample`.
     const [oldest = sample] = this.#unanswered.keys()
     const ip = subject.requests++ % 2 === 0 && subject.misses < minMisses ? oldest : sample
     const { sinceMs = host.nowMs(), misses = 0 } = this.#unanswered.get(ip) ?? {}
     if (host.resolve(ip, misses === 0 ? mac : undefined) !== "sent") return
     subject.misses++
-    // If ARP or NDP requests for an address go unanswered, it may have moved. Ask the ack's sender whether it still owns it.
+    // An address that gets no ARP or NDP reply may have moved. Ask the speaker `from` whether it still announces the address.
     if (this.#unanswered.has(oldest)) this.#ownership.query(from, oldest)
     this.#unanswered.delete(ip)
     if (this.#unanswered.size >= maxUnanswered) this.#unanswered.delete(oldest)

@@ -74,7 +74,7 @@ export class SpeakerLivenessMonitor {
 
   /**
    * Applies new layer 2 election results. If `removed` is given, `desired.addresses` lists only the changed addresses.
-   * `inherited` has the addresses that the interface had taken over or was handing over before this monitor started.
+   * `inherited` lists the takeovers and hand-overs that began on this interface before this liveness monitor started.
    */
   update(desired: SpeakerLivenessMonitorConfig, removed?: readonly Ip[], inherited?: Layer2ElectionOverrides): void {
     const { self, mac, liveness, conflictPolicy, members, addresses } = desired
@@ -93,8 +93,8 @@ export class SpeakerLivenessMonitor {
       this.#detector.update(before)
       this.#conflicts.invalidate()
       ownership.evaluateAll()
-      // A member whose gossip state has changed may have announced this node's addresses. Only reliable heartbeats from that
-      // member can rule this out. Without them, announce the addresses again, as MetalLB does.
+      // After a member's gossip state changes, announce this node's addresses again, as MetalLB does, because that member may
+      // have announced them too. This is not needed if heartbeats reliably show whether the member is up.
       const changed = before.size === 0 ? [] : members.filter(({ name, state }) => state !== before.get(name)?.state)
       if (changed.some(({ name }) => !this.#detector.covers(name))) this.#reannounce()
     }
@@ -153,7 +153,7 @@ export class SpeakerLivenessMonitor {
   }
 }
 
-/** Caches an index by name for each list of gossip members. All interfaces get the same list, so they share one index. */
+/** Caches a map from name to member for each gossip member list, so that the monitors of all interfaces share one map. */
 const indexes = new WeakMap<SpeakerLivenessMonitorConfig["members"], SpeakerLivenessMonitorContext["members"]>()
 
 function indexByName(members: SpeakerLivenessMonitorConfig["members"]): SpeakerLivenessMonitorContext["members"] {

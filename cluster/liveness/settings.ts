@@ -7,10 +7,10 @@ export const heartbeatFramesPerSecond = 57
 export const maxHeartbeatFramesPerBurst = 12
 /** The minimum timeout for a heartbeat ack. The actual timeout adapts to the measured round-trip time. */
 export const minHeartbeatAckTimeoutMs = 15
-/** The minimum number of unanswered pings before a peer is declared down because of a timeout. */
+/** The minimum number of unanswered heartbeat pings before another speaker is declared down because of a timeout. */
 export const minMissedPingsForFailure = 6
 /**
- * The extra wait before a silent peer is declared down, so that a speaker that pauses for up to 300 ms causes no failover. The
+ * The extra wait before a speaker that misses heartbeats is declared down. A pause of up to 300 ms then causes no failover. The
  * wait is skipped if a TCP probe shows that the speaker has crashed or that its node is unreachable.
  */
 export const pausedSpeakerGracePeriodMs = 310
@@ -19,8 +19,8 @@ export const firstHeartbeatGraceMs = 600
 /** If a timer is late by more than this, the speaker assumes that its own process was paused. */
 export const timerDelayIndicatingPauseMs = 100
 /**
- * How long this node may keep answering ARP and NDP for an address after losing its election, by this node's new role. A standby,
- * which is still a candidate, waits longer, because the winner may be a speaker that is still starting.
+ * How long this node may keep answering ARP and NDP for an address after another node is elected for it. The time is longer
+ * if this node remains a candidate (`standby`), because the elected node's speaker may still be starting.
  */
 export const addressHandOverTimeoutMs = { standby: 10_000, "handing-over": 2000 } as const
 /**

@@ -14,7 +14,7 @@ export interface MissedHeartbeatEvidence {
   readonly silentMs: number
   /** How long to wait for the peer speaker to acknowledge a heartbeat ping. */
   readonly timeoutMs: number
-  /** The result of a TCP probe of the peer's gossip port. It is `unknown` until the port is known to accept connections. */
+  /** The result of a TCP probe of the peer's gossip port. It is `unknown` unless a probe has confirmed that the port was open. */
   readonly port: "unknown" | "no-answer" | "accepts" | "refused"
   /** Whether the peer has ever been seen on this segment. */
   readonly wasSeen: boolean
@@ -43,9 +43,10 @@ export function diagnoseNodeFailureFromHeartbeats(evidence: MissedHeartbeatEvide
 const causes: Readonly<Record<NodeFailureCause, string>> = {
   "process-dead": "its speaker has died",
   "node-gone": "the node that announced the address is unreachable",
-  "heartbeat-timeout": "the previous node's speaker has stopped answering heartbeats on this layer 2 segment",
-  "not-on-segment": "no heartbeat from its speaker has arrived on this segment",
-  released: "its speaker no longer answers ARP or NDP for the address",
+  "heartbeat-timeout":
+    "the speaker that announced the address has stopped answering heartbeats on this layer 2 segment",
+  "not-on-segment": "no heartbeat from the previous node's speaker has arrived on this layer 2 segment",
+  released: "the speaker that announced the address no longer answers ARP or NDP for it",
 }
 
 /** Describes why a node lost an address to another node, as a clause for Kubernetes Events and the address history. */

@@ -4,9 +4,12 @@ import type { Ip } from "../../protocols/ip.ts"
 /** The inputs of failure detection on one layer 2 segment: its settings, the gossip members and the election results. */
 export interface SpeakerLivenessMonitorConfig {
   readonly self: string
-  /** MAC of this node's interface on the segment. */
+  /** The MAC of this node's interface on the monitored layer 2 segment. */
   readonly mac: string
-  /** The other speakers. A new array, even an equal one, makes this node re-evaluate which addresses it answers for. */
+  /**
+   * The other speakers. Passing a different array object, even with equal contents, makes this node re-evaluate which addresses
+   * it answers for.
+   */
   readonly members: readonly PeerSpeakerGossipInfo[]
   readonly addresses: readonly OwnElectionRankForAddress[]
   /**
@@ -46,8 +49,8 @@ export interface OwnElectionRankForAddress {
   /** The nodes that outrank this node in the election, but whose L2Advertisements for the address exclude this interface. */
   readonly elsewhere?: readonly string[]
   /**
-   * Nodes that are not in `ahead`, but that a speaker with stale gossip would rank above this node. Such a speaker may not know
-   * yet that those nodes are drained, or that this node claims the address under the election policy `sticky`.
+   * The nodes that outrank this node only in the view of a speaker with stale gossip. Such a speaker may not know yet that those
+   * nodes are drained, or that this node claims the address under the election policy `sticky`. None of them is in `ahead`.
    */
   readonly aheadWithStaleGossip?: readonly string[]
 }
@@ -80,7 +83,10 @@ export interface SpeakerLivenessMonitorEnvironment {
   testLink(nodeAddress: Ip): void
   /** Returns when the last ARP or NDP packet arrived on the interface. */
   receivedMs(): number
-  /** Returns when this interface may next ask a peer to check an address by ARP or NDP. Each call takes a node-wide time slot. */
+  /**
+   * Reserves and returns the next time at which this interface may ask another speaker to test an address by ARP or NDP. All
+   * interfaces of the node share one rate limit.
+   */
   reserveCheckMs(): number
   /** Sends gratuitous ARP or an unsolicited Neighbor Advertisement. `once` sends one, and `burst` sends a series. */
   announce(ip: Ip, mode: "burst" | "once"): void
@@ -94,7 +100,7 @@ export interface SpeakerLivenessMonitorEnvironment {
   report(event: ServiceIpOwnershipEvent): void
 }
 
-/** The nodes that this node monitors: those that answer heartbeats, and those that have stopped. */
+/** The nodes that this node monitors, split into those that answer heartbeats and those that no longer answer. */
 export interface NodeNamesByHeartbeatState {
   readonly responsive: readonly string[]
   readonly silent: readonly string[]
@@ -125,7 +131,7 @@ export interface HeartbeatAndTakeoverCounters {
   readonly yields: number
   /** The number of times that another speaker has announced an address that this node answers for. */
   readonly contests: number
-  /** How often a host outside the cluster has claimed an address of this node with ARP or NDP. */
+  /** The number of times that a host outside the cluster has used ARP or NDP to claim an address that this node announces. */
   readonly conflicts: number
   readonly splits: number
   readonly pauses: number
@@ -134,7 +140,7 @@ export interface HeartbeatAndTakeoverCounters {
   readonly probesMissed: number
 }
 
-/** The state that failure detection, address ownership tracking and conflict handling share on one interface. */
+/** The shared state of one interface. It is used to detect failed nodes, track address ownership and handle address conflicts. */
 export interface SpeakerLivenessMonitorContext {
   readonly host: SpeakerLivenessMonitorEnvironment
   readonly counts: { -readonly [Name in keyof HeartbeatAndTakeoverCounters]: HeartbeatAndTakeoverCounters[Name] }
@@ -164,7 +170,7 @@ export type ServiceIpOwnershipEvent =
       readonly ip: Ip
       readonly from: string
       readonly cause: NodeFailureCause
-      /** The evidence for the failure, as short statements. */
+      /** The evidence that the node `from` has failed, as short statements. */
       readonly reasons: readonly string[]
     }
   | { readonly kind: "yielded"; readonly ip: Ip; readonly to: string; readonly mac: string }

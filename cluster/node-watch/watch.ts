@@ -57,16 +57,19 @@ const perNodeMs = 250
 const withHeartbeatsEveryMs = 5_000
 const silenceIntervalMs = 1_000
 /**
- * For `forMs` after a node stops answering, rounds of probes are only `pauseMs` apart, so that a second report follows quickly.
- * If the first report arrives late, for example during an etcd leader election, the controller waits for the second one.
+ * For `forMs` after a node stops answering, probe rounds are only `pauseMs` apart, so that this speaker soon reports it again.
+ * The controller waits for that second report if the first one arrives late, for example during an etcd leader election.
  */
 const newSilence = { forMs: 4_000, pauseMs: 100 }
 /** The duration of a node's silence after which probing slows down. Kubernetes has noticed the failure by then. */
 const longSilentMs = 60_000
 const longSilenceIntervalMs = 15_000
-/** How often this speaker checks whether all other nodes (up to `maxProbed`) are alive, even those that have never answered. */
+/** How often this speaker probes all other nodes, even those that never answered a probe. `maxProbed` limits their number. */
 const fullRoundIntervalMs = 60_000
-/** How late a round of node probes may end. Beyond that, this process was probably paused, so missing replies are ignored. */
+/**
+ * If a round of node probes exceeds its timeout by more than this, this process was probably paused. Missing replies are then
+ * ignored.
+ */
 const maxLatenessMs = 100
 
 /** The initial schedule of the probes that check whether other nodes are alive. It lists no nodes yet. */
@@ -79,8 +82,8 @@ export const initialNodeLivenessProbeSchedule: NodeLivenessProbeSchedule = {
 }
 
 /**
- * Sets the nodes to probe for liveness. Keeps the time of the last answer of all `existingNodes`, even those that are not probed
- * now, because a node can be reported as unresponsive only if it is known to have answered before.
+ * Sets the nodes to probe for liveness. Remembers when each of the `existingNodes` last answered, even if it is no longer probed,
+ * because a node can be reported as unresponsive only if it is known to have answered before.
  */
 export function setNodesToProbeForLiveness(
   schedule: NodeLivenessProbeSchedule,
@@ -106,7 +109,7 @@ export function setNodesToProbeForLiveness(
   }
 }
 
-/** Records which nodes answer layer 2 heartbeats. If a node has just stopped answering, a round of probes starts immediately. */
+/** Records which nodes answer layer 2 heartbeats. If one has just stopped, plans an immediate round of node liveness probes. */
 export function applyHeartbeatsToLivenessSchedule(
   before: NodeLivenessProbeSchedule,
   { responsive, silent }: { readonly responsive: readonly string[]; readonly silent: readonly string[] },
@@ -163,8 +166,8 @@ export function applyNodeLivenessProbeResults(
   const probedAllMs = nodes.length >= Math.min(before.others.length, maxProbed) ? nowMs : before.probedAllMs
   const watch = { ...before, answeredMs, probedAllMs }
   if (!isThorough || isLate) {
-    // Report nothing to the controller, because this round is unreliable: it probed each node only once, or this process may have
-    // been paused. If a node has just stopped answering, start a thorough round at once.
+    // A round of liveness probes is unreliable if it probed each node only once, or if this process may have been paused. Do not
+    // report such a round to the controller. If a node has just stopped answering, start a thorough round at once.
     const hasNewSilence = silent.some((node) => !before.silentSinceMs.has(node))
     return { watch, next: hasNewSilence ? planImmediateRound(watch) : planNodeLivenessProbeRound(watch, nowMs) }
   }

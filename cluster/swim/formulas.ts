@@ -14,7 +14,7 @@ export function computeGossipSuspicionTimeoutRange(
   nodeCount: number,
 ): GossipSuspicionTimeoutRange {
   const scale = Math.floor(Math.max(1, Math.log10(Math.max(1, nodeCount))) * 1000) / 1000
-  // Round away floating-point errors, so that 4 · 1.041 · 1000 is exactly 4164.
+  // Round to remove floating-point errors from the product.
   const minMs = Math.round(settings.suspicionMult * scale * 1000) * (settings.probeIntervalMs / 1000)
   return { minMs, maxMs: minMs * settings.suspicionMaxTimeoutMult }
 }

@@ -8,16 +8,16 @@ import type { GossipIncarnationRateLimit, GossipMemberRecord, GossipProtocolStat
 /** The highest incarnation that is sent or accepted. memberlist would wrap to 0 and then be ignored. */
 export const maxGossipIncarnationNumber = 0xffff_0000
 /**
- * The highest gossip incarnation number that is accepted for a node whose previous number is unknown. After a restart, this
- * node's own previous number is unknown too.
+ * The highest gossip incarnation number that is accepted for a node whose previous number is unknown. The limit also applies to
+ * this node after a restart, because it has then lost its own previous number.
  */
 const maxInitialIncarnation = 0x8000_0000
-/** How much a gossip member's incarnation may grow per second. At this rate, using up 2³¹ numbers takes eight months. */
+/** The allowed growth of a gossip member's incarnation per second. At this rate, growing by 2³¹ takes eight months. */
 const perSecond = 100
 const burst = 1000
 /**
- * This node keeps its incarnation number (the version of its membership record) this far below the limit that other gossip
- * members accept. It can then still raise the number to refute a report that it has failed.
+ * The margin between this node's gossip incarnation number and the highest number that other members would accept. The margin
+ * lets this node still raise the number to refute a report that it has failed.
  */
 const reserve = 500
 
@@ -25,8 +25,8 @@ const computeAvailableSteps = ({ incarnationBudget }: GossipMemberRecord, nowMs:
   Math.min(burst, incarnationBudget.steps + ((nowMs - incarnationBudget.atMs) / 1000) * perSecond)
 
 /**
- * A token bucket limits how fast a node's incarnation number (the version of its gossip state) may grow. Returns the bucket after
- * deducting the increase to `incarnation`.
+ * A token bucket limits how fast a node's gossip incarnation number may grow. Returns the bucket after charging it for the
+ * increase from the node's current number to `incarnation`.
  */
 export function chargeGossipIncarnationRateLimit(
   node: GossipMemberRecord | undefined,
@@ -41,7 +41,7 @@ export function chargeGossipIncarnationRateLimit(
 
 /**
  * Returns the highest gossip incarnation number that this node accepts for the node `name`. `isVerified` is true if this node
- * fetched the number over TCP from the node `name` itself or, if `name` is this node, from any configured peer.
+ * fetched the number over TCP directly from that node. For this node's own number, any configured peer counts as a source.
  */
 export function computeMaxAcceptedGossipIncarnation(
   { name: self }: Pick<GossipProtocolState, "name">,

@@ -198,8 +198,8 @@ function refute(context: GossipProtocolStepContext, self: GossipMemberRecord, ac
   adjustOwnGossipHealthScore(context, 1)
   storeNode(context, node)
   const { name, addr, port, meta, vsn, incarnation } = node
-  // Queue the broadcast under this node's address, as the Go library memberlist does. Under this node's name, it would replace
-  // any broadcast that is already queued under that name.
+  // A broadcast replaces any queued broadcast with the same key. Use this node's address as the key, as memberlist does, so that
+  // a broadcast whose key is this node's name stays queued.
   broadcast(context, formatGossipNodeAddress(addr), { kind: "alive", node: name, addr, port, meta, vsn, incarnation })
 }
 
@@ -226,7 +226,7 @@ function leaveTemporarily(context: GossipProtocolStepContext): void {
   const { draft } = context
   if (draft.leaving !== "no") return
   const { gossipToTheDeadMs, probeIntervalMs } = draft.settings
-  // Stay away until the other members have forgotten this node. That takes `gossipToTheDeadMs` plus one full round of probes.
+  // Rejoin only after the other gossip members have forgotten this node, which takes `gossipToTheDeadMs` plus a round of probes.
   const awayMs = gossipToTheDeadMs + (draft.nodes.size + 5) * probeIntervalMs
   rejectGossipMessage(
     context,

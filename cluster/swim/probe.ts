@@ -41,7 +41,7 @@ export function onGossipMemberProbeTick(context: GossipProtocolStepContext): voi
   else probeNext(context)
 }
 
-/** Probes the next node. At the end of a round, removes long-dead nodes and shuffles the probe order. */
+/** Probes the next gossip member. At the end of a round, removes long-dead members and shuffles the probe order. */
 function probeNext(context: GossipProtocolStepContext): void {
   const { draft } = context
   let considered = 0
@@ -126,7 +126,7 @@ export function onGossipMemberProbeDeadline(context: GossipProtocolStepContext):
     context.effects.push({ kind: "late-success", node: target })
     return endProbe(context, -1)
   }
-  // If the deadline timer fired over a probe interval late, this process was paused. Do not suspect the probed node.
+  // If the deadline timer is late by more than one probe interval, this process was paused. Do not suspect the probed node.
   if (nowMs - deadlineMs > draft.settings.probeIntervalMs) return endProbe(context, 1)
   onGossipMemberSuspectMessage(context, { kind: "suspect", node: target, incarnation, from: draft.name })
   // Nodes that ping the target for this node send a negative acknowledgment (nack) if it does not answer. If the nacks are

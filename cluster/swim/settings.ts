@@ -24,7 +24,7 @@ export interface GossipProtocolSettings {
   /** The interval between periodic full state exchanges (push/pull) with a random member. 0 disables them. */
   readonly pushPullIntervalMs: number
   readonly tcpTimeoutMs: number
-  /** The target size of outgoing packets. */
+  /** Gossip messages are bundled into UDP packets of up to this size. It corresponds to memberlist's `UDPBufferSize`. */
   readonly udpBufferBytes: number
   readonly enableCompression: boolean
   /** If true, unencrypted messages are rejected while a key is set. */

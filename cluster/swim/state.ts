@@ -175,7 +175,7 @@ export type GossipRejectionReason =
   | "relays-full"
   | "incompatible-versions"
   | "unexpected-message"
-  /** A gossip message has an implausibly high version (incarnation number) of a node's membership record. It may be forged. */
+  /** A gossip message has an implausibly high incarnation number for a node. The message may be forged. */
   | "incarnation-too-high"
   /** The version counter (incarnation) of this node's gossip state is at its maximum. The node leaves and rejoins to reset it. */
   | "incarnations-used-up"

@@ -177,12 +177,12 @@ export function setExpectedGossipPeers(context: GossipProtocolStepContext, peers
 }
 
 const RETRY_MS = 1000
-/** The interval at which MetalLB's speakers retry missing peers. */
+/** The interval at which MetalLB's speakers try again to join the speakers that are missing from their gossip member list. */
 const ROUND_MS = 60_000
 
 export function joinMissingGossipPeers(context: GossipProtocolStepContext): void {
   const { draft } = context
-  // Postpone the join attempts while this node is away from the gossip cluster to reset its incarnation number.
+  // If this node has temporarily left the gossip cluster to reset its incarnation number, postpone the join attempts.
   if (draft.leaving === "away") return setGossipProtocolTimer(context, "join", ROUND_MS)
   if (draft.leaving !== "no" || draft.round) return
   const waiting = listMissingPeers(context)
@@ -207,7 +207,7 @@ function advanceRound(context: GossipProtocolStepContext, round: GossipJoinRound
     if (!peer) break
     waiting = rest
     if (!stillMissing.has(toEndpointKey(peer))) {
-      // The peer is already a gossip member or has left the list of peers to join. Skip it, and count the join as successful.
+      // The peer is already a gossip member or is no longer expected to be one. Skip it, and count the join as successful.
       joined++
       continue
     }

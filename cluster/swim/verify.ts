@@ -17,7 +17,7 @@ import {
 
 type Target = Pick<GossipMemberRecord, "addr" | "port">
 
-/** The time reserved at the end of a gossip ping's timeout to read a waiting ack, since Node.js runs timers before socket I/O. */
+/** The end of a gossip ping's timeout is reserved for reading an ack from the socket, because Node.js runs timers before I/O. */
 const readMs = 5
 
 /**

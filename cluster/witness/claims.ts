@@ -7,8 +7,9 @@ import type { SplitBrainWitnessResponse, SplitBrainWitnessAddressClaim } from ".
 const splitAfterMs = 3000
 
 /**
- * Returns the strongest conflicting claim of another node, or undefined. A claim is the witness's record that a node announces an
- * address. A claim conflicts if it has coexisted with this node's claim for `splitAfterMs`, or if this node has no claim.
+ * The split brain witness records a claim for each node that announces an address. Another node's claim conflicts if it has
+ * coexisted with this node's claim for `splitAfterMs`, or if this node has no claim. Returns the conflicting claim with the
+ * highest sequence number, or undefined.
  */
 export function findConflictingAddressClaim({
   own,

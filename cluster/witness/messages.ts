@@ -21,7 +21,7 @@ export interface SplitBrainWitnessClientIdentity {
   readonly node: string
   /** The MAC addresses that the node uses in its ARP and NDP announcements. */
   readonly macs: readonly string[]
-  /** How long the witness keeps its record that this node announces an address, unless the record is renewed. */
+  /** How long the split-brain witness keeps its record that this node announces an address, unless the record is renewed. */
   readonly ttlMs: number
 }
 
@@ -42,7 +42,7 @@ export interface SplitBrainWitnessRequest {
 export interface SplitBrainWitnessResponse {
   /** The requesting node's own claim to the address, as stored in the split-brain witness. Set only for a `claim` request. */
   readonly own?: SplitBrainWitnessAddressClaim
-  /** The split-brain witness's unexpired records of other nodes that announce the address. Their number is limited. */
+  /** Other nodes' unexpired claims to the address, as stored in the split-brain witness. The Redis store returns at most 8. */
   readonly others: readonly SplitBrainWitnessAddressClaim[]
 }
 
@@ -57,7 +57,7 @@ export interface SplitBrainWitnessAddressClaim {
 
 /** Messages to the actor that detects split brains by recording this node's announced addresses in an external store. */
 export type SplitBrainWitnessCommand =
-  /** Sets the addresses that this node announces (`claim`), and those that it only monitors after a split brain (`watch`). */
+  /** `claim` lists the addresses that this node announces. `watch` lists those that it gave up after a split brain. */
   | {
       readonly kind: "announced"
       readonly macs: readonly string[]
@@ -76,25 +76,28 @@ export interface SplitBrainWitnessStatusReport {
   readonly displayUrl: string
   /** Whether the external store that detects split brains is reachable. Undefined until the first request has completed. */
   readonly up: boolean | undefined
-  /** The number of addresses that this node records as its own in the external store that detects split brain. */
+  /** The number of addresses that this node claims in the split-brain witness. */
   readonly claims: number
-  /** The number of announced addresses that the split-brain witness does not record, because they exceed the limit per node. */
+  /** The number of announced addresses missing from the split-brain witness, because it limits the claims of each node. */
   readonly unclaimed: number
   /**
-   * The lasting conflicts found in the split-brain witness, an external store. In each, another node claims an address that this
-   * node either announces or has given up because of an earlier conflict.
+   * The claims of other nodes in the split-brain witness that conflict with this node. Each is for an address that both nodes
+   * have claimed for at least `splitAfterMs`, or that this node has given up after an earlier conflict.
    */
   readonly conflicts: readonly SplitBrainWitnessClaimConflict[]
   readonly counts: SplitBrainWitnessMetricCounters
 }
 
-/** Another node's claim in the split-brain witness to an address that this node announces or has given up after a conflict. */
+/**
+ * A record in the split-brain witness store that shows that another node claims an address. This node either announces the same
+ * address or has given it up after a conflict.
+ */
 export interface SplitBrainWitnessClaimConflict {
   readonly ip: string
   readonly node: string
   readonly macs: readonly string[]
   readonly epoch: number
-  /** The epoch (generation number) of this node's own claim to the address. Absent if this node has given the address up. */
+  /** The sequence number of this node's claim to the address in the witness store. Absent if this node gave the address up. */
   readonly ownEpoch?: number
 }
 

@@ -39,12 +39,12 @@ type Announced = Omit<Extract<SplitBrainWitnessCommand, { readonly kind: "announ
 interface WitnessState {
   readonly config: SplitBrainWitnessConfig
   readonly announced: Announced
-  /** By address, the sequence number (epoch) that the split-brain witness gave this node's claim to announce the address. */
+  /** Maps each address that this node claims to the claim's epoch, a sequence number from the split-brain witness. */
   readonly epochs: ReadonlyMap<string, number>
-  /** The addresses that this node no longer announces. Its claims to them must still be deleted from the split-brain witness. */
+  /** The addresses that this node no longer announces, but that the split-brain witness may still record for this node. */
   readonly released: ReadonlySet<string>
   readonly inFlight: { readonly exchange: number; readonly requests: readonly SplitBrainWitnessRequest[] } | undefined
-  /** True if the announced addresses changed during a request to the split-brain witness. Another request follows immediately. */
+  /** True if this node's announced addresses have changed since it last sent them to the split-brain witness store. */
   readonly isDirty: boolean
   readonly exchanges: number
   readonly failuresInARow: number
@@ -104,7 +104,7 @@ function release(state: WitnessState): WitnessState {
   const claimed = new Set(announced.claim)
   const released = new Set([...state.released].filter((ip) => !claimed.has(ip)))
   for (const ip of epochs.keys()) if (!claimed.has(ip)) released.add(ip)
-  // Limit the queue of address claims to delete from the witness store. Skipped claims expire after a few seconds anyway.
+  // Limit the number of pending deletions from the split-brain witness. A claim that is not deleted expires in a few seconds.
   const bounded = new Set([...released].slice(-maxClaims))
   return { ...state, epochs: new Map([...epochs].filter(([ip]) => claimed.has(ip))), released: bounded }
 }
@@ -161,7 +161,7 @@ function onResponses(state: WitnessState, answers: readonly SplitBrainWitnessRes
     const answer = answers[i]
     if (answer === undefined) continue
     const { own } = answer
-    // If this node started or stopped announcing the address while awaiting the reply, the next request updates the witness.
+    // If this node started or stopped announcing the address during this request, the next one corrects the split-brain witness.
     if (operation.kind === "release") released.delete(ip)
     if (operation.kind === "claim" && own !== undefined) {
       if (claimed.has(ip)) epochs.set(ip, own.epoch)
@@ -173,7 +173,7 @@ function onResponses(state: WitnessState, answers: readonly SplitBrainWitnessRes
     conflicts.push(omitUndefined({ ip, node, macs, epoch, ownEpoch: own?.epoch }))
   }
   if (state.up === false)
-    context.log.info("the store that acts as the split-brain witness is reachable again", {
+    context.log.info("the split-brain witness is reachable again", {
       op: "witness",
       witness: config.store.displayUrl,
     })
@@ -200,8 +200,8 @@ const isKnown = (conflicts: readonly SplitBrainWitnessClaimConflict[], ip: strin
   conflicts.some((conflict) => conflict.ip === ip && conflict.ownEpoch !== undefined)
 
 /**
- * Handles a failed request to the split-brain witness. This node keeps announcing its addresses. It remembers the known conflicts
- * until the other nodes' claims in the witness would have expired.
+ * Handles a failed request to the split-brain witness store. This node keeps announcing its addresses. It forgets the known
+ * address conflicts once the failures have lasted so long that the records in the store would have expired.
  */
 function onFailure(state: WitnessState, reason: string, context: Self): WitnessState {
   const { config } = state

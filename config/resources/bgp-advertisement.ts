@@ -4,7 +4,8 @@ import { integerSchema, arraySchema, objectSchema, stringSchema } from "./schema
 /** The schema of a BGPAdvertisement's `spec`. */
 export const bgpAdvertisementSchema = objectSchema(
   {
-    description: "The pools to announce by BGP, with the peers and the route attributes.",
+    description:
+      "Selects the pools to announce by BGP and the peers to announce them to, and sets the route attributes.",
     "x-kubernetes-validations": [
       celRule(
         "!has(self.serviceSelectors) || self.serviceSelectors.size() == 0 || ((!has(self.aggregationLength) || self.aggregationLength == 32) && (!has(self.aggregationLengthV6) || self.aggregationLengthV6 == 128))",

@@ -36,7 +36,7 @@ export const labelSelectorListSchema = (description: string) =>
 /** The fields by which an advertisement selects pools. */
 export const poolSelectorFieldSchemas = {
   ipAddressPoolSelectors: labelSelectorListSchema(
-    "Selects the IPAddressPools to announce by label. If this and ipAddressPools are empty, all pools are announced.",
+    "Label selectors for the IPAddressPools to announce. If this and ipAddressPools are empty, all pools are announced.",
   ),
   ipAddressPools: arraySchema(
     stringSchema(),

@@ -48,7 +48,7 @@ export type SchemaFields = Readonly<Record<string, TypedOpenApiSchema>>
 /** The type of the values that a schema accepts. */
 export type SchemaValueType<Of extends TypedOpenApiSchema> = Of extends TypedOpenApiSchema<infer Value> ? Value : never
 
-/** The options of a field's schema. A string is short for `{ description }`. */
+/** Additional OpenAPI keywords for a field's schema. A plain string sets only the `description`. */
 type SchemaDetails = string | OpenApiSchemaKeywords
 const toOptions = (details: SchemaDetails): OpenApiSchemaKeywords =>
   typeof details === "string" ? { description: details } : details
@@ -104,7 +104,7 @@ type ValueOf<Of extends SchemaFields, Needed extends keyof Of> = Flat<
 >
 type Flat<Type> = { [Name in keyof Type]: Type[Name] }
 
-/** An object with these fields. Those that `required` does not name may be absent. */
+/** Builds the schema of an object with these properties. A property is optional unless it is listed in `required`. */
 export const objectSchema = <Of extends SchemaFields, Needed extends keyof Of & string = never>(
   details: SchemaDetails,
   properties: Of,

@@ -76,7 +76,7 @@ export const controllerFlags = defineFlags([
   { name: "deployment", env: "METALLB_DEPLOYMENT", help: "Name of the Deployment that owns the memberlist Secret." },
   {
     name: "resources-secret",
-    help: "Name of the Secret in which the Helm chart lists pools, advertisements and peers to create. If empty, none are created. MetalLB has no such flag.",
+    help: "Name of the Helm chart's Secret that lists pools, advertisements and peers. The controller creates these resources. If empty, none are created. MetalLB has no such flag.",
   },
   {
     name: "leader-elect",
@@ -166,7 +166,7 @@ export const speakerFlags = defineFlags([
     name: "ml-secret-name",
     default: "memberlist",
     env: "METALLB_ML_SECRET_NAME",
-    help: "Name of the Secret with the gossip key. The speaker reads it from the API until it is mounted, and watches it for a new key. MetalLB's speaker has no such flag.",
+    help: "Name of the Secret with the gossip key. Until the Secret is mounted, the speaker reads the key from the API server. The speaker also watches the Secret for a new key. MetalLB's speaker has no such flag.",
   },
   { name: "ml-wan-config", default: false, help: "Use gossip timings for slow networks (WAN)." },
   {
@@ -210,7 +210,7 @@ export const speakerFlags = defineFlags([
   },
   {
     name: "witness-ca-file",
-    help: "PEM file with the CA certificates of a rediss:// --witness server. If empty, the default CAs of Node.js are used.",
+    help: "PEM file with the CA certificates that verify the --witness server if its URL starts with rediss://. If empty, the default CAs of Node.js are used.",
   },
   {
     name: "witness-prefix",

@@ -3,7 +3,7 @@ import type { ApiClientClock } from "../../kubernetes/client/time.ts"
 
 /** The minimum time before the speaker reports ready. It gives FRR time to load the BGP peers that the speaker has configured. */
 const minWaitMs = 1_000
-/** The longest that readiness waits for BGP sessions, so that an unreachable router does not block a rolling update. */
+/** After this time, the speaker is ready even without BGP sessions, so an unreachable router cannot block a rolling update. */
 const maxWaitMs = 30_000
 
 /**

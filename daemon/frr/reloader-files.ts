@@ -40,7 +40,7 @@ export function signalFrrReloader(pidFile: string): Result<void, string> {
 }
 
 export interface FrrReloadStatus {
-  /** Identifies one FRR reload, by the timestamp in the status file and the file's more precise mtime. */
+  /** Identifies one FRR reload. It combines the timestamp in the reloader's status file with that file's more precise mtime. */
   readonly written: string
   readonly outcome: "success" | "failure" | "unreadable"
 }

@@ -35,7 +35,7 @@ export function queryFrr(directory: string, daemon: FrrDaemon, command: string):
       const tail = Buffer.concat(parts.slice(-4)).subarray(-4)
       if (tail.length < 4 || tail.readUIntBE(0, 3) !== 0) return
       const text = Buffer.concat(parts).subarray(0, -4).toString()
-      // Status 1 is not an error. It is a warning, for example that there are no neighbors.
+      // FRR's command status 1 is a warning, for example that there are no neighbors. It is not an error.
       if (tail[3] !== 0 && tail[3] !== 1) return end(err(text.trim()))
       if (commands.length === 0) return end(ok(text))
       parts = []

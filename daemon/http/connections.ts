@@ -22,7 +22,7 @@ interface Connection {
 export class HttpConnectionLimiter {
   readonly #limits: HttpConnectionLimits
   readonly #onRefused: (reason: "connections" | "connections-of-source") => void
-  /** The open connections by their endpoints, oldest first. */
+  /** The open HTTP connections, oldest first. The keys come from `getConnectionKey`. */
   readonly #open = new Map<unknown, Connection>()
 
   constructor(limits: HttpConnectionLimits, onRefused: (reason: "connections" | "connections-of-source") => void) {

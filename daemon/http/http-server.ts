@@ -19,7 +19,7 @@ const requestTimeoutMs = 10_000
  * close first. Otherwise the connection could close just as a webhook call arrives, and such calls are not retried.
  */
 const keepAliveTimeoutMs = 100_000
-/** Interval of Node's check for timed-out connections. */
+/** How often the Node.js HTTP server checks for timed-out connections. */
 const checkEveryMs = 1_000
 
 type AnyServer = http.Server | HttpsServer | Http2SecureServer

@@ -41,7 +41,7 @@ export function encodePprofProfile(profile: PprofProfile): Uint8Array {
     timeNanos: profile.startNs,
     durationNanos: profile.durationNs,
   })
-  // In pprof, a function and its source location can share one ID, because V8 reports only the function's first line.
+  // V8 reports only one line per function, so each pprof Function has exactly one Location, and both can use the same ID.
   const ids = new Map<string, number>()
   function addFrame(frame: StackFrame): number {
     const key = `${frame.function}\0${frame.file}\0${frame.line}`

@@ -56,8 +56,8 @@ export class HttpRequestQueue {
   reserve(response: ServerResponse, bytes: number): void {
     const open = this.#open.get(response)
     if (open === undefined) return
-    // Abort old responses that are still unsent until the memory limit is met. The new response is added to the total only
-    // afterwards, so that it is sent even if it alone exceeds the limit.
+    // Abort old, unsent responses until memory use is within the limit. The new response is added to the total only afterwards,
+    // so that it is sent even if it alone exceeds the limit.
     for (const [other, { unsentBytes }] of this.#open) {
       if (this.#unsentBytes <= maxUnsentBytes) break
       if (unsentBytes > 0 && unsentBytes < this.#unsentBytes) this.#drop(other)

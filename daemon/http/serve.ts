@@ -85,7 +85,7 @@ interface HttpRequestBodyPolicy {
   readonly limitBytes: number
   /** Maximum total size of all HTTP request bodies that are being received or handled. */
   readonly budgetBytes: number
-  /** Returns a response to reject a request before its body is read. */
+  /** Called before a request's body is read. Returns a response to reject the request, or undefined to accept it. */
   readonly refuse?: (head: HttpRequestHead) => HttpHandlerResponse | undefined
 }
 

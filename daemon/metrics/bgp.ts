@@ -21,7 +21,7 @@ export function exportBgpMetrics(exporter: MetricsExporter, sessions: readonly B
   )
   exporter.gauge(
     "metallb_bgp_received_prefixes_total",
-    "Number of prefixes currently imported from the peer",
+    "Number of prefixes from the BGP peer that are currently accepted for import into a kernel routing table",
     labels,
     samples((group) => {
       const counts = group.flatMap(({ imported }) => (imported === undefined ? [] : [imported.accepted]))

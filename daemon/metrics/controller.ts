@@ -90,13 +90,13 @@ export function exportAllocatorMetrics(
   )
   exporter.counter(
     "troupe_address_retention_evictions_total",
-    "Released addresses that are no longer retained for their previous Service because the list of retained addresses was full",
+    "Times that a Service's retained addresses were dropped early because the address retention ConfigMap was full",
     [],
     toUnlabeledMetricSample(retention.evictions),
   )
   exporter.counter(
     "troupe_address_retention_errors_total",
-    "Times that the ConfigMap that retains released addresses for their Services was missing, damaged, unreadable or unwritable",
+    "Times that the ConfigMap of retained Service addresses was missing, damaged, unreadable or unwritable",
     [],
     toUnlabeledMetricSample(retention.errors),
   )

@@ -15,7 +15,7 @@ export async function collectPrometheusMetrics(
 export function exportKubernetesEventMetrics(exporter: MetricsExporter, counts: EventRecorderCounts): void {
   exporter.counter(
     "troupe_events_total",
-    "Kubernetes Events by outcome: written, suppressed (rate limit), gathered (aggregated) or lost",
+    "Kubernetes Events by outcome: written, suppressed by the rate limit, gathered into a summary Event, or lost",
     ["outcome"],
     toLabeledMetricSamples(counts),
   )
@@ -64,7 +64,12 @@ export function exportCommonDaemonMetrics(
   cluster: Pick<ApiServerClient, "server" | "counters">,
 ): void {
   const { actors, messages, restarts } = system.counters()
-  exporter.gauge("troupe_actors", "Running actors in all threads of this process", [], toUnlabeledMetricSample(actors))
+  exporter.gauge(
+    "troupe_actors",
+    "Number of actors running in all threads of this process",
+    [],
+    toUnlabeledMetricSample(actors),
+  )
   exporter.counter(
     "troupe_messages_total",
     "Number of internal messages handled by the actors of this process",

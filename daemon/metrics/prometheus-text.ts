@@ -27,7 +27,7 @@ export async function renderMetricsText(collect: (exporter: MetricsExporter) => 
   return `${await registry.metrics()}${await exportProcessMetrics()}`
 }
 
-/** A histogram with precomputed buckets. prom-client's own can only observe single values. */
+/** A histogram with precomputed buckets. prom-client's `Histogram` accepts only individual observations. */
 class PrecomputedHistogram extends prom.Histogram {
   readonly #options: prom.HistogramConfiguration<string>
   readonly #samples: readonly (readonly [Labels, Histogram])[]

@@ -15,7 +15,7 @@ export function exportSpeakerMetrics(exporter: MetricsExporter, metrics: Speaker
   const { node, announced, layer2, sessions } = metrics
   exporter.gauge(
     "metallb_speaker_announced",
-    "Services being announced from this node. This desired state does not prove that they are reachable",
+    "Services being announced from this node. The metric shows the desired state, not whether the Services are reachable",
     ["service", "protocol", "node", "ip"],
     announced.map(({ service, protocol, ip }) => [[service, protocol, node, ip], 1]),
   )
@@ -84,7 +84,7 @@ export function listSpeakerWorkQueueMetrics({ deciding, configuring }: SpeakerMe
   ]
 }
 
-/** Exports the metrics of election policies, which change how the node that announces a layer 2 address is chosen. */
+/** Exports whether layer 2 election policies are in effect, and how many addresses the policy `sticky` keeps on this node. */
 function exportPolicyMetrics(exporter: MetricsExporter, { state, claims }: Layer2ElectionPoliciesStatus): void {
   exporter.gauge(
     "troupe_layer2_election_policies",
@@ -94,7 +94,7 @@ function exportPolicyMetrics(exporter: MetricsExporter, { state, claims }: Layer
   )
   exporter.gauge(
     "troupe_layer2_sticky_claims",
-    "Addresses that the sticky election policy keeps on this node",
+    "Layer 2 addresses that stay on this node because their L2Advertisements set the election policy sticky",
     [],
     toUnlabeledMetricSample(claims),
   )
@@ -135,7 +135,7 @@ function exportLivenessMetrics(
     [
       "troupe_layer2_pauses_total",
       counts.pauses,
-      "Times that the layer 2 thread stalled. After a stall, it restarts the heartbeat timeouts of suspected speakers",
+      "Times that the layer 2 thread stalled. After a stall, speakers that missed heartbeats get more time to answer",
     ],
     ["troupe_layer2_probes_sent_total", counts.probesSent, "Heartbeat pings sent to other speakers"],
     [

@@ -16,7 +16,7 @@ export function exportSplitBrainWitnessMetrics(
   exportGauge("claims", "Addresses that this node has recorded as its own in the split-brain witness (Redis)", claims)
   exportGauge(
     "unclaimed",
-    "Addresses that this node announces but does not record in the split-brain witness (Redis) because it has reached the per-node address limit",
+    "Addresses announced by this node that exceed the per-node limit of the split-brain witness (Redis) and are not recorded there",
     unclaimed,
   )
   exportGauge(
@@ -26,7 +26,7 @@ export function exportSplitBrainWitnessMetrics(
   )
   exportGauge(
     "left_addresses",
-    "Addresses that this node stopped announcing because the split-brain witness (Redis) shows a newer owner",
+    "Addresses that this node stopped announcing because another node claimed them more recently in the split-brain witness (Redis)",
     yielded.length,
   )
   exportCounter(

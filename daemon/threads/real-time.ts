@@ -11,7 +11,7 @@ export interface RealTimeThreadConfig extends CommonThreadConfig {
 /** Creates a shared counter of how often a worker thread has lost its real-time priority. The main thread reads it. */
 export const createThreadPriorityDemotionCounter = (): SharedArrayBuffer =>
   new SharedArrayBuffer(Int32Array.BYTES_PER_ELEMENT)
-/** Returns how often a thread has lost its real-time priority. */
+/** Returns how many times a worker thread has lost its real-time scheduling priority because it used too much CPU. */
 export const readThreadPriorityDemotionCount = (counter: SharedArrayBuffer): number =>
   Atomics.load(new Int32Array(counter), 0)
 

@@ -12,8 +12,8 @@ import type { RedisWitnessConnectionOptions } from "./address.ts"
 
 const addressesPerScript = 64
 /**
- * How long Redis keeps the counter that numbers the nodes' claims to announce an address. The counter must outlive every claim,
- * even the claim of a node that is cut off from the network.
+ * How long Redis keeps an address's epoch counter, which gives each claim to the address its number. The counter must outlive
+ * every claim, even the claim of a node that is cut off from the network.
  */
 const counterTtlMs = 30 * 24 * 3600 * 1000
 const connectWithinMs = 2000
@@ -100,7 +100,7 @@ function redactError(error: unknown, password: string | undefined): string {
   return password ? text.replaceAll(password, "…") : text
 }
 
-/** Parses the reply of the Lua script. It is validated, because another program may have written to the same Redis keys. */
+/** Parses the reply of `redisAddressClaimLuaScript`. Validates it, because another program may write to the same Redis keys. */
 function parseResponses(reply: unknown, expected: number): readonly SplitBrainWitnessResponse[] {
   if (!Array.isArray(reply) || reply.length !== expected) throw new Error("unexpected reply from Redis")
   return reply.map((entry: unknown) => {

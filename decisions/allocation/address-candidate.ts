@@ -24,22 +24,22 @@ export interface AddressReservation {
 /** Maps addresses of one pool to the reasons not to assign them to a Service, such as an address conflict. */
 export type ReservationsByAddress = ReadonlyMap<Ip, AddressReservation>
 
-/** An unassigned address of a pool, with any reasons to prefer another address, such as being retained for another Service. */
+/** An unassigned address of a pool, with any reasons to avoid it. For example, it may be retained for another Service. */
 export interface UnassignedPoolAddress extends AddressReservation {
   readonly address: Ip
 }
 
 /**
- * Sorts addresses by their suitability for the Service `key`, best first. Addresses that are known to be used elsewhere come
+ * Sorts addresses by their suitability for a Service, best first. Addresses that are known to be used elsewhere come
  * last. Otherwise the order is: the Service's own previous address, free addresses, and addresses retained for other Services,
  * oldest first.
  */
 export function compareIpsByAllocationPreference(
-  key: ServiceKey,
+  serviceKey: ServiceKey,
   a: AddressReservation,
   b: AddressReservation,
 ): number {
   const getRank = ({ retention }: AddressReservation) =>
-    retention?.service === key ? -2 : (retention?.releasedAtMs ?? -1)
+    retention?.service === serviceKey ? -2 : (retention?.releasedAtMs ?? -1)
   return Number(a.knownUse !== undefined) - Number(b.knownUse !== undefined) || getRank(a) - getRank(b)
 }

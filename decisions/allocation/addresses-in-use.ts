@@ -3,7 +3,7 @@ import { getPrefixBounds } from "../../protocols/ip-range.ts"
 import { type Ip, ipFromNumber, parseIp } from "../../protocols/ip.ts"
 import { parsePrefix, prefixContains } from "../../protocols/prefix.ts"
 
-/** Addresses that are used elsewhere or unusable, each with a description such as "the address of node n1". */
+/** Addresses that are already in use or are unusable, each with a description such as "the address of node n1". */
 export type AddressesInUse = ReadonlyMap<Ip, string>
 
 function addUse(uses: Map<Ip, string>, addresses: readonly (string | undefined)[], description: string): void {
@@ -36,7 +36,7 @@ export function findNodeAndPeerAddressesInUse({ nodes, peers, pools }: Configura
 }
 
 /**
- * Finds the addresses of a Service that this controller did not assign: cluster IPs, external IPs, and addresses from another
+ * Finds a Service's addresses that were not assigned by this controller: cluster IPs, external IPs, and addresses from another
  * load balancer. `loadBalancerClass` is this controller's class, or empty if it has none.
  */
 export function findServiceAddressesNotFromPools(service: ServiceFacts, loadBalancerClass: string): AddressesInUse {
@@ -45,6 +45,6 @@ export function findServiceAddressesNotFromPools(service: ServiceFacts, loadBala
   addUse(uses, clusterIPs, `the cluster IP of Service ${key}`)
   addUse(uses, externalIPs, `an external IP of Service ${key}`)
   if ((service.loadBalancerClass ?? "") !== loadBalancerClass)
-    for (const { ip } of ingress) addUse(uses, [ip], `assigned to Service ${key} by another load balancer`)
+    for (const { ip } of ingress) addUse(uses, [ip], `an address that another load balancer assigned to Service ${key}`)
   return uses
 }

@@ -34,7 +34,7 @@ export type PoolAllocationRequest = PoolAssignOptions & {
     | { readonly kind: "take"; readonly families: readonly IpFamily[]; readonly keep: readonly Ip[] }
   )
 
-/** The addresses that the Service now holds in the pool, or the reason for the refusal. */
+/** A pool's response to an allocation request: the addresses that the Service now holds in the pool, or why the pool refused. */
 export type PoolAllocationResponse = Result<readonly Ip[], AddressAllocationError>
 
 /** The addresses of a Service across pools. A dual-stack Service can hold addresses in two. */
@@ -52,7 +52,10 @@ export function handlePoolAllocationRequest(
     : allocator.take(request.terms, request.families, request.keep, request)
 }
 
-/** Returns a Service's assignment after `pool` has assigned `addresses`. Of its old addresses, only those in `otherPool` stay. */
+/**
+ * Returns a Service's assignment after `pool` has assigned `addresses`. Old addresses stay only if they are from `otherPool`, the
+ * second pool of a Service that uses two pools.
+ */
 export function mergeNewAddressesIntoAssignment(
   before: MultiPoolAddressAssignment | undefined,
   { pool, terms, otherPool }: PoolAllocationRequest,
@@ -95,8 +98,8 @@ export class AllocationTable {
   }
 
   /**
-   * Tells the pools which addresses a Service already has. Does nothing if one of the addresses is in no pool. A pool may refuse
-   * an address, for example because of a conflict with another Service. The refusal is ignored.
+   * Registers a Service's existing addresses with their pools. Does nothing if one of the addresses is in no pool. Reports no
+   * error if a pool refuses an address, for example because of a conflict with another Service.
    */
   adopt({ terms, addresses: all }: AddressAssignment): void {
     let otherPool = ""
@@ -116,14 +119,14 @@ export class AllocationTable {
     return this.#assignments.get(key)
   }
 
-  /** Passes the changed address reservations from `AddressReservationTracker.takeChanges` to the pools that they belong to. */
+  /** Tells each pool which addresses new assignments should avoid. `changes` is keyed by pool name. */
   reserve(changes: ReadonlyMap<string, ReservationsByAddress>): void {
     for (const [pool, reservations] of changes) this.#allocators.get(pool)?.reserve(reservations)
   }
 
   /**
-   * Replaces the pools and clears all address reservations. A Service keeps its addresses if the new pools contain them, even if
-   * a pool was renamed.
+   * Replaces the pools. A Service keeps its assigned addresses if the new pools contain them, even if a pool was renamed. The
+   * reservations that were passed to `reserve` are cleared.
    */
   reconfigure(pools: ReadonlyMap<string, ValidatedAddressPool>): void {
     const before = [...this.#assignments.values()]

@@ -49,8 +49,8 @@ export function* assignSpecificAddresses(
     ([{ name }, own]) => ({ kind: "assign", pool: name, terms, addresses: own }) as const,
   )
   const [first, second] = parts
-  // If the addresses come from two pools, start with a dry run of the second pool's assignment. If that pool refuses, there is
-  // no assignment in the first pool to undo.
+  // If the addresses come from two pools, first check with a dry run that the second pool accepts its address. Otherwise a
+  // refusal by the second pool would require undoing the assignment in the first.
   const requests =
     first === undefined || second === undefined
       ? parts
@@ -66,7 +66,10 @@ export function* assignSpecificAddresses(
   return ok({ addresses, pool: parts.map(({ pool }) => pool).join(",") })
 }
 
-/** Returns the fallback addresses in a `pool-exhausted` error. At least one is retained for a Service or used elsewhere. */
+/**
+ * Returns the addresses that an exhausted pool can still assign as a last resort, one per requested IP family. At least one of
+ * them is retained for its previous Service or already in use on the network.
+ */
 export const listLastResortAddressOffers = (
   refusal: AddressAllocationError,
 ): readonly (readonly UnassignedPoolAddress[])[] =>
@@ -74,8 +77,8 @@ export const listLastResortAddressOffers = (
 
 /**
  * Assigns addresses that are retained for a Service or used elsewhere, as a last resort when no free address is left. Each of the
- * `offers` has one address per IP family. The offer whose worst address ranks best in `compareIpsByAllocationPreference` is
- * assigned, together with the addresses in `keep`. Returns undefined if `offers` is empty.
+ * `offers` has one address per IP family. An offer ranks as low as its least preferred address. The best offer is assigned,
+ * together with the addresses in `keep`. Returns undefined if `offers` is empty.
  */
 export function* assignReservedAddressesAsLastResort(
   context: ServiceAddressAllocationContext,
@@ -97,8 +100,8 @@ export function* assignReservedAddressesAsLastResort(
 }
 
 /**
- * Assigns one address of each IP family from the named pools. The Service also keeps the addresses in `keep`. Free addresses come
- * first. If there are none, it falls back to addresses that are retained for another Service or known to be used elsewhere.
+ * Assigns one address of each IP family from the named pools, in addition to the addresses in `keep`. If no address is free, the
+ * last resort is an address that is retained for another Service, or that is in use although no pool assigned it.
  */
 export function* assignFromPool(
   context: ServiceAddressAllocationContext,
@@ -139,8 +142,8 @@ export function* assignFromPool(
 }
 
 /**
- * Runs the allocation `steps`, and applies the pool annotations `troupe.dev/exclude` and `troupe.dev/probe-before-assign` to new
- * addresses. If an address still needs an ARP or NDP probe, returns the error `probe-pending` instead of trying another pool.
+ * Runs the allocation `steps`. Checks new addresses as the pool's `troupe.dev/exclude` and `troupe.dev/probe-before-assign`
+ * annotations require. If an ARP or NDP probe is still needed, returns the error `probe-pending` and tries no other pool.
  */
 export function* withAddressConflictChecks<T>(
   { service, pools, hints }: ServiceAddressAllocationContext,

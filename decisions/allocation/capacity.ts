@@ -17,7 +17,7 @@ export const isIpv4EndingIn0Or255 = (number: bigint, family: IpFamily): boolean 
   return family === "ipv4" && (octet === 0n || octet === 255n)
 }
 
-/** Returns the pool's blocks without its excluded addresses, in declaration order. */
+/** Returns the ranges that remain of the pool's CIDR blocks after removing the excluded addresses, in declaration order. */
 export function listAssignableRanges({
   blocks,
   excluded = [],

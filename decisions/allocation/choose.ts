@@ -82,8 +82,8 @@ function listFamilyOptions(family: IpFamilyOrDualStack, { ipFamilyPolicy, ipFami
 }
 
 /**
- * Gives the Service its previous addresses back, or at least one of them. An address is restored only from a pool that the Service
- * requests or, if it requests none, from a pool that may assign to it automatically.
+ * Gives the Service back at least one of its previous addresses, if possible. If the Service requests pools, the address must be
+ * in one of them. Otherwise, it must be in a pool that may assign addresses to the Service automatically.
  */
 function* restoreRetained(
   context: ServiceAddressAllocationContext,
@@ -99,7 +99,7 @@ function* restoreRetained(
       const pool = findPoolContainingAddresses(pools, [address])
       const use = hints.knownUses?.get(address)
       if (pool !== undefined && isEligible(pool) && use === undefined) return true
-      // If the Service currently has this address, `keepCurrentAddresses` has already recorded why it cannot keep it.
+      // Avoid a duplicate reason: `keepCurrentAddresses` has already recorded why the Service loses a current address.
       if (!parseServiceStatusAddresses(service).includes(address))
         reasons.push({ kind: "not-restored", address, cause: use ?? "in no pool that this Service can use" })
       return false
@@ -152,8 +152,8 @@ function* chooseFromAnyPool(
   for (const tier of [pinned, open])
     for (const families of options)
       for (const { name: pool } of tier) {
-        // Do not retry a pool with one IP family if it has offered both families with a reserved address. `addFamily` would later
-        // add the second family, so the Service would get the reserved address anyway.
+        // If a pool can supply both IP families only by using a reserved address, do not ask it again for a single family.
+        // `addFamily` would later add the second family, so the Service would get the reserved address anyway.
         if (!acceptable.includes(families) || offers.has(pool)) continue
         const response = yield { kind: "take", pool, terms, families, keep: [] }
         if (response.ok)
@@ -162,7 +162,8 @@ function* chooseFromAnyPool(
         const [addresses] = listLastResortAddressOffers(response.error)
         if (addresses === undefined) continue
         offers.set(pool, { addresses, families })
-        // For a PreferDualStack Service, take an address that is retained for another Service rather than drop an IP family.
+        // A PreferDualStack Service takes an address retained for another Service if it would otherwise lose an IP family. So if
+        // no offered address is known to be in use, rule out the options with fewer families.
         if (addresses.every(({ knownUse }) => knownUse === undefined))
           acceptable = options.slice(0, options.indexOf(families) + 1)
       }

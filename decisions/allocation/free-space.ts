@@ -1,8 +1,8 @@
 import { TombstoneMap } from "./tombstone-map.ts"
 
 /**
- * The free addresses of one range, as numbers. Finds the lowest in amortized logarithmic time: a cursor marks the
- * unvisited part, and addresses released below the cursor are kept in a heap.
+ * The free addresses of one range, as numbers. Finds the lowest free address in amortized logarithmic time. A cursor moves upward
+ * through the range, and a heap holds the addresses that were released below the cursor.
  */
 export class FreeAddressIndex {
   readonly #last: bigint

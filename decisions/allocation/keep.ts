@@ -75,7 +75,7 @@ export function* keepCurrentAddresses(
   return settle({ state: "assigned", ingress: current, pool, isWaitingForRelease: false })
 }
 
-/** Tries to assign the Service's current addresses to it again. Returns the pool's name, or undefined if it cannot keep them. */
+/** Tries to let a Service keep its current addresses. Returns the name of their pool, or undefined on failure. */
 function* readopt(
   context: ServiceAddressAllocationContext,
   addresses: readonly Ip[],
@@ -91,7 +91,7 @@ function* readopt(
 
 const settle = (conclusion: DesiredServiceAddresses): CurrentAddressCheckResult => ({ kind: "settled", conclusion })
 
-/** Returns the current addresses if they match the Service's IP families. */
+/** Returns the addresses that the Service already has, if they match the IP families that it requests. */
 function matchFamilies(
   context: ServiceAddressAllocationContext,
   present: readonly string[],

@@ -29,8 +29,8 @@ export interface DesiredServiceAddresses {
   /** The desired `status.loadBalancer.ingress`. */
   readonly ingress: readonly string[]
   /**
-   * The name of the addresses' pool, or `a,b` if they come from two pools. If `ingress` has addresses but this field is absent,
-   * the Service keeps its current addresses and pool annotation.
+   * The name of the pool that the addresses come from, or two names separated by a comma. If this field is absent and `ingress`
+   * is not empty, the Service keeps its current addresses and pool annotation.
    */
   readonly pool?: string
   /** True if the Service must be requeued when another Service releases an address or port. */
@@ -62,12 +62,12 @@ export function addWarningEvent(context: ServiceAddressAllocationContext, reason
   context.events.push({ type: "Warning", reason, message })
 }
 
-/** Adds an Event of type Normal, which is sent only if the address allocation changes the Service. */
+/** Queues a Kubernetes Event of type Normal. The Event is sent only if the address allocation changes the Service. */
 export function addNormalEvent(context: ServiceAddressAllocationContext, reason: string, message: string): void {
   context.events.push({ type: "Normal", reason, message })
 }
 
-/** Adds an `address-in-use` reason for each address that is known to be used elsewhere, for example by a node. */
+/** Adds `address-in-use` to the allocation decision's reasons for each address known to be used elsewhere, such as by a node. */
 export function addAddressInUseReasons(
   { hints, reasons }: ServiceAddressAllocationContext,
   addresses: readonly Ip[],
@@ -83,8 +83,8 @@ export const getNormalizedLoadBalancerIps = ({ ingress }: ServiceFacts): readonl
   ingress.filter(({ ip }) => ip !== "").map(({ ip }) => parseIp(ip) ?? "<nil>")
 
 /**
- * Builds the final allocation decision, with its annotations, condition and Events. To detect a status change, it compares only
- * the IP addresses, because the API server adds other fields.
+ * Builds the final allocation decision, with its annotations, condition and Events. Only the IP addresses are compared with the
+ * Service's current load balancer status, because the API server adds other fields to that status.
  */
 export function buildAllocationVerdict(
   { service, pools, reasons, events }: ServiceAddressAllocationContext,

@@ -22,8 +22,8 @@ export const getIngressIps = ({ ingress }: ServiceFacts): readonly string[] =>
   ingress.map(({ ip }) => ip).filter((ip) => ip !== "")
 
 /**
- * Returns true if the cached Service (`facts`) predates the controller's status write: it has a resource version on which the
- * write is based, or the write has not succeeded yet and the Service still has its old addresses.
+ * Returns true if the cached Service (`facts`) does not show the controller's status write yet. Either its resource version is
+ * from before the write, or the write has not succeeded yet and the Service still has its old addresses.
  */
 export function isServiceStatusWritePending(pendingWrite: PendingServiceStatusWrite, facts: ServiceFacts): boolean {
   if (pendingWrite.uid !== facts.uid) return false

@@ -20,7 +20,7 @@ export interface AddressSharingConstraints {
   readonly ports: readonly string[]
   /** The value of the annotation `allow-shared-ip`. Services share an address only under the same non-empty key. */
   readonly sharing: string
-  /** The Service's Pod selector if `externalTrafficPolicy` is Local, else empty. Sharing an address requires equal values. */
+  /** The Service's Pod selector if `externalTrafficPolicy` is Local, else empty. Services need equal ones to share an IP. */
   readonly backend: string
 }
 
@@ -169,7 +169,7 @@ export class PoolAllocator {
     return requireProbe && probe === undefined ? { kind: "probe-pending", address } : undefined
   }
 
-  /** Updates the index of free addresses: an assigned or reserved address is not free. Returns false if the pool excludes it. */
+  /** Marks an address as taken if it is assigned or reserved, or else as free. Returns false if the pool excludes the address. */
   #updateFreeSpace(address: Ip): boolean {
     const number = ipToNumber(address)
     const space = this.#findBlock(address, number)?.space
@@ -216,7 +216,7 @@ export class PoolAllocator {
     if (this.#updateFreeSpace(address)) this.#available[getIpFamily(address)]++
   }
 
-  /** Indexes `address` for sharing, under the sharing key and Pod selector of the Service that was assigned it last. */
+  /** Updates the index of shareable addresses. It lists `address` by the sharing key and Pod selector of its latest Service. */
   #reindex(
     address: Ip,
     used: AddressUsers,

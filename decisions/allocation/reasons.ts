@@ -33,7 +33,7 @@ export type AddressAllocationError =
       readonly pool: string
       readonly wanted: readonly IpFamily[]
       readonly free: readonly IpFamily[]
-      /** Last-resort addresses, one per wanted IP family. At least one of them is retained for a Service or used elsewhere. */
+      /** Addresses to assign if none is free, one per wanted family. At least one is retained for a Service or used elsewhere. */
       readonly fallback?: readonly UnassignedPoolAddress[]
     }
   | { readonly kind: "address-excluded"; readonly address: Ip; readonly pool: string }
@@ -97,7 +97,7 @@ export type AllocationReason =
 
 /** The IP family of a single-stack Service, or `dual`. */
 export type IpFamilyOrDualStack = IpFamily | "dual"
-/** How an address was chosen, in order of precedence. `pinned`: the pool's serviceAllocation selects this Service. */
+/** How a Service's address was chosen. Earlier methods take precedence. `assignmentMethodDescriptions` explains each one. */
 export type AddressAssignmentMethod =
   | "requested-addresses"
   | "retained"
@@ -106,7 +106,7 @@ export type AddressAssignmentMethod =
   | "automatic"
   | "added-family"
 
-/** Describes each assignment method, for conditions, `explain` and `plan`. */
+/** Describes each way that a Service can get its addresses. Used in Service conditions, `troupe explain` and `troupe plan`. */
 export const assignmentMethodDescriptions: Readonly<Record<AddressAssignmentMethod, string>> = {
   "requested-addresses": "requested by address",
   retained: "retained for this Service",
@@ -247,8 +247,8 @@ function describeRestoreFailure(cause: string | AddressAllocationError): string 
 }
 
 /**
- * Describes the allocation details that the Service's condition omits: whether the Service got its previous address back, and
- * whether an address was retained for another Service, is also used elsewhere, or was not probed for conflicts.
+ * Describes the allocation details that the Service's condition omits. They tell whether the Service got its previous address
+ * back. They also name any address that was retained for another Service, is already in use, or was not probed for conflicts.
  */
 export const describeAddressReuseAndConflicts = (reasons: readonly AllocationReason[]): readonly string[] =>
   reasons.flatMap((reason) => {

@@ -12,15 +12,15 @@ import { ServiceAddressRetentionTable } from "./retention-table.ts"
 
 type Pools = ReadonlyMap<string, ValidatedAddressPool>
 
-/** What an allocation decision needs to know about a Service's former addresses and about address conflicts. */
+/** Extra inputs of an allocation decision: the Service's former addresses, known address conflicts, and whether to probe. */
 export interface AddressAllocationHints {
   /** The addresses that were last assigned to a Service with this namespace and name, in order of preference. */
   readonly retained?: readonly Ip[]
-  /** Those of the Service's previous, current and requested addresses that are also used elsewhere, such as by a node. */
+  /** Any other known use of the Service's previous, current or requested addresses. For example, one may belong to a node. */
   readonly knownUses?: AddressesInUse
   /**
-   * Whether a new address must be probed for conflicts by ARP or NDP. `required`: it must, if the pool enables probes.
-   * `timed-out`: it need not, because no speaker responded in time. Absent in a simulated allocation.
+   * With `required`, a new address is first probed for conflicts by ARP or NDP, if its pool enables probes. With `timed-out`, the
+   * probe is skipped because no speaker responded in time. Absent in a simulated allocation.
    */
   readonly probing?: "required" | "timed-out"
 }
@@ -41,8 +41,8 @@ export class AddressReservationTracker {
   }
 
   /**
-   * Records addresses that are in use although no pool assigned them, replacing the earlier ones from `source`. `source` is a
-   * Service's `namespace/name`, or `configuration` for addresses such as those of nodes and BGP peers.
+   * Sets the addresses that `source` uses although no pool assigned them, and discards its previous list. `source` is a Service's
+   * `namespace/name`, or `configuration` for addresses such as those of nodes and BGP peers.
    */
   setKnownUses(source: string, uses: AddressesInUse | undefined): void {
     const previous = this.#usesBySource.get(source)
@@ -61,7 +61,7 @@ export class AddressReservationTracker {
     }
   }
 
-  /** Forgets the addresses that `setKnownUses` recorded for Services that are not in `services`. */
+  /** Forgets the in-use addresses that `setKnownUses` recorded for a Service, unless that Service is in `services`. */
   pruneKnownUses(services: ReadonlySet<ServiceKey>): void {
     for (const source of this.#usesBySource.keys())
       if (source !== "configuration" && !services.has(source)) this.setKnownUses(source, undefined)
@@ -82,7 +82,7 @@ export class AddressReservationTracker {
     return omitUndefined({ retained, knownUses: knownUses.size > 0 ? knownUses : undefined })
   }
 
-  /** Returns true if no pool contains the Service's previous address. Returns false if the Service has or requests an address. */
+  /** Returns true if the Service neither has nor requests an address, and the address retained for it is not in any pool. */
   isRetainedPoolMissing(service: ServiceFacts, pools: Pools): boolean {
     const [address] = this.retention.records.get(service.key)?.addresses ?? []
     if (address === undefined || service.ingress.length > 0) return false
@@ -91,7 +91,7 @@ export class AddressReservationTracker {
     )
   }
 
-  /** Makes the next `takeChanges` return all reservations. This is needed when the pools' allocators are recreated. */
+  /** Marks all address reservations as changed, so that `takeChanges` returns them. Recreated pool allocators need them all. */
   markAllChanged(): void {
     for (const map of [this.retention.byAddress, this.#sourcesByAddress, this.#probes])
       for (const address of map.keys()) this.#changed.add(address)

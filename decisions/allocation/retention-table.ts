@@ -25,7 +25,7 @@ export class ServiceAddressRetentionTable {
   readonly retentionMs: number
   /** A counter that is incremented whenever an address retention record in this table changes. */
   revision = 0
-  /** How many records of Services' retained addresses were dropped because of the ConfigMap's size limit. */
+  /** How many address retention records were dropped to fit the size limit of the ConfigMap that stores them. */
   evictions = 0
   readonly #records = new Map<ServiceKey, AddressRetentionRecord>()
   readonly #byAddress = new Map<Ip, readonly FormerOwnerOfRetainedAddress[]>()
@@ -80,9 +80,9 @@ export class ServiceAddressRetentionTable {
   }
 
   /**
-   * Merges in another controller's changes to the address retention records. `base` is the earlier saved version, and `stored` is
-   * the current one. Services that currently hold addresses are skipped. A merged record is marked as released, until `update`
-   * reports that its Service holds the addresses.
+   * Applies the changes that another controller made to the saved address retention records, from version `base` to version
+   * `stored`. Skips Services that currently hold addresses. The addresses of a merged record count as released until `update`
+   * reports that the Service holds them.
    */
   merge(base: AddressRetentionRecords, stored: AddressRetentionRecords, nowMs: number): void {
     for (const key of new Set([...base.keys(), ...stored.keys()])) {

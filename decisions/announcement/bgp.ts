@@ -151,7 +151,7 @@ type Pair = readonly [BGPAdvertisement, BGPAdvertisement]
 const listPairs = (advertisements: readonly BGPAdvertisement[]): Pair[] =>
   advertisements.flatMap((a, i) => advertisements.slice(i + 1).map((b): Pair => [a, b]))
 
-/** Returns true if two advertisements of this node can send the same prefix to the same peer. */
+/** Returns true if two BGPAdvertisements that select this node can send the same prefix to the same peer. */
 function canOverlap(a: BGPAdvertisement, b: BGPAdvertisement, pool: ValidatedAddressPool): boolean {
   if (a.family !== b.family) return false
   const families = new Set(a.family ? [a.family] : pool.blocks.map(({ family }) => family))
@@ -164,8 +164,8 @@ function canOverlap(a: BGPAdvertisement, b: BGPAdvertisement, pool: ValidatedAdd
 }
 
 /**
- * Returns the first pair of BGPAdvertisements with different LOCAL_PREF values. Validation rejects pairs that always conflict.
- * This function finds pairs that conflict only for a Service that both select.
+ * Returns the first pair of overlapping BGPAdvertisements whose LOCAL_PREF values differ. Validation rejects pairs that always
+ * conflict, but a pair can also conflict only when both advertisements select the same Service.
  */
 function findLocalPrefConflict(overlapping: readonly Pair[]): readonly [LocalPref, LocalPref] | undefined {
   const found = overlapping.find(([a, b]) => a.localPref !== b.localPref)

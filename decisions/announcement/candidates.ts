@@ -53,7 +53,7 @@ export interface Layer2ElectionContext {
 
 /** The inputs of the single layer 2 election that is held for all Services that share an address. */
 export interface SharedAddressElectionInput {
-  /** All addresses of the Services that share an address. The layer 2 election hashes the first one with each node's name. */
+  /** The addresses of all Services in this shared layer 2 election. The election hashes the first one with each node's name. */
   readonly ips: readonly [Ip, ...Ip[]]
   /** The `namespace/name` of the first few Services that share the address, sorted. They are used only in messages. */
   readonly services: readonly ServiceKey[]
@@ -64,7 +64,7 @@ export interface SharedAddressElectionInput {
 export interface Layer2ElectionOptions {
   /** Set if the Service shares an address with other Services, so that one node is elected for all of them. */
   readonly shared?: SharedAddressElectionInput | undefined
-  /** Restricts the election to these nodes. If undefined, all nodes are considered, and the verdict's reasons cover them all. */
+  /** Restricts the election to these nodes. If undefined, the election considers every node and explains its result for each. */
   readonly shortlist?: { readonly nodes: readonly string[] } | undefined
 }
 
@@ -116,8 +116,8 @@ export const findSharedIpServiceSelectorConflict = (
     : undefined
 
 /**
- * Returns the sorted names of the nodes that a layer 2 election considers. These are the nodes in `shortlist` if it is set, and
- * otherwise all Nodes and gossip members.
+ * Returns the sorted names of the nodes that a layer 2 election considers: all Nodes and gossip members, or only the best-ranked
+ * candidates if `shortlist` provides them.
  */
 export function listNodesInElection(
   view: SpeakerClusterView,
@@ -215,7 +215,7 @@ export function describeElectionExclusion(reason: ElectionExclusionReason): stri
     case "link-down":
       return "the node's link to the network of the Service's address is down"
     case "drain-unsupported":
-      return "the node's speaker does not support drains, so it still elects another node that is drained"
+      return "the node's speaker does not support drains, so it expects a drained node to announce the address"
     case "network-unavailable":
     case "exclude-label":
     case "out-of-service":
@@ -226,7 +226,7 @@ export function describeElectionExclusion(reason: ElectionExclusionReason): stri
   }
 }
 
-/** Drops the L2Advertisements with the election policy `subnet-aware` for which this node is not in the addresses' subnets. */
+/** Drops each L2Advertisement with the election policy `subnet-aware`, unless this node's subnets contain the Service's IPs. */
 export const filterAdvertisementsBySubnet = (
   advertisements: readonly L2Advertisement[],
   { ips, policies, view }: Layer2ElectionContext,

@@ -30,12 +30,12 @@ export interface SpeakerClusterView {
   readonly ignoreExcludeLoadBalancer: boolean
   /** The nodes drained by `troupe drain`. Absent if there are none. */
   readonly drained?: ReadonlySet<string>
-  /** The nodes whose speaker ignores drains, as MetalLB's speaker does. Set only if there are any and a node is drained. */
+  /** The nodes whose speaker ignores drains, as MetalLB's does. Absent if there are no such nodes, or if no node is drained. */
   readonly withoutDrainSupport?: ReadonlySet<string>
   /** True while this speaker shuts down. */
   readonly leaving?: boolean
   /** True if fast fail-over is on. The speaker then also computes which nodes rank before this node in each election. */
   readonly hasFailoverRanks?: boolean
-  /** The inputs of layer 2 election policies. Absent if no L2Advertisement sets a policy, or if the view has no gossip data. */
+  /** Inputs for layer 2 election policies, such as `sticky`. Absent if no L2Advertisement sets one, or without gossip data. */
   readonly election?: Layer2ElectionPolicyInputs
 }

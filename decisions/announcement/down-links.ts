@@ -4,8 +4,8 @@ import { parsePrefix, prefixContains } from "../../protocols/prefix.ts"
 import type { SpeakerClusterView } from "./cluster-view.ts"
 
 /**
- * Of the interfaces that are down, selects the names that an L2Advertisement lists and the subnets that overlap a pool. Returns
- * undefined if nothing is selected.
+ * Filters the interfaces that are down and their subnets. Keeps an interface if an L2Advertisement lists it, and a subnet if it
+ * overlaps a pool. Returns undefined if nothing remains.
  */
 export function selectDownLinksAffectingLayer2(
   down: { readonly interfaces: readonly string[]; readonly subnets: DownInterfacesAndUnreachableSubnets["subnets"] },
@@ -24,7 +24,7 @@ export function selectDownLinksAffectingLayer2(
 
 /**
  * Returns true if a node has lost its link to the network of `ip`. `interfaces` are those that the L2Advertisements allow. The
- * link is lost if the one whose subnet contains `ip` is down, or if they are listed by name and all of them are down.
+ * link is lost if an allowed interface in the subnet of `ip` is down, or if `interfaces` is a list whose members are all down.
  */
 export function isLinkDownForAddress(
   ip: Ip,

@@ -9,13 +9,13 @@ export interface RankedElectionCandidate {
   readonly unserved?: number
   /** The number of Services with `externalTrafficPolicy: Local` that have only terminating endpoints on the node. Absent means 0. */
   readonly terminating?: number
-  /** Under the election policy `sticky`, the sequence number (epoch) of the node's claim to the address. The highest one wins. */
+  /** The sequence number of the node's claim to keep announcing the address. The election policy `sticky` prefers the highest. */
   readonly claim?: number
   /** The node's zero-based position in the list of nodes that the election policy `spread` prefers for the address. */
   readonly place?: number
   /** The node's preference score: the sum of its preference weights in the L2Advertisements that select it. */
   readonly score: number
-  /** SHA-256 of `<node>#<ip>` in lower-case hexadecimal, which sorts in the same order as the bytes. */
+  /** The SHA-256 of `<node>#<ip>` in lower-case hexadecimal. These strings sort in the same order as the binary digests. */
   readonly digest: string
 }
 

@@ -21,9 +21,9 @@ export const hasLocalTrafficPolicy = (service: ServiceFacts): boolean => service
 /** Returns true if the endpoint's `ready` condition is true or unset. */
 export const isEndpointReady = (endpoint: EndpointSliceEntry): boolean => endpoint.ready !== false
 
-/** How many Services with `externalTrafficPolicy: Local` each node can serve, among those that share one layer 2 election. */
+/** For a group of Services that share an address, how many with `externalTrafficPolicy: Local` have an endpoint on each node. */
 export interface LocalEndpointCounts {
-  /** The number of Services with `externalTrafficPolicy: Local` among those for which one announcing node is elected. */
+  /** How many of the Services that share the layer 2 election have `externalTrafficPolicy: Local`. */
   readonly services: number
   /** By node, the number of Services with a serving endpoint there, and with a ready one. Nodes with neither are omitted. */
   readonly byNode: ReadonlyMap<string, { readonly serving: number; readonly ready: number }>

@@ -24,13 +24,13 @@ export interface LocalNodeLayer2FailoverRank {
   readonly interfaces: "all" | readonly string[]
   /** The nodes that rank before this node in the election, best first. Nodes without a speaker are omitted. */
   readonly ahead: readonly string[]
-  /** Set if too many live speakers outrank this node for it to be a fail-over standby. `ahead` is then incomplete. */
+  /** Set if this node is not a fail-over standby, because too many live speakers outrank it. `ahead` is then incomplete. */
   readonly isDistant?: true
-  /** The interfaces on which each higher-ranked node announces the Service, unless it uses all of them. Absent if empty. */
+  /** The interfaces on which each higher-ranked node announces the Service. Omits nodes that use all interfaces. Never empty. */
   readonly interfacesOf?: Readonly<Record<string, readonly string[]>>
   /**
-   * The nodes that are not in `ahead`, but that a speaker with stale gossip data would rank above this node. Such a speaker may
-   * not know that those nodes are drained, or that this node claims the address under the election policy `sticky`.
+   * The nodes that outrank this node only according to stale gossip data. A speaker with such data may not know that those
+   * nodes are drained, or that this node claims the address under the election policy `sticky`.
    */
   readonly aheadWithStaleGossip?: readonly string[]
   /**
@@ -43,8 +43,8 @@ export interface LocalNodeLayer2FailoverRank {
 /** A node is a fail-over standby for an address only if at most this many live speakers outrank it. */
 export const maxLiveSpeakersAheadOfStandbyNode = 4
 /**
- * The maximum number of dead speakers that are listed as outranking this node in a layer 2 election. They matter because a
- * speaker that gossip considers dead may only be cut off, and may still announce the address.
+ * The maximum number of dead speakers in the list of nodes that rank above this node in a layer 2 election. The list includes
+ * them because a speaker that gossip considers dead may only be unreachable, and may still announce the address.
  */
 export const maxDeadSpeakersInFailoverRanking = 16
 
@@ -86,8 +86,8 @@ export function computeOwnLayer2FailoverRank(
   const canReuseElection = view.withoutDrainSupport === undefined && eligible.length === elected.length
   const order = canReuseElection ? elected : rank(precedence)
   const inElection = listAhead(order, me, speakers)
-  // A speaker that is cut off from gossip may rank the nodes differently, so compute its ranking too. It ignores this node's
-  // `sticky` claim to the address, and uses only the first choice of the election policy `spread`.
+  // Also rank the nodes as a speaker that is cut off from gossip would. That ranking ignores this node's claim to the address
+  // under the election policy `sticky`, and uses only the node that the policy `spread` ranks first.
   const withoutOwnClaim: ExtraLayer2ElectionCriteria = omitUndefined({
     spread: spread?.slice(0, 1),
     claims: claims && new Map([...claims].filter(([node]) => node !== me)),

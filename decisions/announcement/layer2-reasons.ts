@@ -48,7 +48,7 @@ export function describeLayer2AnnouncementReason(reason: Layer2AnnouncementReaso
     case "shared-address":
       return `the address is shared with ${reason.services.join(", ")}, so one node is elected for all these Services`
     case "leader-lacks-endpoint":
-      return `${reason.leader} announces the shared address for ${reason.services.join(", ")} but has no endpoint of this Service, whose externalTrafficPolicy is Local`
+      return `${reason.leader} announces the shared address for ${reason.services.join(", ")}, but this Service has externalTrafficPolicy Local and no endpoint on that node`
     case "election":
       return `candidates for ${reason.ip} in election order: ${reason.candidates.map(describeRanked).join(", ")}`
     case "interfaces":

@@ -46,7 +46,7 @@ const isTainted = (facts: NodeFacts | undefined, taint: string): boolean =>
 export const hasDrainingTaint = (facts: NodeFacts): boolean =>
   isTainted(facts, outOfServiceTaint) || isTainted(facts, drainTaint)
 
-/** Returns true if MetalLB's speakers would still elect a node that Troupe considers ineligible for this reason. */
+/** Returns true if MetalLB has no such reason for ineligibility, so that its speakers would still elect the node. */
 export const isNodeStillEligibleInMetallb = (reason: NodeIneligibleReason): boolean =>
   reason !== "network-unavailable" && reason !== "exclude-label"
 
@@ -54,7 +54,7 @@ export const isNodeStillEligibleInMetallb = (reason: NodeIneligibleReason): bool
 export const isIneligibleNodeStillOperational = (reason: NodeIneligibleReason): boolean =>
   reason !== "network-unavailable" && reason !== "out-of-service"
 
-/** The withdrawal reason that is logged for an ineligible node. */
+/** Maps each reason why a node may not announce Services to the reason that is logged when it withdraws an announcement. */
 export const withdrawalReasonByIneligibility: Readonly<Record<NodeIneligibleReason, WithdrawalReason>> = {
   "network-unavailable": "nodeNetworkUnavailable",
   "exclude-label": "nodeLabeledExcludeBalancers",

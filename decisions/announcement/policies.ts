@@ -13,16 +13,16 @@ export type Layer2ElectionPolicyInputs =
       readonly kind: "on"
       readonly subnets: ReadonlyMap<string, NodeSubnets>
       /**
-       * Under the election policy `sticky`, a node claims the addresses that it announces in order to keep them. This map holds
-       * the sequence number of each claim, keyed by `hashIpAddress` and then by node.
+       * Under the election policy `sticky`, a node keeps the addresses that it announces by claiming them. This map holds the
+       * sequence number of each claim, keyed by `hashIpAddress` and then by node.
        */
       readonly claims: ReadonlyMap<number, ReadonlyMap<string, number>>
       readonly spread: SpreadElectionPolicyAssignment
     }
-  /** Layer 2 elections ignore policies such as `sticky`, because a speaker does not support them or fast fail-over is off. */
+  /** The election policies, such as `sticky`, are off. Either a speaker does not support them, or fast fail-over is off. */
   | { readonly kind: "off"; readonly reason: string }
 
-/** The subnets that a speaker publishes by gossip. `interface` is the `hashInterfaceName` of the interface's name. */
+/** The subnets that a speaker publishes by gossip. `interface` is a hash of the interface name, from `hashInterfaceName`. */
 export interface NodeSubnets {
   /** True if the node has more subnets than fit into its gossip metadata. */
   readonly isTruncated: boolean
@@ -34,7 +34,7 @@ export type ElectionPolicyReason =
   | { readonly rule: "policies-off"; readonly policies: readonly Layer2ElectionPolicy[]; readonly reason: string }
   /** Policies such as `sticky` have an unknown effect: they need gossip data, which `troupe explain` and `troupe plan` lack. */
   | { readonly rule: "policies-unknown"; readonly policies: readonly Layer2ElectionPolicy[] }
-  /** The election policy does not apply, because the listed L2Advertisements select the Service but do not set the policy. */
+  /** The election `policy` does not apply, because the L2Advertisements in `advertisements` select the Service without it. */
   | {
       readonly rule: "policy-not-shared"
       readonly policy: Layer2ElectionPolicy
@@ -167,13 +167,13 @@ export function describeElectionPolicyReason(reason: ElectionPolicyReason): stri
     case "policies-off":
       return `election policy ${reason.policies.join(", ")} is off: ${reason.reason}`
     case "policies-unknown":
-      return `this result ignores election policy ${reason.policies.join(", ")}, which depends on gossip data that only the speakers have. Run \`troupe status layer2\` to see the elected node`
+      return `the predicted layer 2 election ignores the policy ${reason.policies.join(", ")}, which depends on gossip data that only the speakers have. Run \`troupe status layer2\` to see the elected node`
     case "policy-not-shared":
       return `election policy ${reason.policy} is ignored, because L2Advertisement ${reason.advertisements.join(", ")} also selects the Service and does not set this policy`
     case "kept":
       return `${reason.node} keeps ${reason.ip} under the election policy sticky (claim number ${reason.epoch})`
     case "spread":
-      return `${reason.node} is assigned ${reason.has} of ${reason.of} addresses by the "spread" election policy`
+      return `the "spread" election policy chooses ${reason.node} to announce ${reason.has} of ${reason.of} addresses`
   }
 }
 

@@ -21,7 +21,7 @@ import { maxDeadSpeakersInFailoverRanking, maxLiveSpeakersAheadOfStandbyNode } f
 export interface TopLayer2ElectionCandidates {
   /** The sorted names of the nodes that the layer 2 election must consider, including this speaker's own node. */
   readonly nodes: readonly string[]
-  /** The election candidate that a node must outrank to join the shortlist. Absent if the shortlist has all candidates. */
+  /** The election candidate that a node must outrank to be added to `nodes`. Absent if `nodes` lists all candidates. */
   readonly cutoff?: RankedElectionCandidate
 }
 
@@ -67,8 +67,8 @@ export function selectTopLayer2ElectionCandidates(input: Layer2ElectionInput): T
 }
 
 /**
- * Returns true if `node` now outranks the cutoff of a Service's election shortlist and is eligible. A node also counts as
- * eligible if its speaker is dead, or if it was drained with `troupe drain`.
+ * Returns true if `node` now belongs among the best-ranked candidates of a Service's layer 2 election: it ranks above `cutoff`
+ * and is eligible. The eligibility check ignores whether the node's speaker is dead or was drained with `troupe drain`.
  */
 export function isTopLayer2ElectionCandidate(
   node: string,
@@ -96,8 +96,8 @@ function buildContext({ service, endpoints, view, shared }: Layer2ElectionInput)
 }
 
 /**
- * Computes a node's sort key for preselecting the best candidates of a layer 2 election. The key ignores the election policies
- * `sticky` and `spread`, because the nodes that those policies prefer are always preselected.
+ * Computes a node's sort key, which is used to narrow a layer 2 election down to its best candidates. The key ignores the
+ * election policies `sticky` and `spread`, because the nodes that those policies prefer always remain candidates.
  */
 const rankNode = ({ ips, advertisements, preferred }: Layer2ElectionContext, node: string): RankedElectionCandidate =>
   toRankedElectionCandidate(node, ips[0], computeNodePreferenceScore(node, advertisements), preferred)

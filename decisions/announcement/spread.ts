@@ -12,7 +12,7 @@ export interface AddressWithEligibleNodes {
 
 /** The assignment of addresses to nodes under the election policy `spread`, which balances the addresses per node. */
 export interface SpreadElectionPolicyAssignment {
-  /** Up to three nodes for each address, best first: its node when all nodes are up, its current node, and a standby. */
+  /** Up to three nodes per address, best first: the node to use when all nodes are up, the node to use now, and a standby. */
   readonly orders: ReadonlyMap<Ip, readonly string[]>
   /** The number of addresses that the election policy `spread` currently assigns to each node. */
   readonly shares: ReadonlyMap<string, number>
@@ -108,8 +108,8 @@ function placeEvenly(
 }
 
 /**
- * Computes how to distribute `more` new addresses evenly over nodes whose current address counts are `loads`. In the result,
- * every node has at least `full` addresses, and `extra` of the nodes at that level get one more.
+ * Computes how to distribute `more` new addresses evenly over nodes whose current address counts are `loads`. First, every node
+ * with fewer than `full` addresses is filled up to `full`. Then `extra` addresses remain, to be given to different nodes.
  */
 function computeEvenLoad(loads: readonly number[], more: number): { readonly full: number; readonly extra: number } {
   const sorted = loads.toSorted((a, b) => a - b)
@@ -131,11 +131,11 @@ function addLoad(loads: Loads, node: string): void {
   loads.set(node, (loads.get(node) ?? 0) + 1)
 }
 
-/** Caches the results of `getDistance` by node and address, because hashing dominates the run time and the same pairs recur. */
+/** Caches the election hash of each node and address for `getDistance`. Hashing dominates the run time, and the pairs recur. */
 const distances = new Map<string, number>()
 const maxDistances = 200_000
 
-/** Returns the distance between a node and an address: the first 48 bits of their election hash, which fit a number exactly. */
+/** Returns the first 48 bits of the election hash of a node and an address. Pairs with a lower value are assigned first. */
 function getDistance(node: string, ip: Ip): number {
   const pair = `${node}#${ip}`
   const known = distances.get(pair)

@@ -46,7 +46,7 @@ spec:
               type: object
             spec:
               type: object
-              description: The pools to announce by BGP, with the peers and the route attributes.
+              description: Selects the pools to announce by BGP and the peers to announce them to, and sets the route attributes.
               x-kubernetes-validations:
                 - message: serviceSelectors and aggregationLength are mutually exclusive, can only be used together with default
                     aggregationLength (32) and aggregationLengthV6 (128)
@@ -72,7 +72,7 @@ spec:
                     type: string
                 ipAddressPoolSelectors:
                   type: array
-                  description: Selects the IPAddressPools to announce by label. If this and ipAddressPools are empty, all pools are
+                  description: Label selectors for the IPAddressPools to announce. If this and ipAddressPools are empty, all pools are
                     announced.
                   items:
                     type: object

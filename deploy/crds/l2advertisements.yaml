@@ -55,7 +55,7 @@ spec:
                     type: string
                 ipAddressPoolSelectors:
                   type: array
-                  description: Selects the IPAddressPools to announce by label. If this and ipAddressPools are empty, all pools are
+                  description: Label selectors for the IPAddressPools to announce. If this and ipAddressPools are empty, all pools are
                     announced.
                   items:
                     type: object

@@ -135,7 +135,8 @@ export const grafanaDashboardRows: readonly GrafanaDashboardRow[] = [
       },
       {
         title: "Address conflicts and split brains",
-        description: "The value should be 0. The Events addressConflict and splitBrain name the hosts.",
+        description:
+          "Both counts should be 0. The Kubernetes Events addressConflict and splitBrain name the hosts that claim the same address.",
         shows: "graph",
         queries: [
           { expr: "sum by () (increase(troupe_layer2_conflicts_total[5m]))", legend: "claims by foreign hosts" },

@@ -15,7 +15,7 @@ export interface OciPlatform {
 /** The layers and configuration of the image for one platform. */
 export interface SinglePlatformOciImage {
   readonly platform: OciPlatform
-  /** Uncompressed tar archives with a description, base layer first. */
+  /** The image layers, base layer first. Each has a description and an uncompressed tar archive. */
   readonly layers: readonly { readonly description: string; readonly tar: Uint8Array }[]
   readonly entrypoint: readonly string[]
   readonly environment: readonly string[]

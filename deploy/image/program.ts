@@ -12,15 +12,15 @@ import type { OciPlatform } from "./oci.ts"
 /** Maps OCI architecture names to those of Node.js, which appear in the names of npm packages. */
 export const nodeJsArchitectureNames = { amd64: "x64", arm64: "arm64" }
 
-/** The directory of the bundle in the image. */
+/** The directory in the container image that holds Troupe's bundled JavaScript. */
 const bundleDirectory = "app"
 const mainFile = `/${bundleDirectory}/main.mjs`
 /** The path in the image of the file with Troupe's license and the licenses of the bundled libraries. */
 export const imageLicensesFilePath = "usr/share/doc/troupe/copyright"
 
 /**
- * The Node.js command for shebang lines, which allow only one flag. This flag shrinks V8's young heap, which saves 6 MB in a
- * speaker. NODE_OPTIONS cannot be used instead, because Node.js ignores it when its binary has file capabilities.
+ * The Node.js command for shebang lines, which allow only one flag. `--max-semi-space-size` shrinks V8's young heap and saves
+ * 6 MB in a speaker. The flag cannot go in NODE_OPTIONS, which Node.js ignores when its binary has file capabilities.
  */
 const node = ["/bin/node", "--max-semi-space-size=1"] as const
 /** The image's entry point, for Pods without a `command`. */
@@ -45,8 +45,8 @@ const entries = [
 const commonJs = `const require=process.getBuiltinModule("node:module").createRequire(import.meta.url),__filename=import.meta.filename,__dirname=import.meta.dirname;`
 
 /**
- * Loads Node's built-in modules without `import`, which evaluates all their lazy exports. For example, `node:http`
- * would load the client behind `fetch`. This saves 8 MB and 0.1 s.
+ * Loads Node's built-in modules with `process.getBuiltinModule`, which saves 8 MB and 0.1 s. An `import` would evaluate all of a
+ * module's lazy exports. For example, importing `node:http` would load the HTTP client that `fetch` uses.
  */
 const nodeModules: Plugin = {
   name: "node-modules",

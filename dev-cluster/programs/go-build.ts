@@ -23,7 +23,7 @@ export interface GoModule {
 export interface GoBinaryBuilder {
   /** Returns what this machine lacks to build the binaries, or undefined if they are cached or can be built. */
   readonly findMissingPrerequisite: () => string | undefined
-  /** Returns true if the binaries are cached. */
+  /** Returns true if the Go module's binaries are already in the build cache. */
   readonly isBuilt: () => boolean
   /** Returns the directory of the Go module's binaries. If they are not cached, it first builds them, which takes minutes. */
   readonly directory: () => Promise<string>

@@ -44,7 +44,7 @@ function checkNodeAddress(
     {
       cause: "address-of-a-node",
       effect: `is unreliable at ${address}`,
-      reason: `the address belongs to the node ${owner}`,
+      reason: `the Service's address is also the address of node ${owner}`,
       measured,
       fix: [
         {
@@ -73,7 +73,7 @@ function explainUnwrittenStatus(
   { installNamespace, controller }: DiagnosisInput,
   wanted: readonly string[],
 ): DiagnosisFinding {
-  const measured = `the controller is expected to assign ${formatList(wanted)}, but the Service's status has no address`
+  const measured = `the controller should have assigned ${formatList(wanted)}, but the Service's status has no address`
   if (controller === "does-not-run")
     return {
       cause: "controller-does-not-run",
@@ -161,7 +161,7 @@ function explainReason(
       return last.refusal.kind === "none-available"
         ? explainNoPool(input, reasons)
         : explainRefusal(input, last.refusal)
-    // The remaining kinds are never the last reason of a failed allocation, so there is no failure to explain.
+    // A failed allocation never ends with one of the following reasons, so there is no failure to explain.
     case "not-a-load-balancer":
     case "family-changed":
     case "kept":

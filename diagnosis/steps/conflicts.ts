@@ -44,7 +44,7 @@ function explainOtherHost(input: DiagnosisInput, address: string, mac: string): 
     evidence:
       addresses.length === 0
         ? []
-        : [`In the nodes' neighbor tables, ${mac} also has the address ${formatList(addresses)}.`],
+        : [`The nodes' neighbor tables list other IP addresses for MAC ${mac}: ${formatList(addresses)}.`],
     candidates: [
       { text: "Another host uses the address, either statically or from a DHCP range that overlaps the pool" },
       { text: "A router with proxy ARP or another load balancer answers for the address" },

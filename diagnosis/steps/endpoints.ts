@@ -50,7 +50,7 @@ export function checkEndpoints(
         ),
         ...checks,
       ]
-    // A node without a ready endpoint may still serve through terminating ones. `checkServicePortsReachable` tests that.
+    // Do not fail a node without a ready endpoint: it may use terminating ones. `checkServicePortsReachable` tests its ports.
     return checks.length > 0 ? checks : { node, result: "not-applicable", message: `${node} has no ready TCP endpoint` }
   })
 }
@@ -91,7 +91,7 @@ function explainEndpointFailure(
       ...common,
       cause: "endpoint-node-unreachable",
       certainty: "probable",
-      reason: `${from} can reach neither the Service's endpoints nor the speaker on ${formatList(lost)}`,
+      reason: `${from} cannot reach the Service's endpoints on ${formatList(lost)}, and has also lost gossip contact with the speaker there`,
       evidence: ["Kubernetes still lists the unreachable endpoints as ready."],
       candidates: [nodeDown, { text: "A firewall blocks all traffic between the nodes" }],
     }

@@ -40,7 +40,7 @@ interface Path {
   readonly probes: readonly Probe[]
 }
 
-/** Returns true if `loadBalancerSourceRanges` admits the source. kube-proxy applies each IP family separately. */
+/** Returns true if `loadBalancerSourceRanges` admits the source. As in kube-proxy, only ranges of the same IP family count. */
 function isAllowed({ sourceRanges }: DiagnosisInput, source: string): boolean {
   const ranges = sourceRanges.filter((range) => isSameIpFamily(range, source))
   return ranges.length === 0 || findSubnet(source, ranges) !== undefined
@@ -127,7 +127,7 @@ function checkPort(input: DiagnosisInput, path: Path, { protocol, port }: Servic
     buildUntestableFromClusterResult(subject, `${name} (${reason})`, `${name} cannot be probed because ${reason}`)
   const sent = all.filter(({ source }) => source !== undefined)
   if (sent.length === 0)
-    return reportUntestable("the nodes that send the probes have no usable source address of the required IP family")
+    return reportUntestable("the probing nodes have no usable source address in the IP family of the Service's address")
   const allowed = sent.filter(({ source = "", outcome }) => outcome === "accepted" || isAllowed(input, source))
   if (allowed.length === 0) return reportUntestable("loadBalancerSourceRanges excludes the nodes")
   const probes = allowed.filter(({ outcome }) => path.kind !== "router" || outcome !== "looped-back")
@@ -143,7 +143,7 @@ function checkPort(input: DiagnosisInput, path: Path, { protocol, port }: Servic
   return buildUntestableFromClusterResult(
     subject,
     `connections ${place}`,
-    `the test is inconclusive because the router ${path.name} forwarded every test packet back to the sending node`,
+    `the Service port could not be tested because the router ${path.name} forwarded every test packet back to the sending node`,
   )
 }
 
@@ -215,8 +215,8 @@ function explainPortFailure(input: DiagnosisInput, path: Path, probe: Probe): Di
 }
 
 /**
- * Checks two causes of a failed port probe: the announcing node answers on several interfaces and only some of them work, or the
- * address is outside the nodes' subnets.
+ * Checks two possible causes of a failed probe of a Service port. The announcing node may answer on several interfaces, of which
+ * only some work. Or the Service address may be outside the nodes' subnets.
  */
 function findSegmentProblem(
   input: DiagnosisInput,
@@ -239,7 +239,9 @@ function findSegmentProblem(
     return {
       cause: "several-interfaces-answer",
       reason: `${node} answers on ${formatList([...working, findInterfaceName(mac)])}, and ${problem}`,
-      evidence: [`Clients that cache ${mac}, the MAC of ${findInterfaceName(mac)}, get no answer. Other clients do.`],
+      evidence: [
+        `Connections fail for clients that resolve the address to ${mac}, the MAC of ${findInterfaceName(mac)}.`,
+      ],
       fix: [
         {
           text: `Set interfaces: [${working.join(", ")}] in the L2Advertisement`,
@@ -256,7 +258,7 @@ function findSegmentProblem(
     reason: `pool ${input.pool?.name ?? ""} is announced by layer 2 but is outside all subnets of the nodes`,
     candidates: [
       {
-        text: `If the pool's subnet exists on the nodes' segment, a firewall or kube-proxy on ${node} drops the traffic`,
+        text: `If the pool's subnet does exist on the nodes' segment, the cause may instead be a firewall or kube-proxy on ${node}`,
         run: "nft list ruleset; iptables-save -c",
       },
     ],

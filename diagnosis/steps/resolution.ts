@@ -80,8 +80,8 @@ function checkLayer2(
   const segments = Map.groupBy(resolutions, (attempt) => (hasSubnet ? "" : attempt.interface))
   const checks = [...segments].flatMap(([name, segment]) => {
     const answered = segment.filter(isAnswered)
-    // If any node resolved the Service address by ARP or NDP, ignore failures on nodes that cannot even resolve the announcing
-    // node's own IP address. Those nodes have a problem with their own link.
+    // A node that cannot even resolve the announcing node's IP address has a problem with its own link. Ignore that node's
+    // unanswered ARP or NDP requests, provided that another node resolved the Service address.
     const lost = segment.filter(
       (attempt) => !isAnswered(attempt) && (answered.length === 0 || attempt.forNodeAddress?.replies.length),
     )
@@ -151,9 +151,9 @@ function checkBgpOnly(input: DiagnosisInput, resolution: NeighborResolutionAttem
         evidence: [`Clients in ${subnet} resolve the address by ${protocol} and do not use the router.`],
         fix: [
           { text: `Add an L2Advertisement for pool ${pool}, or use a range outside ${subnet}` },
-          { text: "If all clients are behind the router, pass a client's address with --from" },
+          { text: `If no client is in ${subnet}, pass a client's address with --from to skip this check` },
         ],
-        // If the pool has an L2Advertisement, override the explanation above with the reason why no node announces by layer 2.
+        // If the pool already has an L2Advertisement, explain instead why no node announces the Service by layer 2.
         ...(input.pool?.l2Advertisements.length
           ? explainNoLayer2Announcement(input, [...input.announced.verdicts.values()])
           : {}),
@@ -162,7 +162,10 @@ function checkBgpOnly(input: DiagnosisInput, resolution: NeighborResolutionAttem
   ]
 }
 
-/** Fails if the `Reachable` condition says that a standby node gets no ARP or NDP replies. Used if no probes were run. */
+/**
+ * Returns a failed check if the Service's `Reachable` condition says that another node gets no ARP or NDP replies from the
+ * announcing node. The diagnosis uses this check if it ran no network probes.
+ */
 export function checkServiceReachableCondition(input: DiagnosisInput): readonly ServiceDiagnosticCheck[] {
   const condition = input.service.conditions?.[serviceReachableCondition.type]
   const node = input.announced.layer2?.node

@@ -22,7 +22,7 @@ import { listServiceAddresses, formatList, formatSysctlName } from "../text.ts"
 
 const outsidePath = "the path from outside clients"
 
-/** Checks that each announcing node accepts the client's packets and has a route back. The kernel reports this for IPv4 only. */
+/** Checks that each announcing node accepts the client's packets and has a route back to the client. Covers IPv4 only. */
 export function checkReturnPath(
   input: DiagnosisInput,
   { announcers, leader }: DiagnosisProbePlan,
@@ -49,12 +49,12 @@ export function checkReturnPath(
   })
   const message =
     client === undefined
-      ? "no client address is known. Pass one with --from"
+      ? "no client address is known for the return path check. Pass one with --from"
       : "the network path outside the cluster cannot be probed"
   return [...checks, buildUntestableFromClusterResult({}, outsidePath, message)]
 }
 
-/** Selects the interfaces on which the Service's traffic arrives: those in its subnet, and those towards its routers. */
+/** Selects a node's interfaces that receive the Service's traffic: those in the subnet of its address or facing BGP peers. */
 function selectIngressLinks(
   input: DiagnosisInput,
   node: string,
@@ -130,7 +130,7 @@ function checkClient(
 }
 
 /**
- * Checks the return path to clients behind a router, if the user names no client with `troupe diagnose --from`. Strict
+ * Checks the return path to clients behind a router. This check runs only if `troupe diagnose` is called without `--from`. Strict
  * `rp_filter` is reported as a problem only if the kernel has actually dropped packets.
  */
 function checkRoutedClients(
@@ -176,7 +176,7 @@ function explainReversePathFilter(
         run: `ip route replace ${prefix} via ROUTER dev ${name}`,
       },
       {
-        text: `Or import the route to the client network by BGP: set the annotation ${apiGroup}/import-prefixes on the BGPPeer`,
+        text: `Or let the nodes learn the client network's route from the BGP peer: set the annotation ${apiGroup}/import-prefixes on the BGPPeer`,
       },
       { text: "Or allow asymmetric routes", run: `sysctl -w ${formatSysctlName(name, "rp_filter")}=2` },
     ],

@@ -73,7 +73,7 @@ export function checkRoutesOnRouters(
       ({ unreachable }) => unreachable !== undefined && !filtered.includes(unreachable.reason),
     )
     if (rejected !== undefined) return buildFailedCheck({ address }, explainMissingRoute(rejected))
-    // An unanswered probe does not prove that the router lacks the route. `checkServicePortsReachable` reports such TCP probes.
+    // The router may have a route to the address even if no probe is answered. `checkServicePortsReachable` reports TCP timeouts.
     return buildUntestableFromClusterResult(
       { address },
       `the route on ${peer}`,

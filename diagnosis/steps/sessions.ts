@@ -164,7 +164,7 @@ function explainAttempts(session: NodeBgpSession, edit: string): SessionFinding 
   if (plain === "accepted" && hasPassword)
     return buildProbableFinding(
       "bgp-password-unexpected",
-      "the router expects no password",
+      "the router is not configured to use a password",
       `${address} accepts connections from ${node} without TCP MD5 or TCP-AO.`,
       password,
     )

@@ -38,7 +38,7 @@ export function explainUnansweredArpNdpRequests(
       measured: `${measured} to ${kind} requests`,
       candidates: [
         {
-          text: "The network card drops the requests. If the requests arrive only in promiscuous mode, set --layer2-promiscuous on the speakers",
+          text: `The network card drops ${kind} ${protocol} requests. If they arrive only in promiscuous mode, set --layer2-promiscuous on the speakers`,
         },
         { text: `The switch or access point drops ${kind} ${protocol} requests` },
       ],
@@ -61,16 +61,16 @@ export function explainUnansweredArpNdpRequests(
       measured,
       candidates: [
         {
-          text: `A cable or switch port is down, or the VLAN is missing on a trunk. If so, a packet capture on ${leader} shows no frames from other hosts on its layer 2 segment`,
+          text: `A cable or switch port is down, or the VLAN is missing on a trunk. In that case, a packet capture on ${leader} shows no frames from other hosts on its layer 2 segment`,
         },
         {
-          text: `A switch or firewall drops only ${protocol} packets. If so, a packet capture on ${leader} shows other traffic from hosts on its layer 2 segment`,
+          text: `A switch or firewall drops only ${protocol} packets. In that case, a packet capture on ${leader} still shows other traffic from the layer 2 segment`,
         },
       ],
       fix: [],
       commands: [{ text: `On ${leader}`, run: `tcpdump -eni ${attempts[0]?.interface ?? "any"}` }],
     }
-  const evidence = [`${leader} answers ${protocol} requests for its node IP address, so the link to ${leader} works.`]
+  const evidence = [`Node ${leader} is reachable on layer 2: it answers ${protocol} requests for its own IP address.`]
   if (counts === undefined) return { ...describeLosses(input, leader, address).NoReply, measured, evidence }
   return {
     ...describeLosses(input, leader, address)[
@@ -93,7 +93,7 @@ function explainWrongSegment(
   if (attached.length > 0 && names !== "all" && !attached.some((name) => names.includes(name)))
     return {
       cause: "interface-in-other-subnet",
-      reason: `${leader} announces the address on ${formatList(names)}, but reaches its subnet through ${formatList(attached)}`,
+      reason: `${leader} announces the address on ${formatList(names)}, but the address's subnet is on ${formatList(attached)}`,
       fix: [{ text: `Add ${formatList(attached)} to spec.interfaces`, run }],
     }
   if (attached.length > 0 || !attempts.some(({ isInSubnet }) => isInSubnet)) return undefined
@@ -105,7 +105,7 @@ function explainWrongSegment(
   }
 }
 
-/** Builds a diagnosis from the `reason` of a Service's Reachable status condition. The cause is unverified, so `probable`. */
+/** Builds a diagnosis from the `reason` of a Service's Reachable condition. The unverified cause is marked as `probable`. */
 export function explainUnreachableCondition(
   input: DiagnosisInput,
   leader: string,
@@ -122,7 +122,7 @@ export function explainUnreachableCondition(
 }
 
 const suggestCapture = (node: string, address: string): DiagnosisAdvice => ({
-  text: `Capture packets on ${node} and on another node`,
+  text: `To find where packets are lost, compare captures on ${node} and on another node`,
   run: `tcpdump -eni any ${address.includes(":") ? "icmp6" : `arp host ${address}`}`,
 })
 

@@ -71,7 +71,7 @@ async function runIssuer(request: CertificateIssueRequest): Promise<CertificateI
     child.once("error", reject)
     child.once("close", resolve)
   })
-  // The request goes to standard input, because it can contain a key and arguments are visible to all local users.
+  // Pass the request on standard input, because it can contain a key. All local users can see command-line arguments.
   child.stdin.on("error", () => undefined)
   child.stdin.end(JSON.stringify(request))
   const [output, code] = await Promise.all([text(child.stdout), ended])

@@ -28,7 +28,7 @@ export type CertificateRenewalReason =
   | { readonly kind: "no-ca" | "not-signed-by-ca" | "not-for-servers" | "unusable-ca-key" }
   | { readonly kind: "wrong-name"; readonly dnsName: string }
 
-/** How long before its expiry a certificate is renewed. Renewal can thus fail for weeks without an outage. */
+/** How long before its expiry a certificate is renewed. The margin lets renewal fail for weeks without an outage. */
 const renewBeforeMs = 90 * dayMs
 /** The extended key usage of TLS servers (RFC 5280 §4.2.1.12). */
 const serverUse = "1.3.6.1.5.5.7.3.1"

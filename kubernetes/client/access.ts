@@ -76,7 +76,7 @@ export function createTokenAuthorizer({
     const isNew = known?.access.kind !== "allowed"
     if (isNew && newClientReviews >= maxInFlight) {
       counts.refusedAsBusy++
-      const reason = `${maxInFlight} token reviews are already in progress`
+      const reason = `the limit of ${maxInFlight} concurrent TokenReview requests for new clients is reached`
       return { kind: "unavailable", text: "Authentication failed: too many concurrent requests", reason }
     }
     counts.reviews++

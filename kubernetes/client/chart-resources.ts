@@ -36,8 +36,8 @@ interface Resource {
 type Resources = ReadonlyMap<string, Resource>
 
 /**
- * The annotation that marks an object as generated from the Helm values in the chart's Secret. Its value is
- * `<Secret name>/<object name>`. In a user's renamed copy the name no longer matches, so the copy does not count as generated.
+ * The annotation that marks an object as generated from the Helm values. Its value is `<Secret name>/<object name>`. If a user
+ * copies the object under another name, the value no longer matches, so the copy does not count as generated.
  */
 const generatedAnnotation = `chart.${apiGroup}/generated-as`
 const resyncMs = 20_000
@@ -55,8 +55,8 @@ export class HelmResourceReconciler {
   readonly #secret: Informer<JsonObject>
   readonly #reconciler: Reconciler
   /**
-   * For each resource from the Helm values, the resourceVersions of the chart's Secret and of the resource after the last write.
-   * The resource is written again only if one of the two versions changes.
+   * Two resourceVersions for each resource defined in the Helm values, as of its last write: that of the Secret that holds the
+   * definition, and the resource's own. The resource is written again only if one of them changes.
    */
   readonly #writtenVersions = new Map<string, string>()
   #lastReport = ""
@@ -94,8 +94,8 @@ export class HelmResourceReconciler {
   }
 
   /**
-   * Applies the resources that the Helm chart has listed in its Secret. Returns the problems that the user must fix, or an API
-   * error if the call should be retried.
+   * Applies the resources from the Helm values, which the chart stores in `secret`. Returns the problems that the user must fix,
+   * or an API error if the call should be retried.
    */
   async #sync(secret: JsonObject, signal: AbortSignal): Promise<Result<readonly string[], ApiFailure>> {
     const listed = this.#parse(secret)
@@ -196,7 +196,7 @@ export class HelmResourceReconciler {
     return errors
   }
 
-  /** Writes the desired resources. Returns the API server's error messages for the resources that it rejected. */
+  /** Writes the configuration resources from the Helm chart. Returns the API server's error message for each rejected one. */
   async #write(
     secret: JsonObject,
     desired: Resources,

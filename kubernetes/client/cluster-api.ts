@@ -53,7 +53,7 @@ import type { KubernetesObjectWriterDependencies } from "./writer.ts"
 export interface KubernetesClusterApiOptions {
   /** The namespace in which Troupe is installed. */
   readonly namespace: string
-  /** The name of this Pod, which becomes the owner of the objects that it writes. */
+  /** The name of the Pod in which this process runs. It is used in the owner references of objects that this process writes. */
   readonly podName?: string
   /** Receives the text of the ConfigMap `bgpextras`, or an empty string. If absent, the ConfigMap is ignored. */
   readonly readExtras?: (text: string) => void

@@ -12,7 +12,7 @@ import { systemClock } from "./time.ts"
 const timeoutMs = 4_000
 const [labelName, labelValue] = ["app.kubernetes.io/managed-by", "troupe-controller"]
 
-/** Selects the ConfigMaps that a `ConfigMapStore` has written, by their `app.kubernetes.io/managed-by` label. */
+/** Returns the API collection of the ConfigMaps that are labeled `app.kubernetes.io/managed-by=troupe-controller`. */
 export const controllerConfigMapCollection = (namespace: string): ApiResourceCollection => ({
   ...configMapCollection(namespace),
   labelSelector: `${labelName}=${labelValue}`,

@@ -29,7 +29,7 @@ const messageLimit = 32_768
 
 interface DesiredState {
   readonly labels: Readonly<Record<string, string>>
-  /** The desired condition of each reporter: controller, speaker or FRR. The ConfigurationState is created even without any. */
+  /** The conditions that the controller, speaker or FRR reported. The ConfigurationState is created even if there are none. */
   readonly reports: ReadonlyMap<Reporter, { readonly condition: ConfigurationCondition; readonly reported: string }>
 }
 
@@ -119,7 +119,7 @@ export function createConfigurationStateWriter(context: KubernetesObjectWriterDe
       const reports = { condition, reported: formatTimestamp(time.wallMs()) }
       setDesired(component, nodeName, new Map([[source ?? component, reports]]))
     },
-    /** Ensures that the ConfigurationState object of a webhook-only controller exists. Such a controller reports no condition. */
+    /** Ensures that the ConfigurationState object exists, but sets no condition. For controllers that serve only webhooks. */
     keepWithoutReport(): void {
       setDesired("controller", "", new Map())
     },

@@ -19,8 +19,8 @@ interface EndpointUpdate {
 }
 
 /**
- * Sets `ready` and `serving` on the endpoints of `update.pods`. After a node fails, kube-controller-manager makes the same
- * change, but takes 15 to 20 s if its own leader ran on that node.
+ * Sets `ready` and `serving` on the endpoints of `update.pods`. After a node fails, kube-controller-manager updates these
+ * conditions too, but takes 15 to 20 s if its leading replica ran on the failed node.
  */
 export async function setEndpointReadiness(
   cluster: ApiServerClient,

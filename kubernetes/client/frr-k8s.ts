@@ -44,7 +44,7 @@ export function createFrrK8sBackend(
   /** The latest FRRConfiguration spec that the speaker has requested. It is copied to `desired` after the debounce delay. */
   let wanted: { readonly spec: FrrConfigurationSpec | undefined } | undefined
   let desired: typeof wanted
-  /** The debounce timer that delays writing the FRRConfiguration. It runs while a requested spec is waiting to be written. */
+  /** The debounce timer for the current burst of changes to the FRRConfiguration. Undefined if no change is being delayed. */
   let burst: { readonly sinceMs: number; readonly debounceMs: number; readonly cancel: () => void } | undefined
   let writtenAtMs = Number.NEGATIVE_INFINITY
   let watching: { readonly sessions: Informer<SessionState>; readonly nodes: Informer<NodeState> } | undefined
@@ -122,8 +122,8 @@ export function createFrrK8sBackend(
   function publish(): void {
     const node = watching?.nodes.values.get(nodeName)
     const problem = refusal ?? node?.problem
-    // Look up the names of the conflicting FRRConfigurations before reporting frr-k8s's error. Otherwise the error would cause
-    // two Kubernetes Events: one without the names and one with them.
+    // Before reporting an frr-k8s error, find out which FRRConfigurations conflict with this speaker's. Adding their names to
+    // the message later would cause a second Kubernetes Event for the same error.
     if (refusal === undefined && problem !== undefined && conflicts?.problem !== problem)
       return void findConflicts(problem)
     const others = refusal === undefined ? (conflicts?.names ?? []) : []

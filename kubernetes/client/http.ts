@@ -53,7 +53,7 @@ export function createConnectionPool(time: ApiClientClock): ConnectionPool {
   return {
     async send(request, { headers: login, tls, proxy }) {
       const { body } = request
-      // Node does not set Content-Length for DELETE.
+      // Node.js does not set Content-Length for DELETE requests.
       const length = body === undefined ? {} : { "Content-Length": Buffer.byteLength(body) }
       const headers = { ...request.headers, ...login, ...length }
       if (proxy !== undefined) return sendHttp1(request, headers, proxy)

@@ -196,8 +196,8 @@ class Election {
   }
 
   /**
-   * Waits until the Lease is due for renewal. Returns early if leadership is lost or `stop()` is called. While stepping down, it
-   * returns early when the `stopped` callback has finished.
+   * Waits until the Lease is due for renewal. Returns early if leadership is lost or `stop()` is called. If this process is
+   * already stepping down as leader, it ignores `stop()`, and returns early when the `stopped` callback has finished.
    */
   async #waitForRenewal(lost: AbortSignal): Promise<void> {
     const drained = new AbortController()

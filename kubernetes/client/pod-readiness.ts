@@ -47,8 +47,8 @@ export function createPodReadinessWriter(
     const listed = await cluster.request({ verb: "list", path: "/api/v1/pods", resource: "pods", query, signal })
     if (!listed.ok) return toReconcileResult(listed.error)
     const pods = getListItems(listed.value)
-    // Change the readiness of the Pods behind LoadBalancer Services first. kube-proxy applies the first endpoint change at once,
-    // but delays further changes by a second.
+    // Change the readiness of the Pods behind LoadBalancer Services before that of the other Pods. kube-proxy applies the first
+    // endpoint change at once, but delays further changes by a second.
     const known = [...services().values()].map(({ facts }) => facts)
     const { urgent = [], others = [] } = Object.groupBy(pods, (pod) =>
       isBehindLoadBalancer(pod, known) ? "urgent" : "others",
@@ -58,15 +58,15 @@ export function createPodReadinessWriter(
     if (early.kind !== "done") return early
     const isReady = desired === "restored"
     const earlySlices = await writeEndpoints(urgent, isReady, signal)
-    // Give kube-proxy time to apply the endpoint changes of LoadBalancer Services before the node's other Pods become not ready.
-    // Wait even if nothing was written here, because another controller replica may have just made those changes.
+    // Give kube-proxy time to apply the endpoint changes of LoadBalancer Services before marking the node's other Pods as not
+    // ready. Wait even if this controller changed nothing, because another controller replica may have just made those changes.
     if (desired === "not-ready" && urgent.length > 0) await sleep(time, headStartMs, signal)
     if (desiredByNode.get(node) !== desired) return early
     const late = await writeAll(others, change, signal)
     if (late.kind !== "done") return late
     const lateSlices = await writeEndpoints(others, isReady, signal)
-    // Do not retry after a permanent error, such as a missing permission. The back-off would also delay the next update of the
-    // readiness of this node's Pods.
+    // Do not retry an EndpointSlice update after a permanent error, such as a missing permission. The retry back-off would delay
+    // the next readiness update for this node's Pods.
     const failure = [earlySlices, lateSlices].find(({ kind }) => kind !== "done")
     if (failure?.kind === "failed" && failure.isPermanent)
       log.warn("cannot update EndpointSlices", { node, reason: failure.reason })

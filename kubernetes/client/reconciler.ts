@@ -66,7 +66,7 @@ interface BackOffState {
   /** How many times in a row the reconciler has rewritten the object because another client had overwritten it. */
   restored: number
   lastRestoredMs: number
-  /** The time until which the next retry is delayed after a failed reconcile. */
+  /** The earliest time at which a failed reconcile may be retried. */
   failedUntilMs: number
   /** The time until which writes are delayed because another client keeps overwriting the object. */
   undoneUntilMs: number

@@ -16,9 +16,9 @@ export interface ReflectorEventHandlers<T> {
   listed(): void
   connected(): void
   disconnected(reason: string): void
-  /** The CRD is not installed. The collection counts as empty, and the list is retried. */
+  /** Called if the watched resource's CRD is not installed. The cache counts as empty, and the list request is retried. */
   missing(): void
-  /** RBAC allows `list` but not `watch`. The collection is polled every minute. */
+  /** Called if RBAC allows `list` but not `watch`. The reflector then polls the collection every minute. */
   unwatchable(reason: string): void
 }
 
@@ -233,7 +233,7 @@ export class Reflector<T> {
     // Also list again after status 504, which the API server sends for a resourceVersion that is newer than its own.
     if (error.kind === "unreachable" || error.status === 504) this.#resourceVersion = undefined
     else if (error.status === 403) {
-      // For some resources, MetalLB's RBAC roles allow `list` but not `watch`.
+      // Treat the resource as unwatchable. For some resources, MetalLB's RBAC roles allow `list` but not `watch`.
       if (!this.#mayWatch) return { kind: "unwatchable", reason: error.message }
       // The API server has denied a watch that it allowed before. It denies every request after a restart until it has loaded the
       // RBAC roles, so list the objects again to find out whether the denial is temporary.
@@ -244,8 +244,8 @@ export class Reflector<T> {
   }
 
   /**
-   * Relists if the API server's resourceVersion has gone backward, as after an etcd restore. A watch cannot detect this, because
-   * it just receives no events. The watch does not wait for this check, which can block during an etcd election.
+   * Relists if the API server's resourceVersion has gone backward, as after an etcd restore. A watch would just receive no
+   * events. This check runs concurrently with the watch, because the check can block during an etcd election.
    */
   async #detectRollback(from: string, signal: AbortSignal): Promise<void> {
     for (let failures = 0; !signal.aborted; failures++) {

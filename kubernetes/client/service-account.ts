@@ -4,7 +4,10 @@ import type { ApiServerAccessConfig } from "./login.ts"
 
 const directory = "/var/run/secrets/kubernetes.io/serviceaccount"
 
-/** Returns the API server's URL and the Pod's credentials. The rotating token is read per request. Tests set `root`. */
+/**
+ * Returns the API server's URL and the Pod's credentials. The token is read for each request, because it rotates. `root` is a
+ * path prefix for the ServiceAccount files, which tests use.
+ */
 export function loadInClusterAccessConfig(environment: NodeJS.ProcessEnv, root: string): ApiServerAccessConfig {
   const { KUBERNETES_SERVICE_HOST: host = "", KUBERNETES_SERVICE_PORT: port = "443" } = environment
   const read = (name: string) => readFileSync(`${root}${directory}/${name}`, "utf8")

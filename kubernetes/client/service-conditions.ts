@@ -19,7 +19,7 @@ export function createServiceConditionWriter(
   time: ApiClientClock,
 ) {
   const reconciler = startReconciler({ description: "Service conditions", workers: 1, reconcile, log, time })
-  /** The desired conditions, by condition type. */
+  /** The desired status conditions of Services, by condition type and then by Service. */
   const desired = new Map<string, DesiredServiceConditions["services"]>()
 
   async function reconcile(key: string): Promise<ReconcileResult> {

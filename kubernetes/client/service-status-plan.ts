@@ -18,7 +18,7 @@ export interface ServiceL2OrBgpStatus {
   readonly name: string
   readonly uid: string
   readonly resourceVersion: string
-  /** The node's name. Like `service`, it comes from the ServiceL2Status's or ServiceBGPStatus's labels, not its status. */
+  /** The node's name. `node` and `service` are read from the labels of the ServiceL2Status or ServiceBGPStatus. */
   readonly node: string
   readonly service: ServiceKey
   readonly ownerReferences: readonly unknown[]
@@ -53,7 +53,7 @@ export function planAnnouncementStatusWrites(
 ): AnnouncementStatusWritePlan {
   const { kind, nodeName, list } = desired
   const own = objects.filter(({ node }) => node === nodeName).sort((a, b) => (a.name < b.name ? -1 : 1))
-  // Keep an existing status object only if its node and Service names are correct or still empty, because they are immutable.
+  // The node and Service names in a status object are immutable once set, so reuse an object only if they match or are empty.
   const best =
     own.find(({ status }) => matches(status, desired)) ?? own.find(({ status }) => mayBecome(status, desired))
   const keep = list === undefined ? undefined : best

@@ -68,7 +68,7 @@ export function createAnnouncementStatusWriter(kind: L2OrBgpStatusKind, context:
     return omitUndefined({ kind: "done", hasWritten, requeueAfterMs: written.has(service) ? watchLagMs : undefined })
   }
 
-  /** Fetches each status object that this speaker wrote for the Service and that no watch has delivered within `watchLagMs`. */
+  /** Fetches each status object of the Service whose write by this speaker has not appeared in the watch after `watchLagMs`. */
   async function refreshWritten(service: ServiceKey, signal: AbortSignal): Promise<Result<void, ApiFailure>> {
     for (const { name, readMs } of written.get(service)?.values() ?? []) {
       if (time.monotonicMs() - readMs < watchLagMs) continue
@@ -209,7 +209,7 @@ export function createAnnouncementStatusWriter(kind: L2OrBgpStatusKind, context:
       (objectsByService.get(service) ?? new Map<string, ServiceL2OrBgpStatus>()).set(name, object),
     )
     const own = written.get(service)?.get(name)
-    // Forget the remembered copy of a written object once the watch has delivered that version or a newer one.
+    // This speaker keeps a copy of each status object that it writes. Drop the copy once the watch has caught up with it.
     if (own && (own.uid !== object.uid || isResourceVersionAtLeast(object.resourceVersion, own.resourceVersion)))
       forgetWritten(service, name)
     reconciler.add(service)

@@ -37,7 +37,7 @@ interface OwnedObject {
   readonly name: string
   readonly labels: Readonly<Record<string, string>>
   readonly spec?: JsonObject
-  /** Updates the status of the Pod-owned object. `object` is its current content in the API server. */
+  /** Updates the status of the Kubernetes object that this Pod owns. `object` is its current content in the API server. */
   readonly writeStatus: (object: JsonObject, send: ApiRequestSender) => Promise<ApiObjectResult>
 }
 

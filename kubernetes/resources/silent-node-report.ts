@@ -15,7 +15,7 @@ const silent = objectSchema(
   ["node", "forMilliseconds"],
 )
 
-/** The `spec` of a SilentNodeReport, a speaker's list of unresponsive nodes. It has no status, so one request writes it. */
+/** The `spec` of a SilentNodeReport, a speaker's list of unresponsive nodes. A `status` would need a second write request. */
 export const silentNodeReportSpecSchema = objectSchema(
   {},
   {

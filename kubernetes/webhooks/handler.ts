@@ -88,7 +88,7 @@ export function createWebhookHandler({ cluster, namespace, mode, log }: WebhookO
 
   function refuseRequest(path: string, status: number, message: string): WebhookResponse {
     const times = count(path, status === 503 ? "busy" : "bad-request")
-    // Any Pod can send such requests, so only the 1st, 10th, 100th and so on are logged.
+    // Any Pod can send invalid or excess requests to the webhook, so log only the 1st, 10th, 100th refusal and so on.
     if (/^10*$/.test(String(times)))
       log.error("a webhook request was refused", { webhook: path, error: message, times })
     return rules.has(path)

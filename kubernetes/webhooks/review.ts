@@ -19,7 +19,7 @@ export type AdmissionDecision =
   /** The request is denied. `text` has one error message per line. The first line is the error that MetalLB would report. */
   | { readonly decision: "denied"; readonly text: string }
 
-/** The name of a list of existing resources, such as `pools`, that the admission webhook may need for validation. */
+/** A kind of resource, such as `pools`, whose existing objects the admission webhook may have to list to validate a request. */
 export type ExistingResourceListName = Exclude<
   keyof ConfigurationFacts,
   "bfdProfiles" | "passwordSecrets" | "namespaces"

@@ -11,8 +11,8 @@ import { getSimulatedHostInterface, createSimulatedClient } from "./client.ts"
 
 const tickMs = 5
 /**
- * The most simulated time that passes in one step. If the process is paused for longer, for example by Ctrl-Z, the simulation
- * does not catch up with real time.
+ * The maximum advance of the simulated clock in one step. If the process is paused for longer, for example by Ctrl-Z, the
+ * simulation does not catch up with real time.
  */
 const maxCatchUpMs = 1_000
 

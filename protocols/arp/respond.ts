@@ -18,7 +18,7 @@ type ArpDropReason =
   | { readonly reason: "ethernet-destination"; readonly destination: Uint8Array }
   /** The ARP request asks for an address that this node does not announce. */
   | { readonly reason: "announce-ip"; readonly target: Ip }
-  /** This node announces the requested address, but only on other interfaces. */
+  /** This node announces the ARP request's target address, but not on the interface that received the request. */
   | { readonly reason: "not-match-interface"; readonly target: Ip }
 
 export type ArpReplyDecision =

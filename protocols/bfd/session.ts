@@ -176,7 +176,7 @@ function changeState(
 
 function changeSettings(before: BfdSession, settings: BfdSettings, random: number): BfdFsmStepResult {
   const desired = before.state === "up" ? settings.desiredMinTxUs : getBfdSlowTxIntervalUs(settings)
-  // Reset `hasReturned` when echo mode is off. When it is on again, loss detection starts only once an Echo packet returns.
+  // Reset `hasReturned` while echo mode is off, so that loss detection resumes only after a new Echo packet has returned.
   const echo = settings.echoIntervalUs === undefined ? { ...before.echo, hasReturned: false } : before.echo
   const session = advertise({ ...before, settings, echo }, desired, settings.requiredMinRxUs)
   if (hasSameParameters(before, session) && before.settings.passive === settings.passive) return adjustEcho(session)

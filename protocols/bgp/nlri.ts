@@ -38,7 +38,7 @@ function writeIpv4(address: Ip, octets: number, buffer: Uint8Array, offset: numb
   }
 }
 
-/** Writes the leading octets of a canonical IPv6 address. */
+/** Writes the first `octets` bytes of an IPv6 address to `buffer`. The address must be in canonical form. */
 function writeIpv6(address: Ip, octets: number, buffer: Uint8Array, offset: number): void {
   const [left = "", right] = address.split("::")
   const head = parseGroups(left)
@@ -93,7 +93,7 @@ export function parseCanonicalIpv4Prefix(text: string): Prefix | undefined {
   return { address: text.slice(0, slashAt) as Ip, length, family: "ipv4", text }
 }
 
-/** Means that `parseCanonicalIpv4Prefix` has not yet read a digit of the current octet or prefix length. */
+/** The value that `parseCanonicalIpv4Prefix` uses for an octet or prefix length until it has read the first digit. */
 const none = -1
 
 /** Decodes a sequence of prefixes, and clears their host bits (RFC 4271 §4.3). */

@@ -3,15 +3,15 @@ interface Group {
 }
 
 interface Change<G extends Group> {
-  /** The route groups that have gained prefixes. Each group lists only its new prefixes. */
+  /** The new prefixes, grouped by their BGP path attributes. */
   readonly added: readonly G[]
-  /** The prefixes that no longer have their previous path attributes. Such a prefix may be in `added` with new attributes. */
+  /** The prefixes that were removed or whose path attributes changed. A changed prefix is also in `added`. */
   readonly removed: ReadonlySet<string>
 }
 
 /**
- * Returns the prefixes that were added to or removed from the route groups, in linear time. Returns undefined if two groups
- * have the same key or a group's prefixes are not sorted.
+ * Returns the prefixes that were added to or removed from the BGP route groups, in linear time. `getKey` identifies a group's
+ * path attributes. Returns undefined if two groups in one list have the same attributes, or if a group's prefixes are not sorted.
  */
 export function diffRouteGroups<G extends Group>(
   before: readonly G[],

@@ -55,11 +55,11 @@ export interface AdjRibOutDiff {
    * The routes that cannot be advertised to this peer. If such a route was advertised earlier, it is also listed in `withdraw`.
    */
   readonly refused: readonly UnadvertisableRoute[]
-  /** The number of prefixes that should be advertised to the peer, including those that cannot be advertised. */
+  /** The number of desired prefixes for the peer. It includes the prefixes in `refused`. */
   readonly wanted: number
   /**
-   * A snapshot of the desired routes, which lets the next `diffAdjRibOut` call examine only the changes. Absent if any desired
-   * prefix cannot be advertised, or is listed in more than one `OutgoingRouteGroup`.
+   * A snapshot of the desired routes, so that the next Adj-RIB-Out comparison examines only the changes. Absent if a desired
+   * prefix cannot be advertised, or appears in more than one group of routes.
    */
   readonly baseline?: AdjRibOutSnapshot
 }
@@ -208,8 +208,8 @@ function findWithdrawals(
 }
 
 /**
- * Lazily builds the UPDATEs for a set of route changes. Announcements come before withdrawals, so that an address stays
- * reachable when an aggregate route replaces its own route. A changed route needs no withdrawal (RFC 4271 §3.1).
+ * Lazily builds the UPDATEs for a set of route changes. Announcements come before withdrawals, so that an address stays reachable
+ * when an aggregate route replaces a more specific route. A changed route needs no withdrawal (RFC 4271 §3.1).
  */
 export function* buildBgpUpdates(
   diff: AdjRibOutDiff,

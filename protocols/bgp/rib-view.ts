@@ -29,5 +29,5 @@ export function splitRoutesIntoSentAndPending(
   return [...byKey.values()]
 }
 
-/** Replaces a route's attributes in the Adj-RIB-Out after a ROUTE-REFRESH, so that the route looks changed and is sent again. */
+/** The placeholder for a route's attributes in the Adj-RIB-Out after a ROUTE-REFRESH. It causes the route to be sent again. */
 export const adjRibOutNeedsResendMarker = "?"

@@ -143,7 +143,7 @@ type Cell<K extends BgpFsmEvent["kind"]> = (
 ) => Step
 type Table = { readonly [S in BgpFsmState]: { readonly [K in BgpFsmEvent["kind"]]: Cell<K> } }
 
-/** Timeout for the peer's OPEN. RFC 4271 suggests four minutes. */
+/** The timeout for the peer's OPEN. It is much shorter than the four minutes that RFC 4271 suggests. */
 export const openMessageTimeoutMs = 10_000
 /** The reconnect backoff is reset after a session has been established this long. */
 export const bgpStableSessionUptimeMs = 10_000
@@ -259,7 +259,7 @@ const table: Table = {
     ),
     "keepalive-timer": ignore,
     "stable-timer": ignore,
-    // OpenSent returns to Active, unlike the later states (RFC 4271 §8.2.2, event 18).
+    // If the TCP connection closes in OpenSent, the next state is Active rather than Idle (RFC 4271 §8.2.2, event 18).
     "tcp-closed": (session, { error }, random) =>
       closeAndRetry(session, "active", omitUndefined({ kind: "connection-lost", error }), random),
     open: (session, { open }, random) => {

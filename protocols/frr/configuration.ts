@@ -122,6 +122,6 @@ export function groupPrefixesByAttribute<K>(
 }
 
 export const isLargeCommunity = (community: string): boolean => community.split(":").length === 3
-/** Formats a community as in FRRConfiguration and in prefix list names. */
+/** Adds the prefix `large:` to a large BGP community. FRRConfigurations and the names of FRR prefix lists use this form. */
 export const formatCommunityName = (community: string): string =>
   isLargeCommunity(community) ? `large:${community}` : community

@@ -10,7 +10,7 @@ export const nodeFailureCauses = [
   "not-on-segment",
   "released",
 ] as const
-/** The levels of a heartbeat sender's claim to a Service IP, weakest first. The index in this list is the wire value. */
+/** How strongly the sender of a heartbeat claims a Service IP, weakest first. The index in this list is the wire value. */
 export const serviceIpClaimPrecedencesLowToHigh = ["none", "released", "second", "disputed", "first"] as const
 
 /** The reason why a node is considered down. */
@@ -26,18 +26,18 @@ export interface Heartbeat {
   readonly from: string
   /** The sender's MAC. The Ethernet source is not used, because some bonds rewrite it. */
   readonly mac: string
-  /** The recipient's node name. Empty in the broadcast kinds of heartbeat, `hello` and `alert`. */
+  /** The recipient's node name. Empty in `hello` and `alert` heartbeats, which are broadcast. */
   readonly to: string
-  /** A random ID that lets the pinging node ignore acks from before a restart. Acks echo the ping's `session` and `sentMs`. */
+  /** A random ID that lets a restarted sender ignore acks to its earlier pings. Acks echo the ping's `session` and `sentMs`. */
   readonly session: number
   readonly sentMs: number
   /** How many times the sender has declared the recipient down. It wraps from 255 to 1, and is set only in an `ack` heartbeat. */
   readonly downCount: number
   /** The nodes that do not answer the sender's heartbeats. A reply (`ack`) lists only nodes that the request (`ping`) listed. */
   readonly suspects: readonly HeartbeatSuspectedNode[]
-  /** Tells for each listed Service address whether the sender announces it. An ack lists the same addresses as its ping. */
+  /** Service addresses, and whether the sender announces each one. A heartbeat ack lists the same addresses as its ping. */
   readonly addresses: readonly ServiceIpClaimInHeartbeat[]
-  /** Set in an ack. A Service address that the sender announces, so that the recipient can test it with ARP or NDP. */
+  /** In a heartbeat ack, one Service address that the sender announces. The recipient can test that address with ARP or NDP. */
   readonly sample: Ip | undefined
 }
 
@@ -51,8 +51,8 @@ export interface HeartbeatSuspectedNode {
 }
 
 /**
- * The part of a heartbeat about one Service address. It says whether the sender announces the address, and whether the sender
- * thinks that it or the recipient should announce it.
+ * The part of a heartbeat about one Service address. It says whether the sender announces the address. If so, it also says
+ * whether the sender ranks itself above or below the recipient in the layer 2 election.
  */
 export interface ServiceIpClaimInHeartbeat {
   readonly ip: Ip

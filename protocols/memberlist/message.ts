@@ -265,7 +265,7 @@ function readPushPull(
   return toResult(reader, { kind: "push-pull", join: header.join, nodes, userState: reader.take(header.userStateLen) })
 }
 
-/** Saves the reader's position in `progress` and returns `value`. After a read error, saves nothing and returns undefined. */
+/** Saves how far a push/pull message is decoded, and passes `value` through. After a read error, only returns undefined. */
 function advanceProgress<T>(reader: MsgpackReader, progress: GossipPushPullDecodeProgress, value: T): T | undefined {
   if (reader.error) return undefined
   progress.offset = reader.offset

@@ -49,9 +49,7 @@ export class MsgpackReader {
     return from
   }
 
-  /**
-   * Checks that the input can still hold this many msgpack values, at one byte each. Records a `truncated` error if it cannot.
-   */
+  /** Records a `truncated` error if fewer than `values` bytes remain. Each msgpack value needs at least one byte. */
   #expect(values: number): void {
     const need = this.offset + values
     if (need > this.bytes.length) this.fail({ kind: "truncated", need, actual: this.bytes.length })

@@ -38,7 +38,7 @@ export const memberlistMessageLimits = {
   packetBytes: 65_536,
   /** The maximum total size in bytes of the messages in one gossip datagram, after decompression. */
   packetInflatedBytes: 1 << 20,
-  /** The maximum number of messages in one gossip datagram, including nested and invalid ones. 1400 bytes hold about 40. */
+  /** The maximum number of messages in one gossip datagram, even nested or invalid ones. A 1400-byte datagram holds about 40. */
   packetMessages: 1024,
   /** The maximum depth to which compound and compressed gossip messages may be nested. Normal senders use two levels. */
   packetDepth: 6,
@@ -59,7 +59,7 @@ export interface GossipStreamLimits {
 
 /**
  * Returns the size limits of a gossip message over TCP, with room for more members than `knownNodes`. A member takes 85 to 850
- * bytes, and compression can make that up to 50% larger.
+ * bytes. In the worst case, LZW compression expands the data by 50% instead of shrinking it.
  */
 export const computeGossipStreamLimits = (knownNodes: number): GossipStreamLimits => ({
   bytes: Math.min(memberlistMessageLimits.streamBytes, (128 << 10) + (knownNodes << 11)),

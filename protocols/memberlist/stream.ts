@@ -99,11 +99,11 @@ const errorReplies: Partial<Record<GossipStreamDecodeError["kind"], string>> = {
 }
 
 /**
- * How many bytes may be parsed per byte received on a gossip TCP stream. A partly received entry of the member list is parsed
- * again whenever more data arrives, so tiny chunks could waste CPU time. Normal senders need a factor of at most two.
+ * Limits the ratio of parsed bytes to received bytes on a gossip TCP stream. A partly received entry of the member list is parsed
+ * again whenever more data arrives, so tiny chunks could waste CPU time. Normal senders cause a ratio of at most two.
  */
 const maxReparseFactor = 4
-/** The number of bytes that may be parsed on a gossip TCP stream in addition to what `maxReparseFactor` allows. */
+/** A gossip TCP stream may cause this many bytes to be parsed, plus `maxReparseFactor` bytes for each byte received. */
 const reparseAllowanceBytes = 64 << 10
 /** The room for the label and encryption headers, in bytes. It is added to the size limit of a gossip message over TCP. */
 const headerBytes = 1024
@@ -130,7 +130,7 @@ export class GossipStreamDecoder {
     this.#limits = limits
   }
 
-  /** True once any data has arrived. */
+  /** True once the first bytes of the gossip message have arrived. */
   get hasStarted(): boolean {
     return this.#length > 0
   }
@@ -190,7 +190,7 @@ export class GossipStreamDecoder {
     if (keys.length > 0 && !acceptsPlaintext) return err({ kind: "not-encrypted" })
     const message = this.#inflate(body)
     if (message.ok || message.error.kind !== "truncated") return message
-    // The message is incomplete. Decode again once the buffer holds memberlist's label header plus the bytes known to be needed.
+    // The message is incomplete. Wait until the buffer holds memberlist's label header plus the message's minimum length.
     this.#need = header.value + message.error.need
     return undefined
   }

@@ -46,8 +46,8 @@ export class SimulatedSwitch {
   }
 
   /**
-   * Returns the MAC address that finally receives a packet for `ip` that was sent to `mac`. The two differ only if `mac` is the
-   * switch's own address, which it uses for proxy ARP.
+   * Returns the MAC to which the simulated switch delivers a packet that is addressed to `ip` and `mac`. This is `mac` itself,
+   * unless `mac` is the switch's proxy ARP address. In that case, it is the MAC that the switch has learned for `ip`.
    */
   resolveDestination(ip: string, mac: string | undefined): string | undefined {
     return mac === proxyMac ? this.#table.get(ip) : mac

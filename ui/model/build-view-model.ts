@@ -45,7 +45,7 @@ export interface ClusterViewModelOptions {
   readonly isInScope?: (service: JsonObject) => boolean
   /** True if the cluster is a lab, whose controller runs without a Pod. */
   readonly isLab?: boolean
-  /** Maps each address that recently failed over to its new node, until the ServiceL2Status shows that node too. */
+  /** The node that announces each address after a recent fail-over. An entry is removed when the ServiceL2Status is updated. */
   readonly answering: ReadonlyMap<string, Layer2AnnouncingNode>
   /** The subnets of each node's interfaces by node name, as far as they are known. */
   readonly subnets: ReadonlyMap<string, readonly string[]>
@@ -181,8 +181,8 @@ function buildNodeModels(
 }
 
 /**
- * The maximum age of a speaker's report of unreachable nodes. Speakers renew their reports at least every 15 s. Older reports are
- * not needed, because a Node's status shows a failure after a minute.
+ * A speaker's report of unreachable nodes is ignored once it is this old. Speakers renew their reports at least every 15 s. After
+ * a minute, the Node's own status shows the failure, so the report is no longer needed.
  */
 const freshMs = 60_000
 
@@ -197,7 +197,7 @@ function findSilentNodes(reports: readonly JsonObject[], atMs: number): Readonly
   const silent = new Set(
     freshReports.flatMap(({ silentForMs, answered }) => (answered.length > 0 ? [...silentForMs.keys()] : [])),
   )
-  // Ignore the report of a node that other speakers now report as unreachable, because that report is out of date.
+  // Ignore a speaker's report if other speakers now find its node unreachable, because the report is then out of date.
   const liveReports = freshReports.filter(({ nodeName, answered }) => answered.length > 0 && !silent.has(nodeName))
   return new Set(liveReports.flatMap(({ silentForMs }) => [...silentForMs.keys()]))
 }
@@ -256,7 +256,7 @@ interface ServiceContext {
   readonly hasStatuses: boolean
   /** The BGP sessions that are down, as keys from `getSessionKey`. */
   readonly down: ReadonlySet<string>
-  /** The speaker states, down BGP sessions and unreadable kinds as JSON. A change invalidates cached Service view models. */
+  /** A JSON cache key for Service view models. It covers speaker states, down BGP sessions and errors in reading resources. */
   readonly text: string
 }
 

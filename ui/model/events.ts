@@ -54,7 +54,7 @@ function toEvent(group: Group): TimelineEvent {
   const [first] = group
   const isSingle = group.length === 1
   return omitUndefined({
-    // A timeline event may group history entries. Use the last one's time, so that selecting the event shows all their changes.
+    // A timeline event may group history entries. Use the last entry's time, so that selecting the event shows every change.
     atMs: (group.at(-1) ?? first).atMs,
     severity:
       first.type === "taken-over" ? "warn" : good.has(first.type) ? "good" : bad.has(first.type) ? "bad" : "plain",

@@ -59,7 +59,7 @@ export function watchEventHistory(
   let entries: readonly HistoryEntryWithSourceDaemon[] = []
   let pending: FetchedHistoryWithDaemon[] = []
   let timer: NodeJS.Timeout | undefined
-  /** Stops the polling of histories. It also aborts pending requests, which would keep the process alive. */
+  /** Stops polling the daemons for their event histories, and aborts pending requests, which would keep the process alive. */
   const stopped = new AbortController()
 
   function scheduleDiscovery(delayMs: number): void {

@@ -2,7 +2,7 @@ import type { AnnouncementsAtPointInTime } from "../../actors/history/historical
 import { omitUndefined } from "../../common/omit-undefined.ts"
 import type { ClusterViewModel, ServiceViewModel } from "./view-model.ts"
 
-/** Builds the view model of an earlier time. It shows the current nodes and routers, which the history does not record. */
+/** Builds the view model of an earlier time. The history does not record nodes and routers, so the current ones are used. */
 export function buildHistoricalClusterViewModel(
   { addresses, sessions }: AnnouncementsAtPointInTime,
   atMs: number,

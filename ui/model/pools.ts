@@ -67,7 +67,7 @@ function createRangeUsage(
       text,
       first: block?.address ?? "",
       length: Number(last - first + 1n),
-      // Compute the size of an IPv6 range directly, because `countPoolCapacity` caps it to fit in the pool's status.
+      // Compute the size of an IPv6 range directly, because `countPoolCapacity` caps its result at the int64 maximum.
       size: Number(block?.family === "ipv6" ? last - first + 1n : capacity.ipv4),
       taken: [],
     },

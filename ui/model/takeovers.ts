@@ -34,7 +34,7 @@ export class Layer2FailoverTracker {
         this.#set(entry.ips, { node: entry.to })
   }
 
-  /** Handles an updated ServiceL2Status. The UI then takes the announcing node of `ips` from that object again. */
+  /** Forgets the recorded takeovers of `ips` when their ServiceL2Status is written, so the UI shows the node in that status. */
   onStatusWritten(ips: readonly string[]): void {
     for (const ip of ips) this.#answering.delete(ip)
   }

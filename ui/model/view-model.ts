@@ -32,7 +32,7 @@ export interface ClusterHealthSummaryItem {
   readonly severity: DisplaySeverity
   /** The dashboard view that shows the details. */
   readonly view: "map" | "services" | "pools" | "sessions"
-  /** The Service's `namespace/name`, if the item concerns exactly one Service. */
+  /** The Service's `namespace/name`, if this line of the health summary concerns exactly one Service. */
   readonly service?: string
 }
 
@@ -56,8 +56,8 @@ export interface NodeViewModel {
   readonly name: string
   readonly addresses: readonly string[]
   /**
-   * The state of the node's speaker. `silent` means that a working speaker reports this node as unreachable. `not-known` means
-   * that Pods cannot be read, or that the view model describes a past time.
+   * The state of the node's speaker. `silent`: a working speaker on another node reports this node as unreachable. `not-known`:
+   * the Pods cannot be read, or the view model shows the past.
    */
   readonly speaker: "ready" | "not-ready" | "silent" | "none" | "not-known"
   /** The reason why the node is not allowed to announce Service addresses. Absent if it is allowed to. */

@@ -24,7 +24,7 @@ export interface DashboardApiHandlers {
   readonly explanation: (service: string) => ServiceExplanation | undefined
   /** Runs network tests for a Service. If `client` is not empty, also tests the return path to that IP address. */
   readonly diagnosis: (service: string, client: string) => Promise<Diagnosis | undefined>
-  /** Returns the events that concern the named address, Service, node or router. If the name is empty, returns all events. */
+  /** Returns the timeline of past events for the named address, Service, node or router. An empty name selects all events. */
   readonly past: (subject: string) => EventTimeline
   /** Returns the cluster's view model as it was at `atMs`, a past time in Unix milliseconds. */
   readonly modelAt: (atMs: number) => ClusterViewModel

@@ -26,7 +26,7 @@ import { findAnnouncingNodeIpInLocalSubnet, selectDiagnosticProbeInterfaces } fr
 
 /** The wait for replies to a broadcast request. Linux delays a proxy ARP reply by up to 800 ms (`proxy_delay`). */
 const proxyDelayMs = 850
-/** An ARP or NDP reply from the announcing node that takes longer than this is assumed to answer an unrelated request. */
+/** The time limit for the announcing node's ARP or NDP reply. A later reply is ignored, because it may answer another request. */
 const promptMs = 20
 const replyTimeoutMs = 400
 
@@ -92,11 +92,11 @@ async function probeLink(
   const first = await collect(address, await resolver.request(address, undefined, true), proxyDelayMs)
   const isInSubnet = findOwnAddressInSameSubnet(link, address) !== undefined
   const common = { address, interface: link.name, ownMac: formatMac(link.mac), isInSubnet }
-  // Ignore slow ARP or NDP replies from the announcing node. They may answer a request that is not part of this probe.
+  // Ignore slow replies from the announcing node. They may answer this node's ordinary ARP or NDP requests instead of the probe.
   const replies = first.replies.filter(({ mac, afterMs }) => afterMs < promptMs || !leader?.macs.includes(mac))
   if (replies.length > 0 || leader === undefined) return { ...common, byBroadcast: first }
 
-  // Retry without a sender IP address. Replies to it cannot be confused with replies to this node's ordinary ARP requests.
+  // Retry without a sender IP address, so that replies to the retry differ from replies to this node's ordinary ARP requests.
   const second = await request(address)
   if (second.replies.length > 0) return { ...common, byBroadcast: { requestsSent: 2, replies: second.replies } }
   const nodeAddress = findAnnouncingNodeIpInLocalSubnet(link, getIpFamily(address), leader)

@@ -9,7 +9,7 @@ import type { ActorEnvironment } from "../../../supervision/environment.ts"
 import { toProbeFailure, type DiagnosticProbeContext, toProbeSuccess, roundMs } from "../context.ts"
 import type { EndpointProbeTarget } from "../messages.ts"
 
-/** The timeout for each of the two TCP connection attempts. Reconnecting is faster than the kernel's SYN retransmission (1 s). */
+/** The timeout for connecting to an endpoint. One retry follows, which is faster than the kernel's SYN retransmission (1 s). */
 const attemptTimeoutMs = 500
 
 /** Connects to each endpoint, and closes the connection at once. */
@@ -41,7 +41,7 @@ function connect(
       resolve({ ...outcome, afterMs: roundMs(clock.monotonicMs() - fromMs) })
       connection.destroy()
     }
-    // Use `timers`, because in the thread that runs diagnostic probes they are more accurate than the timers of Node.js.
+    // Do not rely on the socket's timeout: in the diagnostic probe thread, `timers.after` is more accurate than Node.js timers.
     const cancel = timers.after(attemptTimeoutMs, () => end({ outcome: "silent" }))
     const connection = network.connectTcp(
       { address, port, timeoutMs: 10 * attemptTimeoutMs },

@@ -57,7 +57,7 @@ export async function probeServicePortsViaBgpNextHop(
   if (path === undefined)
     return toProbeFailure(
       "not-applicable",
-      "the announcing node is not in the subnet of any interface that this node uses for BGP",
+      "the announcing node is not in the subnet of any interface that the probing node uses for BGP",
     )
   const mac = await resolveNextHopMac(path, context)
   if (!("observation" in mac)) return mac
@@ -82,10 +82,10 @@ async function probeThrough(
 }
 
 /**
- * Probes the Service's ports. If a port does not answer, sends a gratuitous ARP for the source address and probes again.
+ * Probes the Service's ports. If a port does not answer, sends a gratuitous ARP for the probe's source IP and probes again.
  *
- * The gratuitous ARP tells the probed node this node's MAC. That node's own ARP request can fail: it may have the Service address
- * as its sender, and this node's kernel drops such a request if the Service address is also configured here.
+ * The probed node needs this node's MAC to reply, and may fail to resolve it. Its ARP request may have the Service address as the
+ * sender IP. This node's kernel drops such a request if the Service address is also configured on this node.
  */
 export const probePortsWithRetry: typeof probePorts = async (link, target, context) => {
   const { source } = target

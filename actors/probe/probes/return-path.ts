@@ -25,7 +25,7 @@ const maxSources = 100
 const watchedMs = 500
 const dropCounter = "IPReversePathFilter"
 
-/** Asks the kernel whether packets from each prefix in the routing table pass each ingress interface's reverse path filter. */
+/** Tests the reverse path filter of each ingress interface. Asks the kernel about one source address per routed prefix. */
 export async function probeReversePathFilter({
   environment,
   host,
@@ -38,7 +38,7 @@ export async function probeReversePathFilter({
   const routes = host.listRoutes(maxRoutes)
   if (!routes.ok) return convertErrnoToProbeFailure(routes.error)
   const names = new Map(links.map(({ index, name }) => [index, name]))
-  // The reverse path test must not use this node's own addresses as sources. In IPVS mode, they include all Service addresses.
+  // Do not test `rp_filter` with this node's own addresses as the source. In IPVS mode, every Service address is one of them.
   const ownAddresses = new Set(links.flatMap((link) => link.addresses.map(({ address }) => address)))
   const arriving: InboundInterfaceWithReturnRoutes[] = []
   for (const link of links.filter((link) => isIngressLink(link, subject)).slice(0, maxInterfaces)) {
@@ -81,7 +81,7 @@ function listSourceRoutes(
   const sources = prefixes.flatMap((prefix): ReturnRouteToClientPrefix[] => {
     const example = pickAddressInPrefix(prefix, prefixes, own)
     const accepted = example === undefined ? undefined : checkReversePath(example)
-    // Skip the prefix if it contains no address that a client could have, or if that address cannot be checked.
+    // Skip the prefix if it has no address that a client could use, or if the reverse path lookup returned an error.
     if (accepted?.ok !== true) return []
     const route = known.get(prefix.text)
     const returnInterface = route && names.get(route.interfaceIndex)

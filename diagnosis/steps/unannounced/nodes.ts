@@ -64,8 +64,8 @@ export function explainIneligibleNodes(
 }
 
 /**
- * Selects the excluded nodes that explain why the Service is not announced. With `externalTrafficPolicy: Local`, these are the
- * nodes that have an endpoint.
+ * Of the nodes that are excluded from the election, selects those that explain why the Service is not announced. With
+ * `externalTrafficPolicy: Local`, these are the nodes that have an endpoint.
  */
 function selectRelevantNodes(
   { service, endpoints }: DiagnosisInput,

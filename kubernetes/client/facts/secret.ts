@@ -7,8 +7,8 @@ import { getObjectName } from "../metadata.ts"
 const maxCachedPasswords = 1000
 
 /**
- * Returns a function that reduces a Secret to its name, its type and, for `kubernetes.io/basic-auth`, its password. An unchanged
- * password is returned as the same JavaScript object, so recreating the Secret does not reset BGP sessions.
+ * Returns a function that reduces a Secret to its name, its type and, for `kubernetes.io/basic-auth`, its password. The function
+ * reuses the `SecretText` instance of an unchanged password, so that recreating the Secret does not reset BGP sessions.
  */
 export function createPasswordSecretParser(): (secret: JsonObject) => KubernetesSecretFacts {
   const last = new Map<string, SecretText>()

@@ -96,7 +96,7 @@ async function isQuiet(
   // Services that were created a moment ago may need a second attempt.
   const others = found
     .flatMap((one) => one.warnings)
-    .filter((text) => !text.startsWith("an earlier attempt of this diagnosis"))
+    .filter((text) => !text.startsWith("the checks were repeated, and an earlier attempt"))
   t.deepEqual([...new Set(others)], warnings)
 }
 

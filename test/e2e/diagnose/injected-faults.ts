@@ -225,7 +225,7 @@ ip route replace ${lab.layout.subnets.wan.cidr} via 10.99.0.2 dev back; echo 1 >
     "a password that the router does not have": {
       service: "shop",
       cause: "bgp-password-unexpected",
-      line: /^does not answer at [\d.]+: the BGP session to router \([\d.]+\) is down, probably because the router expects no password$/,
+      line: /^does not answer at [\d.]+: the BGP session to router \([\d.]+\) is down, probably because the router is not configured to use a password$/,
       inject: peer({ password: "secret" }),
       repair: async () => {
         await peer({ password: null })()

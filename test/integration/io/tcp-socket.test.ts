@@ -238,13 +238,13 @@ for (const [signedWith, minimumTtl, values, text] of [
     "md5",
     undefined,
     "9 1 0 5 5",
-    "this host dropped 1 TCP segment. The MD5 signature was missing, so either the peer has no password for this node or it refused the connection (TCPMD5NotFound)",
+    "this host dropped 1 TCP segment. The peer sent no MD5 signature. Either the peer has no password for this node, or it refused the connection (TCPMD5NotFound)",
   ],
   [
     "md5",
     undefined,
     "9 0 0 0 0",
-    "the cause may be a wrong or missing password on either side. This host dropped no TCP segments for such a reason. On the peer, check the kernel counters TCPMD5Failure, TCPMD5NotFound, TCPMD5Unexpected",
+    "the cause may be a wrong or missing password on either side. Check the kernel's drop counters TCPMD5Failure, TCPMD5NotFound, TCPMD5Unexpected on the peer, because they did not rise on this host",
   ],
   [
     "ao",
@@ -262,7 +262,7 @@ for (const [signedWith, minimumTtl, values, text] of [
     undefined,
     255,
     "0 0 0 0 0",
-    "the cause may be TTL security on one side only. This host dropped no TCP segments for such a reason. On the peer, check the kernel counters TCPMinTTLDrop",
+    "the cause may be that only one side uses TTL security. Check the kernel's drop counters TCPMinTTLDrop on the peer, because they did not rise on this host",
   ],
   [undefined, undefined, "9 9 9 9 9", undefined],
 ] as const)

@@ -159,7 +159,7 @@ test("reasons that apply to both protocols are shown", (t) => {
   const other = explain(...machines, pool("a", ["10.0.0.0/24"]), service("web", { spec: { loadBalancerClass: "x/y" } }))
   t.deepEqual(other.allocation.reasons, ["the Service's loadBalancerClass is x/y, but the controller's is none"])
   const broken = explain(...machines, pool("a", ["nonsense"]), web)
-  t.regex(broken.notes.join("\n"), /keeps its last valid pools because .* is invalid.*nonsense/)
+  t.regex(broken.notes.join("\n"), /keeps using the last valid pool configuration because .* is invalid.*nonsense/)
   t.regex(broken.notes.join("\n"), /keep their last valid configuration.*without the invalid IPAddressPool a/)
 })
 

@@ -165,13 +165,13 @@ test("assumptions are listed as notes", (t) => {
   const broken = [...machines, wide, pool("b", ["10.0.0.0/30"]), web]
   t.regex(
     change(broken, peer("p")).notes.join("\n"),
-    /IPAddressPools are invalid.*\n.*the current configuration is invalid/,
+    /IPAddressPools are invalid.*\n.*current configuration is invalid/,
   )
   t.deepEqual(change([node("n1"), wide, web], peer("p")).notes, [
     "no speaker Pod was found, so every node is assumed to run one",
   ])
   t.deepEqual(change([node("n1"), speaker("n1"), wide, service("late")], peer("p")).services[0]?.notes, [
-    "the controller will update this Service even without these manifests",
+    "the controller will update this Service even if you do not apply the manifests",
   ])
 })
 

@@ -268,7 +268,7 @@ test("invalid and duplicate names fail the conversion", (t) => {
     `address-pools: [${names.map((name, i) => `{name: ${name}, protocol: layer2, addresses: [10.0.${i}.0/24]}`).join(", ")}]`
   t.is(
     errorOf(pools("My_Pool", "my-pool")),
-    "two entries of the ConfigMap would both become IPAddressPool metallb-system/my-pool. Rename one of them.",
+    "two entries in the MetalLB ConfigMap would be converted to the same IPAddressPool metallb-system/my-pool. Rename one of them.",
   )
   t.regex(errorOf(pools("first pool")), /^IPAddressPool metallb-system\/first pool: Invalid value: "first pool": /)
   t.regex(errorOf(pools("pool_")), /^IPAddressPool metallb-system\/pool-: Invalid value: /)

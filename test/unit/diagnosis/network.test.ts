@@ -419,7 +419,7 @@ test("without --from, the return path is checked for the last client", (t) => {
     result: "passed",
     text: `${leader} reaches 203.0.113.2 (it sent an ARP request 12s ago) through eth0; the network path outside the cluster cannot be probed`,
   })
-  const none = /^no client address is known\. Pass one with --from$/
+  const none = /^no client address is known for the return path check\. Pass one with --from$/
   t.regex(wayTo(segment())?.text ?? "", none)
   t.regex(wayTo(segment({ clients: ["2001:db8::7"] }))?.text ?? "", none)
   // A router sends the ARP requests for the clients behind it.
@@ -571,7 +571,7 @@ test("a failure is cleared by a probe that passes, and not by silence", (t) => {
   )
   t.like(again, {
     state: "works",
-    warnings: [`an earlier attempt of this diagnosis found a failure: TCP port 80 times out on ${leader}`],
+    warnings: [`the checks were repeated, and an earlier attempt found a failure: TCP port 80 times out on ${leader}`],
   })
   const udp = [...layer2, service("web", { ip: address, spec: { ports: [{ protocol: "UDP", port: 80 }] } })]
   const closed = verdictOf(

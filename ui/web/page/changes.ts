@@ -1,6 +1,6 @@
 import type { TimelineEvent, ClusterViewModel, ServiceViewModel } from "../../model/view-model.ts"
 
-/** An event that the dashboard detects by comparing two consecutive versions of the view model. */
+/** A change in the cluster that the dashboard detects by comparing two consecutive snapshots of the cluster's state. */
 export interface DashboardDetectedChangeEvent extends TimelineEvent {
   /**
    * Changes that have the same `group` are shown as one event. The event's text is the number of changes followed by `group`, as
@@ -85,7 +85,7 @@ function* diffService(
       text: `${ips} moved from ${from} to ${to}`,
       ...(reason !== undefined && { reason }),
     }
-  // Report a Service's new problem only if no node answers ARP or NDP for the Service.
+  // List a change of the Service's `problem` as an event only while no node announces the Service by layer 2.
   if (problem !== undefined && problem !== old?.problem && to === "")
     yield { severity: "bad", group: `Services: ${problem}`, text: `${key}: ${problem}` }
 }

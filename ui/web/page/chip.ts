@@ -10,7 +10,7 @@ export interface ClusterMapDisplayOptions {
   readonly view: string
   /** The `namespace/name` of the Service whose details are open. */
   readonly selected?: string
-  /** The `namespace/name` of other Services to highlight. */
+  /** The `namespace/name` of each Service to highlight in addition to `selected`. */
   readonly highlighted?: ReadonlySet<string>
   /** If true, a node's or router's card shows only the number of its addresses until the user clicks it. */
   readonly isCompact: boolean

@@ -7,7 +7,7 @@ const maxShown = 30
 
 interface EventItemProps {
   readonly event: TimelineEvent
-  /** The dashboard view in which a click on the event opens its Service. If absent, the event's text is not a link. */
+  /** The dashboard view to use in the link to the event's Service. If absent, the event's text is not a link. */
   readonly view?: string
   /** Called when the user clicks the event's time. Without this handler, the time is not a button. */
   readonly onSelect?: (atMs: number) => void

@@ -75,7 +75,7 @@ interface FlapsProps {
   readonly isUp: boolean
 }
 
-/** Draws when a BGP session was up and down in the last 24 hours. Downtime while the node was powered off is not recorded. */
+/** Draws a 24-hour timeline of a BGP session's uptime and downtime. Downtime while the node was powered off is not recorded. */
 function Flaps({ past: { changes }, nowMs, isUp }: FlapsProps) {
   const fromMs = nowMs - shownMs
   const parts = changes.flatMap(({ atMs, up }, i) => {

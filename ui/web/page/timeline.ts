@@ -70,7 +70,7 @@ interface SliderProps {
   readonly events: readonly TimelineEvent[]
   readonly fromMs: number
   readonly nowMs: number
-  /** The selected time in Unix milliseconds. Absent for the present. */
+  /** The past time that is selected on the slider, in Unix milliseconds. Absent while the current state is shown. */
   readonly atMs?: number
   readonly setAtMs: (atMs: number | undefined) => void
 }

@@ -67,7 +67,13 @@ test("the only speaker stops without waiting", async (t) => {
   const fromMs = it.sim.nowMs()
   await it.shutDown("alpha")
   t.true(it.sim.nowMs() - fromMs < 200, String(it.sim.nowMs() - fromMs))
-  t.true(it.lines.some(({ fields }) => fields["message"] === "no other node can take over some of the Services"))
+  t.true(
+    it.lines.some(
+      ({ fields }) =>
+        fields["message"] ===
+        "this speaker is stopping, but some of its layer 2 Services have no other node to announce them",
+    ),
+  )
 })
 
 test("a drain by command loses no request and survives actor crashes", async (t) => {

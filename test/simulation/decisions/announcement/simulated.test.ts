@@ -240,7 +240,7 @@ test("spread: addresses are balanced, and a node that leaves and returns moves o
     t.deepEqual(await answeredBy(speaker), before, `seed ${seed}`)
     t.true(
       (await reasons(speaker, "alpha")).some((reason) =>
-        /^(alpha|bravo|charlie) is assigned 4 of 12 addresses by the "spread" election policy/.test(reason),
+        /^the "spread" election policy chooses (alpha|bravo|charlie) to announce 4 of 12 addresses/.test(reason),
       ),
     )
   })

@@ -126,7 +126,7 @@ const table: readonly (readonly [string, Case, readonly string[], string | undef
     "spread: its place",
     { advertisements: [withPolicies("spread")], facts: on({ alpha: claims(1) }, spread("bravo", "alpha")) },
     ["bravo", "alpha", "charlie"],
-    'bravo is assigned 3 of 1 addresses by the "spread" election policy',
+    'the "spread" election policy chooses bravo to announce 3 of 1 addresses',
   ],
   [
     "both: a claim goes before the place",
@@ -217,7 +217,7 @@ const table: readonly (readonly [string, Case, readonly string[], string | undef
     "off where nothing is known of the others",
     { advertisements: [withPolicies("sticky")] },
     ["charlie", "bravo", "alpha"],
-    "this result ignores election policy sticky, which depends on gossip data that only the speakers have. Run `troupe status layer2` to see the elected node",
+    "the predicted layer 2 election ignores the policy sticky, which depends on gossip data that only the speakers have. Run `troupe status layer2` to see the elected node",
   ],
 ]
 for (const [name, input, order, text] of table) {
