@@ -25,7 +25,7 @@ import { kubernetesWatchActor } from "./api.ts"
 import type { BfdCommand } from "./bfd/messages.ts"
 import type {
   BgpOrBfdThreadName,
-  BgpAndBfdUsageMessage,
+  BgpAndBfdThreadsNeededMessage,
   BgpPeerManagerCommand,
   BgpPeeringStatus,
 } from "./peers/messages.ts"
@@ -41,8 +41,8 @@ import type { BgpPasswordSecretReader } from "./peers/sessions.ts"
 import { speakerStatusReporterActor } from "./reports/reports.ts"
 import type {
   BgpCommand,
-  DesiredPeersWithoutRoutes,
-  DesiredPeersUpdate,
+  DesiredBgpPeersWithoutRoutes,
+  DesiredBgpPeersUpdate,
   AdvertisedRoutesForPrefix,
   AdvertisedRoutesReport,
 } from "./session/messages.ts"
@@ -97,7 +97,7 @@ type Message =
   | SpeakerMessage
   | { readonly kind: "thread-started"; readonly thread: "gossip" | "layer2" | "witness" }
   | { readonly kind: "bgp-thread-started"; readonly thread: BgpOrBfdThreadName }
-  | BgpAndBfdUsageMessage
+  | BgpAndBfdThreadsNeededMessage
   /** The BGP or BFD thread has been unused for `unneededMs`. */
   | { readonly kind: "unneeded"; readonly thread: BgpOrBfdThreadName }
   | { readonly kind: "announcer-started" | "peers-started" | "api-started" }
@@ -105,7 +105,7 @@ type Message =
   | { readonly kind: "api-exited" }
   | { readonly kind: "accepted"; readonly snapshot: ConfigurationSnapshot }
   | Layer2AddressTableUpdate
-  | DesiredPeersUpdate
+  | DesiredBgpPeersUpdate
 
 interface SpeakerState {
   readonly config: SpeakerConfig
@@ -125,7 +125,7 @@ interface SpeakerState {
   /** A copy of this node's layer 2 role for each Service address. It is sent to the announcer after that actor restarts. */
   readonly lastTable: DesiredStateReplica<GlobalLayer2Settings, Ip, LocalNodeRoleForLayer2Address>
   /** A copy of the desired BGP peers and routes. It is sent to the `peers` actor after that actor restarts. */
-  readonly lastPeers: DesiredStateReplica<DesiredPeersWithoutRoutes, string, AdvertisedRoutesForPrefix>
+  readonly lastPeers: DesiredStateReplica<DesiredBgpPeersWithoutRoutes, string, AdvertisedRoutesForPrefix>
   /** The gossip encryption keys from the latest key rotation, if any. They are sent again when the gossip thread restarts. */
   readonly keyring?: GossipKeyring
   /** True if `troupe drain` drained this node. The root actor keeps this flag, so that it survives a restart of a child actor. */
@@ -361,7 +361,7 @@ const unneededMs = 60_000
 /** Starts and stops the BGP and BFD threads on demand, because each thread uses about 14 MB of memory. */
 function onThreadDemand(
   state: SpeakerState,
-  { hasPeers, usesBfd }: BgpAndBfdUsageMessage,
+  { hasPeers, usesBfd }: BgpAndBfdThreadsNeededMessage,
   context: ActorContext<Message>,
 ): SpeakerState {
   let next = state

@@ -6,14 +6,14 @@ import type { Daemon } from "./connect/daemons.ts"
 import { doesHistoryEntryMentionAny } from "../actors/history/entry.ts"
 
 /** The event history fetched from one daemon, with the times at which the fetch started and ended. */
-export interface FetchedHistoryWithDaemon extends DaemonHistoryWithRequestTimes {
+export interface HistoryFetchedFromDaemon extends DaemonHistoryWithRequestTimes {
   readonly daemon: Daemon
   readonly history: DebugHistoryResponse
 }
 
 /** The event histories fetched from controllers and speakers, and an error for each daemon that did not respond. */
 export interface DaemonHistoryFetchResults {
-  readonly responses: readonly FetchedHistoryWithDaemon[]
+  readonly responses: readonly HistoryFetchedFromDaemon[]
   /** One error for each daemon that did not respond. */
   readonly silent: readonly string[]
 }
@@ -28,7 +28,7 @@ export async function fetchDaemonHistories(
   daemons: readonly Daemon[],
   query: DaemonEventHistoryQuery,
 ): Promise<DaemonHistoryFetchResults> {
-  const responses: FetchedHistoryWithDaemon[] = []
+  const responses: HistoryFetchedFromDaemon[] = []
   const silent: string[] = []
   for (let from = 0; from < daemons.length; from += batchSize) {
     const batch = daemons.slice(from, from + batchSize)
@@ -43,7 +43,7 @@ export async function fetchDaemonHistories(
 export async function tryFetchHistory(
   daemon: Daemon,
   query: DaemonEventHistoryQuery,
-): Promise<FetchedHistoryWithDaemon | string> {
+): Promise<HistoryFetchedFromDaemon | string> {
   try {
     if (query.subjects.length <= maxNamesInUrl) return { daemon, ...(await fetchHistory(daemon.at, query)) }
     const all = await fetchHistory(daemon.at, { ...query, subjects: [] })
@@ -59,7 +59,7 @@ export async function tryFetchHistory(
  * Returns the terms with which to search the controller's and speakers' history: `name` and, if it names a Service, that
  * Service's IP addresses. Layer 2 history entries can be found only by address, because they do not name the Service.
  */
-export function listNameAndServiceIpsInHistory(
+export function listHistorySearchTerms(
   name: string,
   entries: readonly HistoryEntryWithSourceDaemon[],
 ): readonly string[] {

@@ -237,7 +237,7 @@ export interface ReceivedSilentNodeReport extends Omit<SilentNodeReport, "wallMs
 }
 
 /** Maximum number of nodes in a SilentNodeReport. */
-export const maxUnresponsiveNodesPerReport = 32
+export const maxNodesPerSilentNodeReport = 32
 
 /** Maximum number of findings in a ServiceReport. */
 export const maxServiceProblemsPerReport = 500

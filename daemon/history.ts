@@ -1,5 +1,5 @@
 import os from "node:os"
-import { historyBudgetPerEntryChars } from "../actors/history/entry-list.ts"
+import { historyEntryMemoryBudgetChars } from "../actors/history/entry-list.ts"
 import {
   type EventHistoryConfig,
   historyActor,
@@ -72,7 +72,7 @@ export function startEventHistory(
   const files =
     directory === ""
       ? undefined
-      : new HistoryFileWriter(`${directory}/${component}.jsonl`, maxEntries * historyBudgetPerEntryChars, log)
+      : new HistoryFileWriter(`${directory}/${component}.jsonl`, maxEntries * historyEntryMemoryBudgetChars, log)
   const config = omitUndefined<EventHistoryConfig>({ maxEntries, files })
   system.spawn({ id: "history", actor: historyActor, config, mailbox: historyActorMailboxLimits })
   // The history actor does not record the process start itself, because it would do so again each time it restarts.

@@ -26,7 +26,7 @@ import type { BgpThreadConfig } from "./threads/bgp.ts"
 import type { GossipThreadConfig } from "./threads/gossip.ts"
 import type { Layer2ThreadConfig } from "./threads/layer2.ts"
 import { createFrrReadinessCheck } from "./frr/readiness.ts"
-import { createThreadPriorityDemotionCounter, readThreadPriorityDemotionCount } from "./threads/real-time.ts"
+import { createRealTimePriorityLossCounter, readRealTimePriorityLossCount } from "./threads/real-time.ts"
 import { getThreadModuleUrl } from "./threads/thread.ts"
 import type { LogLevel } from "./logging.ts"
 import type { DaemonContext } from "./context.ts"
@@ -62,7 +62,7 @@ const apiHealthCheckMs = 2_000
 const probedWithinMs = 29_000
 
 /** Counts how often each time-critical thread has lost its real-time priority. */
-const stepDowns = { layer2: createThreadPriorityDemotionCounter(), bfd: createThreadPriorityDemotionCounter() }
+const stepDowns = { layer2: createRealTimePriorityLossCounter(), bfd: createRealTimePriorityLossCounter() }
 
 /**
  * Runs the speaker until it stops, and returns the exit code.
@@ -193,7 +193,7 @@ export async function runSpeaker(context: DaemonContext): Promise<number> {
           }
           exportThreadPriorityMetrics(
             to,
-            Object.entries(stepDowns).map(([thread, counter]) => [[thread], readThreadPriorityDemotionCount(counter)]),
+            Object.entries(stepDowns).map(([thread, counter]) => [[thread], readRealTimePriorityLossCount(counter)]),
           )
           const writes = api.writeCounts()
           exportWorkQueueMetrics(to, [

@@ -13,7 +13,7 @@ import { startTcpProxyIntoNetworkNamespace } from "./proxy.ts"
 import { writeImageArchives } from "./images.ts"
 import { type DevClusterLayout, createDevClusterLayout, type DevClusterNode } from "./layout.ts"
 import { buildClusterNetwork } from "./network.ts"
-import { findNodeInitPid, prepareDevClusterNodeProgram, removeNodeCgroups } from "./node.ts"
+import { findInitPidOfDevClusterNode, prepareDevClusterNodeProgram, removeNodeCgroups } from "./node.ts"
 import { resetHostNetworkState, routeClientToApiServer } from "./stacked.ts"
 
 /** A running Kubernetes cluster, with a client host and a router. */
@@ -121,7 +121,7 @@ export async function startDevCluster(options: DevClusterOptions = {}): Promise<
       macs: await readNodeMacs(layout),
       ...admin,
       async inNode(host, command, args) {
-        const first = findNodeInitPid(processes.pid(host))
+        const first = findInitPidOfDevClusterNode(processes.pid(host))
         if (first === undefined) return { code: 127, out: "", error: `${host} is not running` }
         return runProgram("nsenter", ["--target", String(first), "--all", "--", command, ...args], {
           timeoutMs: 60_000,

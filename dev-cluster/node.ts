@@ -55,7 +55,7 @@ const buildCniConfig = ({ podCidrs }: DevClusterNode) => ({
 })
 
 /** Returns the PID of the first process in a development cluster node's namespaces, or undefined while the node is down. */
-export function findNodeInitPid(parentPid: number | undefined): number | undefined {
+export function findInitPidOfDevClusterNode(parentPid: number | undefined): number | undefined {
   try {
     const children = fs.readFileSync(`/proc/${parentPid}/task/${parentPid}/children`, "utf8").trim()
     return children === "" ? undefined : Number(children.split(" ")[0])

@@ -60,7 +60,7 @@ export function startHttpPollingClient(namespace: string, ip: string): HttpPolli
  * Returns true if an HTTP request reuses the TCP source port of an earlier, failed request. The old conntrack entry then sends
  * the new request to the same Pod as the failed one.
  */
-export const reusesPortOfFailedRequest = (
+export const hasSourcePortOfFailedRequest = (
   { sourcePort, atMs }: HttpPollResult,
   failed: readonly HttpPollResult[],
 ): boolean => sourcePort !== undefined && failed.some((other) => other.sourcePort === sourcePort && other.atMs < atMs)

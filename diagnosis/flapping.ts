@@ -105,7 +105,7 @@ export const checkAnnouncementFlapping = (input: DiagnosisInput): readonly Servi
     )
 
 /** Returns warnings about recent disruptions of the Service that do not fail its diagnosis. A single fail-over gets none. */
-export const listDisruptionWarnings = (input: DiagnosisInput): readonly string[] =>
+export const listServiceDisruptionWarnings = (input: DiagnosisInput): readonly string[] =>
   groupIntoSeries(input)
     .filter(({ kind, count, isOngoing }) => kind === "session-lost" || (!isOngoing && (kind !== "moved" || count > 1)))
     .slice(0, 3)

@@ -13,7 +13,7 @@ export interface DiagnosisInput {
   readonly pods: ReadonlyMap<string, string>
   readonly installNamespace: string
   readonly allocation: AllocationPreview
-  readonly announced: ServiceAnnouncingNodes
+  readonly announced: NodesAnnouncingService
   /** The pool of the Service's addresses, if any. */
   readonly pool?: ValidatedAddressPool
   /** The BGP sessions of the announcing nodes. Absent if their state is unknown. */
@@ -58,7 +58,7 @@ export type AllocationPreview =
   | { readonly kind: "no-valid-pools"; readonly errors: readonly string[] }
 
 /** The nodes that announce one Service, and the reasons why each node does or does not announce it. */
-export interface ServiceAnnouncingNodes {
+export interface NodesAnnouncingService {
   /** The node that answers ARP and NDP. */
   readonly layer2?: { readonly node: string; readonly interfaces: "all" | readonly string[] }
   /** The advertised routes, sorted by node. */

@@ -66,7 +66,7 @@ export interface ObservationsByDiagnosticProbeName {
   /** The hosts that answer ARP or NDP for the Service's addresses. */
   readonly answerers: readonly NeighborResolutionObservation[]
   /** The ARP and NDP request counters of the announcing node. */
-  readonly receivedRequests: readonly NeighborRequestCounters[]
+  readonly receivedRequests: readonly ArpNdpCountersForAddress[]
   /** The hosts that recently resolved the Service's addresses. Only the announcing node records them. */
   readonly clients: readonly ArpNdpRequestSender[]
   /** The results of probing the Service's ports through each MAC address that answers ARP or NDP for the Service. */
@@ -134,18 +134,18 @@ export interface NeighborResolutionObservation {
   /** True if the probing interface has an address in the subnet of the Service address. */
   readonly isInSubnet: boolean
   /** The broadcast ARP or multicast NDP requests for the address, and their replies, including those of ARP proxies. */
-  readonly byBroadcast: NeighborRequestsAndReplies
+  readonly byBroadcast: ArpNdpRequestsAndReplies
   /** The result of a unicast ARP or NDP request to the announcing node. Sent only if broadcasts failed and its MAC is known. */
-  readonly byUnicast?: NeighborRequestsAndReplies
+  readonly byUnicast?: ArpNdpRequestsAndReplies
   /**
    * The result of an ARP or NDP request for the announcing node's own IP address. The request is sent only if requests for the
    * Service address got no reply, and the node's address is in a subnet of the probing interface.
    */
-  readonly forNodeAddress?: NeighborRequestsAndReplies & { readonly address: string }
+  readonly forNodeAddress?: ArpNdpRequestsAndReplies & { readonly address: string }
 }
 
 /** The result of one attempt to resolve an address by ARP or NDP: the number of requests sent, and the replies. */
-export interface NeighborRequestsAndReplies {
+export interface ArpNdpRequestsAndReplies {
   readonly requestsSent: number
   /** The ARP replies or Neighbor Advertisements, in order of arrival. */
   readonly replies: readonly ObservedArpNdpReply[]
@@ -161,7 +161,7 @@ export interface ObservedArpNdpReply {
 }
 
 /** The numbers of ARP or NDP requests and replies for one Service address since the layer 2 thread started. */
-export interface NeighborRequestCounters {
+export interface ArpNdpCountersForAddress {
   readonly address: string
   readonly requestsReceived: number
   readonly repliesSent: number

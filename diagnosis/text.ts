@@ -1,5 +1,5 @@
 import type { DiagnosisInput } from "./input.ts"
-import type { SingleOrCombinedAddressPool } from "../decisions/announcement/service-pool.ts"
+import type { EffectivePoolOfService } from "../decisions/announcement/service-pool.ts"
 
 /** Joins names as `a, b and c`. A long list ends with "and N more". */
 export function formatList(names: readonly string[], maxNames = 4): string {
@@ -16,8 +16,8 @@ export const listServiceAddresses = ({ service }: Pick<DiagnosisInput, "service"
  * Returns whether `protocol` (layer 2 or BGP) applies to one address of a Service. The result is false only if the Service has
  * addresses from two pools, and the pool of `address` is advertised only by the other protocol.
  */
-export function doesAddressUseProtocol(
-  { pool }: { readonly pool?: SingleOrCombinedAddressPool },
+export function isProtocolApplicableToAddress(
+  { pool }: { readonly pool?: EffectivePoolOfService },
   address: string,
   protocol: "layer2" | "bgp",
 ): boolean {

@@ -1,5 +1,5 @@
 import { findAnnotationWarnings } from "./annotations.ts"
-import { listDisruptionWarnings } from "./flapping.ts"
+import { listServiceDisruptionWarnings } from "./flapping.ts"
 import type { DiagnosisInput } from "./input.ts"
 import { explainNoBgpAnnouncement } from "./steps/unannounced/bgp.ts"
 import { listServiceAddresses, formatList, pluralize, selectSingularOrPlural } from "./text.ts"
@@ -7,7 +7,7 @@ import { listServiceAddresses, formatList, pluralize, selectSingularOrPlural } f
 /** Lists the problems that do not break the Service at this moment. */
 export const collectDiagnosisWarnings = (input: DiagnosisInput): readonly string[] => [
   ...findAnnotationWarnings(input.service),
-  ...listDisruptionWarnings(input),
+  ...listServiceDisruptionWarnings(input),
   ...listNodeAddressWarnings(input),
   ...listUnusedBgpWarnings(input),
   ...listSessionWarnings(input),

@@ -1,7 +1,7 @@
 import type { LabLayout } from "./layout.ts"
 import { runProgram } from "./run.ts"
 
-export interface LabClientResponse {
+export interface LabHttpRequestResult {
   readonly ok: boolean
   /** The response body if the request succeeded. Otherwise the error message. */
   readonly text: string
@@ -10,7 +10,7 @@ export interface LabClientResponse {
 
 /** The lab's client machine, which sends HTTP requests to Service addresses. */
 export interface LabClient {
-  request(ip: string, timeoutSeconds: number): Promise<LabClientResponse>
+  request(ip: string, timeoutSeconds: number): Promise<LabHttpRequestResult>
   /** Returns the MAC address in the neighbor cache, or undefined if there is no entry. */
   getLearnedMac(ip: string): Promise<string | undefined>
   /** Deletes `ip` from the client's neighbor cache, so that the next HTTP request must resolve it by ARP or NDP. */
@@ -30,7 +30,7 @@ export const createNetnsLabClient = (lab: LabLayout): LabClient => ({
 })
 
 /** Sends an HTTP request to `ip` with curl, from the network namespace of the lab's client. */
-export async function curlFromLabClient(lab: LabLayout, ip: string, timeoutSeconds = 2): Promise<LabClientResponse> {
+export async function curlFromLabClient(lab: LabLayout, ip: string, timeoutSeconds = 2): Promise<LabHttpRequestResult> {
   const startMs = performance.now()
   const result = await runProgram("ip", [
     "netns",

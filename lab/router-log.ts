@@ -3,7 +3,7 @@ import type { LabLayout } from "./layout.ts"
 import { getRouterLogPath } from "./router.ts"
 
 /** Route changes and session restarts in BIRD's log. */
-export interface BirdRouteChangesAndRestarts {
+export interface BirdLogSummary {
   /** BIRD's log lines about route changes for the prefixes that the caller selected. */
   readonly changes: readonly string[]
   /** Number of completed graceful restarts (RFC 4724). */
@@ -11,20 +11,17 @@ export interface BirdRouteChangesAndRestarts {
 }
 
 /** Starts watching the BIRD router's log. The returned function reads the events that were logged since the watch started. */
-export function watchRouterLog(lab: LabLayout, prefixes: readonly string[]): () => BirdRouteChangesAndRestarts {
+export function watchRouterLog(lab: LabLayout, prefixes: readonly string[]): () => BirdLogSummary {
   const file = getRouterLogPath(lab)
   const from = fs.statSync(file).size
-  return () => parseBirdRouteChangesAndRestarts(fs.readFileSync(file).subarray(from).toString("utf8"), prefixes)
+  return () => summarizeBirdLog(fs.readFileSync(file).subarray(from).toString("utf8"), prefixes)
 }
 
 /**
  * Parses lines of BIRD's log, such as `node1.ipv4 > added [best] 198.51.100.1/32`. `>` marks an imported route, and `<` an
  * exported one. Such a line counts as a route change unless its action is `ignored`.
  */
-export function parseBirdRouteChangesAndRestarts(
-  text: string,
-  prefixes: readonly string[],
-): BirdRouteChangesAndRestarts {
+export function summarizeBirdLog(text: string, prefixes: readonly string[]): BirdLogSummary {
   const changes: string[] = []
   let restarts = 0
   for (const line of text.split("\n")) {

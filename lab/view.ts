@@ -10,7 +10,7 @@ export function listSuggestedLabCommands(lab: Lab): readonly string[] {
     "Inspect the lab from another terminal:",
     `  export KUBECONFIG=${getKubeconfigPath(lab.layout)}`,
     "  kubectl get services,ipaddresspools -A",
-    `  ${getTroupeExecutableName()} status`,
+    `  ${getOwnExecutableNameOrPath()} status`,
     ...(lab.network.kind === "real" ? listClientHints(lab) : []),
   ]
 }
@@ -24,7 +24,7 @@ const listClientHints = ({ layout }: Lab): readonly string[] => [
 const program = fileURLToPath(new URL("../bin/troupe.mjs", import.meta.url))
 
 /** Returns `troupe` if the PATH resolves it to this program, and otherwise the full path. */
-export function getTroupeExecutableName(path = process.env["PATH"] ?? ""): string {
+export function getOwnExecutableNameOrPath(path = process.env["PATH"] ?? ""): string {
   for (const directory of path.split(":")) {
     const file = `${directory}/troupe`
     if (directory !== "" && fs.existsSync(file)) return fs.realpathSync(file) === program ? "troupe" : program

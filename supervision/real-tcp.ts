@@ -177,7 +177,7 @@ function wrapSocket(socket: net.Socket, remote: Endpoint): TcpConnection {
       return (local = toEndpoint(address, socket.localPort))
     },
     get interfaceAddresses() {
-      return local === undefined ? [] : findInterfaceAddresses(local.address, zone)
+      return local === undefined ? [] : listAddressesOnSameInterface(local.address, zone)
     },
     remote,
     send: (bytes) => !socket.writableEnded && !socket.destroyed && socket.write(bytes),
@@ -192,7 +192,7 @@ function wrapSocket(socket: net.Socket, remote: Endpoint): TcpConnection {
  * Returns all addresses of the interface that has `address`. Several VLAN interfaces can have the same link-local address. In
  * that case, `zone` names the interface.
  */
-export function findInterfaceAddresses(
+export function listAddressesOnSameInterface(
   address: string,
   zone?: string,
   interfaces: Readonly<NodeJS.Dict<readonly { readonly address: string }[]>> = networkInterfaces(),

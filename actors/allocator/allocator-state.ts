@@ -7,7 +7,7 @@ import type { ActorRef } from "../../supervision/reference.ts"
 import type { HistoryActorCommand } from "../history/messages.ts"
 import { getIngressIps } from "../../decisions/allocation/pending-write.ts"
 import type {
-  AddressPoolActorDirectory,
+  AddressPoolsAndActors,
   PoolActorMessage,
   ServiceReconcileRequest,
   ServiceReconcileResult,
@@ -70,7 +70,7 @@ interface RunningReconcile {
 export interface AllocatorState {
   readonly config: AllocatorConfig
   readonly pools: Map<string, PoolActorEntry>
-  directory: AddressPoolActorDirectory
+  directory: AddressPoolsAndActors
   /** True once the actor of every IPAddressPool has started. */
   arePoolsUp: boolean
   /** Names of pools whose status must be updated. */
@@ -163,7 +163,7 @@ export function createAllocatorState(config: AllocatorConfig, context: Allocator
  * key. If two Services conflict over an address, the earlier one keeps it.
  */
 export const sortServicesByAddressCount = (
-  services: Iterable<readonly [ServiceKey, AdoptionCandidate]>,
+  services: Iterable<readonly [ServiceKey, ServiceWithLastAssignment]>,
 ): ServiceKey[] =>
   Array.from(services, ([key, { facts, last }]) => ({
     key,
@@ -172,7 +172,7 @@ export const sortServicesByAddressCount = (
     .sort((a, b) => b.count - a.count || (a.key < b.key ? -1 : 1))
     .map(({ key }) => key)
 
-interface AdoptionCandidate {
+interface ServiceWithLastAssignment {
   readonly facts: ServiceFacts
   readonly last: Pick<ServiceReconcileResult, "assignment"> | undefined
 }

@@ -25,7 +25,7 @@ import {
 } from "../../decisions/allocation/pending-write.ts"
 import type {
   AllocatorInternalMessage,
-  AddressPoolActorDirectory,
+  AddressPoolsAndActors,
   PoolActorMessage,
   PoolActorReply,
   ServiceReconcileRequest,
@@ -204,7 +204,7 @@ async function decideAndApply(
 const findCachedResponse = (
   { isCertain, assignment }: ServiceState,
   request: AllocationRequest,
-  { exhausted }: AddressPoolActorDirectory,
+  { exhausted }: AddressPoolsAndActors,
 ) =>
   request.kind !== "release" && isCertain && !assignment?.byPool.has(request.pool)
     ? findCachedPoolExhaustedResponse(exhausted, request)
@@ -218,7 +218,7 @@ const mayHaveReleased = (before: ServiceState, current: ServiceState): boolean =
 async function sendRequest(
   state: ServiceState,
   request: AllocationRequest,
-  pools: AddressPoolActorDirectory,
+  pools: AddressPoolsAndActors,
   context: Self,
 ): Promise<{ readonly state: ServiceState; readonly response: PoolAllocationResponse } | undefined> {
   if (request.kind === "release")
@@ -239,7 +239,7 @@ async function sendRequest(
 function replaceAssignment(
   state: ServiceState,
   next: MultiPoolAddressAssignment | undefined,
-  pools: AddressPoolActorDirectory,
+  pools: AddressPoolsAndActors,
   context: Self,
 ): ServiceState {
   const { key, assignment, isCertain } = state
@@ -309,7 +309,7 @@ const buildOverwrittenEvent = (manager: string) =>
     message: `Another program (field manager ${quoteUntrustedText(manager)}) overwrote status.loadBalancer. Disable it, or give each load balancer its own spec.loadBalancerClass.`,
   }) as const
 
-function getPoolRef({ refs }: AddressPoolActorDirectory, name: string) {
+function getPoolRef({ refs }: AddressPoolsAndActors, name: string) {
   const found = refs.get(name)
   if (found === undefined)
     throw new Error(`cannot allocate an address because the actor that manages pool ${name} does not exist`)

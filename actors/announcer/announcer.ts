@@ -10,28 +10,24 @@ import type { ServiceIpOwnershipEventMessage, Layer2StatusReport } from "../laye
 import { collectServiceDiagnosisDetails } from "./service-details.ts"
 import {
   logConfigurationActivation,
-  applyConfigurationResources,
+  tryActivateSpeakerConfiguration,
   storeConfigurationWithoutActivating,
 } from "./configuration.ts"
 import { computeDrainStatus } from "./drain-status.ts"
-import {
-  listServicesToReevaluateForDrain,
-  markServiceReevaluatedForDrain,
-  recordHandOverCompletionOrTimeout,
-} from "./drain.ts"
+import { listServicesToReevaluateForDrain, markServiceReevaluatedForDrain, recordAddressHandOverEnd } from "./drain.ts"
 import {
   queueAllAnnouncementDecisions,
   storeAnnouncementDecision,
   queueAnnouncementDecision,
-  requestDecisionsForQueuedServices,
+  requestQueuedAnnouncementDecisions,
   rebuildSpeakerClusterView,
-  storeServiceAndQueueEvaluation,
+  storeAndQueueServiceForEvaluation,
   onServiceAnnouncementActorStarted,
 } from "./evaluate.ts"
 import {
   iterateAnnouncedServices,
   cacheServiceEndpoints,
-  updateNodeInResourceCache,
+  updateNodeInSpeakerCache,
   pruneDeletedNodesAndEndpoints,
 } from "./facts.ts"
 import { describeGossipJoinBlocker } from "./joining.ts"
@@ -39,16 +35,16 @@ import { recordAddressTakenOverOrGivenUp, applyLayer2StatusReport } from "./laye
 import {
   storeGossipMemberList,
   type GossipMembersForLayer2Election,
-  useGossipMembersForElections,
+  adoptLatestGossipMembers,
   planGossipSyncOnAddressConflict,
   updateKnownGossipMembers,
 } from "./members.ts"
 import { type AnnouncerActorState, createAnnouncerActorState } from "./state.ts"
 import { collectSpeakerMetrics, buildSpeakerStatus } from "./status.ts"
-import { stickyElectionClaimBatchDelayMs } from "./sticky-claims.ts"
+import { delayToBatchStickyClaimsMs } from "./sticky-claims.ts"
 import {
   updateOwnStickyElectionClaims,
-  publishToLayer2AndBgp,
+  publishLayer2AddressesAndBgpRoutes,
   schedulePublishingToLayer2AndBgp,
   publishNodeDrainState,
   publishGossipMetadata,
@@ -162,7 +158,7 @@ function handle(state: AnnouncerActorState, message: AnnouncerMessage, context: 
   switch (message.kind) {
     case "service":
       facts.updates++
-      return storeServiceAndQueueEvaluation(state, message.key, message.service, context)
+      return storeAndQueueServiceForEvaluation(state, message.key, message.service, context)
     case "endpoints":
       facts.updates++
       return onEndpoints(state, message.key, message.endpoints, context)
@@ -173,7 +169,7 @@ function handle(state: AnnouncerActorState, message: AnnouncerMessage, context: 
     }
     case "node":
       facts.updates++
-      state.facts = updateNodeInResourceCache(facts, message.name, message.node)
+      state.facts = updateNodeInSpeakerCache(facts, message.name, message.node)
       return
     case "configuration":
       facts.updates++
@@ -198,7 +194,7 @@ function handle(state: AnnouncerActorState, message: AnnouncerMessage, context: 
       return onMembership(state, storeGossipMemberList(membership, message.members, speakerAddresses), context)
     }
     case "settle":
-      return onMembership(state, useGossipMembersForElections(state.members.membership), context)
+      return onMembership(state, adoptLatestGossipMembers(state.members.membership), context)
     case "joining-due":
       return logJoinBlocker(state, message.lastLogged, context)
     case "layer2-report":
@@ -243,14 +239,14 @@ function handle(state: AnnouncerActorState, message: AnnouncerMessage, context: 
       return
     case "evaluate-due":
       // A Service actor's reply schedules publishing to layer 2 and BGP. If no request was sent, schedule the publishing now.
-      if (!requestDecisionsForQueuedServices(state, context)) schedulePublishingToLayer2AndBgp(state, context)
+      if (!requestQueuedAnnouncementDecisions(state, context)) schedulePublishingToLayer2AndBgp(state, context)
       return
     case "decided":
       storeAnnouncementDecision(state, message, context)
       markServiceReevaluatedForDrain(drain, message)
       return schedulePublishingToLayer2AndBgp(state, context)
     case "flush":
-      publishToLayer2AndBgp(state, context)
+      publishLayer2AddressesAndBgpRoutes(state, context)
       if (state.configuration.refusedFor !== undefined) configure(state, context)
       return
     case "drain":
@@ -295,7 +291,7 @@ function onSynced(
   context: ActorContext<AnnouncerMessage>,
 ): void {
   for (const key of state.facts.records.keys())
-    if (!listed.services.has(key)) storeServiceAndQueueEvaluation(state, key, undefined, context)
+    if (!listed.services.has(key)) storeAndQueueServiceForEvaluation(state, key, undefined, context)
   state.facts = pruneDeletedNodesAndEndpoints(state.facts, listed)
   // If the speaker Pods are not watched, this actor never receives their IP addresses. Continue with an empty list.
   if (state.members.speakerAddresses === undefined) onSpeakerPods(state, [], context)
@@ -308,7 +304,7 @@ function configure(state: AnnouncerActorState, context: ActorContext<AnnouncerMe
   const { config, configuration, facts } = state
   if (configuration.facts === undefined) return
   const announcements = iterateAnnouncedServices(facts.records)
-  const { next, verdict } = applyConfigurationResources(configuration, configuration.facts, config, announcements)
+  const { next, verdict } = tryActivateSpeakerConfiguration(configuration, configuration.facts, config, announcements)
   state.configuration = next
   logConfigurationActivation(verdict, configuration, context.log)
   if (verdict.kind === "accepted") context.send(config.stateHolder, verdict)
@@ -425,11 +421,11 @@ function onLayer2Event(
   const nowMs = context.environment.clock.monotonicMs()
   context.send(config.reports, message)
   if (config.history !== undefined) context.send(config.history, message)
-  recordHandOverCompletionOrTimeout(drain, message)
+  recordAddressHandOverEnd(drain, message)
   recordAddressTakenOverOrGivenUp(layer2, message, nowMs)
   const { kind } = message.event
   if (kind === "taken-over" || kind === "yielded") {
-    context.timers.set("claims", stickyElectionClaimBatchDelayMs, { kind: "claims-due" })
+    context.timers.set("claims", delayToBatchStickyClaimsMs, { kind: "claims-due" })
   }
   if (config.gossip === undefined) return
   const { next, syncWith } = planGossipSyncOnAddressConflict(members, message, nowMs)

@@ -103,7 +103,7 @@ export function storeConfigurationWithoutActivating(
  * Activates the configuration resources, unless they are invalid or would leave an announced Service without a pool. Returns
  * the new state and the verdict.
  */
-export function applyConfigurationResources(
+export function tryActivateSpeakerConfiguration(
   configuration: SpeakerConfigurationState,
   facts: ConfigurationFacts,
   options: { readonly nodeName: string; readonly mode?: BgpMode },

@@ -7,7 +7,7 @@ import { decideBgpAnnouncement } from "../../decisions/announcement/bgp.ts"
 import type { SpeakerClusterView } from "../../decisions/announcement/cluster-view.ts"
 import { isExcludedOnlyByDrain, findLayer2Leader } from "../../decisions/announcement/layer2.ts"
 import {
-  isNodeStillEligibleInMetallb,
+  isIneligibleReasonIgnoredByMetallb,
   findNodeIneligibleReason,
 } from "../../decisions/announcement/node-eligibility.ts"
 import { decideServiceAnnouncement, type AnnouncementDecision } from "../../decisions/announcement/service.ts"
@@ -115,7 +115,7 @@ function buildBgpStatus(
 ): NodeDrainProgressForService | undefined {
   const isAnnouncedLocally = announcement?.bgp !== undefined
   const isWithdrawnByDrain = now.bgp.reasons.some(
-    (reason) => reason.rule === "node-ineligible" && isNodeStillEligibleInMetallb(reason.reason),
+    (reason) => reason.rule === "node-ineligible" && isIneligibleReasonIgnoredByMetallb(reason.reason),
   )
   if (!isAnnouncedLocally && !isWithdrawnByDrain) return undefined
   const pool = findPoolForServiceAddresses(now.ips, view.snapshot, service.labels)

@@ -102,7 +102,7 @@ export function recordAddressHandOverStart(
 }
 
 /** Records that a hand-over has completed or timed out. */
-export function recordHandOverCompletionOrTimeout(
+export function recordAddressHandOverEnd(
   { handingOver, handOvers }: NodeDrainState,
   { event }: ServiceIpOwnershipEventMessage,
 ): void {

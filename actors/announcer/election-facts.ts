@@ -4,12 +4,12 @@ import type { EndpointFacts, ServiceFacts } from "../../config/facts.ts"
 import type { ConfigurationSnapshot } from "../../config/snapshot.ts"
 import {
   selectL2AdvertisementsForService,
-  listNodesInElection,
+  listNodesInLayer2Election,
   buildLayer2ElectionContext,
   type SharedAddressElectionInput,
   computeNodePreferenceScore,
   findElectionExclusion,
-  findMetallbNodeExclusionReason,
+  findExclusionReasonByMetallbRules,
 } from "../../decisions/announcement/candidates.ts"
 import type { SpeakerClusterView } from "../../decisions/announcement/cluster-view.ts"
 import {
@@ -18,8 +18,8 @@ import {
 } from "../../decisions/announcement/policies.ts"
 import { findLayer2AddressesAndPool } from "../../decisions/announcement/service.ts"
 import {
-  emptySpreadElectionPolicyAssignment,
-  type SpreadElectionPolicyAssignment,
+  emptyNodeAssignmentBySpreadPolicy,
+  type NodeAssignmentBySpreadPolicy,
   type AddressWithEligibleNodes,
   spreadAddressesOverNodes,
 } from "../../decisions/announcement/spread.ts"
@@ -30,12 +30,12 @@ import type { AnnouncerConfig } from "./wiring.ts"
 /** The last input and result of the election policy `spread`, which distributes addresses evenly over the nodes. */
 export interface SpreadElectionPolicyState {
   readonly entries: readonly AddressWithEligibleNodes[]
-  readonly spread: SpreadElectionPolicyAssignment
+  readonly spread: NodeAssignmentBySpreadPolicy
 }
 
 export const initialSpreadElectionPolicyState: SpreadElectionPolicyState = {
   entries: [],
-  spread: emptySpreadElectionPolicyAssignment,
+  spread: emptyNodeAssignmentBySpreadPolicy,
 }
 
 /**
@@ -118,7 +118,7 @@ function buildSpreadEntry(
   const advertisements = selectL2AdvertisementsForService(service, pool.l2Advertisements)
   const context = buildLayer2ElectionContext(service, ips, advertisements, endpoints, view, shared)
   if (context.policies?.isSpread !== true) return undefined
-  const nodes = listNodesInElection(view, speakers)
+  const nodes = listNodesInLayer2Election(view, speakers)
   // Node preferences take priority over `spread`: only the nodes with the highest preference score get addresses.
   const selectPreferred = (among: readonly string[]): readonly string[] => {
     const scores = among.map((node) => computeNodePreferenceScore(node, advertisements))
@@ -127,7 +127,7 @@ function buildSpreadEntry(
   }
   return {
     ip: context.ips[0],
-    allowed: selectPreferred(nodes.filter((node) => findMetallbNodeExclusionReason(node, context) === undefined)),
+    allowed: selectPreferred(nodes.filter((node) => findExclusionReasonByMetallbRules(node, context) === undefined)),
     candidates: selectPreferred(nodes.filter((node) => findElectionExclusion(node, context, speakers) === undefined)),
   }
 }

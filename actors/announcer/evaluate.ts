@@ -25,7 +25,7 @@ import {
   buildAnnouncementDecisionInput,
   isManagedService,
   listAdvertisedPrefixes,
-  updateAnnouncerServiceRecord,
+  updateServiceRecordAndIndexes,
 } from "./facts.ts"
 import { collectDownLinksByNode, decideFastFailoverState, isLiveGossipMember } from "./members.ts"
 import { type AnnouncementDecisionResult, serviceAnnouncementActor } from "./service.ts"
@@ -202,7 +202,7 @@ function scheduleEvaluation(
 }
 
 /** For each queued Service, asks that Service's actor whether this node should announce it. Returns true if any was asked. */
-export function requestDecisionsForQueuedServices(
+export function requestQueuedAnnouncementDecisions(
   state: AnnouncerActorState,
   context: ActorContext<AnnouncerMessage>,
 ): boolean {
@@ -265,7 +265,7 @@ function requestDecision(
 }
 
 /** Stores a changed Service and queues it for evaluation. Starts an actor for a new Service that this speaker manages. */
-export function storeServiceAndQueueEvaluation(
+export function storeAndQueueServiceForEvaluation(
   state: AnnouncerActorState,
   key: ServiceKey,
   service: ServiceFacts | undefined,
@@ -286,7 +286,7 @@ export function storeServiceAndQueueEvaluation(
     pending.undecided.add(key)
   }
   for (const ip of record.ips) pending.sharing.add(ip)
-  updateAnnouncerServiceRecord(facts, key, record, {
+  updateServiceRecordAndIndexes(facts, key, record, {
     service,
     ips: service ? parseServiceStatusAddresses(service) : [],
   })
@@ -340,7 +340,7 @@ export function storeAnnouncementDecision(
     const changed = { atMs, service: key, before, after: announcement, verdict, inputs: input }
     context.send(config.history, { kind: "announcement-changed", ...changed })
   }
-  updateAnnouncerServiceRecord(facts, key, record, { decided: outcome })
+  updateServiceRecordAndIndexes(facts, key, record, { decided: outcome })
   pending.undecided.delete(key)
   const { loadBalancerClass } = config
   if (
@@ -348,7 +348,7 @@ export function storeAnnouncementDecision(
     !isManagedService(input.service, loadBalancerClass) &&
     !isManagedService(record.service, loadBalancerClass)
   ) {
-    updateAnnouncerServiceRecord(facts, key, record, { ips: [], decided: undefined })
+    updateServiceRecordAndIndexes(facts, key, record, { ips: [], decided: undefined })
     records.delete(key)
     pending.deciding.drop(key)
     context.stop(record.actor)

@@ -13,7 +13,7 @@ import type {
   AnnouncementDecisionRequest,
   LocalServiceAnnouncementState,
 } from "./service.ts"
-import type { NewServiceEndpointHoldDownState } from "./stabilizing-endpoints.ts"
+import type { EndpointHoldDownState } from "./stabilizing-endpoints.ts"
 
 /** The announcer actor's cache of Services, endpoints and Nodes, with this node's announcement decision for each Service. */
 export interface SpeakerServiceAndNodeCache {
@@ -26,7 +26,7 @@ export interface SpeakerServiceAndNodeCache {
   /** The endpoints of each Service that announcement decisions are currently based on. Mutated in place. */
   readonly endpoints: Map<ServiceKey, EndpointFacts>
   /** The Services whose new endpoints are kept out of layer 2 elections until a hold-down time ends. Mutated in place. */
-  readonly stabilizing: Map<ServiceKey, NewServiceEndpointHoldDownState>
+  readonly stabilizing: Map<ServiceKey, EndpointHoldDownState>
   /** The Services whose endpoints the current watch has listed. When the watch has synced, all other endpoints are evicted. */
   readonly listedEndpoints: Set<ServiceKey>
   readonly nodes: ReadonlyMap<string, NodeFacts>
@@ -55,7 +55,7 @@ export interface AnnouncerPerServiceState {
   shared: SharedAddressElectionInput | undefined
 }
 
-export const createAnnouncerResourceCache = (): SpeakerServiceAndNodeCache => ({
+export const createSpeakerServiceAndNodeCache = (): SpeakerServiceAndNodeCache => ({
   records: new Map(),
   byAddress: new ObjectNamesByKeyIndex(),
   byPrefix: new ObjectNamesByKeyIndex(),
@@ -84,7 +84,7 @@ export function cacheServiceEndpoints(
 }
 
 /** Returns a copy of the cache with the Node stored, or removed if `node` is undefined. Returns `cache` if nothing changes. */
-export function updateNodeInResourceCache(
+export function updateNodeInSpeakerCache(
   cache: SpeakerServiceAndNodeCache,
   name: string,
   node: NodeFacts | undefined,
@@ -108,7 +108,7 @@ export function pruneDeletedNodesAndEndpoints(
 }
 
 /** Updates a Service's record, and the indexes that find Services by address and by prefix. */
-export function updateAnnouncerServiceRecord(
+export function updateServiceRecordAndIndexes(
   { byAddress, byPrefix }: SpeakerServiceAndNodeCache,
   key: ServiceKey,
   record: AnnouncerPerServiceState,

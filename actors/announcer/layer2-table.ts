@@ -1,4 +1,4 @@
-import type { PeerSpeakerGossipInfo as WireMember } from "../../cluster/liveness/state.ts"
+import type { RemoteSpeakerGossipMember as WireMember } from "../../cluster/liveness/state.ts"
 import type { GossipMember } from "../../cluster/messages.ts"
 import { type Ip, parseIp } from "../../protocols/ip.ts"
 import { omitUndefined } from "../../common/omit-undefined.ts"
@@ -94,7 +94,7 @@ export function recordAddressTakenOverOrGivenUp(
  * Returns two predicates. `isJustTaken` is true for an address that this node has just taken over from a failed node. `isYielded`
  * is true for one that it stopped announcing because another device answers for it.
  */
-export function createIpOwnershipChangePredicates({ report, taken, yielded }: Layer2AddressTableState, nowMs: number) {
+export function createIpTakeoverAndYieldPredicates({ report, taken, yielded }: Layer2AddressTableState, nowMs: number) {
   const reported = new Set<string>(report?.liveness?.yielded)
   return {
     isJustTaken: (ip: Ip): boolean => isRecent(taken.get(ip), nowMs),

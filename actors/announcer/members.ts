@@ -1,6 +1,6 @@
 import { isDeepStrictEqual } from "node:util"
 import { omitUndefined } from "../../common/omit-undefined.ts"
-import type { PeerSpeakerGossipInfo as WireMember } from "../../cluster/liveness/state.ts"
+import type { RemoteSpeakerGossipMember as WireMember } from "../../cluster/liveness/state.ts"
 import type { GossipMember } from "../../cluster/messages.ts"
 import type { DownInterfacesAndUnreachableSubnets, NodeMeta } from "../../cluster/node-meta.ts"
 import type { NodeFacts } from "../../config/facts.ts"
@@ -62,11 +62,11 @@ export function storeGossipMemberList(
 ): GossipMembersForLayer2Election {
   if (!membership.isSettled && !listsAllSpeakers(received, membership.speakers, speakerAddresses))
     return { ...membership, received }
-  return useGossipMembersForElections({ ...membership, received })
+  return adoptLatestGossipMembers({ ...membership, received })
 }
 
 /** Makes layer 2 leader elections use the latest gossip member list, even if some speakers are still missing from it. */
-export function useGossipMembersForElections({
+export function adoptLatestGossipMembers({
   speakers,
   received,
 }: GossipMembersForLayer2Election): GossipMembersForLayer2Election {

@@ -35,7 +35,10 @@ export function schedulePublishingToLayer2AndBgp(
 }
 
 /** Sends changed addresses to the layer 2 thread, and changed BGP routes to the `peers` actor. */
-export function publishToLayer2AndBgp(state: AnnouncerActorState, context: ActorContext<AnnouncerMessage>): void {
+export function publishLayer2AddressesAndBgpRoutes(
+  state: AnnouncerActorState,
+  context: ActorContext<AnnouncerMessage>,
+): void {
   const { pending, facts, view } = state
   pending.isFlushScheduled = false
   if (pending.undecided.size > 0 || !facts.isSynced || view === undefined) return
@@ -232,7 +235,7 @@ export function sendLayer2StateToStatusReporter(
  * drain state for this node's gossip metadata. Call it after all Services have been re-evaluated.
  */
 export function publishNodeDrainState(state: AnnouncerActorState, context: ActorContext<AnnouncerMessage>): void {
-  publishToLayer2AndBgp(state, context)
+  publishLayer2AddressesAndBgpRoutes(state, context)
   const { drain, facts, layer2 } = state
   state.drain = { ...drain, waitingFor: undefined, isPublished: drain.isDrained, replyTo: undefined }
   if (drain.replyTo !== undefined) context.send(drain.replyTo, planShutdownHandOver(facts.records, layer2))

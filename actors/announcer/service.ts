@@ -6,7 +6,10 @@ import type { Actor, ActorContext } from "../../supervision/actor.ts"
 import type { ActorRef } from "../../supervision/reference.ts"
 import { findAnnouncementWarnings } from "./warnings.ts"
 import { findNodeToHandAddressTo, findLayer2Leader } from "../../decisions/announcement/layer2.ts"
-import { describeElectionPolicyReason, isElectionPolicyReason } from "../../decisions/announcement/policies.ts"
+import {
+  describeLayer2ElectionPolicyReason,
+  isLayer2ElectionPolicyReason,
+} from "../../decisions/announcement/policies.ts"
 import { decideServiceAnnouncement, type ServiceAnnouncementVerdict } from "../../decisions/announcement/service.ts"
 import {
   type Layer2ElectionInput,
@@ -145,7 +148,7 @@ function buildOutcome(
 const describePolicyReasons = ({ decision }: ServiceAnnouncementVerdict): readonly string[] =>
   decision.kind === "considered"
     ? decision.layer2.reasons.flatMap((reason) =>
-        isElectionPolicyReason(reason) ? [describeElectionPolicyReason(reason)] : [],
+        isLayer2ElectionPolicyReason(reason) ? [describeLayer2ElectionPolicyReason(reason)] : [],
       )
     : []
 

@@ -15,7 +15,7 @@ const delayMs = 3_000
 const shortDelayMs = 1_000
 
 /** Tracks a Service's new endpoints, which layer 2 elections ignore until a hold-down time has passed. */
-export interface NewServiceEndpointHoldDownState {
+export interface EndpointHoldDownState {
   readonly all: EndpointFacts
   /**
    * When each node got its first endpoint for the Service, on the monotonic clock. Layer 2 elections ignore new endpoints for a
@@ -34,10 +34,10 @@ export function holdDownNewEndpoints(
   allEndpoints: EndpointFacts,
   before: {
     readonly counted: EndpointFacts | undefined
-    readonly stabilizing: NewServiceEndpointHoldDownState | undefined
+    readonly stabilizing: EndpointHoldDownState | undefined
   },
   nowMs: number,
-): { readonly counted: EndpointFacts; readonly stabilizing?: NewServiceEndpointHoldDownState } {
+): { readonly counted: EndpointFacts; readonly stabilizing?: EndpointHoldDownState } {
   const known = listEndpointNodes(listServingEndpoints(before.counted))
   const established = listServingEndpoints(allEndpoints).filter(({ nodeName = "" }) => known.has(nodeName))
   if (established.length === 0) return { counted: allEndpoints }

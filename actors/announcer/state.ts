@@ -12,7 +12,7 @@ import { type SpeakerConfigurationState, createSpeakerConfigurationState } from 
 import type { SpeakerClusterView } from "../../decisions/announcement/cluster-view.ts"
 import { type NodeDrainState, createNodeDrainState } from "./drain.ts"
 import { initialSpreadElectionPolicyState, type SpreadElectionPolicyState } from "./election-facts.ts"
-import { type SpeakerServiceAndNodeCache, createAnnouncerResourceCache } from "./facts.ts"
+import { type SpeakerServiceAndNodeCache, createSpeakerServiceAndNodeCache } from "./facts.ts"
 import { type Layer2AddressTableState, createLayer2AddressTableState } from "./layer2-table.ts"
 import { type KnownGossipMembers, initialKnownGossipMembers } from "./members.ts"
 import { createAnnouncerWorkQueues, type AnnouncerWorkQueues } from "./pending.ts"
@@ -52,7 +52,7 @@ export function createAnnouncerActorState(
   const getNowMs = () => clock.monotonicMs()
   return {
     config,
-    facts: createAnnouncerResourceCache(),
+    facts: createSpeakerServiceAndNodeCache(),
     configuration: createSpeakerConfigurationState(getNowMs),
     members: initialKnownGossipMembers,
     layer2: createLayer2AddressTableState(new VersionedDesiredState(self, "table")),

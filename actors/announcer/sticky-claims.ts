@@ -10,7 +10,7 @@ import { selectDownLinksAffectingLayer2 } from "../../decisions/announcement/dow
 import type { Ip } from "../../protocols/ip.ts"
 import type { Layer2StatusReport } from "../layer2/messages.ts"
 import type { AnnouncerPerServiceStates } from "./facts.ts"
-import { createIpOwnershipChangePredicates, type Layer2AddressTableState } from "./layer2-table.ts"
+import { createIpTakeoverAndYieldPredicates, type Layer2AddressTableState } from "./layer2-table.ts"
 import type { KnownGossipMembers } from "./members.ts"
 import type { AnnouncerConfig } from "./wiring.ts"
 
@@ -99,7 +99,7 @@ export function computeStickyClaimsToAnnouncedIps(
  * How long a node waits after a takeover before it claims the address under the election policy `sticky`. The delay lets one
  * gossip update carry the claims to many addresses.
  */
-export const stickyElectionClaimBatchDelayMs = 10
+export const delayToBatchStickyClaimsMs = 10
 
 /** The inputs from which this node computes which addresses it claims under the election policy `sticky`. */
 export interface StickyElectionClaimInput {
@@ -150,7 +150,7 @@ function findHeldAddresses(
 ): ReadonlyMap<Ip, OwnAddressUnderStickyPolicy> {
   const held = new Map<Ip, OwnAddressUnderStickyPolicy>()
   if (layer2.report?.macs?.length === 0) return held
-  const { isJustTaken, isYielded } = createIpOwnershipChangePredicates(layer2, nowMs)
+  const { isJustTaken, isYielded } = createIpTakeoverAndYieldPredicates(layer2, nowMs)
   for (const { decided } of records.values()) {
     const { failoverRank, announcement } = decided ?? {}
     const [ip] = failoverRank?.ips ?? []

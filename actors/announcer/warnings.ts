@@ -6,7 +6,7 @@ import {
 } from "../../decisions/announcement/service.ts"
 import {
   describeNodeIneligibleReason,
-  isNodeStillEligibleInMetallb,
+  isIneligibleReasonIgnoredByMetallb,
   type NodeIneligibleReason,
 } from "../../decisions/announcement/node-eligibility.ts"
 
@@ -41,7 +41,7 @@ export function findAnnouncementWarnings({
   for (const reason of decision.bgp.reasons) {
     if (reason.rule === "conflicting-local-pref") {
       addWarning("error", describeBgpAnnouncementReason(reason), { event: "skipping should announce bgp" })
-    } else if (reason.rule === "node-ineligible" && !isNodeStillEligibleInMetallb(reason.reason)) {
+    } else if (reason.rule === "node-ineligible" && !isIneligibleReasonIgnoredByMetallb(reason.reason)) {
       // Warn only if MetalLB would also exclude this node. A drain is intentional, and its route withdrawal is logged elsewhere.
       const message = `this node may not announce Services because ${describeNodeIneligibleReason(reason.reason)}`
       addWarning("warn", message, {

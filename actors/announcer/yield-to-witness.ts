@@ -1,5 +1,5 @@
-import { isStrongerAddressClaim } from "../../cluster/witness/claims.ts"
-import type { SplitBrainWitnessCommand, SplitBrainWitnessClaimConflict } from "../../cluster/witness/messages.ts"
+import { doesAddressClaimTakePrecedence } from "../../cluster/witness/claims.ts"
+import type { SplitBrainWitnessCommand, SplitBrainAddressConflict } from "../../cluster/witness/messages.ts"
 import type { ActorRef } from "../../supervision/reference.ts"
 
 /**
@@ -25,7 +25,7 @@ interface SplitBrainWithdrawalContext {
    * Returns how long the other node in a split brain has been alive according to gossip. Time before the split brain was reported
    * does not count. Returns undefined if gossip does not show that node as alive.
    */
-  readonly getAliveMs: (conflict: SplitBrainWitnessClaimConflict) => number | undefined
+  readonly getAliveMs: (conflict: SplitBrainAddressConflict) => number | undefined
 }
 
 /**
@@ -37,7 +37,7 @@ export const splitBrainAddressWithdrawalDelayMs = 20_000
 /** Returns the addresses that this node must withdraw, because another node claimed them later in the split-brain witness. */
 export function selectIpsToWithdrawForSplitBrain(
   alreadyWithdrawn: ReadonlySet<string>,
-  conflicts: readonly SplitBrainWitnessClaimConflict[],
+  conflicts: readonly SplitBrainAddressConflict[],
   { self, onSplit, getAliveMs }: SplitBrainWithdrawalContext,
 ): ReadonlySet<string> {
   const yielded = conflicts.filter((conflict) => {
@@ -46,7 +46,7 @@ export function selectIpsToWithdrawForSplitBrain(
     const { ownEpoch } = conflict
     if (ownEpoch === undefined) return alreadyWithdrawn.has(conflict.ip)
     const isDue = onSplit === "fence" || (aliveMs ?? 0) >= splitBrainAddressWithdrawalDelayMs
-    return isDue && isStrongerAddressClaim(conflict, { node: self, epoch: ownEpoch })
+    return isDue && doesAddressClaimTakePrecedence(conflict, { node: self, epoch: ownEpoch })
   })
   return new Set(yielded.map(({ ip }) => ip).sort())
 }

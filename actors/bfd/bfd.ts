@@ -9,7 +9,7 @@ import {
   toBfdSessionKey,
   type BfdCommand,
   type BfdCounters,
-  type BfdReport,
+  type BfdStatusReport,
   type BfdSessionReport,
   type DesiredBfdSession,
 } from "./messages.ts"
@@ -27,7 +27,7 @@ export type BfdActorMessage =
   | { readonly kind: "links-changed" }
   | { readonly kind: "tick" }
   | { readonly kind: "publish" }
-  | { readonly kind: "subscriber-exited"; readonly subscriber: ActorRef<BfdReport> }
+  | { readonly kind: "subscriber-exited"; readonly subscriber: ActorRef<BfdStatusReport> }
 
 interface Entry {
   readonly ref: ActorRef<BfdSessionMessage>
@@ -50,7 +50,7 @@ export interface BfdActorState {
   readonly stopWatching: CancelFunction | undefined
   readonly sessions: ReadonlyMap<string, Entry>
   readonly refused: number
-  readonly subscribers: readonly ActorRef<BfdReport>[]
+  readonly subscribers: readonly ActorRef<BfdStatusReport>[]
   /** True if counters have changed since the last report. The next periodic timer tick then sends a report. */
   readonly isStale: boolean
   /** True while a `publish` message, which sends a BFD report to the subscribers, is waiting in the mailbox. */
@@ -325,7 +325,7 @@ function replyIfShutDown(state: BfdActorState, context: Self): BfdActorState {
   return { ...state, shutdown: [] }
 }
 
-function subscribe(state: BfdActorState, subscriber: ActorRef<BfdReport>, context: Self): BfdActorState {
+function subscribe(state: BfdActorState, subscriber: ActorRef<BfdStatusReport>, context: Self): BfdActorState {
   const others = state.subscribers.filter((other) => !isSameRef(other, subscriber))
   context.watch(subscriber, () => ({ kind: "subscriber-exited", subscriber }))
   context.sendUrgent(subscriber, buildReport(state))
@@ -355,7 +355,7 @@ function publish(state: BfdActorState, context: Self): BfdActorState {
   return { ...state, isStale: false, isPublishScheduled: false, droppedReported: state.receiver.droppedTotal }
 }
 
-function buildReport({ sessions, receiver, refused }: BfdActorState): BfdReport {
+function buildReport({ sessions, receiver, refused }: BfdActorState): BfdStatusReport {
   const reports: BfdSessionReport[] = []
   for (const { report, isClosing, desired } of sessions.values()) {
     const socketError = report.state === "down" ? receiver.error(getBfdControlSocketSpec(desired)) : undefined

@@ -6,7 +6,7 @@ import type { ActorRef } from "../../supervision/reference.ts"
 export type BfdCommand =
   /** Replaces the list of desired BFD sessions. A running session that is not listed sends AdminDown and ends. */
   | { readonly kind: "sessions"; readonly sessions: readonly DesiredBfdSession[] }
-  | { readonly kind: "subscribe"; readonly subscriber: ActorRef<BfdReport> }
+  | { readonly kind: "subscribe"; readonly subscriber: ActorRef<BfdStatusReport> }
   /** Shuts all BFD sessions down. Each sends AdminDown until its peer's Detection Time has passed. Then `replyTo` is notified. */
   | { readonly kind: "shutdown"; readonly replyTo: ActorRef<{ readonly kind: "shut-down" }> }
 
@@ -66,7 +66,7 @@ export function toBfdSessionKey({
 const normalizeAddress = (text: string): Ip | string => parseIp(text) ?? text
 
 /** The state of all BFD sessions. State and parameter changes are sent immediately, and counters at most once a second. */
-export interface BfdReport {
+export interface BfdStatusReport {
   readonly kind: "bfd-report"
   readonly sessions: readonly BfdSessionReport[]
   /** The number of dropped packets, by reason. */

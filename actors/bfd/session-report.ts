@@ -11,7 +11,7 @@ import {
   type BfdRemoteStateReport,
 } from "./messages.ts"
 
-export interface ReportableBfdSessionState {
+export interface BfdSessionReportInput {
   readonly desired: DesiredBfdSession
   readonly session?: BfdSession
   readonly sinceMs: number
@@ -28,7 +28,7 @@ export function buildBfdSessionReport({
   lastDown,
   counters,
   error,
-}: ReportableBfdSessionState): BfdSessionReport {
+}: BfdSessionReportInput): BfdSessionReport {
   const { profile: _, ...id } = desired
   const common = { ...id, key: toBfdSessionKey(desired), sinceMs, counters, lastDown }
   if (session === undefined) {

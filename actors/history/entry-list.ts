@@ -4,13 +4,13 @@ import { type HistoryEntry, parseHistoryEntry, doesHistoryEntryMentionAny } from
 import {
   createReplayableHistoryStartMarker,
   type DecisionInputSnapshot,
-  isDecisionInputHistoryRecord,
-  isSerializedDecisionInputRecord,
+  isDecisionInputSnapshot,
+  isSerializedDecisionInputSnapshot,
 } from "./facts.ts"
 import type { EventHistoryMetrics, DaemonHistoryPage, DaemonHistoryQuery } from "./messages.ts"
 
 /** The memory budget for one history entry, in characters. */
-export const historyBudgetPerEntryChars = 400
+export const historyEntryMemoryBudgetChars = 400
 
 /**
  * A bounded buffer of JSON lines: a daemon's history entries, and the inputs for `troupe history replay`. When it is full, the
@@ -65,7 +65,10 @@ export class EventHistoryBuffer {
     this.#characters += line.length
     if (entry.type === "fact") this.#facts++
     else this.#written++
-    while (this.counts.entries > this.#maxEntries || this.#characters > this.#maxEntries * historyBudgetPerEntryChars)
+    while (
+      this.counts.entries > this.#maxEntries ||
+      this.#characters > this.#maxEntries * historyEntryMemoryBudgetChars
+    )
       this.#drop(Math.ceil(this.#lines.length / 10))
     return line
   }
@@ -80,7 +83,7 @@ export class EventHistoryBuffer {
       instanceId === this.#instanceId || after === undefined ? sinceMs : Math.max(sinceMs, Number(atMs))
     const isWanted = (line: string, at: number): boolean =>
       at > laterThanMs &&
-      (isSerializedDecisionInputRecord(line) ? facts : subjects.length === 0 || lineMentionsAny(line, subjects))
+      (isSerializedDecisionInputSnapshot(line) ? facts : subjects.length === 0 || lineMentionsAny(line, subjects))
     const olderActive = [...this.#active.values()]
       .filter(({ position: at }) => at < this.#dropped && at >= from)
       .toSorted((a, b) => a.position - b.position)
@@ -103,7 +106,7 @@ export class EventHistoryBuffer {
    */
   listActiveLines(): readonly string[] {
     const lines = [...this.#active.values()].toSorted((a, b) => a.position - b.position).map(({ line }) => line)
-    return lines.filter((line) => !isSerializedDecisionInputRecord(line))
+    return lines.filter((line) => !isSerializedDecisionInputSnapshot(line))
   }
 
   get counts(): Omit<EventHistoryMetrics, "lost"> {
@@ -117,7 +120,7 @@ export class EventHistoryBuffer {
   #drop(count: number): void {
     for (const line of this.#lines.splice(0, count)) {
       this.#characters -= line.length
-      if (isSerializedDecisionInputRecord(line)) this.#facts--
+      if (isSerializedDecisionInputSnapshot(line)) this.#facts--
     }
     this.#atMs.splice(0, count)
     this.#dropped += count
@@ -147,7 +150,7 @@ export class EventHistoryBuffer {
 function parseLine(line: string): HistoryEntry | DecisionInputSnapshot | undefined {
   try {
     const value: unknown = JSON.parse(line)
-    return isDecisionInputHistoryRecord(value) ? value : parseHistoryEntry(value)
+    return isDecisionInputSnapshot(value) ? value : parseHistoryEntry(value)
   } catch {
     return undefined
   }

@@ -8,7 +8,7 @@ import type { SharedAddressElectionInput } from "../../decisions/announcement/ca
 import type { SpeakerClusterView } from "../../decisions/announcement/cluster-view.ts"
 import { isEndpointReadyOrServing, isEndpointReady } from "../../decisions/announcement/endpoints.ts"
 import type { Layer2ElectionPolicyInputs } from "../../decisions/announcement/policies.ts"
-import { emptySpreadElectionPolicyAssignment } from "../../decisions/announcement/spread.ts"
+import { emptyNodeAssignmentBySpreadPolicy } from "../../decisions/announcement/spread.ts"
 import type { Layer2ElectionInput } from "../../decisions/announcement/shortlist.ts"
 import { encodeMapsAndSetsForJson } from "./json-value.ts"
 import type { AllocationInputs, RecordedPoolRequestAndResponse } from "./messages.ts"
@@ -39,10 +39,10 @@ export const createReplayableHistoryStartMarker = (atMs: number): DecisionInputS
 })
 
 /** Returns true if a JSON line is a `DecisionInputSnapshot`. A substring test is safe, as JSON escapes quotes in strings. */
-export const isSerializedDecisionInputRecord = (line: string): boolean => line.includes('"type":"fact"')
+export const isSerializedDecisionInputSnapshot = (line: string): boolean => line.includes('"type":"fact"')
 
 /** Returns true if parsed JSON from a file or another daemon has the form of a `DecisionInputSnapshot`. */
-export const isDecisionInputHistoryRecord = (value: unknown): value is DecisionInputSnapshot =>
+export const isDecisionInputSnapshot = (value: unknown): value is DecisionInputSnapshot =>
   typeof value === "object" &&
   value !== null &&
   "type" in value &&
@@ -155,7 +155,7 @@ function* recordChanges<T>(
 
 /** Removes the per-address data of the election policies `sticky` and `spread`, which is stored in each Service's record. */
 const withoutAddresses = (election: Layer2ElectionPolicyInputs): Layer2ElectionPolicyInputs =>
-  election.kind === "off" ? election : { ...election, claims: new Map(), spread: emptySpreadElectionPolicyAssignment }
+  election.kind === "off" ? election : { ...election, claims: new Map(), spread: emptyNodeAssignmentBySpreadPolicy }
 
 /**
  * Removes all labels except `node.kubernetes.io/*` before a node is written to the history. The other labels matter only to node

@@ -9,7 +9,7 @@ import type { BgpSessionReport } from "../session/messages.ts"
 import { buildAllocationHistoryEntry } from "./addresses.ts"
 import { buildAnnouncementHistoryEntries } from "./announcements.ts"
 import type { HistoryEntry } from "./entry.ts"
-import { EventHistoryBuffer, historyBudgetPerEntryChars } from "./entry-list.ts"
+import { EventHistoryBuffer, historyEntryMemoryBudgetChars } from "./entry-list.ts"
 import {
   serializeAllocationInputsForReplay,
   serializeAnnouncementInputsForReplay,
@@ -199,7 +199,7 @@ function persist(state: EntriesState, lines: readonly string[]): EntriesState {
  * Their total length is `activeCharacters`, and the threshold is at least twice that.
  */
 const computeRotationThreshold = ({ maxEntries }: EventHistoryConfig, activeCharacters: number): number =>
-  Math.max(maxEntries * historyBudgetPerEntryChars, 2 * activeCharacters)
+  Math.max(maxEntries * historyEntryMemoryBudgetChars, 2 * activeCharacters)
 
 const countCharacters = (lines: readonly string[]): number => lines.reduce((sum, { length }) => sum + length + 1, 0)
 

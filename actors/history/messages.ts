@@ -7,7 +7,7 @@ import type { AllocationDecision } from "../../decisions/allocation/outcome.ts"
 import type { ServiceAnnouncementVerdict } from "../../decisions/announcement/service.ts"
 import type { ServiceAnnouncement } from "../../decisions/announcement/transition.ts"
 import type { Layer2ElectionInput } from "../../decisions/announcement/shortlist.ts"
-import type { BfdReport } from "../bfd/messages.ts"
+import type { BfdStatusReport } from "../bfd/messages.ts"
 import type { ServiceIpOwnershipEventMessage } from "../layer2/messages.ts"
 import type { BgpBackendStatusReport } from "../session/messages.ts"
 import type { HistoryEntry } from "./entry.ts"
@@ -30,7 +30,7 @@ export type HistoryActorCommand =
   | AnnouncementChangedMessage
   | ServiceIpOwnershipEventMessage
   | BgpBackendStatusReport
-  | BfdReport
+  | BfdStatusReport
   /** A new Troupe configuration was validated, and was either activated or rejected. */
   | { readonly kind: "configuration-checked"; readonly atMs: number; readonly condition: ConfigurationCondition }
   | { readonly kind: "entry"; readonly entry: HistoryEntry }

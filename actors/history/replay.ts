@@ -25,12 +25,12 @@ import { decodeMapsAndSetsFromJson, encodeMapsAndSetsForJson } from "./json-valu
 import type { RecordedPoolRequestAndResponse } from "./messages.ts"
 
 /** The result of recomputing a daemon's recorded allocation or announcement decisions with this version of Troupe. */
-export interface HistoryReplayResult {
+export interface DecisionReplayResult {
   /** The node whose speaker recorded the history. Absent if a controller recorded it, or if no decision inputs were recorded. */
   readonly nodeName?: string
   /** The number of recorded allocation and announcement decisions that had the same result when they were replayed. */
   readonly same: number
-  readonly differences: readonly HistoryReplayMismatch[]
+  readonly differences: readonly ReplayedDecisionMismatch[]
   /** The number of past allocation and announcement decisions that cannot be replayed because the history lacks their inputs. */
   readonly unknown: number
 }
@@ -39,7 +39,7 @@ export interface HistoryReplayResult {
  * An allocation or announcement decision that had a different result when replayed. `was` is the recorded result, and `now` is
  * the new one. If the replay made a request to a pool for which the history has no response, `now` is that request.
  */
-export interface HistoryReplayMismatch {
+export interface ReplayedDecisionMismatch {
   readonly was: Decision
   readonly now: HistoryEntry | Unchanged | AllocationRequest
 }
@@ -60,9 +60,11 @@ const isDecision = (entry: HistoryEntry | DecisionInputSnapshot): entry is Decis
  * Replays the allocation and announcement decisions in one daemon's history. The history must be sorted oldest first.
  * @throws {TypeError} if a recorded input is malformed.
  */
-export function replayDecisions(recorded: readonly (HistoryEntry | DecisionInputSnapshot)[]): HistoryReplayResult {
+export function replayDecisionsFromHistory(
+  recorded: readonly (HistoryEntry | DecisionInputSnapshot)[],
+): DecisionReplayResult {
   const facts = new FactStore()
-  const differences: HistoryReplayMismatch[] = []
+  const differences: ReplayedDecisionMismatch[] = []
   let [same, unknown] = [0, 0]
   for (const entry of recorded) {
     if (entry.type === "fact") facts.add(entry)
@@ -77,7 +79,7 @@ export function replayDecisions(recorded: readonly (HistoryEntry | DecisionInput
 }
 
 /** Returns true if a replay gave the recorded result. Ignores the reason, whose wording may differ between versions. */
-const isSame = (was: Decision, now: HistoryReplayMismatch["now"]): boolean =>
+const isSame = (was: Decision, now: ReplayedDecisionMismatch["now"]): boolean =>
   "type" in now &&
   isDeepStrictEqual({ ...was, reason: "", overwrittenBy: "" }, { ...now, reason: "", overwrittenBy: "" })
 
@@ -105,7 +107,7 @@ function replayAnnouncement(
 function replayAllocation(
   entry: Extract<Decision, { readonly type: `address-${string}` }>,
   facts: FactStore,
-): HistoryReplayMismatch["now"] | undefined {
+): ReplayedDecisionMismatch["now"] | undefined {
   const { atMs, service: key } = entry
   const inputs = facts.getService(key)
   if (inputs === undefined) return undefined

@@ -26,7 +26,7 @@ import type { LocalNodeRoleForLayer2Address, HeartbeatAndAddressConflictConfig }
 import { InboundArpNdpActivityTracker } from "./link-activity.ts"
 import type { HeartbeatKeysAndArpNdpRateLimits } from "./node-resources.ts"
 import { type ArpOrNdp, ArpNdpResponder } from "./responder.ts"
-import { getAddressElectionRankOnInterface } from "./ranked-address.ts"
+import { getOwnElectionRankForAddress } from "./ranked-address.ts"
 import {
   nodeFailureDetectorActor,
   type NodeFailureDetectorMessage,
@@ -38,13 +38,13 @@ import { noLayer2ElectionOverrides } from "./overrides.ts"
 export interface Layer2InterfaceActorConfig {
   readonly settings: InterfaceArpNdpSettings
   readonly resources: HeartbeatKeysAndArpNdpRateLimits
-  readonly parent: ActorRef<Layer2InterfaceToParentMessage | FailureDetectorToRootActorMessage>
+  readonly parent: ActorRef<MessageFromLayer2InterfaceActor | FailureDetectorToRootActorMessage>
   /** The layer 2 election results by address. All interface actors share this map, and get a `desired` message on changes. */
   readonly table: ReadonlyMap<Ip, LocalNodeRoleForLayer2Address>
   readonly isOwnMac: (mac: string) => boolean
 }
 
-export type Layer2InterfaceToParentMessage =
+export type MessageFromLayer2InterfaceActor =
   | { readonly kind: "counted"; readonly counts: ArpNdpFrameCounts }
   | { readonly kind: "interface-handed-over"; readonly name: string }
   | { readonly kind: "watch-changed"; readonly name: string; readonly isWatching: boolean }
@@ -210,7 +210,7 @@ function applyDesired(
     else waiting.set(ip, answer)
     if (
       livenessConfig !== undefined &&
-      getAddressElectionRankOnInterface(message, livenessConfig, ip, address) !== undefined
+      getOwnElectionRankForAddress(message, livenessConfig, ip, address) !== undefined
     )
       watched.add(ip)
     else watched.delete(ip)
@@ -275,7 +275,7 @@ function updateWatch(state: Layer2InterfaceActorState, changed: readonly Ip[] | 
   const { link, arp, ndp, watch: livenessConfig } = desired
   const { self, members, liveness, conflictPolicy } = livenessConfig
   const addresses = [...(changed ?? watched)].flatMap(
-    (ip) => getAddressElectionRankOnInterface(desired, livenessConfig, ip, config.table.get(ip)) ?? [],
+    (ip) => getOwnElectionRankForAddress(desired, livenessConfig, ip, config.table.get(ip)) ?? [],
   )
   const mac = formatMac(link.mac)
   context.send(

@@ -19,7 +19,7 @@ import {
 import {
   layer2InterfaceActor,
   type Layer2InterfaceActorMessage,
-  type Layer2InterfaceToParentMessage,
+  type MessageFromLayer2InterfaceActor,
   type InterfaceArpNdpSettings,
 } from "./interface.ts"
 import type { Layer2Command, Layer2StatusReport, Layer2AddressTableUpdate } from "./messages.ts"
@@ -28,7 +28,7 @@ import {
   listLayer2InterfaceMacs,
   formatLinkMac,
   getMastersByInterfaceName,
-  mergeHeartbeatResultsOfInterfaces,
+  mergePerInterfaceHeartbeatResults,
   buildLayer2StatusReport,
   updateHeartbeatResultsByInterface,
 } from "./report.ts"
@@ -63,7 +63,7 @@ export interface Layer2Config {
 /** All messages to the root actor of the layer 2 thread: commands, reports from child actors, timers and link events. */
 export type Layer2ActorMessage =
   | Layer2Command
-  | Layer2InterfaceToParentMessage
+  | MessageFromLayer2InterfaceActor
   | FailureDetectorToRootActorMessage
   | GossipEncryptionKeysMessage
   | { readonly kind: "links-changed" }
@@ -231,7 +231,7 @@ function subscribeKeys(livenessConfig: Layer2RootActorState["livenessConfig"], c
 
 function publishNodes(state: Layer2RootActorState, context: Self): Layer2RootActorState {
   if (state.nodeWatch !== undefined)
-    context.send(state.nodeWatch, mergeHeartbeatResultsOfInterfaces(state.monitoredNodes))
+    context.send(state.nodeWatch, mergePerInterfaceHeartbeatResults(state.monitoredNodes))
   return state
 }
 

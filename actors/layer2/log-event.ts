@@ -2,7 +2,7 @@ import type { ServiceIpOwnershipEvent } from "../../cluster/liveness/state.ts"
 import type { Log } from "../../supervision/actor.ts"
 
 /** Logs a change of an address's owner, or a conflict over an address. `logFields` identifies the interface and its MAC. */
-export function logAddressOwnerOrConflictEvent(
+export function logServiceIpOwnershipEvent(
   event: ServiceIpOwnershipEvent,
   logFields: Readonly<Record<string, string>>,
   log: Log,

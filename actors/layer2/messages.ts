@@ -1,13 +1,13 @@
-import type { HeartbeatStatus } from "../../cluster/liveness/segment.ts"
+import type { Layer2HeartbeatStatus } from "../../cluster/liveness/segment.ts"
 import type {
   ServiceIpOwnershipEvent,
   HeartbeatAndTakeoverCounters,
-  PeerSpeakerGossipInfo,
+  RemoteSpeakerGossipMember,
   NodeNamesByHeartbeatState,
 } from "../../cluster/liveness/state.ts"
 import type { NodeInterfaceSubnets } from "../../cluster/node-meta.ts"
 import type { GossipEncryptionKeysSubscription } from "../../cluster/messages.ts"
-import type { NeighborRequestCounters } from "../../diagnosis/observations.ts"
+import type { ArpNdpCountersForAddress } from "../../diagnosis/observations.ts"
 import type { Ip } from "../../protocols/ip.ts"
 import type { DesiredStateUpdate } from "../../supervision/desired-state.ts"
 import type { ActorRef } from "../../supervision/reference.ts"
@@ -54,7 +54,7 @@ export interface GlobalLayer2Settings {
 /** The numbers of ARP and NDP requests for some addresses, in reply to a `get-request-counts` message. */
 export interface ArpNdpRequestStatisticsMessage {
   readonly kind: "request-counts"
-  readonly requests: readonly NeighborRequestCounters[]
+  readonly requests: readonly ArpNdpCountersForAddress[]
   /** The hosts that have recently sent ARP or NDP requests for the queried addresses. */
   readonly requesters: readonly RecentArpNdpRequester[]
 }
@@ -99,7 +99,7 @@ export interface HeartbeatAndAddressConflictConfig {
    * second conflict.
    */
   readonly conflictPolicy: "defend" | "cease"
-  readonly members: readonly PeerSpeakerGossipInfo[]
+  readonly members: readonly RemoteSpeakerGossipMember[]
   /**
    * The interfaces on which this node exchanges heartbeats with other speakers, even if it announces no Service address there.
    */
@@ -144,7 +144,7 @@ export interface Layer2StatusReport {
 export interface HeartbeatAndFailoverReport {
   readonly counts: HeartbeatAndTakeoverCounters
   /** The state of heartbeats on each interface. Interfaces without other speakers are left out. */
-  readonly heartbeats?: Readonly<Record<string, HeartbeatStatus>>
+  readonly heartbeats?: Readonly<Record<string, Layer2HeartbeatStatus>>
   /** Addresses that this node has taken over because their elected node failed. */
   readonly taken: readonly string[]
   /** Addresses that this node is elected for but does not answer for, because another host does. */

@@ -6,7 +6,7 @@ import { formatMac } from "../../protocols/ethernet/mac.ts"
 import type { NodeHeartbeatReport, Layer2StatusReport } from "./messages.ts"
 import type { Layer2RootActorState } from "./state.ts"
 import { collectInterfaceSubnets, getLinkSubnets } from "./subnets.ts"
-import type { NodesMonitoredOnInterfaceReport } from "./watch.ts"
+import type { InterfaceHeartbeatPeersReport } from "./watch.ts"
 
 /** Returns the formatted MAC of an interface. The result is cached, because every scan of the node's interfaces needs it. */
 export const formatLinkMac = memoize(({ mac }: NetworkInterface) => formatMac(mac))
@@ -49,7 +49,7 @@ function describeDownLinks({ down, answering }: Layer2RootActorState): NonNullab
  */
 export function updateHeartbeatResultsByInterface(
   nodesByInterface: Layer2RootActorState["monitoredNodes"],
-  { name, nodes }: NodesMonitoredOnInterfaceReport,
+  { name, nodes }: InterfaceHeartbeatPeersReport,
 ): Layer2RootActorState["monitoredNodes"] {
   const next = new Map(nodesByInterface)
   if (nodes.responsive.length === 0 && nodes.silent.length === 0) next.delete(name)
@@ -58,7 +58,7 @@ export function updateHeartbeatResultsByInterface(
 }
 
 /** Combines the heartbeat results of all interfaces. A node counts as unresponsive only if it answers on no interface. */
-export function mergeHeartbeatResultsOfInterfaces(
+export function mergePerInterfaceHeartbeatResults(
   interfaces: Layer2RootActorState["monitoredNodes"],
 ): NodeHeartbeatReport {
   const responsive = new Set(interfaces.values().flatMap((nodes) => nodes.responsive))

@@ -1,4 +1,4 @@
-import type { NeighborRequestCounters } from "../../diagnosis/observations.ts"
+import type { ArpNdpCountersForAddress } from "../../diagnosis/observations.ts"
 import type { Ip } from "../../protocols/ip.ts"
 import type { ArpNdpFrameCounts } from "./counts.ts"
 
@@ -7,7 +7,7 @@ export const listArpNdpCountersByAddress = (
   { requestsReceived, responsesSent, inquiries }: ArpNdpFrameCounts,
   addresses: readonly Ip[],
   nowMs: number,
-): readonly NeighborRequestCounters[] =>
+): readonly ArpNdpCountersForAddress[] =>
   addresses.map((address) => ({
     address,
     requestsReceived: requestsReceived.get(address) ?? 0,

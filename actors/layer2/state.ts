@@ -16,7 +16,7 @@ import type {
 } from "./messages.ts"
 import type { InterfaceArpNdpSupport } from "./selection.ts"
 import type { HeartbeatKeysAndArpNdpRateLimits } from "./node-resources.ts"
-import type { FailureDetectionReport } from "./watch.ts"
+import type { NodeFailureDetectorReport } from "./watch.ts"
 
 /** An interface that answers ARP or NDP, and its actor. */
 export interface ArpNdpInterface {
@@ -58,7 +58,10 @@ export interface Layer2RootActorState {
   readonly totals: NodeWideArpNdpFrameCounter
   readonly livenessTotals: HeartbeatAndTakeoverCounters
   /** The latest report from each interface's failure detection actor, keyed by interface name. */
-  readonly watchReports: ReadonlyMap<string, Pick<FailureDetectionReport, "overrides" | "reachability" | "heartbeats">>
+  readonly watchReports: ReadonlyMap<
+    string,
+    Pick<NodeFailureDetectorReport, "overrides" | "reachability" | "heartbeats">
+  >
   readonly reportedMs: number
   readonly subscribers: readonly ActorRef<Layer2StatusReport>[]
   readonly eventSubscriber: ActorRef<ServiceIpOwnershipEventMessage> | undefined

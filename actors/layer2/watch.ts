@@ -1,14 +1,14 @@
 import { isDeepStrictEqual } from "node:util"
 import type { CancelFunction, NetworkInterface } from "../../common/host-network.ts"
 import type { ArpNdpReachabilityResult } from "../../cluster/liveness/reachability.ts"
-import { type HeartbeatStatus, SpeakerLivenessMonitor } from "../../cluster/liveness/segment.ts"
+import { type Layer2HeartbeatStatus, SpeakerLivenessMonitor } from "../../cluster/liveness/segment.ts"
 import type {
   Layer2ElectionOverrides,
   ArpNdpAddressClaim,
   SpeakerLivenessMonitorConfig,
   ServiceIpOwnershipEvent,
   HeartbeatAndTakeoverCounters,
-  PeerSpeakerGossipInfo,
+  RemoteSpeakerGossipMember,
   NodeNamesByHeartbeatState,
   SpeakerLivenessMonitorEnvironment,
 } from "../../cluster/liveness/state.ts"
@@ -17,7 +17,7 @@ import type { Heartbeat } from "../../protocols/heartbeat/message.ts"
 import type { Ip } from "../../protocols/ip.ts"
 import type { Actor, ActorContext } from "../../supervision/actor.ts"
 import type { ActorRef } from "../../supervision/reference.ts"
-import { logAddressOwnerOrConflictEvent } from "./log-event.ts"
+import { logServiceIpOwnershipEvent } from "./log-event.ts"
 import type { ServiceIpOwnershipEventMessage } from "./messages.ts"
 import type { InboundArpNdpActivityTracker } from "./link-activity.ts"
 import type { HeartbeatKeysAndArpNdpRateLimits } from "./node-resources.ts"
@@ -35,8 +35,8 @@ export interface NodeFailureDetectorConfig {
 /** Messages from a failure detection actor to the root actor of the layer 2 thread. */
 export type FailureDetectorToRootActorMessage =
   | ServiceIpOwnershipEventMessage
-  | FailureDetectionReport
-  | NodesMonitoredOnInterfaceReport
+  | NodeFailureDetectorReport
+  | InterfaceHeartbeatPeersReport
 
 /** Messages from a failure detection actor to its interface actor. */
 export type FailureDetectorToInterfaceMessage =
@@ -48,20 +48,20 @@ export type FailureDetectorToInterfaceMessage =
   | { readonly kind: "announce"; readonly ips: readonly Ip[]; readonly mode: "burst" | "once" }
 
 /** The counters and the state of failure detection on one interface. */
-export interface FailureDetectionReport {
+export interface NodeFailureDetectorReport {
   readonly kind: "liveness-counted"
   readonly name: string
   /** The numbers of address takeovers, conflicts, heartbeat pings and similar events since the previous report. */
   readonly counts: HeartbeatAndTakeoverCounters
   readonly overrides: Layer2ElectionOverrides
   readonly reachability: ArpNdpReachabilityResult
-  readonly heartbeats: HeartbeatStatus
+  readonly heartbeats: Layer2HeartbeatStatus
   /** The number of invalid frames since the previous report, by reason. */
   readonly dropped: ReadonlyMap<string, number>
 }
 
 /** Lists the nodes that this node monitors with heartbeats on one interface. Each report replaces the previous one. */
-export interface NodesMonitoredOnInterfaceReport {
+export interface InterfaceHeartbeatPeersReport {
   readonly kind: "interface-nodes"
   readonly name: string
   readonly nodes: NodeNamesByHeartbeatState
@@ -199,7 +199,7 @@ class Watch implements SpeakerLivenessMonitorEnvironment {
     if (keys.length > 0) this.#sockets?.sendHeartbeat(encodeHeartbeats(messages, mac, keys))
   }
 
-  probePort({ name, address, port }: PeerSpeakerGossipInfo): void {
+  probePort({ name, address, port }: RemoteSpeakerGossipMember): void {
     this.#connections++
     const connection = this.#context.environment.network.connectTcp(
       { address, port, timeoutMs: gossipPortConnectTimeoutMs },
@@ -343,7 +343,7 @@ class Watch implements SpeakerLivenessMonitorEnvironment {
   #log(event: ServiceIpOwnershipEvent): void {
     if (this.#current === undefined) return
     const [{ name }, { mac }] = [this.#current.link, this.#current.desired]
-    logAddressOwnerOrConflictEvent(event, { interface: name, ownMAC: mac }, this.#context.log)
+    logServiceIpOwnershipEvent(event, { interface: name, ownMAC: mac }, this.#context.log)
     if (event.kind === "paused") return
     const atMs = this.#context.environment.clock.wallMs()
     this.#context.send(this.#config.reporter, { kind: "layer2-event", atMs, interface: name, mac, event })

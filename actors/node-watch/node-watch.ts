@@ -4,7 +4,7 @@ import {
   type NodeLivenessProbeRoundResult,
   nodeLivenessProbeTimeoutMs,
   applyNodeLivenessProbeResults,
-  applyHeartbeatsToLivenessSchedule,
+  applyHeartbeatsToNodeProbeSchedule,
   planNodeLivenessProbeRound,
   type NodeLivenessProbeSchedule,
   initialNodeLivenessProbeSchedule,
@@ -164,7 +164,7 @@ function onLinkLiveness(
   nodes: NodeNamesByHeartbeatState,
   context: ActorContext<Message>,
 ): NodeWatchState {
-  const { watch, next } = applyHeartbeatsToLivenessSchedule(state.watch, nodes, getNowMs(context))
+  const { watch, next } = applyHeartbeatsToNodeProbeSchedule(state.watch, nodes, getNowMs(context))
   state.watch = watch
   scheduleEarlier(state, next, context)
   return state

@@ -1,7 +1,7 @@
 import { hasNoSelectorsOrMatchesAny } from "../../config/selector.ts"
 import type { ValidatedBgpPeer } from "../../config/snapshot.ts"
 import { omitUndefined } from "../../common/omit-undefined.ts"
-import { toBfdSessionKey, type BfdReport, type DesiredBfdSession } from "../bfd/messages.ts"
+import { toBfdSessionKey, type BfdStatusReport, type DesiredBfdSession } from "../bfd/messages.ts"
 import type { BfdStatesByBgpPeer, BgpSessionReport } from "../session/messages.ts"
 
 /** The BFD session of each peer that has one, by the peer's name. */
@@ -72,7 +72,7 @@ export function listBfdSessions(bfdSessions: BfdSessionsByPeer): readonly Desire
  */
 export function getBfdStatesByBgpPeer(
   bfdSessions: BfdSessionsByPeer,
-  report: BfdReport | undefined,
+  report: BfdStatusReport | undefined,
 ): BfdStatesByBgpPeer {
   const byKey = new Map(report?.sessions.map((session) => [session.key, session]))
   const paths = [...bfdSessions].flatMap(([name, desired]) => {

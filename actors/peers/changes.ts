@@ -1,6 +1,6 @@
 import { isDeepStrictEqual } from "node:util"
 import type { Log } from "../../supervision/actor.ts"
-import type { DesiredPeersWithoutRoutes } from "../session/messages.ts"
+import type { DesiredBgpPeersWithoutRoutes } from "../session/messages.ts"
 
 export type BgpPeerChange =
   | { readonly kind: "added"; readonly name: string; readonly address: string }
@@ -16,14 +16,16 @@ export type BgpPeerChange =
  * `configured` holds the names of all BGPPeers in the cluster.
  */
 export function diffDesiredBgpPeers(
-  before: DesiredPeersWithoutRoutes,
-  after: DesiredPeersWithoutRoutes,
+  before: DesiredBgpPeersWithoutRoutes,
+  after: DesiredBgpPeersWithoutRoutes,
   configured: ReadonlySet<string>,
 ): readonly BgpPeerChange[] {
   const wanted = new Map(after.map((peer) => [peer.name, peer]))
   const known = new Map(before.map((peer) => [peer.name, peer]))
-  const hasSameSession = (a: DesiredPeersWithoutRoutes[number], b: DesiredPeersWithoutRoutes[number] | undefined) =>
-    isDeepStrictEqual(a.session, b?.session)
+  const hasSameSession = (
+    a: DesiredBgpPeersWithoutRoutes[number],
+    b: DesiredBgpPeersWithoutRoutes[number] | undefined,
+  ) => isDeepStrictEqual(a.session, b?.session)
   const removed = before
     .filter((peer) => !hasSameSession(peer, wanted.get(peer.name)))
     .map(({ name, session: { address } }): BgpPeerChange => {

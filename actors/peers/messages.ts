@@ -5,10 +5,10 @@ import type {
   DesiredStateUpdate,
 } from "../../supervision/desired-state.ts"
 import type { ActorRef } from "../../supervision/reference.ts"
-import type { BfdReport, BfdSessionReport } from "../bfd/messages.ts"
+import type { BfdStatusReport, BfdSessionReport } from "../bfd/messages.ts"
 import type {
   BgpBackendStatusReport,
-  DesiredPeersWithoutRoutes,
+  DesiredBgpPeersWithoutRoutes,
   AdvertisedRoutesForPrefix,
   BgpSessionReport,
 } from "../session/messages.ts"
@@ -30,12 +30,12 @@ export type BgpPeerManagerCommand =
   /** Restores the desired peers and routes that this actor had before it restarted. They are used until new routes arrive. */
   | {
       readonly kind: "restore"
-      readonly saved: DesiredStateSavedForActorRestart<DesiredPeersWithoutRoutes, string, AdvertisedRoutesForPrefix>
+      readonly saved: DesiredStateSavedForActorRestart<DesiredBgpPeersWithoutRoutes, string, AdvertisedRoutesForPrefix>
     }
   | { readonly kind: "reports-started" }
   | { readonly kind: "status"; readonly replyTo: ActorRef<BgpPeeringStatus> }
   | BgpBackendStatusReport
-  | BfdReport
+  | BfdStatusReport
 
 /** The name of a worker thread that the speaker starts only when BGP peers need it. */
 export type BgpOrBfdThreadName = "bgp" | "bfd"
@@ -59,7 +59,7 @@ export interface BgpPeerSelectionInputs {
 }
 
 /** A message that tells the speaker's root actor whether the BGP and BFD threads have to run. */
-export interface BgpAndBfdUsageMessage {
+export interface BgpAndBfdThreadsNeededMessage {
   readonly kind: "bgp-needed"
   readonly hasPeers: boolean
   /** True if a peer uses BFD. Absent if that is not known yet. */
@@ -72,5 +72,5 @@ export interface BgpPeeringStatus extends Pick<BgpBackendStatusReport, "listener
   /** The BFD sessions. BGP peers that differ only in their TCP port share one BFD session. */
   readonly bfd: readonly BfdSessionReport[]
   /** The number of packets to BFD's ports that belong to no session, by reason. */
-  readonly bfdDropped?: BfdReport["dropped"]
+  readonly bfdDropped?: BfdStatusReport["dropped"]
 }

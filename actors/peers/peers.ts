@@ -8,15 +8,15 @@ import {
   desiredStateVersionSendIntervalMs,
 } from "../../supervision/desired-state.ts"
 import type { ActorRef } from "../../supervision/reference.ts"
-import type { BfdCommand, BfdReport } from "../bfd/messages.ts"
+import type { BfdCommand, BfdStatusReport } from "../bfd/messages.ts"
 import type { HistoryActorCommand } from "../history/messages.ts"
 import type { SpeakerStatusReporterCommand } from "../reports/messages.ts"
 import type {
   BgpCommand,
   BgpBackendStatusReport,
   BfdStatesByBgpPeer,
-  DesiredPeersWithoutRoutes,
-  DesiredPeersUpdate,
+  DesiredBgpPeersWithoutRoutes,
+  DesiredBgpPeersUpdate,
   AdvertisedRoutesForPrefix,
 } from "../session/messages.ts"
 import {
@@ -32,11 +32,11 @@ import type {
   AdvertisedRoutesUpdate,
   BgpPeerSelectionInputs,
   BgpOrBfdThreadName,
-  BgpAndBfdUsageMessage,
+  BgpAndBfdThreadsNeededMessage,
   BgpPeerManagerCommand,
   BgpPeeringStatus,
 } from "./messages.ts"
-import { selectDesiredPeers, type BgpPasswordSecretReader } from "./sessions.ts"
+import { selectDesiredBgpPeers, type BgpPasswordSecretReader } from "./sessions.ts"
 import { summarizeBgpAndBfdUpStates, type BgpSessionStatesByPeer, buildBgpSessionStates } from "./session-states.ts"
 
 export interface BgpPeerManagerConfig {
@@ -48,7 +48,7 @@ export interface BgpPeerManagerConfig {
   /** The actor that records the speaker's decisions for the `troupe history` command. Absent if recording is disabled. */
   readonly history?: ActorRef<HistoryActorCommand>
   /** The actor that starts and stops the BGP and BFD threads. It also keeps a backup of the desired peers and routes. */
-  readonly stateHolder: ActorRef<BgpAndBfdUsageMessage | DesiredPeersUpdate>
+  readonly stateHolder: ActorRef<BgpAndBfdThreadsNeededMessage | DesiredBgpPeersUpdate>
   readonly secrets?: BgpPasswordSecretReader
 }
 
@@ -59,7 +59,7 @@ interface PeersState {
   readonly running: ReadonlySet<BgpOrBfdThreadName>
   readonly advertised: DesiredStateReplica<BgpPeerSelectionInputs, string, AdvertisedRoutesForPrefix>
   /** The desired peers and routes, which are replicated to the BGP thread. */
-  readonly desired: VersionedDesiredState<DesiredPeersWithoutRoutes, string, AdvertisedRoutesForPrefix>
+  readonly desired: VersionedDesiredState<DesiredBgpPeersWithoutRoutes, string, AdvertisedRoutesForPrefix>
   /**
    * The desired BFD session of each peer. It is undefined until the first BGP settings arrive. Until then, the BFD thread keeps
    * its existing sessions.
@@ -68,7 +68,7 @@ interface PeersState {
   readonly routerAddresses: UnnumberedPeerAddresses
   readonly paths: BfdStatesByBgpPeer
   readonly bgp: BgpBackendStatusReport | undefined
-  readonly bfd: BfdReport | undefined
+  readonly bfd: BfdStatusReport | undefined
   /** The BGPSessionStates that were last written. */
   readonly written: BgpSessionStatesByPeer | undefined
   /** The delay of the pending write of the BGPSessionState objects, in milliseconds. Undefined if no write is pending. */
@@ -161,7 +161,7 @@ function advertise(state: PeersState, { update }: AdvertisedRoutesUpdate, contex
   if (previous === undefined || settings === undefined) return state
   for (const prefix of [...restored, ...previous.keys()]) desired.set(prefix, advertised.entries.get(prefix))
   const before = desired.header
-  const peers = selectDesiredPeers(settings, config.nodeName, config.secrets)
+  const peers = selectDesiredBgpPeers(settings, config.nodeName, config.secrets)
   publish(state, desired.commit(peers), context)
   if (desired.header === before) return publishBfdSessions(state, context)
   for (const change of diffDesiredBgpPeers(before ?? [], peers, settings.configured))
@@ -172,11 +172,11 @@ function advertise(state: PeersState, { update }: AdvertisedRoutesUpdate, contex
 
 function publish(
   { config, running }: PeersState,
-  update: DesiredPeersUpdate["update"] | undefined,
+  update: DesiredBgpPeersUpdate["update"] | undefined,
   context: ActorContext<Message>,
 ): void {
   if (update === undefined) return
-  const message: DesiredPeersUpdate = { kind: "peers-update", update }
+  const message: DesiredBgpPeersUpdate = { kind: "peers-update", update }
   if (running.has("bgp")) context.send(config.bgp, message)
   context.send(config.reports, message)
   context.send(config.stateHolder, message)
@@ -184,7 +184,7 @@ function publish(
 
 function sendFullState(
   { desired }: PeersState,
-  to: ActorRef<DesiredPeersUpdate>,
+  to: ActorRef<DesiredBgpPeersUpdate>,
   context: ActorContext<Message>,
 ): void {
   const update = desired.fullUpdate()

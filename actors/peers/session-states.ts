@@ -1,7 +1,7 @@
 import type { DesiredBgpSessionStates, BgpSessionStatus } from "../../config/cluster-api.ts"
 import { omitUndefined } from "../../common/omit-undefined.ts"
 import { toBfdSessionKey, type BfdSessionReport } from "../bfd/messages.ts"
-import type { DesiredPeersWithoutRoutes, BgpSessionReport } from "../session/messages.ts"
+import type { DesiredBgpPeersWithoutRoutes, BgpSessionReport } from "../session/messages.ts"
 import type { BfdSessionsByPeer } from "./bfd-paths.ts"
 
 export type BgpSessionStatesByPeer = DesiredBgpSessionStates["sessions"]
@@ -27,7 +27,7 @@ const bfdStatuses = {
  * object is not deleted when the BGP thread restarts.
  */
 export function buildBgpSessionStates(
-  peers: DesiredPeersWithoutRoutes,
+  peers: DesiredBgpPeersWithoutRoutes,
   reports: readonly BgpSessionReport[],
   bfdSessions: BfdSessionsByPeer | undefined,
   bfdReports: readonly BfdSessionReport[],

@@ -1,7 +1,7 @@
 import { hasNoSelectorsOrMatchesAny } from "../../config/selector.ts"
 import type { ValidatedBgpPeer, BgpPeerSessionSettings } from "../../config/snapshot.ts"
 import { omitUndefined } from "../../common/omit-undefined.ts"
-import type { DesiredPeersWithoutRoutes, BgpPeerSettings } from "../session/messages.ts"
+import type { DesiredBgpPeersWithoutRoutes, BgpPeerSettings } from "../session/messages.ts"
 import type { BgpPeerSelectionInputs } from "./messages.ts"
 import { deriveRouterId } from "./router-id.ts"
 
@@ -14,11 +14,11 @@ import { deriveRouterId } from "./router-id.ts"
 export type BgpPasswordSecretReader = "speaker" | "backend" | "backend-only"
 
 /** Returns the peers that select this node, with their session settings. */
-export function selectDesiredPeers(
+export function selectDesiredBgpPeers(
   { peers, labels, isDrained }: Pick<BgpPeerSelectionInputs, "peers" | "labels" | "isDrained">,
   nodeName: string,
   secrets: BgpPasswordSecretReader = "speaker",
-): DesiredPeersWithoutRoutes {
+): DesiredBgpPeersWithoutRoutes {
   return (
     peers
       .filter(({ nodeSelectors }) => hasNoSelectorsOrMatchesAny(nodeSelectors, labels))

@@ -23,7 +23,7 @@ let probesSent = 0
 const timeoutMs = 500
 
 /** The addresses and port of one TCP SYN or UDP probe that is sent as a raw frame. */
-export interface PacketSocketPortProbeTarget {
+export interface RawFramePortProbeTarget {
   /** The source address of the probe, which is an address of this node. */
   readonly source: Ip
   readonly destination: Ip
@@ -34,7 +34,7 @@ export interface PacketSocketPortProbeTarget {
   readonly mac: Uint8Array
 }
 
-export interface PacketSocketPortProbeResult extends Omit<ConnectionProbeResult, "outcome"> {
+export interface RawFramePortProbeResult extends Omit<ConnectionProbeResult, "outcome"> {
   readonly outcome: ConnectionProbeResult["outcome"] | "looped-back"
   /** The source MAC of the frame that answered the port probe. */
   readonly mac?: string
@@ -43,14 +43,14 @@ export interface PacketSocketPortProbeResult extends Omit<ConnectionProbeResult,
 interface Waiting {
   readonly segment: TcpSegment
   readonly isUdp: boolean
-  readonly end: (result: Omit<PacketSocketPortProbeResult, "afterMs">) => void
+  readonly end: (result: Omit<RawFramePortProbeResult, "afterMs">) => void
 }
 
 /**
  * Sends half-open TCP probes as raw frames on one interface. An ordinary socket cannot be used, because the rules of kube-proxy
  * on this node would intercept packets to a Service address.
  */
-export class PacketSocketPortProber {
+export class RawFramePortProber {
   readonly #link: InterfaceWithAnnounceEligibility
   readonly #environment: ActorEnvironment
   readonly #socket: PacketSocket
@@ -75,7 +75,7 @@ export class PacketSocketPortProber {
     port,
     mac,
     isUdp = false,
-  }: PacketSocketPortProbeTarget): Promise<PacketSocketPortProbeResult> {
+  }: RawFramePortProbeTarget): Promise<RawFramePortProbeResult> {
     const { clock, timers, random } = this.#environment
     const segment: TcpSegment = {
       source,
@@ -90,8 +90,8 @@ export class PacketSocketPortProber {
     }
     const frame = (isUdp ? buildEmptyUdpFrame : buildTcpFrame)(mac, this.#link.mac, segment)
     const sentMs = clock.monotonicMs()
-    const result = await new Promise<PacketSocketPortProbeResult>((resolve) => {
-      const end = (outcome: Omit<PacketSocketPortProbeResult, "afterMs">) => {
+    const result = await new Promise<RawFramePortProbeResult>((resolve) => {
+      const end = (outcome: Omit<RawFramePortProbeResult, "afterMs">) => {
         const afterMs = roundMs(clock.monotonicMs() - sentMs)
         // Resolve the promise in an `immediate` callback, because the poll loop runs no promise callbacks between frames.
         this.#environment.immediate(() => resolve({ ...outcome, afterMs }))
@@ -125,11 +125,11 @@ export class PacketSocketPortProber {
 }
 
 /** Opens a packet socket on one interface to probe TCP and UDP ports with raw frames. The caller must close the prober. */
-export function openPacketSocketPortProber(
+export function openRawFramePortProber(
   link: InterfaceWithAnnounceEligibility,
   family: "ipv4" | "ipv6",
   environment: ActorEnvironment,
-): Result<PacketSocketPortProber, NetworkError> {
+): Result<RawFramePortProber, NetworkError> {
   const waiting = new Set<Waiting>()
   const opened = environment.packets.open(
     { interfaceIndex: link.index, frames: family === "ipv4" ? "connection" : "connection-ipv6" },
@@ -149,7 +149,7 @@ export function openPacketSocketPortProber(
       error: () => undefined,
     },
   )
-  return opened.ok ? { ok: true, value: new PacketSocketPortProber(link, environment, opened.value, waiting) } : opened
+  return opened.ok ? { ok: true, value: new RawFramePortProber(link, environment, opened.value, waiting) } : opened
 }
 
 /**
@@ -162,13 +162,13 @@ export async function probePorts(
     source,
     destination,
     mac,
-  }: Pick<PacketSocketPortProbeTarget, "destination" | "mac"> & { readonly source: Ip | undefined },
+  }: Pick<RawFramePortProbeTarget, "destination" | "mac"> & { readonly source: Ip | undefined },
   { environment, subject }: DiagnosticProbeContext,
 ): Promise<ProbeResult<readonly Omit<PortProbeResult, "mac">[]>> {
   const targets = subject.ports.map((port) => ({ ...port, address: destination, interface: link.name }))
   if (source === undefined)
     return toProbeSuccess(targets.map((target) => ({ ...target, outcome: "no-source", afterMs: 0 })))
-  const handshakes = openPacketSocketPortProber(link, getIpFamily(destination), environment)
+  const handshakes = openRawFramePortProber(link, getIpFamily(destination), environment)
   if (!handshakes.ok) return convertErrnoToProbeFailure(handshakes.error)
   const probes = targets.map(async (target) => ({
     ...target,
@@ -188,7 +188,7 @@ export async function probePorts(
 export function classifyPortProbeResponse(
   sent: TcpSegment,
   answer: PortProbeResponse,
-): Omit<PacketSocketPortProbeResult, "afterMs"> | undefined {
+): Omit<RawFramePortProbeResult, "afterMs"> | undefined {
   if (answer.kind === "undelivered") {
     const { by, reason, flow } = answer
     return isSameFlow(sent, flow) ? { outcome: "unreachable", unreachable: { by, reason } } : undefined

@@ -50,7 +50,7 @@ export interface ServiceDiagnosticProbeTargets {
   readonly addresses: readonly string[]
   /** The Service's TCP and UDP ports. */
   readonly ports: readonly ServicePort[]
-  readonly endpoints: readonly EndpointProbeTarget[]
+  readonly endpoints: readonly ServiceEndpointToProbe[]
   /** The number of endpoint ports that are not probed, because there are more than the limit. */
   readonly omittedEndpoints: number
   /** The node that should answer ARP and NDP, if one is known. */
@@ -61,7 +61,7 @@ export interface ServiceDiagnosticProbeTargets {
 }
 
 /** One TCP port of an endpoint. */
-export interface EndpointProbeTarget {
+export interface ServiceEndpointToProbe {
   readonly address: string
   readonly port: number
   readonly node?: string

@@ -17,7 +17,7 @@ export interface NeighborReply {
 }
 
 /** The sender IP address and monotonic send time of an ARP or NDP request. They are used to match replies to the request. */
-export interface SentNeighborRequest {
+export interface SentArpNdpRequest {
   readonly sender: Ip
   readonly atMs: number
 }
@@ -50,7 +50,7 @@ export class NeighborResolver {
    * with `hasSender`; without one it changes no host's cache (RFC 5227 §2.1.1).
    * @throws {Error} if the request cannot be sent.
    */
-  async request(target: Ip, to?: string, hasSender = false): Promise<SentNeighborRequest> {
+  async request(target: Ip, to?: string, hasSender = false): Promise<SentArpNdpRequest> {
     const { mac } = this.#link
     const [own, destination] = [
       findOwnAddressInSameSubnet(this.#link, target),

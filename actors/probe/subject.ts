@@ -2,7 +2,7 @@ import { omitUndefined } from "../../common/omit-undefined.ts"
 import type { DiagnosticProbeRequestOptions } from "../../diagnosis/observations.ts"
 import type { ServiceDiagnosisDetails, DiagnosedServiceFacts } from "../announcer/service-details.ts"
 import type { BgpSessionReport } from "../session/messages.ts"
-import type { EndpointProbeTarget, AnnouncingNode, ServiceDiagnosticProbeTargets } from "./messages.ts"
+import type { ServiceEndpointToProbe, AnnouncingNode, ServiceDiagnosticProbeTargets } from "./messages.ts"
 
 /** The maximum number of endpoints to probe. This and the following limits bound a probe's duration and traffic. */
 const maxEndpoints = 512
@@ -19,11 +19,11 @@ export function buildServiceProbeTargets(
 ): ServiceDiagnosticProbeTargets {
   const endpoints = known.endpoints.flatMap(({ addresses, tcpPorts = [], nodeName: node, ready = true }) =>
     addresses.flatMap((address) =>
-      tcpPorts.map((port): EndpointProbeTarget => omitUndefined({ address, port, ready, node })),
+      tcpPorts.map((port): ServiceEndpointToProbe => omitUndefined({ address, port, ready, node })),
     ),
   )
   // Put this node's endpoints first, so that they are kept when the list is truncated to `maxEndpoints`.
-  const rankLocal = (endpoint: EndpointProbeTarget) => Number(endpoint.node === nodeName)
+  const rankLocal = (endpoint: ServiceEndpointToProbe) => Number(endpoint.node === nodeName)
   endpoints.sort((a, b) => rankLocal(b) - rankLocal(a))
   return omitUndefined({
     addresses: known.addresses.slice(0, maxAddresses),

@@ -10,7 +10,7 @@ export interface LastWrittenServiceReport {
   readonly omittedCount: number
 }
 
-export const neverWrittenServiceReport: LastWrittenServiceReport = {
+export const initialServiceReport: LastWrittenServiceReport = {
   findings: [],
   atMs: Number.NEGATIVE_INFINITY,
   omittedCount: 0,

@@ -11,7 +11,7 @@ import { serviceReachableCondition } from "../../decisions/service-conditions.ts
 import type { AnnounceableService, GossipAndArpNdpState } from "./messages.ts"
 
 /** This node's ARP and NDP counters for each Service, sampled when the Service was first reported unreachable. */
-export type ArpNdpCountersAtOutageStart = ReadonlyMap<ServiceKey, CounterSample>
+export type ArpNdpCountersAtServiceOutageStart = ReadonlyMap<ServiceKey, CounterSample>
 
 interface CounterSample {
   readonly atMs: number
@@ -34,12 +34,12 @@ export const isServiceUnreachableFromOtherNodes = (service: AnnounceableService 
  * whether the requests or the replies are lost.
  */
 export function diagnoseUnreachableServices(
-  previousBaselines: ArpNdpCountersAtOutageStart,
+  previousBaselines: ArpNdpCountersAtServiceOutageStart,
   unreachable: ReadonlyMap<ServiceKey, AnnounceableService>,
   { counters }: Pick<GossipAndArpNdpState, "counters">,
   self: string,
   nowMs: number,
-): { readonly baselines: ArpNdpCountersAtOutageStart; readonly findings: readonly DetectedServiceProblem[] } {
+): { readonly baselines: ArpNdpCountersAtServiceOutageStart; readonly findings: readonly DetectedServiceProblem[] } {
   const sum = (counts: Readonly<Record<string, number>>, ips: readonly string[]) =>
     ips.reduce((total, ip) => total + (counts[ip] ?? 0), 0)
   const baselines = new Map<ServiceKey, CounterSample>()

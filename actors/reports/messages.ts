@@ -1,13 +1,13 @@
-import type { SplitBrainWitnessClaimConflict } from "../../cluster/witness/messages.ts"
+import type { SplitBrainAddressConflict } from "../../cluster/witness/messages.ts"
 import type { ServiceFacts, ServiceKey } from "../../config/facts.ts"
 import type { DesiredStateUpdate } from "../../supervision/desired-state.ts"
 import type { ServiceIpOwnershipEventMessage } from "../layer2/messages.ts"
-import type { DesiredPeersUpdate, BgpSessionReport } from "../session/messages.ts"
+import type { DesiredBgpPeersUpdate, BgpSessionReport } from "../session/messages.ts"
 
 /** The messages of the actor that writes the speaker's status objects and Events. None has a reply. */
 export type SpeakerStatusReporterCommand =
   | AnnounceableServicesUpdate
-  | DesiredPeersUpdate
+  | DesiredBgpPeersUpdate
   /** The state of this node's BGP sessions. */
   | { readonly kind: "sessions"; readonly sessions: readonly BgpSessionReport[] }
   | GossipAndArpNdpState
@@ -65,7 +65,7 @@ export interface GossipAndArpNdpState {
   /** The MACs of this node's interfaces. */
   readonly macs: readonly string[]
   /** The addresses that another node also claims, according to the split-brain witness. */
-  readonly conflicts: readonly SplitBrainWitnessClaimConflict[]
+  readonly conflicts: readonly SplitBrainAddressConflict[]
   /** Why this node moves its addresses to other nodes, such as a drain. Absent in normal operation and during a shutdown. */
   readonly handOverReason?: string
 }

@@ -1,5 +1,5 @@
 import { setOrDelete } from "../../common/collections.ts"
-import type { SplitBrainWitnessClaimConflict } from "../../cluster/witness/messages.ts"
+import type { SplitBrainAddressConflict } from "../../cluster/witness/messages.ts"
 import type { ClusterApi, DetectedServiceProblem } from "../../config/cluster-api.ts"
 import type { ServiceKey } from "../../config/facts.ts"
 import type { Actor, ActorContext } from "../../supervision/actor.ts"
@@ -11,11 +11,11 @@ import {
   listSplitBrainServiceProblems,
 } from "./split-brains.ts"
 import {
-  type ArpNdpCountersAtOutageStart,
+  type ArpNdpCountersAtServiceOutageStart,
   isServiceUnreachableFromOtherNodes,
   diagnoseUnreachableServices,
 } from "./leader-findings.ts"
-import { neverWrittenServiceReport, type LastWrittenServiceReport, reportServiceProblemsIfDue } from "./findings.ts"
+import { initialServiceReport, type LastWrittenServiceReport, reportServiceProblemsIfDue } from "./findings.ts"
 import type { AnnounceableService, GossipAndArpNdpState, SpeakerStatusReporterCommand } from "./messages.ts"
 import { AnnouncementStatusTracker } from "./service-statuses.ts"
 import {
@@ -49,7 +49,7 @@ interface ReportsState {
   readonly reported: LastWrittenServiceReport
   /** The Services that this node announces and that are reported unreachable. */
   readonly unreachable: Map<ServiceKey, AnnounceableService>
-  readonly baselines: ArpNdpCountersAtOutageStart
+  readonly baselines: ArpNdpCountersAtServiceOutageStart
   readonly startedMs: number
   /** The time at which this actor last checked the Services for problems. */
   readonly checkedMs: number
@@ -97,7 +97,7 @@ export const speakerStatusReporterActor: Actor<SpeakerStatusReporterConfig, Repo
     withoutSession: [],
     sessionsCheckedMs: Number.NEGATIVE_INFINITY,
     splits: new Map(),
-    reported: neverWrittenServiceReport,
+    reported: initialServiceReport,
     unreachable: new Map(),
     baselines: new Map(),
     startedMs: environment.clock.monotonicMs(),
@@ -203,7 +203,7 @@ function onNetworkState(
   return scheduleCheck({ ...state, networkState }, context)
 }
 
-const getConflictKey = ({ ip, node, ownEpoch }: SplitBrainWitnessClaimConflict): string =>
+const getConflictKey = ({ ip, node, ownEpoch }: SplitBrainAddressConflict): string =>
   `${ip} ${node} ${ownEpoch !== undefined}`
 
 /** Records an Event on each Service that has the address. */

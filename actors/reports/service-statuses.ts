@@ -4,7 +4,11 @@ import type { DesiredServiceStatuses } from "../../config/cluster-api.ts"
 import type { ServiceKey } from "../../config/facts.ts"
 import type { ActorContext } from "../../supervision/actor.ts"
 import { DesiredStateReplica } from "../../supervision/desired-state.ts"
-import type { DesiredPeersWithoutRoutes, DesiredPeersUpdate, AdvertisedRoutesForPrefix } from "../session/messages.ts"
+import type {
+  DesiredBgpPeersWithoutRoutes,
+  DesiredBgpPeersUpdate,
+  AdvertisedRoutesForPrefix,
+} from "../session/messages.ts"
 import type { AnnounceableService, AnnounceableServicesUpdateHeader, AnnounceableServicesUpdate } from "./messages.ts"
 
 type Kind = DesiredServiceStatuses["kind"]
@@ -13,7 +17,7 @@ type Sender = Pick<ActorContext<never>, "send">
 /** Keeps a copy of this node's Services and BGP routes, and derives the ServiceL2Status and ServiceBGPStatus objects from it. */
 export class AnnouncementStatusTracker {
   readonly #services = new DesiredStateReplica<AnnounceableServicesUpdateHeader, ServiceKey, AnnounceableService>()
-  readonly #routes = new DesiredStateReplica<DesiredPeersWithoutRoutes, string, AdvertisedRoutesForPrefix>()
+  readonly #routes = new DesiredStateReplica<DesiredBgpPeersWithoutRoutes, string, AdvertisedRoutesForPrefix>()
   readonly #byAddress = new ObjectNamesByKeyIndex<string>()
   readonly #byPrefix = new ObjectNamesByKeyIndex<string>()
   readonly #dirty = new Set<ServiceKey>()
@@ -25,7 +29,7 @@ export class AnnouncementStatusTracker {
     return this.#services.header && this.#services.entries
   }
 
-  get peers(): DesiredPeersWithoutRoutes | undefined {
+  get peers(): DesiredBgpPeersWithoutRoutes | undefined {
     return this.#routes.header
   }
 
@@ -48,7 +52,7 @@ export class AnnouncementStatusTracker {
    * Applies an update to this actor's copy of the BGP routes. Returns false if nothing was applied: either the update carries
    * only a version number, or an earlier update was missed.
    */
-  applyRoutes({ update }: DesiredPeersUpdate, context: Sender): boolean {
+  applyRoutes({ update }: DesiredBgpPeersUpdate, context: Sender): boolean {
     const previous = this.#routes.apply(update, context)
     if (previous === undefined) return false
     const affected =
@@ -68,7 +72,7 @@ export class AnnouncementStatusTracker {
    * Returns the BGP peers to which the Service's prefixes are advertised, whether or not their sessions are up. As in MetalLB,
    * this includes peers that get one of those prefixes only because another Service shares it.
    */
-  listPeers(service: AnnounceableService | undefined): DesiredPeersWithoutRoutes {
+  listPeers(service: AnnounceableService | undefined): DesiredBgpPeersWithoutRoutes {
     const routes = listPrefixes(service).flatMap((prefix) => this.#routes.entries.get(prefix) ?? [])
     return (this.peers ?? []).filter(({ name }) =>
       routes.some(({ peers }) => peers.length === 0 || peers.includes(name)),

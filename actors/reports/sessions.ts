@@ -3,13 +3,13 @@ import type { ServiceKey } from "../../config/facts.ts"
 import { formatServiceFailureSummary } from "../../diagnosis/summary-line.ts"
 import { summarizeBgpSessionDown } from "../../diagnosis/session-error.ts"
 import { serviceReachableCondition } from "../../decisions/service-conditions.ts"
-import type { DesiredPeersWithoutRoutes, BgpSessionReport } from "../session/messages.ts"
+import type { DesiredBgpPeersWithoutRoutes, BgpSessionReport } from "../session/messages.ts"
 import type { AnnounceableService } from "./messages.ts"
 
 /** The BGP sessions of this node, and since when each has been down. */
 export interface BgpSessionOutages {
   /** The desired BGP peers. Undefined before the first update. */
-  readonly peers: DesiredPeersWithoutRoutes | undefined
+  readonly peers: DesiredBgpPeersWithoutRoutes | undefined
   readonly reports: readonly BgpSessionReport[]
   /** The time at which each session went down, by the name of its BGPPeer. */
   readonly missingSinceMs: ReadonlyMap<string, number>
@@ -40,13 +40,13 @@ const minOutageMs = 60_000
  * Returns how long a session must be down before it is reported. With graceful restart it is longer, because the router
  * keeps the routes for some time.
  */
-const reportDelayMs = ({ session: { gracefulRestart } }: DesiredPeersWithoutRoutes[number]): number =>
+const reportDelayMs = ({ session: { gracefulRestart } }: DesiredBgpPeersWithoutRoutes[number]): number =>
   minOutageMs + (gracefulRestart?.seconds ?? 0) * 1000
 
 /** Returns a problem report for each BGP-only Service whose sessions on this node have all been down for `reportDelayMs`. */
 export function findServicesWithoutBgpSession(
   services: ReadonlyMap<ServiceKey, AnnounceableService>,
-  listPeers: (service: AnnounceableService) => DesiredPeersWithoutRoutes,
+  listPeers: (service: AnnounceableService) => DesiredBgpPeersWithoutRoutes,
   { reports, missingSinceMs }: BgpSessionOutages,
   nowMs: number,
 ): readonly DetectedServiceProblem[] {
@@ -58,7 +58,7 @@ export function findServicesWithoutBgpSession(
     const present = conditions?.[serviceReachableCondition.type]
     // Skip the reporting delay if the Service's `Reachable` condition already shows a BGP outage (`NoSession`).
     const hasCondition = present?.status === serviceReachableCondition.status && present.reason === "NoSession"
-    const isLost = (peer: DesiredPeersWithoutRoutes[number]) => {
+    const isLost = (peer: DesiredBgpPeersWithoutRoutes[number]) => {
       const sinceMs = missingSinceMs.get(peer.name)
       return sinceMs !== undefined && (hasCondition || nowMs - sinceMs >= reportDelayMs(peer))
     }

@@ -1,4 +1,4 @@
-import type { SplitBrainWitnessClaimConflict } from "../../cluster/witness/messages.ts"
+import type { SplitBrainAddressConflict } from "../../cluster/witness/messages.ts"
 import type { DetectedServiceProblem } from "../../config/cluster-api.ts"
 
 /** A split brain between this node and another. */
@@ -30,7 +30,7 @@ export const describeSplitBrainWithDeadMember = (
 export const describeSplitBrainSeenByWitness = (
   self: string,
   ownMacs: readonly string[],
-  { ip, node, macs, epoch, ownEpoch }: SplitBrainWitnessClaimConflict,
+  { ip, node, macs, epoch, ownEpoch }: SplitBrainAddressConflict,
 ): string => {
   const [own, other] = [`node "${self}" (${ownMacs.join(", ")})`, `node "${node}" (${macs.join(", ")})`]
   return `split brain: the witness reports that ${own} and ${other} both announce ${ip}, with claim numbers ${ownEpoch} and ${epoch}. The node with the higher number claimed the address later`

@@ -45,7 +45,7 @@ export interface AdjRibOut {
   readonly sentBaseline?: AdjRibOutSnapshot
 }
 
-export interface SendUpdateBatchResult {
+export interface BgpUpdateBatchResult {
   readonly ribOut: AdjRibOut
   readonly updatesSent: number
   /** True if UPDATEs remain for another batch. */
@@ -101,7 +101,7 @@ export function markRoutesForRefresh(
 }
 
 /** Sends one batch of pending UPDATEs. Stops early if the socket's buffer is full. */
-export function sendUpdateBatch(ribOut: AdjRibOut, connection: BgpConnection): SendUpdateBatchResult {
+export function sendUpdateBatch(ribOut: AdjRibOut, connection: BgpConnection): BgpUpdateBatchResult {
   const { pending, sent, endOfRibDue, refreshEndDue } = ribOut
   if (pending === undefined || ribOut.isBlocked) return { ribOut, updatesSent: 0, hasMore: false }
   let updatesSent = 0

@@ -6,7 +6,7 @@ import { describeNetworkError } from "./network-error.ts"
 import { isUnnumberedBgpPeer } from "./transport.ts"
 
 /** The interface on which to send Router Advertisements. FRR discovers unnumbered neighbors through them. */
-export interface RouterAdvertiserConfig {
+export interface Ipv6RouterAdvertiserConfig {
   readonly device: string
 }
 
@@ -35,7 +35,11 @@ const maxIntervalMs = 10_000
 /** The delay before a Router Advertisement is retried while the link is down or its address is tentative. */
 const retryMs = 1_000
 
-export const routerAdvertiserActor: Actor<RouterAdvertiserConfig, AdvertiserState, SendRouterAdvertisementMessage> = {
+export const ipv6RouterAdvertiserActor: Actor<
+  Ipv6RouterAdvertiserConfig,
+  AdvertiserState,
+  SendRouterAdvertisementMessage
+> = {
   kind: "router-advertiser",
   start: ({ device }, context) => advertise({ device, sent: 0 }, context),
   receive: (state, _message, context) => advertise(state, context),
@@ -86,7 +90,7 @@ export function reconcileRouterAdvertisers<M>(
   }
   for (const device of devices) {
     // The colon prevents a clash with the IDs of the peer actors, which are BGPPeer names.
-    const spec = { id: `advertiser:${device}`, actor: routerAdvertiserActor, config: { device } }
+    const spec = { id: `advertiser:${device}`, actor: ipv6RouterAdvertiserActor, config: { device } }
     if (!next.has(device)) next.set(device, context.spawn(spec))
   }
   return next

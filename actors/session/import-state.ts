@@ -6,7 +6,7 @@ import type { NegotiatedBgpParameters } from "../../protocols/bgp/negotiation.ts
 import { type BgpNotification, createNotification } from "../../protocols/bgp/notification.ts"
 import {
   createAdjRibIn,
-  type BgpRouteImportSessionParameters,
+  type BgpSessionParametersForRouteImport,
   type RouteImportPolicy,
   type RejectedRouteCounts,
   type AdjRibIn,
@@ -15,13 +15,13 @@ import { encodeUint16, encodeUint32 } from "../../protocols/bgp/writer.ts"
 import { omitUndefined } from "../../common/omit-undefined.ts"
 import type { IpFamily, Ip } from "../../protocols/ip.ts"
 import type { RoutesImportedFromBgpPeer } from "./kernel-plan.ts"
-import type { RouteImportReport, BgpPeerSettings } from "./messages.ts"
+import type { BgpRouteImportReport, BgpPeerSettings } from "./messages.ts"
 
 /** The Adj-RIB-In of a peer, with its import policy. Exists while the session is established. */
 export interface BgpRouteImportState {
   readonly settings: PeerRouteImportSettings
   readonly policy: RouteImportPolicy
-  readonly context: BgpRouteImportSessionParameters
+  readonly context: BgpSessionParametersForRouteImport
   /** The imported routes. Mutated in place. */
   readonly rib: AdjRibIn
   readonly publication: { isDue: boolean }
@@ -80,11 +80,11 @@ export function buildMaxPrefixesNotification(family: IpFamily, maximum: number):
   return createNotification(bgpErrorCode.cease, ceaseSubcode.maximumPrefixes, data)
 }
 
-export const buildRouteImportReport = (
+export const buildBgpRouteImportReport = (
   { maximum }: PeerRouteImportSettings,
   importing: BgpRouteImportState | undefined,
   rejected: RejectedRouteCounts,
-): RouteImportReport => ({
+): BgpRouteImportReport => ({
   accepted: importing?.rib.routes.size ?? 0,
   maximum,
   surplus: importing?.rib.isOverLimit ?? false,

@@ -39,7 +39,7 @@ export interface RoutesImportedFromBgpPeer {
  * The prefixes that this node advertises to one peer. Packets with a source address in these prefixes are routed by `table`,
  * which holds the routes imported from that peer.
  */
-export interface PolicyRoutingSourcePrefixes {
+export interface SourcePrefixesForRoutingTable {
   readonly table: number
   readonly prefixes: readonly string[]
   /**
@@ -73,7 +73,7 @@ export const toRoutingRuleKey = ({ from, table, priority, suppressPrefixLength }
 /** Selects, for each prefix and table, the best route with a reachable next hop (RFC 4271 §9.1.2, §9.1.2.1). */
 export function planKernelRoutes(
   imports: readonly RoutesImportedFromBgpPeer[],
-  announced: readonly PolicyRoutingSourcePrefixes[],
+  announced: readonly SourcePrefixesForRoutingTable[],
   resolveNextHop: NextHopResolver,
 ): KernelRoutingPlan {
   const candidates = new Map<
@@ -120,7 +120,7 @@ const selectDistinctHops = (hops: readonly NextHop[]): readonly NextHop[] =>
 
 /** Returns the policy routing rules for the given source prefixes, which are aggregated so that few rules are needed. */
 function planRules(
-  announced: readonly PolicyRoutingSourcePrefixes[],
+  announced: readonly SourcePrefixesForRoutingTable[],
 ): Pick<KernelRoutingPlan, "rules" | "omittedRules"> {
   const rules = new Map<string, KernelRoutingRule>()
   let omittedRules = 0

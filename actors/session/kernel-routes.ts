@@ -6,7 +6,7 @@ import { isIpv6LinkLocal } from "../../protocols/ip.ts"
 import type { Actor, ActorContext } from "../../supervision/actor.ts"
 import type { ActorRef } from "../../supervision/reference.ts"
 import {
-  type PolicyRoutingSourcePrefixes,
+  type SourcePrefixesForRoutingTable,
   diffKernelRoutesAndRules,
   type KernelRoutingPlan,
   maxRoutingRules,
@@ -32,7 +32,7 @@ export type KernelRoutesActorMessage =
   | {
       readonly kind: "desired"
       readonly imports: readonly RoutesImportedFromBgpPeer[]
-      readonly announced: readonly PolicyRoutingSourcePrefixes[]
+      readonly announced: readonly SourcePrefixesForRoutingTable[]
     }
   | { readonly kind: "reconcile" }
   | { readonly kind: "more" }
@@ -46,7 +46,7 @@ interface KernelRoutesState {
   desired:
     | {
         readonly imports: readonly RoutesImportedFromBgpPeer[]
-        readonly announced: readonly PolicyRoutingSourcePrefixes[]
+        readonly announced: readonly SourcePrefixesForRoutingTable[]
       }
     | undefined
   plan: KernelRoutingPlan | undefined

@@ -29,7 +29,7 @@ export interface BgpListenerReportMessage {
 }
 
 /** A peer that may connect, with the key that must sign its connection. */
-export interface AllowedInboundPeer {
+export interface AllowedInboundBgpPeer {
   readonly name: string
   readonly address: string
   readonly key: TcpAuthenticationKey
@@ -39,7 +39,7 @@ export interface AllowedInboundPeer {
 
 export type BgpListenerMessage =
   /** Sets the complete list of peers that may connect. */
-  | { readonly kind: "admit"; readonly admissions: readonly AllowedInboundPeer[] }
+  | { readonly kind: "admit"; readonly admissions: readonly AllowedInboundBgpPeer[] }
   | {
       readonly kind: "accepted"
       readonly incoming: InboundBgpConnection
@@ -56,7 +56,7 @@ interface ListenerState {
   readonly deviceIndex?: number | undefined
   readonly error?: string
   /** The BGP peers that may connect to this listening socket, by IP address. */
-  readonly admitted: ReadonlyMap<string, AllowedInboundPeer>
+  readonly admitted: ReadonlyMap<string, AllowedInboundBgpPeer>
   /** The addresses of the peers whose TCP MD5 or TCP-AO key is installed on the listening socket. */
   readonly keyed: ReadonlySet<string>
   readonly accepted: number
@@ -161,13 +161,13 @@ const buildLogFields = ({ config: { at } }: ListenerState): Readonly<Record<stri
  */
 function admit(
   state: ListenerState,
-  admissions: readonly AllowedInboundPeer[],
+  admissions: readonly AllowedInboundBgpPeer[],
   context: ActorContext<BgpListenerMessage>,
 ): ListenerState {
   const { listener } = state
-  const admitted = new Map<string, AllowedInboundPeer>()
+  const admitted = new Map<string, AllowedInboundBgpPeer>()
   const keyed = new Set<string>()
-  const notify = ({ ref }: AllowedInboundPeer, error: string | undefined): void =>
+  const notify = ({ ref }: AllowedInboundBgpPeer, error: string | undefined): void =>
     context.send(ref, omitUndefined({ kind: "listening", error }))
   for (const admission of admissions) {
     const { address, key, name } = admission

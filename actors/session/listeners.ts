@@ -2,7 +2,7 @@ import { omitUndefined } from "../../common/omit-undefined.ts"
 import type { ActorContext } from "../../supervision/actor.ts"
 import type { ActorRef } from "../../supervision/reference.ts"
 import {
-  type AllowedInboundPeer,
+  type AllowedInboundBgpPeer,
   bgpListenerActor,
   type BgpListenerConfig,
   type BgpListenerMessage,
@@ -14,13 +14,13 @@ import { computeMinimumTtlForHops } from "./transport.ts"
 
 interface RunningBgpListener {
   readonly ref: ActorRef<BgpListenerMessage>
-  readonly admissions: readonly AllowedInboundPeer[]
+  readonly admissions: readonly AllowedInboundBgpPeer[]
   readonly report?: BgpListenerReport
 }
 /** Listener actors by ID: `listener:FAMILY:PORT[:VRF]`. */
 export type BgpListenersById = ReadonlyMap<string, RunningBgpListener>
 
-type DesiredListener = Pick<BgpListenerConfig, "id" | "at"> & { readonly admissions: AllowedInboundPeer[] }
+type DesiredListener = Pick<BgpListenerConfig, "id" | "at"> & { readonly admissions: AllowedInboundBgpPeer[] }
 
 /** Returns one listener for each family, port and VRF on which a peer may connect. */
 function listDesiredListeners(

@@ -8,7 +8,7 @@ import type { TcpAoMasterKeyTuple } from "../../supervision/environment.ts"
 
 /** Commands for a BGP backend. */
 export type BgpCommand =
-  | DesiredPeersUpdate
+  | DesiredBgpPeersUpdate
   /** Replaces the complete list of BGP peers and their routes. Sessions to peers that are not listed are closed. */
   | { readonly kind: "peers"; readonly peers: readonly DesiredBgpPeer[] }
   /** Tells the BGP backend the current state of each peer's BFD session. */
@@ -23,13 +23,13 @@ export type BgpCommand =
  * An incremental update of the desired BGP peers and routes. The header of the update lists all peers, and sessions to unlisted
  * peers are closed. The entries of the update map each changed prefix to its routes.
  */
-export interface DesiredPeersUpdate {
+export interface DesiredBgpPeersUpdate {
   readonly kind: "peers-update"
-  readonly update: DesiredStateUpdate<DesiredPeersWithoutRoutes, string, AdvertisedRoutesForPrefix>
+  readonly update: DesiredStateUpdate<DesiredBgpPeersWithoutRoutes, string, AdvertisedRoutesForPrefix>
 }
 
 /** The desired BGP sessions, without their routes. */
-export type DesiredPeersWithoutRoutes = readonly Omit<DesiredBgpPeer, "routes">[]
+export type DesiredBgpPeersWithoutRoutes = readonly Omit<DesiredBgpPeer, "routes">[]
 
 /** The distinct BGP routes to advertise for one prefix, ordered by the namespace and name of the Service that needs each. */
 export type AdvertisedRoutesForPrefix = readonly AdvertisedRoute[]
@@ -97,7 +97,7 @@ export interface BgpBackendStatusReport {
 }
 
 /** Route import counters of one peer. */
-export interface RouteImportReport {
+export interface BgpRouteImportReport {
   readonly accepted: number
   readonly maximum: number
   /** True if the peer exceeded the prefix limit `maximum`, so that some routes were dropped. */
@@ -165,7 +165,7 @@ export interface BgpSessionReport {
   readonly negotiated?: NegotiatedBgpParametersReport
   readonly transport: BgpTcpConnectionReport
   /** The counters of routes imported from the peer. Present if route import is configured. */
-  readonly imported?: RouteImportReport
+  readonly imported?: BgpRouteImportReport
   /** BFD state. Present only if FRR runs BFD. */
   readonly bfd?: "up" | "down" | "init" | "admin-down"
   /** The last NOTIFICATION sent or received. It is kept after the session recovers. */

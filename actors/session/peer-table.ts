@@ -2,12 +2,12 @@ import type { ActorContext } from "../../supervision/actor.ts"
 import { DesiredStateReplica } from "../../supervision/desired-state.ts"
 import type {
   DesiredBgpPeer,
-  DesiredPeersWithoutRoutes,
-  DesiredPeersUpdate,
+  DesiredBgpPeersWithoutRoutes,
+  DesiredBgpPeersUpdate,
   AdvertisedRoutesForPrefix,
   BgpRouteGroup,
 } from "./messages.ts"
-import { applyPrefixChangesToRouteGroups, groupRoutesForPeer } from "./route-groups.ts"
+import { applyPrefixChangesToRouteGroups, groupPeerRoutesByPathAttributes } from "./route-groups.ts"
 
 /**
  * A BGP peer's routes are grouped by path attributes. The groups are updated incrementally if at most this many prefixes changed.
@@ -17,7 +17,7 @@ const maxPatchedPrefixes = 256
 
 /** Receives incremental route updates, which are keyed by prefix, and computes the desired routes of each BGP peer. */
 export class DesiredBgpPeerTable {
-  readonly #replica = new DesiredStateReplica<DesiredPeersWithoutRoutes, string, AdvertisedRoutesForPrefix>()
+  readonly #replica = new DesiredStateReplica<DesiredBgpPeersWithoutRoutes, string, AdvertisedRoutesForPrefix>()
   #peers: readonly DesiredBgpPeer[] = []
 
   /**
@@ -25,7 +25,7 @@ export class DesiredBgpPeerTable {
    * either the update carries only a version number, or an earlier update was missed.
    */
   apply(
-    { update }: DesiredPeersUpdate,
+    { update }: DesiredBgpPeersUpdate,
     context: Pick<ActorContext<never>, "send">,
   ): readonly DesiredBgpPeer[] | undefined {
     const previous = this.#replica.apply(update, context)
@@ -40,11 +40,11 @@ export class DesiredBgpPeerTable {
       const groups = known.get(peer.name)
       const routes =
         groups === undefined
-          ? groupRoutesForPeer(peer.name, [...entries.values()].flat())
+          ? groupPeerRoutesByPathAttributes(peer.name, [...entries.values()].flat())
           : applyPrefixChangesToRouteGroups(
               groups,
-              groupRoutesForPeer(peer.name, removed),
-              groupRoutesForPeer(peer.name, added),
+              groupPeerRoutesByPathAttributes(peer.name, removed),
+              groupPeerRoutesByPathAttributes(peer.name, added),
             )
       return { ...peer, routes }
     })
@@ -56,7 +56,7 @@ const defaultLocalPref = 100
 
 /** Gives iBGP routes without a LOCAL_PREF the default that FRR uses. Does nothing if the backend is FRR. */
 function withDefaultLocalPref(
-  { session, frr }: DesiredPeersWithoutRoutes[number],
+  { session, frr }: DesiredBgpPeersWithoutRoutes[number],
   groups: readonly BgpRouteGroup[],
 ): readonly BgpRouteGroup[] {
   const isInternal = session.peerASN === "internal" || session.peerASN === session.myASN

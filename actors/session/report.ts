@@ -6,7 +6,7 @@ import type { BgpOpenMessage } from "../../protocols/bgp/open.ts"
 import { getKeepaliveSeconds, type BgpSession } from "../../protocols/bgp/session.ts"
 import type { BgpSessionDownReason } from "../../protocols/bgp/down-reason.ts"
 import { omitUndefined } from "../../common/omit-undefined.ts"
-import { buildRouteImportReport } from "./import-state.ts"
+import { buildBgpRouteImportReport } from "./import-state.ts"
 import type {
   BgpCapabilityReport,
   DesiredBgpPeer,
@@ -44,7 +44,8 @@ export function buildBgpSessionReport(state: BgpPeerActorState, desired: Desired
     ...state.opens,
     negotiated: buildNegotiatedReport(session),
     transport: buildTransportReport(desired.session, connection?.localEnd, connection?.remoteEnd),
-    imported: desired.session.import && buildRouteImportReport(desired.session.import, state.importing, state.rejected),
+    imported:
+      desired.session.import && buildBgpRouteImportReport(desired.session.import, state.importing, state.rejected),
     lastNotification: state.lastNotification,
   })
 }

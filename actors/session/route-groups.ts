@@ -8,7 +8,10 @@ type Attributes = Omit<BgpRouteGroup, "prefixes">
  * Groups a peer's routes by path attributes, in a deterministic order. Routes for the same prefix are merged into one, which has
  * all their communities, the first LOCAL_PREF, the lowest MED and the fewest AS path prepends.
  */
-export function groupRoutesForPeer(peer: string, advertised: Iterable<AdvertisedRoute>): readonly BgpRouteGroup[] {
+export function groupPeerRoutesByPathAttributes(
+  peer: string,
+  advertised: Iterable<AdvertisedRoute>,
+): readonly BgpRouteGroup[] {
   const byPrefix = new Map<string, Attributes>()
   for (const route of advertised) {
     const { prefix, peers } = route

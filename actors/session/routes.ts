@@ -6,7 +6,7 @@ import type { BgpRouteGroup, BgpPeerSettings } from "./messages.ts"
 import { selectNextHops } from "./next-hops.ts"
 import { listBgpSessionIpFamilies } from "./offer.ts"
 
-interface Ends {
+interface BgpSessionLocalAddresses {
   readonly local: Ip
   readonly interfaceAddresses: readonly string[]
 }
@@ -14,7 +14,7 @@ interface Ends {
 /** Returns the session parameters that are needed to encode UPDATEs. */
 export const buildBgpUpdateEncodingParameters = (
   settings: BgpPeerSettings,
-  { local, interfaceAddresses }: Ends,
+  { local, interfaceAddresses }: BgpSessionLocalAddresses,
   negotiated: NegotiatedBgpParameters,
 ): BgpUpdateEncodingParameters => ({
   myASN: settings.myASN,

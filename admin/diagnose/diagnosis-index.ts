@@ -4,7 +4,7 @@ import type { ServiceFacts, ServiceKey } from "../../config/facts.ts"
 import type { ValidatedAddressPool } from "../../config/snapshot.ts"
 import type {
   AllocationPreview,
-  ServiceAnnouncingNodes,
+  NodesAnnouncingService,
   DiagnosisInput,
   NodeBgpSession,
 } from "../../diagnosis/input.ts"
@@ -23,10 +23,10 @@ import { type Ip, parseIp } from "../../protocols/ip.ts"
 import { selectDaemonPods } from "../connect/pods.ts"
 import { type ClusterFacts, buildClusterFacts } from "../manifests/facts.ts"
 import { type KubernetesObjectMap } from "../manifests/objects.ts"
-import { type SpeakerReportedBgpSession, readReportedSessionsAndAnnouncers } from "../manifests/reported-status.ts"
+import { type SpeakerReportedBgpSession, readBgpSessionsAndAnnouncingNodes } from "../manifests/reported-status.ts"
 import { AllocationSimulator } from "../planning/allocation.ts"
 import {
-  predictAnnouncements,
+  predictServiceAnnouncingNodes,
   compileSpeakerConfiguration,
   type AnnouncingNodePredictionInputs,
 } from "../planning/announcements.ts"
@@ -34,7 +34,7 @@ import { buildSpeakerStatusLookup } from "../planning/live-state.ts"
 import type { DebugHistoryResponse } from "../../actors/history/messages.ts"
 import { listServiceAddresses, deduplicate } from "../../diagnosis/text.ts"
 import { listSuspectOrDeadMembers } from "../status/checks.ts"
-import { findGossipPartitions, correctPredictedLayer2Leader } from "./speaker-views.ts"
+import { findGossipPartitions, applyObservedLayer2Leader } from "./speaker-views.ts"
 import { findDisruptionsInHistories } from "./disruptions.ts"
 import { getServiceKey } from "../connect/select-services.ts"
 
@@ -73,7 +73,7 @@ export function buildServiceDiagnosisInputs(gathered: ObservedClusterState): Ser
   const poolErrors = allocation.start(facts.services.values(), facts.configuration)
   const active = compileSpeakerConfiguration(facts, installNamespace)
   const live = buildSpeakerStatusLookup(statuses)
-  const { sessions } = readReportedSessionsAndAnnouncers(objects.values())
+  const { sessions } = readBgpSessionsAndAnnouncingNodes(objects.values())
   const speakers = filterReadySpeakers(facts.speakers, objects)
   const disruptions = findDisruptionsInHistories(gathered.histories ?? [])
   const listKind = (kind: string) => objects.values().filter((object) => object["kind"] === kind)
@@ -127,9 +127,9 @@ export function buildServiceDiagnosisInputs(gathered: ObservedClusterState): Ser
         loadBalancerClass,
         live,
       })
-      const elected = predictAnnouncements(service, endpoints, active, speakerContext)
+      const elected = predictServiceAnnouncingNodes(service, endpoints, active, speakerContext)
       const pool = findPool(service)
-      const announcement = correctPredictedLayer2Leader(elected, service, pool, statuses)
+      const announcement = applyObservedLayer2Leader(elected, service, pool, statuses)
       const known = listSessions(announcement, statuses, sessions)
       const spec = getObjectAt(manifests.get(key), "spec")
       const ownSlices = slices.get(key) ?? []
@@ -184,7 +184,7 @@ function filterReadySpeakers(
  * BGPSessionState objects otherwise.
  */
 function listSessions(
-  { bgp }: ServiceAnnouncingNodes,
+  { bgp }: NodesAnnouncingService,
   statuses: readonly SpeakerStatus[],
   written: readonly SpeakerReportedBgpSession[],
 ): readonly NodeBgpSession[] {

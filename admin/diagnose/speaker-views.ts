@@ -3,7 +3,7 @@ import type { ServiceFacts } from "../../config/facts.ts"
 import { hasNoSelectorsOrMatchesAny } from "../../config/selector.ts"
 import type { ValidatedAddressPool } from "../../config/snapshot.ts"
 import { mergeAdvertisementInterfaces } from "../../decisions/announcement/interfaces.ts"
-import type { ServiceAnnouncingNodes, DiagnosisInput } from "../../diagnosis/input.ts"
+import type { NodesAnnouncingService, DiagnosisInput } from "../../diagnosis/input.ts"
 import { listServiceAddresses } from "../../diagnosis/text.ts"
 
 const listAliveMembers = ({ gossip }: SpeakerStatus): readonly string[] =>
@@ -24,12 +24,12 @@ export function findGossipPartitions(statuses: readonly SpeakerStatus[]): Diagno
  * differ after missed heartbeats have caused a failover, and during a gossip partition. If several nodes answer, selects the node
  * in the larger partition.
  */
-export function correctPredictedLayer2Leader(
-  announced: ServiceAnnouncingNodes,
+export function applyObservedLayer2Leader(
+  announced: NodesAnnouncingService,
   service: ServiceFacts,
   pool: ValidatedAddressPool | undefined,
   statuses: readonly SpeakerStatus[],
-): ServiceAnnouncingNodes {
+): NodesAnnouncingService {
   const [address] = listServiceAddresses({ service })
   const hasTaken = ({ liveness }: SpeakerStatus) => liveness?.report?.taken.some((ip) => ip === address) === true
   function isElected({ node, liveness }: SpeakerStatus): boolean {

@@ -10,7 +10,7 @@ import { type JsonObject, getObjectAt, asString, asStringArray } from "../../kub
  * The BGP sessions and announcements that speakers report in status resources. They reflect the configuration that the speakers
  * use, which may be older than the one in the cluster.
  */
-export interface ReportedSessionsAndAnnouncers {
+export interface BgpSessionsAndAnnouncingNodes {
   readonly sessions: readonly SpeakerReportedBgpSession[]
   readonly announced: ReadonlyMap<ServiceKey, NodesReportingServiceAnnouncement>
 }
@@ -41,7 +41,7 @@ export const listSpeakerStatusCollections = (installNamespace: string): readonly
 ]
 
 /** Collects sessions and announcements from status objects. Other kinds are ignored. */
-export function readReportedSessionsAndAnnouncers(objects: Iterable<JsonObject>): ReportedSessionsAndAnnouncers {
+export function readBgpSessionsAndAnnouncingNodes(objects: Iterable<JsonObject>): BgpSessionsAndAnnouncingNodes {
   const sessions: SpeakerReportedBgpSession[] = []
   const announced = new Map<ServiceKey, NodesReportingServiceAnnouncement>()
   for (const object of objects) {

@@ -25,7 +25,7 @@ import { asStringMap } from "../../kubernetes/client/json.ts"
 import { toKubernetesObjectKey, type KubernetesObjectMap } from "../manifests/objects.ts"
 
 /** The controller's allocation decision from one simulated reconcile of a Service. */
-export interface SimulatedServiceAllocation {
+export interface SimulatedAllocationDecision {
   readonly key: ServiceKey
   readonly verdict: AllocationVerdict
 }
@@ -115,8 +115,8 @@ export class AllocationSimulator {
    * Reconciles the queued Services until the queue is empty. Set `expectsPools` if more pools will be applied later. A Service
    * then stays queued until a pool contains its retained address, unless the Service already has or requests an address.
    */
-  settle({ expectsPools = false } = {}): readonly SimulatedServiceAllocation[] {
-    const results: SimulatedServiceAllocation[] = []
+  settle({ expectsPools = false } = {}): readonly SimulatedAllocationDecision[] {
+    const results: SimulatedAllocationDecision[] = []
     const deferred: ServiceFacts[] = []
     const pools = this.#pools
     if (pools === undefined) return results

@@ -4,34 +4,34 @@ import {
   type Layer2AnnouncementReason,
 } from "../../decisions/announcement/layer2-reasons.ts"
 import { describeBgpAndLayer2DecisionReason } from "../../decisions/announcement/service.ts"
-import type { ServiceAnnouncingNodes } from "../../diagnosis/input.ts"
+import type { NodesAnnouncingService } from "../../diagnosis/input.ts"
 import { omitUndefined } from "../../common/omit-undefined.ts"
 import { listBgpAnnouncementReasons, listLayer2AnnouncementReasons } from "../../diagnosis/steps/unannounced/reasons.ts"
 import { deduplicate } from "../../diagnosis/text.ts"
 
 /** How new manifests would change one Service's announcing node (layer 2) and BGP routes. `changes` is true if either differs. */
-export interface PlannedServiceAnnouncementChange {
+export interface PredictedServiceAnnouncementChange {
   readonly changes: boolean
   readonly layer2: { readonly before?: string; readonly after?: string; readonly reasons: readonly string[] }
   readonly bgp: {
-    readonly starts: readonly PlannedBgpRoute[]
-    readonly stops: readonly PlannedBgpRoute[]
+    readonly starts: readonly PredictedBgpRoute[]
+    readonly stops: readonly PredictedBgpRoute[]
     readonly reasons: readonly string[]
   }
 }
 
 /** A prefix that several nodes advertise to the same peers. */
-export interface PlannedBgpRoute {
+export interface PredictedBgpRoute {
   readonly prefix: string
   readonly peers: readonly string[]
   readonly nodes: readonly string[]
 }
 
 /** Compares the announcements of one Service before and after a change, and gives the reasons for each difference. */
-export function compareAnnouncements(
-  before: ServiceAnnouncingNodes,
-  after: ServiceAnnouncingNodes,
-): PlannedServiceAnnouncementChange {
+export function diffServiceAnnouncements(
+  before: NodesAnnouncingService,
+  after: NodesAnnouncingService,
+): PredictedServiceAnnouncementChange {
   const starts = subtractRoutes(after.bgp, before.bgp)
   const stops = subtractRoutes(before.bgp, after.bgp)
   const [oldLeader, newLeader] = [before.layer2?.node, after.layer2?.node]
@@ -58,7 +58,7 @@ export function compareAnnouncements(
   }
 }
 
-type Routes = ServiceAnnouncingNodes["bgp"]
+type Routes = NodesAnnouncingService["bgp"]
 
 /** Returns the BGP routes that are in `routes` but not in `others`. A route is identified by its node, prefix and peer. */
 const subtractRoutes = (routes: Routes, others: Routes): Routes => {
@@ -70,14 +70,14 @@ const subtractRoutes = (routes: Routes, others: Routes): Routes => {
   })
 }
 
-const groupRoutes = (routes: Routes): readonly PlannedBgpRoute[] =>
+const groupRoutes = (routes: Routes): readonly PredictedBgpRoute[] =>
   [...Map.groupBy(routes, ({ prefix, peers }) => `${prefix} ${peers.join(",")}`).values()].flatMap((same) => {
     const [first] = same
     return first ? [{ prefix: first.prefix, peers: first.peers, nodes: same.map(({ node }) => node) }] : []
   })
 
 /** Explains why the elected node announces the address by layer 2. If no node is elected, explains why each node does not. */
-function describeLayer2Reasons(after: ServiceAnnouncingNodes): readonly string[] {
+function describeLayer2Reasons(after: NodesAnnouncingService): readonly string[] {
   const leader = after.layer2?.node
   if (leader !== undefined)
     return listLayer2AnnouncementReasons(after.verdicts.get(leader)).map(describeLayer2AnnouncementReason)
@@ -93,7 +93,7 @@ function describeLayer2Reasons(after: ServiceAnnouncingNodes): readonly string[]
 }
 
 /** Returns the protocol-independent reasons why a node does not announce the Service, or undefined if there are none. */
-function describeRejection({ verdicts }: ServiceAnnouncingNodes, node: string): readonly string[] | undefined {
+function describeRejection({ verdicts }: NodesAnnouncingService, node: string): readonly string[] | undefined {
   const verdict = verdicts.get(node)
   return verdict === undefined || verdict.decision.kind === "considered"
     ? undefined

@@ -12,7 +12,7 @@ import type { ConfigurationFacts, EndpointFacts, NodeFacts, ServiceFacts } from 
 import type { ValidationError } from "../../config/validation-error.ts"
 import { hasNoSelectorsOrMatchesAny } from "../../config/selector.ts"
 import type { ConfigurationSnapshot } from "../../config/snapshot.ts"
-import type { ServiceAnnouncingNodes } from "../../diagnosis/input.ts"
+import type { NodesAnnouncingService } from "../../diagnosis/input.ts"
 import { omitUndefined } from "../../common/omit-undefined.ts"
 import type { ClusterFacts } from "../manifests/facts.ts"
 import type { SpeakerStatusLookup } from "./live-state.ts"
@@ -117,23 +117,23 @@ export interface AnnouncingNodePredictionInputs {
 }
 
 /** An empty result, in which no node announces the Service. It is used for a Service that does not exist. */
-export const noServiceAnnouncers: ServiceAnnouncingNodes = { bgp: [], verdicts: new Map() }
+export const noServiceAnnouncingNodes: NodesAnnouncingService = { bgp: [], verdicts: new Map() }
 
 /**
  * Predicts which nodes announce a Service, by computing each speaker's decision. Once the layer 2 winner is known, the remaining
  * speakers that did not win skip the layer 2 election. Set `electsOnEveryNode` to run the election for every speaker.
  */
-export function predictAnnouncements(
+export function predictServiceAnnouncingNodes(
   service: ServiceFacts,
   endpoints: EndpointFacts | undefined,
   { snapshots, listSharers, ignoresExcludeLabel }: ActiveSpeakerConfiguration,
   speakerContext: AnnouncingNodePredictionInputs,
   electsOnEveryNode = false,
-): ServiceAnnouncingNodes {
+): NodesAnnouncingService {
   const verdicts = new Map<string, ServiceAnnouncementVerdict>()
-  const bgp: ServiceAnnouncingNodes["bgp"][number][] = []
+  const bgp: NodesAnnouncingService["bgp"][number][] = []
   let leader: string | undefined
-  let layer2: ServiceAnnouncingNodes["layer2"]
+  let layer2: NodesAnnouncingService["layer2"]
   const speakers = listSpeakerNodes(speakerContext, snapshots)
   const group = [{ service, endpoints }, ...listSharers(service)]
   const decide = (on: SpeakerClusterView) =>

@@ -1,4 +1,4 @@
-import { checkPoolAccess, rankPoolsForAutoAssignment } from "../../decisions/allocation/compatibility.ts"
+import { checkServiceMayUsePool, rankPoolsForAutoAssignment } from "../../decisions/allocation/compatibility.ts"
 import {
   type AllocationReason,
   describeAllocationReason,
@@ -25,16 +25,20 @@ import { omitUndefined } from "../../common/omit-undefined.ts"
 import { type ClusterFacts, buildClusterFacts } from "../manifests/facts.ts"
 import { formatKubernetesObjectId, type KubernetesObjectMap } from "../manifests/objects.ts"
 import {
-  type ReportedSessionsAndAnnouncers,
+  type BgpSessionsAndAnnouncingNodes,
   type SpeakerReportedBgpSession,
-  readReportedSessionsAndAnnouncers,
+  readBgpSessionsAndAnnouncingNodes,
 } from "../manifests/reported-status.ts"
 import { toSingleLine } from "../../common/plain-text.ts"
 import { findAnnotationWarnings } from "../../diagnosis/annotations.ts"
 import { listElectionCandidates, listLayer2AnnouncementReasons } from "../../diagnosis/steps/unannounced/reasons.ts"
 import { isBgpSessionEstablished } from "../status/session-states.ts"
 import { AllocationSimulator } from "./allocation.ts"
-import { predictAnnouncements, type ActiveSpeakerConfiguration, compileSpeakerConfiguration } from "./announcements.ts"
+import {
+  predictServiceAnnouncingNodes,
+  type ActiveSpeakerConfiguration,
+  compileSpeakerConfiguration,
+} from "./announcements.ts"
 import type { SpeakerStatusLookup } from "./live-state.ts"
 import { listServiceAddresses } from "../../diagnosis/text.ts"
 
@@ -103,7 +107,7 @@ export function createServiceExplainer(
   const allocation = new AllocationSimulator({ ...options, namespace: options.installNamespace, objects })
   const errors = allocation.start(facts.services.values(), facts.configuration)
   const active = compileSpeakerConfiguration(facts, options.installNamespace)
-  const reported = readReportedSessionsAndAnnouncers(objects.values())
+  const reported = readBgpSessionsAndAnnouncingNodes(objects.values())
   return (key) => {
     const service = facts.services.get(key)
     return service && explainOne(service, { facts, allocation, errors, active, reported }, options)
@@ -115,7 +119,7 @@ interface ExplainContext {
   readonly allocation: AllocationSimulator
   readonly errors: readonly ValidationError[]
   readonly active: ActiveSpeakerConfiguration
-  readonly reported: ReportedSessionsAndAnnouncers
+  readonly reported: BgpSessionsAndAnnouncingNodes
 }
 
 function explainOne(
@@ -218,7 +222,7 @@ function explainPools(
   const assigned = reasons.find((reason) => reason.kind === "assigned")
   return order.map((pool) => {
     const refusals = reasons.filter((reason) => reason.kind === "pool-skipped" && reason.pool === pool.name)
-    const refused = checkPoolAccess(pool, service)
+    const refused = checkServiceMayUsePool(pool, service)
     const describeResult = (): string => {
       if (assigned?.pool.split(",").includes(pool.name))
         return `would assign ${assigned.addresses.join(", ")} (${assignmentMethodDescriptions[assigned.method]})`
@@ -244,11 +248,11 @@ function explainAnnouncements(
   service: ServiceFacts,
   facts: ClusterFacts,
   active: ActiveSpeakerConfiguration,
-  reported: ReportedSessionsAndAnnouncers,
+  reported: BgpSessionsAndAnnouncingNodes,
   { loadBalancerClass, live }: ExplainServiceOptions,
 ): ServiceExplanation["announcements"] {
   const { nodes, speakers, endpoints } = facts
-  const { layer2, bgp, verdicts } = predictAnnouncements(
+  const { layer2, bgp, verdicts } = predictServiceAnnouncingNodes(
     service,
     endpoints.get(service.key),
     active,
@@ -302,7 +306,7 @@ function explainAnnouncements(
 
 /** Returns the node's BGP sessions that should advertise these routes but are not established. */
 const listDownSessions = (
-  { sessions }: ReportedSessionsAndAnnouncers,
+  { sessions }: BgpSessionsAndAnnouncingNodes,
   node: string,
   routes: readonly { readonly peers: readonly string[] }[],
 ): readonly SpeakerReportedBgpSession[] =>

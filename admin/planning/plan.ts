@@ -2,7 +2,7 @@ import { describeAllocationReason } from "../../decisions/allocation/reasons.ts"
 import { allocatedFromPoolAnnotation } from "../../decisions/allocation/request.ts"
 import type { EndpointFacts, ServiceFacts, ServiceKey } from "../../config/facts.ts"
 import type { ValidationError } from "../../config/validation-error.ts"
-import type { ServiceAnnouncingNodes } from "../../diagnosis/input.ts"
+import type { NodesAnnouncingService } from "../../diagnosis/input.ts"
 import { type JsonObject, getObjectAt } from "../../kubernetes/client/json.ts"
 import { omitUndefined } from "../../common/omit-undefined.ts"
 import { simulateKubectlApply, hasSameObjectContent } from "../manifests/apply.ts"
@@ -17,15 +17,15 @@ import {
   type KubernetesObjectMap,
 } from "../manifests/objects.ts"
 import type { ManifestObjectInFile } from "../manifests/parse.ts"
-import { AllocationSimulator, type SimulatedServiceAllocation } from "./allocation.ts"
+import { AllocationSimulator, type SimulatedAllocationDecision } from "./allocation.ts"
 import {
-  predictAnnouncements,
+  predictServiceAnnouncingNodes,
   type ActiveSpeakerConfiguration,
   compileSpeakerConfiguration,
-  noServiceAnnouncers,
+  noServiceAnnouncingNodes,
   type AnnouncingNodePredictionInputs,
 } from "./announcements.ts"
-import { type PlannedServiceAnnouncementChange, compareAnnouncements } from "./announcement-change.ts"
+import { type PredictedServiceAnnouncementChange, diffServiceAnnouncements } from "./announcement-change.ts"
 import { listServiceAddresses } from "../../diagnosis/text.ts"
 
 /** The settings of the Troupe installation that `troupe plan` simulates. */
@@ -42,7 +42,7 @@ export interface ManifestChangePlan {
   readonly objects: readonly PlannedObjectChange[]
   readonly errors: readonly ManifestPlanError[]
   /** The Services that would change if the manifests were applied, sorted by `namespace/name`. */
-  readonly services: readonly PlannedServiceChange[]
+  readonly services: readonly PredictedServiceChange[]
   /** The number of Services that Troupe manages and that would not change if the manifests were applied. */
   readonly unchanged: number
   readonly notes: readonly string[]
@@ -60,7 +60,7 @@ interface ManifestPlanError {
 }
 
 /** The predicted changes to the addresses and announcements of one Service. */
-export interface PlannedServiceChange {
+export interface PredictedServiceChange {
   readonly service: ServiceKey
   readonly addresses: {
     readonly before: readonly string[]
@@ -68,7 +68,7 @@ export interface PlannedServiceChange {
     readonly reasons: readonly string[]
   }
   readonly pool?: string
-  readonly announcements: PlannedServiceAnnouncementChange
+  readonly announcements: PredictedServiceAnnouncementChange
   readonly notes: readonly string[]
 }
 
@@ -85,7 +85,7 @@ export function planManifestChanges(
   const due = new Set(allocation.settle().flatMap(({ key, verdict }) => (verdict.decision.hasChanged ? [key] : [])))
 
   const applying = applyAll(present, manifests, installNamespace)
-  const reconciles: SimulatedServiceAllocation[] = []
+  const reconciles: SimulatedAllocationDecision[] = []
   const existingPools = allocation.pools
   let refused: readonly ValidationError[] = initialErrors
   for (const { key, object } of applying.steps) {
@@ -119,7 +119,7 @@ export function planManifestChanges(
   const compare = createComparer(current, before, planned, after, allocation, reconciles, options)
   const keys = [...new Set([...current.services.keys(), ...planned.services.keys()])].sort()
   const changes = keys.flatMap((key) => compare(key) ?? [])
-  const startsToWait = ({ service, addresses }: PlannedServiceChange) =>
+  const startsToWait = ({ service, addresses }: PredictedServiceChange) =>
     addresses.after.length === 0 && isLoadBalancer(planned, service) && !isLoadBalancer(current, service)
   const moving = changes
     .filter((change) => isChange(change) || startsToWait(change))
@@ -239,9 +239,9 @@ function createComparer(
   planned: ClusterFacts,
   after: ActiveSpeakerConfiguration,
   allocation: AllocationSimulator,
-  reconciles: readonly SimulatedServiceAllocation[],
+  reconciles: readonly SimulatedAllocationDecision[],
   { loadBalancerClass }: ManifestChangePlanOptions,
-): (key: ServiceKey) => PlannedServiceChange | undefined {
+): (key: ServiceKey) => PredictedServiceChange | undefined {
   const reconcilesByService = Map.groupBy(reconciles, ({ key }) => key)
   const toSpeakerContext = ({ nodes, speakers }: ClusterFacts): AnnouncingNodePredictionInputs => ({
     nodes,
@@ -254,7 +254,7 @@ function createComparer(
     endpoints: EndpointFacts | undefined,
     active: ActiveSpeakerConfiguration,
     at: AnnouncingNodePredictionInputs,
-  ) => (facts === undefined ? noServiceAnnouncers : predictAnnouncements(facts, endpoints, active, at))
+  ) => (facts === undefined ? noServiceAnnouncingNodes : predictServiceAnnouncingNodes(facts, endpoints, active, at))
   return (key) => {
     const previous = current.services.get(key)
     const written = planned.services.get(key)
@@ -266,8 +266,8 @@ function createComparer(
     if ((facts?.loadBalancerClass ?? "") !== loadBalancerClass) return undefined
     const assumesEndpoints = previous === undefined && !planned.endpoints.has(key)
     const endpoints = assumesEndpoints ? assumeEndpointsOnAllNodes(key, planned) : planned.endpoints.get(key)
-    const old: ServiceAnnouncingNodes = predict(previous, current.endpoints.get(key), before, contextBefore)
-    const next: ServiceAnnouncingNodes = predict(facts, endpoints, after, contextAfter)
+    const old: NodesAnnouncingService = predict(previous, current.endpoints.get(key), before, contextBefore)
+    const next: NodesAnnouncingService = predict(facts, endpoints, after, contextAfter)
     const pool = facts?.annotations[allocatedFromPoolAnnotation]
     const addresses = listAddresses(facts)
     return omitUndefined({
@@ -278,7 +278,7 @@ function createComparer(
         reasons: listReasons(reconcilesByService.get(key) ?? []),
       },
       pool,
-      announcements: compareAnnouncements(old, next),
+      announcements: diffServiceAnnouncements(old, next),
       notes:
         assumesEndpoints && addresses.length > 0
           ? ["the Service has no endpoints yet, so the plan assumes a ready endpoint on every node"]
@@ -290,7 +290,7 @@ function createComparer(
 const listAddresses = (service: ServiceFacts | undefined): readonly string[] =>
   service === undefined ? [] : listServiceAddresses({ service })
 
-const listReasons = (reconciles: readonly SimulatedServiceAllocation[]): readonly string[] => {
+const listReasons = (reconciles: readonly SimulatedAllocationDecision[]): readonly string[] => {
   const changing = reconciles.filter(({ verdict }) => verdict.decision.hasChanged)
   return (changing.length > 0 ? changing : reconciles.slice(-1)).flatMap(({ verdict }) =>
     verdict.reasons.map(describeAllocationReason),
@@ -305,10 +305,10 @@ function assumeEndpointsOnAllNodes(key: ServiceKey, { nodes }: ClusterFacts): En
 const isLoadBalancer = ({ services }: ClusterFacts, key: ServiceKey): boolean =>
   services.get(key)?.type === "LoadBalancer"
 
-const isChange = ({ addresses: { before, after }, announcements }: PlannedServiceChange): boolean =>
+const isChange = ({ addresses: { before, after }, announcements }: PredictedServiceChange): boolean =>
   before.length !== after.length || before.some((ip, i) => ip !== after[i]) || announcements.changes
 
-const withDue = (change: PlannedServiceChange, due: ReadonlySet<ServiceKey>): PlannedServiceChange =>
+const withDue = (change: PredictedServiceChange, due: ReadonlySet<ServiceKey>): PredictedServiceChange =>
   due.has(change.service)
     ? {
         ...change,

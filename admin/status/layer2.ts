@@ -1,4 +1,4 @@
-import type { HeartbeatStatus } from "../../cluster/liveness/segment.ts"
+import type { Layer2HeartbeatStatus } from "../../cluster/liveness/segment.ts"
 import type {
   Layer2ElectionPoliciesStatus,
   SpeakerStatus,
@@ -86,7 +86,7 @@ export function describeSpeakerStatus(status: SpeakerStatus): string {
   return `${node}\n${formatTable(items.map(([label = "", text = ""]) => [`  ${label}`, text]))}`
 }
 
-function describeHeartbeats(interfaces: Readonly<Record<string, HeartbeatStatus>>): string[][] {
+function describeHeartbeats(interfaces: Readonly<Record<string, Layer2HeartbeatStatus>>): string[][] {
   const rows = Object.entries(interfaces).map(([name, { responsive, unresponsive }]) => {
     if (responsive.length === 0) return ["heartbeats", `${name}: no heartbeat acks, so failover relies on gossip`]
     const missing = unresponsive.length === 0 ? "" : `; no answer from ${unresponsive.join(", ")}`

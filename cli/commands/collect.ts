@@ -16,7 +16,7 @@ import {
   createPortForwardDebugClient,
   createPodProxyDebugClient,
   createUnixSocketDebugClient,
-  type DaemonDebugConnectionMethods,
+  type DaemonWithDebugClients,
 } from "../collect/daemons.ts"
 import { collectExplainCommandOutputs } from "../collect/explanations.ts"
 import { readHostNetworkState } from "../collect/local.ts"
@@ -251,7 +251,7 @@ const createSecretRecorder =
   (secret: string, isCertain: boolean): void =>
     scrubber.add(secret, isCertain)
 
-function listLabDaemons({ errors }: CollectContext, directory: string): readonly DaemonDebugConnectionMethods[] {
+function listLabDaemons({ errors }: CollectContext, directory: string): readonly DaemonWithDebugClients[] {
   const sockets = listFiles(directory, ".debug.sock")
   if (sockets.length === 0)
     errors.push(`no daemon was queried because the lab directory ${directory} has no debug socket`)
@@ -280,7 +280,7 @@ function listFiles(directory: string, ending: string): readonly string[] {
  */
 const createPodConnector =
   (cluster: ApiServerClient, namespace: string) =>
-  ({ name, component, healthPort }: DaemonPod): DaemonDebugConnectionMethods => ({
+  ({ name, component, healthPort }: DaemonPod): DaemonWithDebugClients => ({
     name,
     transports: [
       createPortForwardDebugClient(cluster, namespace, name, healthPort),
@@ -288,7 +288,7 @@ const createPodConnector =
     ],
   })
 
-async function addDaemon(context: CollectContext, daemon: DaemonDebugConnectionMethods): Promise<void> {
+async function addDaemon(context: CollectContext, daemon: DaemonWithDebugClients): Promise<void> {
   const { files, failures } = await collectDaemonDebugFiles(daemon)
   for (const [file, content] of Object.entries(files))
     await add(context, `daemons/${daemon.name}/${file}`, redactAndRecord(context, content))

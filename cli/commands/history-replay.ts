@@ -1,4 +1,8 @@
-import { type HistoryReplayMismatch, type HistoryReplayResult, replayDecisions } from "../../actors/history/replay.ts"
+import {
+  type ReplayedDecisionMismatch,
+  type DecisionReplayResult,
+  replayDecisionsFromHistory,
+} from "../../actors/history/replay.ts"
 import { describeHistoryEntry } from "../../actors/history/describe.ts"
 import { UserError } from "../../common/user-error.ts"
 import { exitCode } from "../../common/exit-code.ts"
@@ -26,7 +30,7 @@ export async function runHistoryReplayCommand(files: readonly string[], options:
   const differences = replays
     .flatMap(({ by, nodeName = by, differences: own }) => own.map((difference) => ({ by: nodeName, ...difference })))
     .toSorted((a, b) => a.was.atMs - b.was.atMs)
-  const count = (select: (replay: HistoryReplayResult) => number) =>
+  const count = (select: (replay: DecisionReplayResult) => number) =>
     replays.reduce((sum, replay) => sum + select(replay), 0)
   const [same, unknown] = [count((replay) => replay.same), count((replay) => replay.unknown)]
   if (isStructuredOutput(options.output)) printJsonOrYaml(options.output, { same, unknown, differences })
@@ -50,9 +54,9 @@ async function fetchRecordings(options: ReplayOptions) {
   })
 }
 
-function replayRecording({ name, entries }: SavedDaemonHistory): HistoryReplayResult {
+function replayRecording({ name, entries }: SavedDaemonHistory): DecisionReplayResult {
   try {
-    return replayDecisions(entries)
+    return replayDecisionsFromHistory(entries)
   } catch (thrown) {
     // Replaying failed, so the history file was either written by an incompatible Troupe version or edited.
     const { version } = entries.findLast((entry) => entry.type === "started") ?? { version: "unknown" }
@@ -62,12 +66,12 @@ function replayRecording({ name, entries }: SavedDaemonHistory): HistoryReplayRe
   }
 }
 
-const formatDifference = ({ by, was, now }: HistoryReplayMismatch & { readonly by: string }) => [
+const formatDifference = ({ by, was, now }: ReplayedDecisionMismatch & { readonly by: string }) => [
   [formatLocalTime(was.atMs), by, "then", describeHistoryEntry(was)],
   ["", "", "now", describeNow(now)],
 ]
 
-function describeNow(now: HistoryReplayMismatch["now"]): string {
+function describeNow(now: ReplayedDecisionMismatch["now"]): string {
   if ("type" in now && now.type === "unchanged") return `changes nothing${now.reason ? `: ${now.reason}` : ""}`
   if ("type" in now) return describeHistoryEntry(now)
   if (now.kind === "release") return "releases the Service's addresses before assigning new ones"

@@ -4,14 +4,14 @@ import { parseIp } from "../../protocols/ip.ts"
 import { UserError } from "../../common/user-error.ts"
 import { exitCode } from "../../common/exit-code.ts"
 import {
-  listNameAndServiceIpsInHistory,
+  listHistorySearchTerms,
   fetchDaemonHistories,
   type DaemonHistoryFetchResults,
   filterHistoryByService,
 } from "../../admin/history.ts"
 import { followHistoryEntries } from "../history/follow.ts"
 import { describePastAnnouncements, formatHistoryEntries } from "../history/text.ts"
-import { parseTimeMs, parseSinceMs, formatLocalTime } from "../history/time.ts"
+import { parseTimeMs, parseSinceOptionToUnixMs, formatLocalTime } from "../history/time.ts"
 import { printError, print } from "../../common/output.ts"
 import { type Daemon, type DaemonSelectionOptions, withSelectedDaemons } from "../../admin/connect/daemons.ts"
 import type { CliOutputFormat } from "../connect-options.ts"
@@ -35,7 +35,7 @@ export interface HistoryCommandOptions extends DaemonSelectionOptions, ServiceFi
 export async function runHistoryCommand(target: CliResourceArgument, options: HistoryCommandOptions): Promise<number> {
   if (options.at !== undefined && options.follow === true) throw new UserError("--at cannot be combined with --follow.")
   const atMs = options.at === undefined ? undefined : parseTimeMs("--at", options.at)
-  const fromMs = parseSinceMs(options.since, Date.now())
+  const fromMs = parseSinceOptionToUnixMs(options.since, Date.now())
   const { name } = target
   const names = await resolveSubjects(target, options)
   return withSelectedDaemons(options, async ({ daemons, missing }) => {
@@ -87,7 +87,7 @@ async function queryHistories(
 ): Promise<QueryResult> {
   const first = await fetchDaemonHistories(daemons, { subjects, ...since })
   const entries = mergeHistories(first.responses)
-  const more = [...new Set(subjects.flatMap((name) => listNameAndServiceIpsInHistory(name, entries)))]
+  const more = [...new Set(subjects.flatMap((name) => listHistorySearchTerms(name, entries)))]
   if (more.length === subjects.length) return { ...first, entries, subjects }
   const second = await fetchDaemonHistories(daemons, { subjects: more, ...since })
   const all = mergeHistories(second.responses)

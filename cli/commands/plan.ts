@@ -10,8 +10,8 @@ import {
 import { type ManifestFileError, parseManifests, type ManifestObjectInFile } from "../../admin/manifests/parse.ts"
 import { loadManifests, readManifestFileContents } from "../../admin/manifests/sources.ts"
 import { print } from "../../common/output.ts"
-import type { PlannedBgpRoute } from "../../admin/planning/announcement-change.ts"
-import { planManifestChanges, type ManifestChangePlan, type PlannedServiceChange } from "../../admin/planning/plan.ts"
+import type { PredictedBgpRoute } from "../../admin/planning/announcement-change.ts"
+import { planManifestChanges, type ManifestChangePlan, type PredictedServiceChange } from "../../admin/planning/plan.ts"
 import type { ClusterSelectionOptions } from "../../admin/connect/cluster.ts"
 import type { CliOutputFormat } from "../connect-options.ts"
 import { isStructuredOutput, printJsonOrYaml } from "../output.ts"
@@ -136,7 +136,7 @@ function describePlan({ valid, objects, errors, services, unchanged, notes }: Ma
   return [...lines, ...(valid ? [] : ["the result is not valid"])].join("\n")
 }
 
-function describeChange({ service, addresses, pool, announcements, notes }: PlannedServiceChange): readonly string[] {
+function describeChange({ service, addresses, pool, announcements, notes }: PredictedServiceChange): readonly string[] {
   const { before, after, reasons } = addresses
   const list = (ips: readonly string[]) => (ips.length === 0 ? "none" : ips.join(", "))
   const hasMoved = before.join() !== after.join()
@@ -160,7 +160,7 @@ function describeChange({ service, addresses, pool, announcements, notes }: Plan
 
 /** Formats which node announces a Service by layer 2 before and after. Returns no line if node and addresses stay the same. */
 function describeLayer2Change(
-  { before, after }: PlannedServiceChange["announcements"]["layer2"],
+  { before, after }: PredictedServiceChange["announcements"]["layer2"],
   hasMoved: boolean,
 ): readonly string[] {
   if (before !== after) return [`  layer 2  ${before ?? "none"} -> ${after ?? "none"}`]
@@ -169,5 +169,5 @@ function describeLayer2Change(
 
 const indent = (text: string): string => `           ${text.replaceAll("\n", "\n           ")}`
 
-const formatRoute = ({ prefix, peers, nodes }: PlannedBgpRoute): string =>
+const formatRoute = ({ prefix, peers, nodes }: PredictedBgpRoute): string =>
   `${prefix} to ${peers.join(", ")} from ${nodes.join(", ")}`

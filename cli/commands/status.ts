@@ -173,7 +173,7 @@ export const runStatusLayer2Command = (options: StatusCommandOptions): Promise<n
     { services: "all" },
   )
 
-export interface StatusBgpOptions extends StatusCommandOptions {
+export interface StatusBgpCommandOptions extends StatusCommandOptions {
   readonly routes?: boolean
   readonly objects?: boolean
   readonly troupeNamespace: string
@@ -183,7 +183,7 @@ export interface StatusBgpOptions extends StatusCommandOptions {
  * Runs `troupe status bgp` and returns the exit code.
  * @throws {UserError} if no speaker responds, or none has a session with `peer`.
  */
-export async function runStatusBgpCommand(peer: string | undefined, options: StatusBgpOptions): Promise<number> {
+export async function runStatusBgpCommand(peer: string | undefined, options: StatusBgpCommandOptions): Promise<number> {
   if (options.objects === true) return printSessionStates(peer, options)
   if (options.routes === true && peer === undefined)
     throw new UserError("--routes needs a peer. Run: troupe status bgp PEER --routes")
@@ -218,7 +218,7 @@ export async function runStatusBgpCommand(peer: string | undefined, options: Sta
 }
 
 /** Prints the BGPSessionState objects. */
-function printSessionStates(peer: string | undefined, options: StatusBgpOptions): Promise<number> {
+function printSessionStates(peer: string | undefined, options: StatusBgpCommandOptions): Promise<number> {
   const { troupeNamespace: namespace, node } = options
   if (options.routes === true)
     throw new UserError("--routes cannot be combined with --objects, because only the speakers know the routes")

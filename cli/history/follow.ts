@@ -1,7 +1,7 @@
 import { mergeHistories } from "../../actors/history/merge.ts"
 import { printError, print } from "../../common/output.ts"
 import type { CliOutputFormat } from "../connect-options.ts"
-import { tryFetchHistory, type FetchedHistoryWithDaemon } from "../../admin/history.ts"
+import { tryFetchHistory, type HistoryFetchedFromDaemon } from "../../admin/history.ts"
 import { formatHistoryEntries } from "./text.ts"
 import { isStructuredOutput, printJsonOrYamlStreamItem } from "../output.ts"
 
@@ -12,18 +12,18 @@ const gatherMs = 200
 
 /** Long-polls the histories of these daemons, and prints new entries until the process ends. */
 export async function followHistoryEntries(
-  responses: readonly FetchedHistoryWithDaemon[],
+  responses: readonly HistoryFetchedFromDaemon[],
   subjects: readonly string[],
   output: CliOutputFormat,
 ): Promise<void> {
-  let gathered: FetchedHistoryWithDaemon[] = []
+  let gathered: HistoryFetchedFromDaemon[] = []
   const show = () => {
     const entries = mergeHistories(gathered)
     gathered = []
     if (isStructuredOutput(output)) for (const entry of entries) printJsonOrYamlStreamItem(output, entry)
     else print(formatHistoryEntries(entries))
   }
-  async function follow({ daemon, history }: FetchedHistoryWithDaemon): Promise<never> {
+  async function follow({ daemon, history }: HistoryFetchedFromDaemon): Promise<never> {
     let after = history.next
     let isErrorReported = false
     for (;;) {

@@ -1,6 +1,6 @@
 import fs from "node:fs"
 import { type HistoryEntry, parseHistoryEntry } from "../../actors/history/entry.ts"
-import { type DecisionInputSnapshot, isDecisionInputHistoryRecord } from "../../actors/history/facts.ts"
+import { type DecisionInputSnapshot, isDecisionInputSnapshot } from "../../actors/history/facts.ts"
 import type { DebugHistoryResponse } from "../../actors/history/messages.ts"
 import { UserError } from "../../common/user-error.ts"
 import { describeSystemError } from "../../common/output.ts"
@@ -36,4 +36,4 @@ export function readSavedDaemonHistory(file: string): SavedDaemonHistory {
  * replay decisions. Drops all other values.
  */
 export const parseRecordedHistoryEntries = (values: readonly unknown[]): SavedDaemonHistory["entries"] =>
-  values.flatMap((value) => (isDecisionInputHistoryRecord(value) ? value : (parseHistoryEntry(value) ?? [])))
+  values.flatMap((value) => (isDecisionInputSnapshot(value) ? value : (parseHistoryEntry(value) ?? [])))

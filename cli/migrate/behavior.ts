@@ -1,8 +1,8 @@
 import type { ClusterFacts } from "../../admin/manifests/facts.ts"
-import { predictAnnouncements, compileSpeakerConfiguration } from "../../admin/planning/announcements.ts"
+import { predictServiceAnnouncingNodes, compileSpeakerConfiguration } from "../../admin/planning/announcements.ts"
 import type { BGPPeerSpec } from "../../config/facts.ts"
 import { excludeFromLoadBalancersLabel } from "../../decisions/announcement/node-eligibility.ts"
-import type { ServiceAnnouncingNodes } from "../../diagnosis/input.ts"
+import type { NodesAnnouncingService } from "../../diagnosis/input.ts"
 import { type JsonObject, getObjectAt, asString } from "../../kubernetes/client/json.ts"
 import { type MigrationImpactCategory, createMigrationFinding, type MigrationFinding } from "./finding.ts"
 import { type MetallbOrTroupeInstallation, isInstallationOlderThan } from "./installed.ts"
@@ -58,7 +58,7 @@ function predictAnnouncedServices(
   { facts, installed }: MetallbClusterToMigrate,
   settings: DaemonFlagsAndEnv,
   ignoresLabel: boolean,
-): ReadonlyMap<string, ServiceAnnouncingNodes> {
+): ReadonlyMap<string, NodesAnnouncingService> {
   const configuration = compileSpeakerConfiguration(
     { ...facts, ignoresExcludeLabel: ignoresLabel },
     installed.namespace,
@@ -72,7 +72,10 @@ function predictAnnouncedServices(
     [...facts.services]
       .map(
         ([key, service]) =>
-          [key, predictAnnouncements(service, facts.endpoints.get(key), configuration, speakerContext)] as const,
+          [
+            key,
+            predictServiceAnnouncingNodes(service, facts.endpoints.get(key), configuration, speakerContext),
+          ] as const,
       )
       .filter(([, { layer2, bgp }]) => layer2 !== undefined || bgp.length > 0),
   )
@@ -80,7 +83,7 @@ function predictAnnouncedServices(
 
 function listBehaviorChanges(
   input: MetallbClusterToMigrate,
-  announcedBefore: ReadonlyMap<string, ServiceAnnouncingNodes>,
+  announcedBefore: ReadonlyMap<string, NodesAnnouncingService>,
   startsExcluding: boolean,
 ): readonly BehaviorChange[] {
   const { installed, objects, facts, usesBuiltInBgp } = input

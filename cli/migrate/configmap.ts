@@ -10,7 +10,7 @@ import {
   toKubernetesObjectKey,
   createKubernetesObjectMap,
 } from "../../admin/manifests/objects.ts"
-import { LegacyConfigMapNameSanitizer } from "./names.ts"
+import { LegacyResourceNameSanitizer } from "./names.ts"
 import { LegacyConfigConversionError, LegacyMetallbConfigSection } from "./read.ts"
 import { convertLegacyConfigToResources } from "./resources.ts"
 
@@ -34,7 +34,7 @@ export function convertLegacyConfigMap(
   try {
     const { config, namespace } = isDataOnly ? { config: text, namespace: "" } : findConfig(text)
     const installNamespace = namespace || "metallb-system"
-    const names = new LegacyConfigMapNameSanitizer()
+    const names = new LegacyResourceNameSanitizer()
     // Errors must not quote the source, because it may contain a password.
     const document = parseDocument(config, { prettyErrors: false, merge: true, schema: "failsafe" })
     const section = new LegacyMetallbConfigSection(readDocument(document, "the configuration"), "")

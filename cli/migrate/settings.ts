@@ -68,7 +68,7 @@ export const getHelmValueKeysByFlag = (component: MetallbComponent): Readonly<Re
 })
 
 /** The release name, chart name and values with which Helm would render Troupe's chart. */
-export interface HelmChartInput {
+export interface HelmChartRenderInput {
   readonly releaseName: string
   /** The chart's name: `metallb`, or the alias of the subchart. */
   readonly chartName: string
@@ -81,7 +81,7 @@ export interface HelmChartInput {
  */
 export function predictDaemonSettingsAfterMigration(
   component: MetallbComponent,
-  chart?: HelmChartInput,
+  chart?: HelmChartRenderInput,
 ): DaemonFlagsAndEnv {
   const readValue = (key: string): string => {
     const found = key.split(".").reduce<unknown>((at, name) => getObjectAt(at)[name], chart?.values)
@@ -122,7 +122,10 @@ export function predictDaemonSettingsAfterMigration(
 }
 
 /** Computes the chart's name prefix and speaker labels, as `templates/_names.tpl` does. */
-function computeChartNames(chart: HelmChartInput | undefined): { readonly prefix: string; readonly labels: string } {
+function computeChartNames(chart: HelmChartRenderInput | undefined): {
+  readonly prefix: string
+  readonly labels: string
+} {
   if (chart === undefined) return { prefix: "", labels: "app=metallb,component=speaker" }
   const { releaseName, chartName, values } = chart
   const name = asString(values["nameOverride"]) || chartName

@@ -1,6 +1,6 @@
 import type { Ip } from "../../protocols/ip.ts"
-import type { FailureDetector } from "./detector.ts"
-import type { AddressOwnershipTracker } from "./ownership.ts"
+import type { HeartbeatFailureDetector } from "./detector.ts"
+import type { Layer2AddressOwnershipTracker } from "./ownership.ts"
 import { addressDefendIntervalMs, pausedSpeakerGracePeriodMs } from "./settings.ts"
 import type { ArpNdpAddressClaim, SpeakerLivenessMonitorContext } from "./state.ts"
 
@@ -34,15 +34,19 @@ const lookupValidMs = 60_000
 export class AddressConflictHandler {
   dueMs = Infinity
   readonly #context: SpeakerLivenessMonitorContext
-  readonly #detector: FailureDetector
-  readonly #ownership: AddressOwnershipTracker
+  readonly #detector: HeartbeatFailureDetector
+  readonly #ownership: Layer2AddressOwnershipTracker
   readonly #disputes = new Map<Ip, Dispute>()
   /** The ARP or NDP lookups that find the MAC of a gossip member whose NodeMeta lists none, by the member's IP address. */
   readonly #lookups = new Map<Ip, { readonly name: string; readonly sentMs: number; mac?: string }>()
   /** A cache of member names by MAC, built on demand. */
   #names: Map<string, string> | undefined
 
-  constructor(context: SpeakerLivenessMonitorContext, detector: FailureDetector, ownership: AddressOwnershipTracker) {
+  constructor(
+    context: SpeakerLivenessMonitorContext,
+    detector: HeartbeatFailureDetector,
+    ownership: Layer2AddressOwnershipTracker,
+  ) {
     this.#context = context
     this.#detector = detector
     this.#ownership = ownership

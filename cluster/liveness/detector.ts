@@ -1,28 +1,28 @@
-import type { Heartbeat, HeartbeatSuspectedNode } from "../../protocols/heartbeat/message.ts"
+import type { Heartbeat, SuspectedNodeInHeartbeat } from "../../protocols/heartbeat/message.ts"
 import {
   computeHeartbeatSilenceTimeoutMs,
   type MissedHeartbeatEvidence,
   diagnoseNodeFailureFromHeartbeats,
   computeHeartbeatPingRetryIntervalMs,
 } from "./silence.ts"
-import { NodeAliveAfterSpeakerFailureTracker } from "./forwarding.ts"
+import { LiveNodesWithFailedSpeaker } from "./forwarding.ts"
 import { HeartbeatSendQueue } from "./outbox.ts"
 import { RemoteSpeakerLivenessState, type PeerNodeFailureEvidence } from "./peer.ts"
 import {
   layer2HeartbeatIntervalMs,
-  timerDelayIndicatingPauseMs,
+  processPauseDetectionThresholdMs,
   minMissedPingsForFailure,
   minHeartbeatAckTimeoutMs,
   heartbeatMonitorsPerNode,
   pausedSpeakerGracePeriodMs,
 } from "./settings.ts"
-import type { PeerSpeakerGossipInfo, SpeakerLivenessMonitorContext } from "./state.ts"
+import type { RemoteSpeakerGossipMember, SpeakerLivenessMonitorContext } from "./state.ts"
 
 /**
  * The callbacks of a failure detector. They are called when another speaker fails or recovers. They also supply this node's
  * claims to Service addresses, which the detector sends in heartbeats.
  */
-export interface FailureDetectorListener {
+export interface HeartbeatFailureDetectorListener {
   /** Returns true if the named speaker's failure or recovery can make this node start or stop answering for an address. */
   dependsOn(name: string): boolean
   /** Returns true if this node would take over at least one address if the peer failed. */
@@ -39,7 +39,7 @@ export interface FailureDetectorListener {
   onRejoin(): void
 }
 
-export interface FailureDetectorOptions {
+export interface HeartbeatFailureDetectorOptions {
   /**
    * A random 32-bit session ID. Each ping carries it and each ack echoes it, so acks for pings from before a restart can be
    * ignored.
@@ -57,14 +57,14 @@ const maxAgeMs = 2000
 const portProbeIntervalMs = 10_000
 
 /** Finds out which other speakers are down on one segment. README.md describes the protocol. */
-export class FailureDetector {
+export class HeartbeatFailureDetector {
   readonly peers = new Map<string, RemoteSpeakerLivenessState>()
-  readonly forwarding: NodeAliveAfterSpeakerFailureTracker
+  readonly forwarding: LiveNodesWithFailedSpeaker
   /** This node ignores heartbeat pings until this time. That forces other nodes to take over after a hand-over has timed out. */
   mutedUntilMs = 0
   readonly #context: SpeakerLivenessMonitorContext
-  readonly #listener: FailureDetectorListener
-  readonly #options: FailureDetectorOptions
+  readonly #listener: HeartbeatFailureDetectorListener
+  readonly #options: HeartbeatFailureDetectorOptions
   readonly #outbox: HeartbeatSendQueue
   /** The speakers whose heartbeat ping is deferred until the rate limit has spare capacity, oldest first. */
   readonly #deferred = new Set<RemoteSpeakerLivenessState>()
@@ -84,13 +84,13 @@ export class FailureDetector {
 
   constructor(
     context: SpeakerLivenessMonitorContext,
-    listener: FailureDetectorListener,
-    options: FailureDetectorOptions,
+    listener: HeartbeatFailureDetectorListener,
+    options: HeartbeatFailureDetectorOptions,
   ) {
     this.#context = context
     this.#listener = listener
     this.#options = options
-    this.forwarding = new NodeAliveAfterSpeakerFailureTracker(context)
+    this.forwarding = new LiveNodesWithFailedSpeaker(context)
     this.#outbox = new HeartbeatSendQueue(context.host)
   }
 
@@ -124,7 +124,7 @@ export class FailureDetector {
   }
 
   /** Updates the monitored peers after the gossip members or the configuration have changed. */
-  update(before: ReadonlyMap<string, PeerSpeakerGossipInfo>): void {
+  update(before: ReadonlyMap<string, RemoteSpeakerGossipMember>): void {
     const { config, members } = this.#context
     for (const peer of this.peers.values()) {
       const member = members.get(peer.name)
@@ -175,7 +175,7 @@ export class FailureDetector {
     const lateMs = nowMs - this.dueMs
     this.#outbox.flush()
     if (!config.liveness) return
-    if (lateMs > timerDelayIndicatingPauseMs && this.#ring.length > 0) {
+    if (lateMs > processPauseDetectionThresholdMs && this.#ring.length > 0) {
       counts.pauses++
       this.#wasIsolatedBeforePause ||= this.responsive.length === 0
       host.report({ kind: "paused", lateMs })
@@ -289,7 +289,7 @@ export class FailureDetector {
     peer.unansweredPings++
     counts.probesSent++
     if (isOverdue) counts.probesMissed++
-    const suspects: HeartbeatSuspectedNode[] = []
+    const suspects: SuspectedNodeInHeartbeat[] = []
     for (const other of this.#suspects) {
       const isSuspected = (other.suspicion?.pings ?? 0) > (this.#subjects.includes(other) ? 2 : 1)
       if (other !== peer && isSuspected && this.#isRelevant(other)) suspects.push({ name: other.name })
@@ -312,7 +312,7 @@ export class FailureDetector {
   #acknowledge(ping: Heartbeat, sender: RemoteSpeakerLivenessState | undefined): void {
     const nowMs = this.#context.host.nowMs()
     if (nowMs < this.mutedUntilMs) return
-    const suspects: HeartbeatSuspectedNode[] = []
+    const suspects: SuspectedNodeInHeartbeat[] = []
     for (const { name } of ping.suspects) {
       const peer = this.#getPeer(name)
       if (peer === undefined) continue
@@ -366,7 +366,7 @@ export class FailureDetector {
    * Handles an alert in which the node `monitor` reports that a third node is down. Pings the third node. May also ping
    * `monitor` to ask it to confirm the failure.
    */
-  #onAlert(monitor: RemoteSpeakerLivenessState, [suspect]: readonly HeartbeatSuspectedNode[]): void {
+  #onAlert(monitor: RemoteSpeakerLivenessState, [suspect]: readonly SuspectedNodeInHeartbeat[]): void {
     const peer = suspect && this.peers.get(suspect.name)
     if (peer === undefined || peer.failure !== undefined || !this.#isRelevant(peer)) return
     this.probe(peer.name)
@@ -381,7 +381,7 @@ export class FailureDetector {
     }
   }
 
-  #confirm(by: string, suspects: readonly HeartbeatSuspectedNode[], nowMs: number): void {
+  #confirm(by: string, suspects: readonly SuspectedNodeInHeartbeat[], nowMs: number): void {
     for (const { name, cause, isConfirmed = false } of suspects) {
       const suspicion = this.peers.get(name)?.suspicion
       if (suspicion === undefined || cause === undefined || suspicion.confirmation?.isConfirmed === true) continue

@@ -6,7 +6,7 @@ import {
   serviceIpClaimPrecedencesLowToHigh,
 } from "../../protocols/heartbeat/message.ts"
 import type { Ip } from "../../protocols/ip.ts"
-import type { FailureDetector } from "./detector.ts"
+import type { HeartbeatFailureDetector } from "./detector.ts"
 import type { PeerSpeakerFailure, RemoteSpeakerLivenessState } from "./peer.ts"
 import {
   addressDefendIntervalMs,
@@ -63,14 +63,14 @@ const isActive = (entry: Entry | undefined): entry is Active => entry?.state ===
  * Decides for which addresses this node answers ARP and NDP on one layer 2 segment, based on the election results and on which
  * peers have failed.
  */
-export class AddressOwnershipTracker {
+export class Layer2AddressOwnershipTracker {
   readonly table = new Map<Ip, OwnElectionRankForAddress>()
   /** For each peer speaker, the addresses to query in the next heartbeats: does that speaker answer ARP or NDP for them? */
   readonly queries = new Map<string, Set<Ip>>()
   /** The time of the next scheduled action: ending an address hand-over, or repeating a gratuitous announcement. */
   dueMs = Infinity
   readonly #context: SpeakerLivenessMonitorContext
-  readonly #detector: FailureDetector
+  readonly #detector: HeartbeatFailureDetector
   readonly #entries = new Map<Ip, Entry>()
   readonly #deviations = {
     taken: new Set<Ip>(),
@@ -84,7 +84,7 @@ export class AddressOwnershipTracker {
   #dependencies = new Set<string>()
   #previousDependencies = new Set<string>()
 
-  constructor(context: SpeakerLivenessMonitorContext, detector: FailureDetector) {
+  constructor(context: SpeakerLivenessMonitorContext, detector: HeartbeatFailureDetector) {
     this.#context = context
     this.#detector = detector
   }

@@ -1,6 +1,6 @@
 import type { Heartbeat } from "../../protocols/heartbeat/message.ts"
 import type { Ip } from "../../protocols/ip.ts"
-import type { AddressOwnershipTracker } from "./ownership.ts"
+import type { Layer2AddressOwnershipTracker } from "./ownership.ts"
 import type { SpeakerLivenessMonitorContext } from "./state.ts"
 
 /** The results of checking, on one segment, whether other speakers answer ARP and NDP for their Service addresses. */
@@ -22,14 +22,14 @@ const maxUnanswered = 1024
  */
 export class ArpNdpReachabilityChecker {
   readonly #context: SpeakerLivenessMonitorContext
-  readonly #ownership: AddressOwnershipTracker
+  readonly #ownership: Layer2AddressOwnershipTracker
   #samples: Iterator<Ip, undefined> | undefined
   #nextSampleMs = 0
   /** The speaker whose addresses this node tests with ARP or NDP requests. `misses` counts the requests since the last reply. */
   #subject: { readonly name: string; sampledMs: number; requests: number; misses: number } | undefined
   readonly #unanswered = new Map<Ip, { readonly sinceMs: number; readonly misses: number }>()
 
-  constructor(context: SpeakerLivenessMonitorContext, ownership: AddressOwnershipTracker) {
+  constructor(context: SpeakerLivenessMonitorContext, ownership: Layer2AddressOwnershipTracker) {
     this.#context = context
     this.#ownership = ownership
   }

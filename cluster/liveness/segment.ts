@@ -1,8 +1,12 @@
 import type { Heartbeat } from "../../protocols/heartbeat/message.ts"
 import type { Ip } from "../../protocols/ip.ts"
 import { AddressConflictHandler } from "./conflicts.ts"
-import { FailureDetector, type FailureDetectorListener, type FailureDetectorOptions } from "./detector.ts"
-import { AddressOwnershipTracker } from "./ownership.ts"
+import {
+  HeartbeatFailureDetector,
+  type HeartbeatFailureDetectorListener,
+  type HeartbeatFailureDetectorOptions,
+} from "./detector.ts"
+import { Layer2AddressOwnershipTracker } from "./ownership.ts"
 import { ArpNdpReachabilityChecker, type ArpNdpReachabilityResult } from "./reachability.ts"
 import { layer2HeartbeatIntervalMs } from "./settings.ts"
 import {
@@ -16,7 +20,7 @@ import {
 } from "./state.ts"
 
 /** The state of heartbeats on one interface, for `troupe status`. */
-export interface HeartbeatStatus {
+export interface Layer2HeartbeatStatus {
   /** The names of the speakers that this node monitors and that answer its heartbeats. */
   readonly responsive: readonly string[]
   /** Live gossip members that do not answer on this interface. */
@@ -29,17 +33,17 @@ export interface HeartbeatStatus {
  */
 export class SpeakerLivenessMonitor {
   readonly #context: SpeakerLivenessMonitorContext
-  readonly #detector: FailureDetector
-  readonly #ownership: AddressOwnershipTracker
+  readonly #detector: HeartbeatFailureDetector
+  readonly #ownership: Layer2AddressOwnershipTracker
   readonly #conflicts: AddressConflictHandler
   readonly #reachability: ArpNdpReachabilityChecker
   #members: SpeakerLivenessMonitorConfig["members"] = []
 
-  constructor(host: SpeakerLivenessMonitorEnvironment, options: FailureDetectorOptions) {
+  constructor(host: SpeakerLivenessMonitorEnvironment, options: HeartbeatFailureDetectorOptions) {
     const config = { self: "", mac: "", liveness: false, conflictPolicy: "defend" } as const
     this.#context = { host, config, members: new Map(), counts: { ...zeroHeartbeatAndTakeoverCounters } }
-    this.#detector = new FailureDetector(this.#context, this.#createListener(), options)
-    this.#ownership = new AddressOwnershipTracker(this.#context, this.#detector)
+    this.#detector = new HeartbeatFailureDetector(this.#context, this.#createListener(), options)
+    this.#ownership = new Layer2AddressOwnershipTracker(this.#context, this.#detector)
     this.#conflicts = new AddressConflictHandler(this.#context, this.#detector, this.#ownership)
     this.#reachability = new ArpNdpReachabilityChecker(this.#context, this.#ownership)
   }
@@ -58,7 +62,7 @@ export class SpeakerLivenessMonitor {
     return this.#reachability.result
   }
 
-  get heartbeats(): HeartbeatStatus {
+  get heartbeats(): Layer2HeartbeatStatus {
     const { peers, responsive } = this.#detector
     const isAlive = (name: string) => this.#context.members.get(name)?.state === "alive"
     const silent = [...peers.values()].filter(({ name, cause }) => cause !== undefined && isAlive(name))
@@ -130,7 +134,7 @@ export class SpeakerLivenessMonitor {
       if (this.#context.host.isOnLink(ip)) this.#ownership.reannounce(ip, layer2HeartbeatIntervalMs)
   }
 
-  #createListener(): FailureDetectorListener {
+  #createListener(): HeartbeatFailureDetectorListener {
     return {
       dependsOn: (name) => this.#ownership.dependsOn(name),
       isNextAfter: (name) => this.#ownership.isNextAfter(name),

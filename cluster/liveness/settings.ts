@@ -15,9 +15,9 @@ export const minMissedPingsForFailure = 6
  */
 export const pausedSpeakerGracePeriodMs = 310
 /** Extends the heartbeat timeout for a node from which no heartbeat has ever arrived on this layer 2 segment. */
-export const firstHeartbeatGraceMs = 600
+export const firstLayer2HeartbeatGraceMs = 600
 /** If a timer is late by more than this, the speaker assumes that its own process was paused. */
-export const timerDelayIndicatingPauseMs = 100
+export const processPauseDetectionThresholdMs = 100
 /**
  * How long this node may keep answering ARP and NDP for an address after another node is elected for it. The time is longer
  * if this node remains a candidate (`standby`), because the elected node's speaker may still be starting.

@@ -4,7 +4,7 @@ import {
   minMissedPingsForFailure,
   minHeartbeatAckTimeoutMs,
   pausedSpeakerGracePeriodMs,
-  firstHeartbeatGraceMs,
+  firstLayer2HeartbeatGraceMs,
 } from "./settings.ts"
 
 /** This node's own observations of a peer that has stopped answering pings. */
@@ -27,7 +27,7 @@ export const computeHeartbeatPingRetryIntervalMs = (timeoutMs: number): number =
 /** Returns how long a peer speaker must leave heartbeat pings unanswered before this node considers it failed. */
 export function computeHeartbeatSilenceTimeoutMs({ timeoutMs, port, wasSeen }: MissedHeartbeatEvidence): number {
   const retriesMs = 2 * timeoutMs + (minMissedPingsForFailure - 2) * computeHeartbeatPingRetryIntervalMs(timeoutMs)
-  if (!wasSeen) return retriesMs + firstHeartbeatGraceMs
+  if (!wasSeen) return retriesMs + firstLayer2HeartbeatGraceMs
   return port === "no-answer" ? retriesMs : retriesMs + pausedSpeakerGracePeriodMs
 }
 

@@ -10,7 +10,7 @@ export interface SpeakerLivenessMonitorConfig {
    * The other speakers. Passing a different array object, even with equal contents, makes this node re-evaluate which addresses
    * it answers for.
    */
-  readonly members: readonly PeerSpeakerGossipInfo[]
+  readonly members: readonly RemoteSpeakerGossipMember[]
   readonly addresses: readonly OwnElectionRankForAddress[]
   /**
    * Enables failure detection by heartbeats. If false, only gossip detects failed speakers. Address hand-overs and conflict
@@ -25,7 +25,7 @@ export interface SpeakerLivenessMonitorConfig {
 }
 
 /** Another speaker's entry in the gossip member list. */
-export interface PeerSpeakerGossipInfo {
+export interface RemoteSpeakerGossipMember {
   readonly name: string
   /** The address of the member's gossip listener. */
   readonly address: Ip
@@ -73,7 +73,7 @@ export interface SpeakerLivenessMonitorEnvironment {
   /** Counts a heartbeat that was dropped because the send queue was full. */
   countDrop(reason: "heartbeat-queue-full"): void
   /** Opens a TCP connection to the member's gossip port. The result goes to `SpeakerLivenessMonitor.onPortProbe`. */
-  probePort(member: PeerSpeakerGossipInfo): void
+  probePort(member: RemoteSpeakerGossipMember): void
   /** Sends an ARP request or Neighbor Solicitation to `mac`, or to all hosts. Returns `limited` if the rate limit prevents it. */
   resolve(ip: Ip, mac: string | undefined): "sent" | "limited" | "failed"
   /**
@@ -145,7 +145,7 @@ export interface SpeakerLivenessMonitorContext {
   readonly host: SpeakerLivenessMonitorEnvironment
   readonly counts: { -readonly [Name in keyof HeartbeatAndTakeoverCounters]: HeartbeatAndTakeoverCounters[Name] }
   config: Pick<SpeakerLivenessMonitorConfig, "self" | "mac" | "liveness" | "conflictPolicy">
-  members: ReadonlyMap<string, PeerSpeakerGossipInfo>
+  members: ReadonlyMap<string, RemoteSpeakerGossipMember>
 }
 
 /** The initial counts of layer 2 takeovers, address conflicts, heartbeat pings and related events. All are zero. */

@@ -28,7 +28,7 @@ const computeAvailableSteps = ({ incarnationBudget }: GossipMemberRecord, nowMs:
  * A token bucket limits how fast a node's gossip incarnation number may grow. Returns the bucket after charging it for the
  * increase from the node's current number to `incarnation`.
  */
-export function chargeGossipIncarnationRateLimit(
+export function consumeGossipIncarnationTokens(
   node: GossipMemberRecord | undefined,
   incarnation: number,
   nowMs: number,

@@ -16,7 +16,7 @@ import { adjustOwnGossipHealthScore } from "./health.ts"
 import {
   computeMaxAcceptedGossipIncarnation,
   maxGossipIncarnationNumber,
-  chargeGossipIncarnationRateLimit,
+  consumeGossipIncarnationTokens,
 } from "./incarnations.ts"
 import {
   formatGossipNodeAddress,
@@ -289,7 +289,7 @@ function storeNode(
   const before = context.draft.nodes.get(update.name)
   const node: GossipMemberRecord = {
     ...update,
-    incarnationBudget: chargeGossipIncarnationRateLimit(before, update.incarnation, context.nowMs),
+    incarnationBudget: consumeGossipIncarnationTokens(before, update.incarnation, context.nowMs),
   }
   context.draft.nodes.set(node.name, node)
   const isUnchanged =

@@ -41,13 +41,13 @@ export interface SplitBrainWitnessRequest {
 /** The nodes that now claim an address, as returned by the external store that detects split brains (the witness). */
 export interface SplitBrainWitnessResponse {
   /** The requesting node's own claim to the address, as stored in the split-brain witness. Set only for a `claim` request. */
-  readonly own?: SplitBrainWitnessAddressClaim
+  readonly own?: AddressClaimInSplitBrainWitness
   /** Other nodes' unexpired claims to the address, as stored in the split-brain witness. The Redis store returns at most 8. */
-  readonly others: readonly SplitBrainWitnessAddressClaim[]
+  readonly others: readonly AddressClaimInSplitBrainWitness[]
 }
 
 /** A record in the split-brain witness that a node announces an address. Times are in milliseconds on the witness's clock. */
-export interface SplitBrainWitnessAddressClaim {
+export interface AddressClaimInSplitBrainWitness {
   readonly node: string
   readonly macs: readonly string[]
   readonly epoch: number
@@ -84,7 +84,7 @@ export interface SplitBrainWitnessStatusReport {
    * The claims of other nodes in the split-brain witness that conflict with this node. Each is for an address that both nodes
    * have claimed for at least `splitAfterMs`, or that this node has given up after an earlier conflict.
    */
-  readonly conflicts: readonly SplitBrainWitnessClaimConflict[]
+  readonly conflicts: readonly SplitBrainAddressConflict[]
   readonly counts: SplitBrainWitnessMetricCounters
 }
 
@@ -92,7 +92,7 @@ export interface SplitBrainWitnessStatusReport {
  * A record in the split-brain witness store that shows that another node claims an address. This node either announces the same
  * address or has given it up after a conflict.
  */
-export interface SplitBrainWitnessClaimConflict {
+export interface SplitBrainAddressConflict {
   readonly ip: string
   readonly node: string
   readonly macs: readonly string[]

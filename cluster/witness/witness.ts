@@ -2,11 +2,11 @@ import { isDeepStrictEqual } from "node:util"
 import { omitUndefined } from "../../common/omit-undefined.ts"
 import type { Actor, ActorContext } from "../../supervision/actor.ts"
 import type { ActorRef } from "../../supervision/reference.ts"
-import { findConflictingAddressClaim } from "./claims.ts"
+import { findConflictingClaimOfOtherNode } from "./claims.ts"
 import type {
   SplitBrainWitnessResponse,
   SplitBrainWitnessCommand,
-  SplitBrainWitnessClaimConflict,
+  SplitBrainAddressConflict,
   SplitBrainWitnessMetricCounters,
   SplitBrainWitnessRequest,
   SplitBrainWitnessStatusReport,
@@ -49,7 +49,7 @@ interface WitnessState {
   readonly exchanges: number
   readonly failuresInARow: number
   readonly up: boolean | undefined
-  readonly conflicts: readonly SplitBrainWitnessClaimConflict[]
+  readonly conflicts: readonly SplitBrainAddressConflict[]
   readonly counts: SplitBrainWitnessMetricCounters
   readonly subscriber: ActorRef<SplitBrainWitnessStatusReport> | undefined
   readonly lastSent: SplitBrainWitnessStatusReport | undefined
@@ -156,7 +156,7 @@ function onResponses(state: WitnessState, answers: readonly SplitBrainWitnessRes
   const epochs = new Map(state.epochs)
   const released = new Set(state.released)
   const claimed = new Set(state.announced.claim)
-  const conflicts: SplitBrainWitnessClaimConflict[] = []
+  const conflicts: SplitBrainAddressConflict[] = []
   for (const [i, { ip, operation }] of (inFlight?.requests ?? []).entries()) {
     const answer = answers[i]
     if (answer === undefined) continue
@@ -167,7 +167,7 @@ function onResponses(state: WitnessState, answers: readonly SplitBrainWitnessRes
       if (claimed.has(ip)) epochs.set(ip, own.epoch)
       else released.add(ip)
     }
-    const competitor = operation.kind === "release" ? undefined : findConflictingAddressClaim(answer)
+    const competitor = operation.kind === "release" ? undefined : findConflictingClaimOfOtherNode(answer)
     if (competitor === undefined) continue
     const { node, macs, epoch } = competitor
     conflicts.push(omitUndefined({ ip, node, macs, epoch, ownEpoch: own?.epoch }))
@@ -196,7 +196,7 @@ function onResponses(state: WitnessState, answers: readonly SplitBrainWitnessRes
   return state.isDirty ? startExchange(published, context) : published
 }
 
-const isKnown = (conflicts: readonly SplitBrainWitnessClaimConflict[], ip: string): boolean =>
+const isKnown = (conflicts: readonly SplitBrainAddressConflict[], ip: string): boolean =>
   conflicts.some((conflict) => conflict.ip === ip && conflict.ownEpoch !== undefined)
 
 /**

@@ -1,5 +1,5 @@
 import type { ApiServerClient } from "../../kubernetes/client/cluster.ts"
-import type { EventRecorderCounts } from "../../kubernetes/client/events.ts"
+import type { KubernetesEventCountsByOutcome } from "../../kubernetes/client/events.ts"
 import type { ActorSystem } from "../../supervision/system.ts"
 import { type MetricsExporter, toUnlabeledMetricSample, toLabeledMetricSamples } from "./exporter.ts"
 import { exportApiRequestMetrics } from "./request.ts"
@@ -12,7 +12,7 @@ export async function collectPrometheusMetrics(
 }
 
 /** Exports the metric `troupe_events_total`, which counts Kubernetes Events as written, suppressed, aggregated or lost. */
-export function exportKubernetesEventMetrics(exporter: MetricsExporter, counts: EventRecorderCounts): void {
+export function exportKubernetesEventMetrics(exporter: MetricsExporter, counts: KubernetesEventCountsByOutcome): void {
   exporter.counter(
     "troupe_events_total",
     "Kubernetes Events by outcome: written, suppressed by the rate limit, gathered into a summary Event, or lost",

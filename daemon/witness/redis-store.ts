@@ -2,7 +2,7 @@ import type { Redis, RedisOptions } from "ioredis"
 import type {
   SplitBrainWitnessClientIdentity,
   SplitBrainWitnessResponse,
-  SplitBrainWitnessAddressClaim,
+  AddressClaimInSplitBrainWitness,
   SplitBrainWitnessRequest,
   SplitBrainWitnessStore,
 } from "../../cluster/witness/messages.ts"
@@ -110,7 +110,7 @@ function parseResponses(reply: unknown, expected: number): readonly SplitBrainWi
   })
 }
 
-function parseClaim(reply: unknown): SplitBrainWitnessAddressClaim {
+function parseClaim(reply: unknown): AddressClaimInSplitBrainWitness {
   const [node, epoch, sinceMs, renewedMs, macs] = Array.isArray(reply) ? (reply as unknown[]) : []
   if (typeof node !== "string" || typeof macs !== "string" || ![epoch, sinceMs, renewedMs].every(Number.isSafeInteger))
     throw new Error("malformed claim in Redis")

@@ -4,7 +4,7 @@ import type { ValidatedAddressPool } from "../../config/snapshot.ts"
 import type { IpFamily, Ip } from "../../protocols/ip.ts"
 import type { ReservationsByAddress } from "./address-candidate.ts"
 import {
-  type PoolAssignOptions,
+  type AddressAssignmentOptions,
   type AddressAssignment,
   PoolAllocator,
   type PoolAddressCounts,
@@ -21,7 +21,7 @@ export type AllocationRequest = PoolAllocationRequest | { readonly kind: "releas
  * A request to assign addresses from `pool` to a Service. On success, the Service releases its addresses in all other pools. A
  * dual-stack Service that uses two pools keeps its address in the second one, `otherPool`.
  */
-export type PoolAllocationRequest = PoolAssignOptions & {
+export type PoolAllocationRequest = AddressAssignmentOptions & {
   readonly pool: string
   readonly terms: AddressSharingConstraints
   readonly otherPool?: string

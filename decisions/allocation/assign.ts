@@ -4,7 +4,7 @@ import type { ValidatedAddressPool } from "../../config/snapshot.ts"
 import { type IpFamily, type Ip, getIpFamily } from "../../protocols/ip.ts"
 import { type UnassignedPoolAddress, compareIpsByAllocationPreference } from "./address-candidate.ts"
 import type { AllocationRequest, PoolAllocationResponse } from "./allocation-table.ts"
-import { checkPoolAccess } from "./compatibility.ts"
+import { checkServiceMayUsePool } from "./compatibility.ts"
 import type { ServiceAddressAllocationContext } from "./outcome.ts"
 import { groupByPool } from "./pool-index.ts"
 import type { AddressAllocationError } from "./reasons.ts"
@@ -32,7 +32,7 @@ export function groupByPermittedPool(
   if (byPool === undefined || (byPool.size > 1 && !canTakeAddressesFromTwoPools(service)))
     return err({ kind: "not-in-a-pool", addresses })
   for (const pool of byPool.keys()) {
-    const refusal = checkPoolAccess(pool, service)
+    const refusal = checkServiceMayUsePool(pool, service)
     if (refusal !== undefined) return err(refusal)
   }
   return ok(byPool)

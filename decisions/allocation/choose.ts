@@ -13,7 +13,7 @@ import {
   type GrantedAddressesOrError,
   assignFromPool,
 } from "./assign.ts"
-import { checkPoolAccess, canPoolAutoAssignToService, rankPoolsForAutoAssignment } from "./compatibility.ts"
+import { checkServiceMayUsePool, canPoolAutoAssignToService, rankPoolsForAutoAssignment } from "./compatibility.ts"
 import { pickFirstAddressPerIpFamily, getOtherIpFamily, getIpFamilyOrDualStack } from "./families.ts"
 import type { ServiceAddressAllocationContext } from "./outcome.ts"
 import { findPoolContainingAddresses } from "./pool-index.ts"
@@ -43,7 +43,7 @@ export function* chooseAddresses(context: ServiceAddressAllocationContext): Addr
   for (const name of names) {
     const pool = pools.get(name)
     const refusal: AddressAllocationError | undefined = pool
-      ? checkPoolAccess(pool, service)
+      ? checkServiceMayUsePool(pool, service)
       : { kind: "pool-unknown", pool: name }
     if (refusal !== undefined) return err(refusal)
   }

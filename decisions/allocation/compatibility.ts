@@ -10,7 +10,7 @@ type ServiceIdentity = Pick<ServiceFacts, "namespace" | "labels">
  * Returns the reason why the pool's `serviceAllocation` rejects the Service, or undefined if the Service may use the pool. As in
  * MetalLB, namespace selectors that match no namespace do not restrict access.
  */
-export function checkPoolAccess(
+export function checkServiceMayUsePool(
   { name, allocation }: ValidatedAddressPool,
   service: ServiceIdentity,
 ): AddressAllocationError | undefined {
@@ -36,7 +36,7 @@ export interface RankedAutoAssignPools {
 export function rankPoolsForAutoAssignment(service: ServiceIdentity, pools: Pools): RankedAutoAssignPools {
   const skipped: AllocationReason[] = []
   const usable = [...pools.values()].filter((pool) => {
-    const cause = pool.autoAssign ? checkPoolAccess(pool, service) : "auto-assign-off"
+    const cause = pool.autoAssign ? checkServiceMayUsePool(pool, service) : "auto-assign-off"
     if (cause !== undefined) skipped.push({ kind: "pool-skipped", pool: pool.name, cause })
     return cause === undefined
   })
@@ -49,7 +49,7 @@ export function rankPoolsForAutoAssignment(service: ServiceIdentity, pools: Pool
   }
 }
 
-/** Returns true if the pool's `serviceAllocation` explicitly selects the Service. Call `checkPoolAccess` first. */
+/** Returns true if the pool's `serviceAllocation` explicitly selects the Service. Call `checkServiceMayUsePool` first. */
 export const doesPoolSelectService = (
   { allocation }: ValidatedAddressPool,
   { namespace }: Pick<ServiceIdentity, "namespace">,
@@ -59,7 +59,7 @@ export const doesPoolSelectService = (
 /** Returns true if the pool may assign addresses to this Service even if the Service does not request the pool. */
 export const canPoolAutoAssignToService = (pool: ValidatedAddressPool, service: ServiceIdentity): boolean =>
   pool.autoAssign &&
-  checkPoolAccess(pool, service) === undefined &&
+  checkServiceMayUsePool(pool, service) === undefined &&
   (pool.allocation === undefined || doesPoolSelectService(pool, service))
 
 /** Returns the sort key of a pool: lower positive priorities first; zero, unset and negative ones last. */

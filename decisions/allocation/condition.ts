@@ -3,7 +3,7 @@ import type { ServiceCondition, ServiceFacts } from "../../config/facts.ts"
 import { escapeControlCharacters } from "../../common/plain-text.ts"
 import type { ValidatedAddressPool } from "../../config/snapshot.ts"
 import { type IpFamily, parseIp } from "../../protocols/ip.ts"
-import { checkPoolAccess, doesPoolSelectService } from "./compatibility.ts"
+import { checkServiceMayUsePool, doesPoolSelectService } from "./compatibility.ts"
 import { getOtherIpFamily } from "./families.ts"
 import {
   type AllocationReason,
@@ -37,7 +37,7 @@ const ruleText: Readonly<Record<PoolSelectionReason, string>> = {
 export function findPoolSelectionReason(service: ServiceFacts, pool: ValidatedAddressPool): PoolSelectionReason {
   if (getValidRequestedAddresses(service).length > 0) return "RequestedAddresses"
   if (getRequestedPools(service).includes(pool.name)) return "RequestedPool"
-  if (!pool.autoAssign || checkPoolAccess(pool, service) !== undefined) return "KeptAddress"
+  if (!pool.autoAssign || checkServiceMayUsePool(pool, service) !== undefined) return "KeptAddress"
   if (doesPoolSelectService(pool, service)) return "PinnedPool"
   return pool.allocation === undefined ? "AutomaticPool" : "KeptAddress"
 }

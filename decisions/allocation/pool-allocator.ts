@@ -43,7 +43,7 @@ interface AddressUsers {
 }
 
 /** Options for assigning addresses from a pool. */
-export interface PoolAssignOptions {
+export interface AddressAssignmentOptions {
   /** If true, the pool returns the result without changing anything. */
   readonly dryRun?: boolean
   /**
@@ -99,7 +99,7 @@ export class PoolAllocator {
   assign(
     terms: AddressSharingConstraints,
     addresses: readonly Ip[],
-    { dryRun, checkNew }: PoolAssignOptions = {},
+    { dryRun, checkNew }: AddressAssignmentOptions = {},
   ): Result<readonly Ip[], AddressAllocationError> {
     if (!addresses.every((address) => this.#has(address))) return err({ kind: "not-in-a-pool", addresses })
     for (const address of addresses) {
@@ -121,7 +121,7 @@ export class PoolAllocator {
     terms: AddressSharingConstraints,
     families: readonly IpFamily[],
     keep: readonly Ip[] = [],
-    options: PoolAssignOptions = {},
+    options: AddressAssignmentOptions = {},
   ): Result<readonly Ip[], AddressAllocationError> {
     const before = this.#assignments.get(terms.key)
     this.release(terms.key) // The search treats the Service's own addresses as free.
@@ -157,7 +157,7 @@ export class PoolAllocator {
 
   #checkNew(
     address: Ip,
-    { except, requireProbe }: NonNullable<PoolAssignOptions["checkNew"]>,
+    { except, requireProbe }: NonNullable<AddressAssignmentOptions["checkNew"]>,
   ): AddressAllocationError | undefined {
     if (except.includes(address)) return undefined
     if (this.pool.excluded?.some((prefix) => prefixContains(prefix, address)))

@@ -9,7 +9,7 @@ import type { ExtraLayer2ElectionCriteria } from "./election.ts"
 import { countLocalEndpoints, hasLocalTrafficPolicy, type LocalEndpointCounts } from "./endpoints.ts"
 import {
   describeNodeIneligibleReason,
-  isNodeStillEligibleInMetallb,
+  isIneligibleReasonIgnoredByMetallb,
   type NodeIneligibleReason,
   findNodeIneligibleReason,
 } from "./node-eligibility.ts"
@@ -107,7 +107,7 @@ const sharingAnnotations = ["metallb.io/allow-shared-ip", "metallb.universe.tf/a
  * MetalLB does not announce a Service that has the annotation `allow-shared-ip` if one of its L2Advertisements has
  * `serviceSelectors`. Returns the first L2Advertisement that blocks the Service in this way, or undefined.
  */
-export const findSharedIpServiceSelectorConflict = (
+export const findAdvertisementBlockingSharedIp = (
   advertisements: readonly L2Advertisement[],
   service: ServiceFacts,
 ): L2Advertisement | undefined =>
@@ -119,7 +119,7 @@ export const findSharedIpServiceSelectorConflict = (
  * Returns the sorted names of the nodes that a layer 2 election considers: all Nodes and gossip members, or only the best-ranked
  * candidates if `shortlist` provides them.
  */
-export function listNodesInElection(
+export function listNodesInLayer2Election(
   view: SpeakerClusterView,
   gossipMembers: ReadonlySet<string> | "off",
   { shortlist }: Layer2ElectionOptions = {},
@@ -174,7 +174,7 @@ function hasLostLink(node: string, { ips, advertisements, view }: Layer2Election
 function findNodeExclusion(node: string, context: Layer2ElectionContext): ElectionExclusionReason | undefined {
   const { ips, advertisements, policies, view } = context
   const ineligibleReason = findNodeIneligibleReason(view, node)
-  const metallbReason = findMetallbNodeExclusionReason(node, context)
+  const metallbReason = findExclusionReasonByMetallbRules(node, context)
   if (metallbReason !== undefined) return metallbReason
   if (context.owner !== undefined && context.owner !== node) return "address-of-other-node"
   if (policies === undefined) return ineligibleReason
@@ -185,12 +185,12 @@ function findNodeExclusion(node: string, context: Layer2ElectionContext): Electi
 }
 
 /** Returns the reason why MetalLB's rules exclude a node, or undefined. These rules are checked before Troupe's. */
-export function findMetallbNodeExclusionReason(
+export function findExclusionReasonByMetallbRules(
   node: string,
   { advertisements, local, view }: Layer2ElectionContext,
 ): "not-covered" | "no-local-endpoint" | NodeIneligibleReason | undefined {
   const ineligibleReason = findNodeIneligibleReason(view, node)
-  if (ineligibleReason !== undefined && !isNodeStillEligibleInMetallb(ineligibleReason)) return ineligibleReason
+  if (ineligibleReason !== undefined && !isIneligibleReasonIgnoredByMetallb(ineligibleReason)) return ineligibleReason
   if (!advertisements.some(({ nodes }) => nodes.has(node))) return "not-covered"
   return local?.isRequired === true && !local.byNode.has(node) ? "no-local-endpoint" : undefined
 }

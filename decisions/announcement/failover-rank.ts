@@ -4,7 +4,7 @@ import type { L2Advertisement } from "../../config/snapshot.ts"
 import type { Ip } from "../../protocols/ip.ts"
 import {
   selectL2AdvertisementsForService,
-  listNodesInElection,
+  listNodesInLayer2Election,
   type Layer2ElectionOptions,
   buildLayer2ElectionContext,
   computeNodePreferenceScore,
@@ -41,7 +41,7 @@ export interface LocalNodeLayer2FailoverRank {
 }
 
 /** A node is a fail-over standby for an address only if at most this many live speakers outrank it. */
-export const maxLiveSpeakersAheadOfStandbyNode = 4
+export const maxLiveSpeakersOutrankingStandby = 4
 /**
  * The maximum number of dead speakers in the list of nodes that rank above this node in a layer 2 election. The list includes
  * them because a speaker that gossip considers dead may only be unreachable, and may still announce the address.
@@ -69,7 +69,7 @@ export function computeOwnLayer2FailoverRank(
   const advertisements = selectL2AdvertisementsForService(service, poolAdvertisements)
   const context = buildLayer2ElectionContext(service, [first, ...others], advertisements, endpoints, view, scope.shared)
   const { policies, preferred } = context
-  const nodes = listNodesInElection(view, speakers, scope).filter(
+  const nodes = listNodesInLayer2Election(view, speakers, scope).filter(
     (node) => node === me || view.speakerNodes?.has(node) !== false,
   )
   const listEligible = (clusterView: SpeakerClusterView): readonly string[] =>
@@ -109,7 +109,7 @@ export function computeOwnLayer2FailoverRank(
     ips: scope.shared?.ips ?? ips,
     interfaces: mergeAdvertisementInterfaces(filterAdvertisementsBySubnet(listCovering(me), context)),
     ahead,
-    isDistant: elected.indexOf(me) > maxLiveSpeakersAheadOfStandbyNode || undefined,
+    isDistant: elected.indexOf(me) > maxLiveSpeakersOutrankingStandby || undefined,
     interfacesOf: limited.length > 0 ? Object.fromEntries(limited) : undefined,
     aheadWithStaleGossip: aheadWithStaleGossip.length > 0 ? aheadWithStaleGossip : undefined,
     sticky: policies?.isSticky ? { isDefaultLeader: rank(omitUndefined({ spread }))[0] === me } : undefined,
@@ -119,7 +119,7 @@ export function computeOwnLayer2FailoverRank(
 function listAhead(order: readonly string[], self: string, liveMembers: ReadonlySet<string>): readonly string[] {
   let [alive, dead] = [0, 0]
   return order.slice(0, order.indexOf(self)).filter((node) => {
-    if (alive > maxLiveSpeakersAheadOfStandbyNode) return false
+    if (alive > maxLiveSpeakersOutrankingStandby) return false
     if (!liveMembers.has(node)) return dead++ < maxDeadSpeakersInFailoverRanking
     alive++
     return true

@@ -1,7 +1,7 @@
 import type { Ip } from "../../protocols/ip.ts"
 import { describeElectionExclusion, type ElectionExclusionReason } from "./candidates.ts"
 import type { RankedElectionCandidate } from "./election.ts"
-import { describeElectionPolicyReason, type ElectionPolicyReason } from "./policies.ts"
+import { describeLayer2ElectionPolicyReason, type Layer2ElectionPolicyReason } from "./policies.ts"
 
 /** One reason why a node does or does not answer ARP and NDP for a Service. */
 export type Layer2AnnouncementReason =
@@ -24,7 +24,7 @@ export type Layer2AnnouncementReason =
   | { readonly rule: "election"; readonly ip: Ip; readonly candidates: readonly RankedElectionCandidate[] }
   | { readonly rule: "interfaces"; readonly interfaces: "all" | readonly string[] }
   | { readonly rule: "interfaces-missing"; readonly interfaces: readonly string[] }
-  | ElectionPolicyReason
+  | Layer2ElectionPolicyReason
 
 /** Describes one reason why a node does or does not answer ARP and NDP for a Service. */
 export function describeLayer2AnnouncementReason(reason: Layer2AnnouncementReason): string {
@@ -60,7 +60,7 @@ export function describeLayer2AnnouncementReason(reason: Layer2AnnouncementReaso
     case "policy-not-shared":
     case "kept":
     case "spread":
-      return describeElectionPolicyReason(reason)
+      return describeLayer2ElectionPolicyReason(reason)
   }
 }
 

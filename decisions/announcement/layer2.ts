@@ -4,12 +4,12 @@ import type { Ip } from "../../protocols/ip.ts"
 import type { Verdict } from "../verdict.ts"
 import {
   selectL2AdvertisementsForService,
-  listNodesInElection,
+  listNodesInLayer2Election,
   type ElectionExclusionReason,
   type Layer2ElectionOptions,
   buildLayer2ElectionContext,
   computeNodePreferenceScore,
-  findSharedIpServiceSelectorConflict,
+  findAdvertisementBlockingSharedIp,
   findElectionExclusion,
   filterAdvertisementsBySubnet,
 } from "./candidates.ts"
@@ -21,7 +21,7 @@ import { mergeAdvertisementInterfaces, areAllWantedInterfacesMissing } from "./i
 import type { Layer2AnnouncementReason } from "./layer2-reasons.ts"
 import {
   isIneligibleNodeStillOperational,
-  isNodeStillEligibleInMetallb,
+  isIneligibleReasonIgnoredByMetallb,
   type NodeIneligibleReason,
   findNodeIneligibleReason,
   withdrawalReasonByIneligibility,
@@ -65,7 +65,7 @@ export function decideLayer2Announcement(
   if (advertisements.length === 0) {
     return withhold("noMatchingAdvertisement", { rule: "no-advertisement-selects-service" })
   }
-  const advertisement = findSharedIpServiceSelectorConflict(advertisements, service)?.name
+  const advertisement = findAdvertisementBlockingSharedIp(advertisements, service)?.name
   if (advertisement !== undefined)
     return withhold("sharedIPWithServiceSelector", { rule: "shared-ip-with-service-selector", advertisement })
   const covering = advertisements.filter(({ nodes }) => nodes.has(me))
@@ -87,7 +87,7 @@ export function decideLayer2Announcement(
   const rank = (nodes: readonly string[]) =>
     rankElectionCandidates(nodes, ip, (node) => computeNodePreferenceScore(node, advertisements), precedence)
   const { speakers } = view
-  const checked = listNodesInElection(view, speakers, scope).map(
+  const checked = listNodesInLayer2Election(view, speakers, scope).map(
     (node): NodeLayer2ElectionEligibility => ({ node, reason: findElectionExclusion(node, context, speakers) }),
   )
   const { candidates, reasons } = selectElectionCandidates(
@@ -100,7 +100,7 @@ export function decideLayer2Announcement(
   if (services !== undefined) reasons.push({ rule: "shared-address", services })
   const own = findNodeIneligibleReason(view, me)
   const withdrawal =
-    own !== undefined && isNodeStillEligibleInMetallb(own) ? withdrawalReasonByIneligibility[own] : "notOwner"
+    own !== undefined && isIneligibleReasonIgnoredByMetallb(own) ? withdrawalReasonByIneligibility[own] : "notOwner"
   if (candidates.length === 0) return withhold(withdrawal, ...reasons, { rule: "no-candidates" })
 
   const ranked = rank(candidates)
@@ -159,7 +159,7 @@ export function isExcludedOnlyByDrain(
       reason.rule === "candidate-excluded" &&
       reason.node === nodeName &&
       isIneligibleReason(reason.reason) &&
-      isNodeStillEligibleInMetallb(reason.reason),
+      isIneligibleReasonIgnoredByMetallb(reason.reason),
   )
 }
 

@@ -47,7 +47,7 @@ export const hasDrainingTaint = (facts: NodeFacts): boolean =>
   isTainted(facts, outOfServiceTaint) || isTainted(facts, drainTaint)
 
 /** Returns true if MetalLB has no such reason for ineligibility, so that its speakers would still elect the node. */
-export const isNodeStillEligibleInMetallb = (reason: NodeIneligibleReason): boolean =>
+export const isIneligibleReasonIgnoredByMetallb = (reason: NodeIneligibleReason): boolean =>
   reason !== "network-unavailable" && reason !== "exclude-label"
 
 /** Returns true if a node that is ineligible for this reason still works, and can answer until another takes over. */

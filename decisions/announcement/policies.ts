@@ -5,7 +5,7 @@ import type { L2Advertisement } from "../../config/snapshot.ts"
 import type { Ip } from "../../protocols/ip.ts"
 import { parsePrefix, type Prefix, prefixContains } from "../../protocols/prefix.ts"
 import type { ExtraLayer2ElectionCriteria } from "./election.ts"
-import type { SpreadElectionPolicyAssignment } from "./spread.ts"
+import type { NodeAssignmentBySpreadPolicy } from "./spread.ts"
 
 /** The data that the election policies `sticky`, `spread` and `subnet-aware` need. All speakers get the same data by gossip. */
 export type Layer2ElectionPolicyInputs =
@@ -17,7 +17,7 @@ export type Layer2ElectionPolicyInputs =
        * sequence number of each claim, keyed by `hashIpAddress` and then by node.
        */
       readonly claims: ReadonlyMap<number, ReadonlyMap<string, number>>
-      readonly spread: SpreadElectionPolicyAssignment
+      readonly spread: NodeAssignmentBySpreadPolicy
     }
   /** The election policies, such as `sticky`, are off. Either a speaker does not support them, or fast fail-over is off. */
   | { readonly kind: "off"; readonly reason: string }
@@ -30,7 +30,7 @@ export interface NodeSubnets {
 }
 
 /** How an election policy, such as `sticky` or `spread`, affected the election, or why it had no effect. */
-export type ElectionPolicyReason =
+export type Layer2ElectionPolicyReason =
   | { readonly rule: "policies-off"; readonly policies: readonly Layer2ElectionPolicy[]; readonly reason: string }
   /** Policies such as `sticky` have an unknown effect: they need gossip data, which `troupe explain` and `troupe plan` lack. */
   | { readonly rule: "policies-unknown"; readonly policies: readonly Layer2ElectionPolicy[] }
@@ -62,14 +62,17 @@ export interface ServiceLayer2ElectionPolicies {
 export function resolveLayer2ElectionPolicies(
   advertisements: readonly L2Advertisement[],
   facts: Layer2ElectionPolicyInputs | undefined,
-): { readonly policies: ServiceLayer2ElectionPolicies | undefined; readonly reasons: readonly ElectionPolicyReason[] } {
+): {
+  readonly policies: ServiceLayer2ElectionPolicies | undefined
+  readonly reasons: readonly Layer2ElectionPolicyReason[]
+} {
   const named = [...new Set(advertisements.flatMap(({ election }) => election ?? []))].sort()
   if (named.length === 0) return { policies: undefined, reasons: [] }
   if (facts === undefined) return { policies: undefined, reasons: [{ rule: "policies-unknown", policies: named }] }
   if (facts.kind === "off") {
     return { policies: undefined, reasons: [{ rule: "policies-off", policies: named, reason: facts.reason }] }
   }
-  const reasons: ElectionPolicyReason[] = []
+  const reasons: Layer2ElectionPolicyReason[] = []
   const isSetByAll = (policy: Layer2ElectionPolicy): boolean => {
     if (!named.includes(policy)) return false
     const without = advertisements.filter(({ election }) => election?.includes(policy) !== true)
@@ -100,7 +103,7 @@ export function explainLeaderChoiceByElectionPolicy(
   ip: Ip,
   leader: { readonly node: string; readonly claim?: number; readonly place?: number } | undefined,
   policies: ServiceLayer2ElectionPolicies | undefined,
-): readonly ElectionPolicyReason[] {
+): readonly Layer2ElectionPolicyReason[] {
   if (leader === undefined || policies === undefined) return []
   const { node, claim, place } = leader
   if (claim !== undefined) return [{ rule: "kept", ip, node, epoch: claim }]
@@ -131,7 +134,7 @@ export function findSubnetAwareExclusionReason(
 /** Builds the inputs of the election policies from the metadata that all speakers publish by gossip. */
 export function buildLayer2ElectionPolicyInputs(
   gossipMetadataByNode: ReadonlyMap<string, NodeMeta>,
-  spread: SpreadElectionPolicyAssignment,
+  spread: NodeAssignmentBySpreadPolicy,
 ): Layer2ElectionPolicyInputs {
   const claims = new Map<number, Map<string, number>>()
   const subnets = new Map<string, NodeSubnets>()
@@ -156,13 +159,13 @@ const rules: readonly string[] = [
   "policy-not-shared",
   "kept",
   "spread",
-] satisfies readonly ElectionPolicyReason["rule"][]
+] satisfies readonly Layer2ElectionPolicyReason["rule"][]
 /** Returns true if `reason` describes how an election policy, such as `sticky` or `spread`, affected a layer 2 election. */
-export const isElectionPolicyReason = (reason: { readonly rule: string }): reason is ElectionPolicyReason =>
+export const isLayer2ElectionPolicyReason = (reason: { readonly rule: string }): reason is Layer2ElectionPolicyReason =>
   rules.includes(reason.rule)
 
 /** Describes how an election policy, such as `sticky` or `spread`, affected an election. */
-export function describeElectionPolicyReason(reason: ElectionPolicyReason): string {
+export function describeLayer2ElectionPolicyReason(reason: Layer2ElectionPolicyReason): string {
   switch (reason.rule) {
     case "policies-off":
       return `election policy ${reason.policies.join(", ")} is off: ${reason.reason}`

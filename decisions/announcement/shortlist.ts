@@ -12,7 +12,7 @@ import type { SpeakerClusterView } from "./cluster-view.ts"
 import { compareElectionCandidates, type RankedElectionCandidate, toRankedElectionCandidate } from "./election.ts"
 import { getExtraLayer2ElectionCriteria } from "./policies.ts"
 import { findLayer2AddressesAndPool } from "./service.ts"
-import { maxDeadSpeakersInFailoverRanking, maxLiveSpeakersAheadOfStandbyNode } from "./failover-rank.ts"
+import { maxDeadSpeakersInFailoverRanking, maxLiveSpeakersOutrankingStandby } from "./failover-rank.ts"
 
 /**
  * The few best-ranked nodes in a layer 2 election of a large cluster. An election among them gives the same leader and standbys
@@ -51,15 +51,15 @@ export function selectTopLayer2ElectionCandidates(input: Layer2ElectionInput): T
   const considered = speakers === "off" ? nodes.keys() : (speakerNodes ?? speakers.union(nodes))
   for (const node of context.local?.isRequired === true ? context.local.byNode.keys() : considered) {
     const ranked = rankNode(context, node)
-    if (!isBefore(ranked, candidates[maxLiveSpeakersAheadOfStandbyNode]) || !doesNodeHaveSpeaker(node, input.view))
+    if (!isBefore(ranked, candidates[maxLiveSpeakersOutrankingStandby]) || !doesNodeHaveSpeaker(node, input.view))
       continue
     const reason = findExclusionReasonIgnoringLiveness(node, context)
     if (reason === "drain-command") insert(drained, ranked, maxDeadSpeakersInFailoverRanking)
     else if (reason !== undefined) continue
-    else if (speakers === "off" || speakers.has(node)) insert(candidates, ranked, maxLiveSpeakersAheadOfStandbyNode + 1)
+    else if (speakers === "off" || speakers.has(node)) insert(candidates, ranked, maxLiveSpeakersOutrankingStandby + 1)
     else insert(dead, ranked, maxDeadSpeakersInFailoverRanking)
   }
-  const cutoff = candidates[maxLiveSpeakersAheadOfStandbyNode]
+  const cutoff = candidates[maxLiveSpeakersOutrankingStandby]
   const listed = [...candidates, ...[...dead, ...drained].filter((ranked) => isBefore(ranked, cutoff))]
   const { claims, spread = [] } = getExtraLayer2ElectionCriteria(context.ips[0], context.policies)
   const names = new Set([nodeName, ...listed.map(({ node }) => node), ...(claims?.keys() ?? []), ...spread])

@@ -24,7 +24,7 @@ import {
   formatPorts,
   describeUnreachableAddresses,
   deduplicate,
-  doesAddressUseProtocol,
+  isProtocolApplicableToAddress,
 } from "../text.ts"
 import { isDroppedByRpFilter } from "./return-path.ts"
 import { groupDiagnosticProbesByBgpRouter } from "./routes.ts"
@@ -99,10 +99,10 @@ export function checkServicePortsReachable(
         (resolution) => resolution.address === address && resolution.byBroadcast.replies.length > 0,
       )
     return [
-      ...(leader === undefined || !doesAddressUseProtocol(input, address, "layer2")
+      ...(leader === undefined || !isProtocolApplicableToAddress(input, address, "layer2")
         ? []
         : checkNode("layer2", leader, address, resolvers.filter(hasResolved))),
-      ...(doesAddressUseProtocol(input, address, "bgp") ? nextHops : []).flatMap(({ node, prober }) => {
+      ...(isProtocolApplicableToAddress(input, address, "bgp") ? nextHops : []).flatMap(({ node, prober }) => {
         const canProbe = prober !== undefined && !isDiagnosticProbeInapplicable(input, prober, "nextHop")
         return checkNode("next-hop", node, address, canProbe ? [prober] : [])
       }),

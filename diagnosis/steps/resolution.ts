@@ -13,12 +13,12 @@ import {
   buildUntestableFromClusterResult,
 } from "../checks.ts"
 import { findInterfacesInSubnet, listNodeInterfaces, findSubnet, findAttachedSubnet } from "../subnets.ts"
-import { listServiceAddresses, formatList, deduplicate, doesAddressUseProtocol } from "../text.ts"
+import { listServiceAddresses, formatList, deduplicate, isProtocolApplicableToAddress } from "../text.ts"
 import { findAddressConflict } from "./conflicts.ts"
 import { findInterfaceProblem } from "./interfaces.ts"
 import { explainNoLayer2Announcement } from "./unannounced/layer2.ts"
 import {
-  explainUnreachableCondition,
+  explainFalseReachableCondition,
   type NeighborResolutionAttempt,
   explainUnansweredArpNdpRequests,
 } from "./unanswered.ts"
@@ -37,7 +37,7 @@ export function checkNeighborResolution(
         .filter((attempt) => attempt.address === address)
         .map((attempt) => ({ ...attempt, node })),
     )
-    if (leader === undefined || !doesAddressUseProtocol(input, address, "layer2"))
+    if (leader === undefined || !isProtocolApplicableToAddress(input, address, "layer2"))
       return [...missing, ...resolutions.flatMap((attempt) => checkBgpOnly(input, attempt))]
     return [...missing, ...checkLayer2(input, leader, address, resolutions)]
   })
@@ -173,5 +173,5 @@ export function checkServiceReachableCondition(input: DiagnosisInput): readonly 
     return []
   const addresses = listServiceAddresses(input)
   const address = addresses.find((candidate) => condition.message.includes(` ${candidate}:`)) ?? addresses[0] ?? ""
-  return [buildFailedCheck({ address, node }, explainUnreachableCondition(input, node, address, condition.reason))]
+  return [buildFailedCheck({ address, node }, explainFalseReachableCondition(input, node, address, condition.reason))]
 }

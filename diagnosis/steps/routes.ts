@@ -11,10 +11,15 @@ import {
   getDataCollectedByDiagnosticProbe,
   buildUntestableFromClusterResult,
 } from "../checks.ts"
-import { listServiceAddresses, describeUnreachableAddresses, deduplicate, doesAddressUseProtocol } from "../text.ts"
+import {
+  listServiceAddresses,
+  describeUnreachableAddresses,
+  deduplicate,
+  isProtocolApplicableToAddress,
+} from "../text.ts"
 
 /** The results of probing the ports of one Service address through one BGP router. */
-export interface RouterProbeResultsForAddress {
+export interface AddressProbeResultsViaRouter {
   readonly address: string
   readonly peer: string
   readonly probes: readonly (PortProbeViaRouterResult & { readonly from: string })[]
@@ -27,7 +32,7 @@ const listRouterProbers = ({ probeNames }: DiagnosisProbePlan): readonly string[
 export function groupDiagnosticProbesByBgpRouter(
   input: DiagnosisInput,
   plan: DiagnosisProbePlan,
-): readonly RouterProbeResultsForAddress[] {
+): readonly AddressProbeResultsViaRouter[] {
   const { sessions = [], announced } = input
   const isDown = (node: string, peer: string) =>
     sessions.some((session) => session.node === node && session.peer === peer && session.state !== "established")
@@ -45,7 +50,7 @@ export function groupDiagnosticProbesByBgpRouter(
     return eligible.length > 0 ? eligible : peers
   }
   return listServiceAddresses(input).flatMap((address) =>
-    (doesAddressUseProtocol(input, address, "bgp") ? selectPeers(address) : []).map((peer) => ({
+    (isProtocolApplicableToAddress(input, address, "bgp") ? selectPeers(address) : []).map((peer) => ({
       address,
       peer,
       probes: all.filter((probe) => probe.address === address && probe.peer === peer),

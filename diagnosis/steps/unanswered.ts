@@ -106,7 +106,7 @@ function explainWrongSegment(
 }
 
 /** Builds a diagnosis from the `reason` of a Service's Reachable condition. The unverified cause is marked as `probable`. */
-export function explainUnreachableCondition(
+export function explainFalseReachableCondition(
   input: DiagnosisInput,
   leader: string,
   address: string,

@@ -6,7 +6,7 @@ import { getResourceVersion } from "../client/metadata.ts"
 import {
   toReconcileResult,
   type ReconcileResult,
-  type ReconcilerCounts,
+  type ReconcilerMetrics,
   startReconciler,
 } from "../client/reconciler.ts"
 import { systemClock, type ApiClientClock } from "../client/time.ts"
@@ -28,7 +28,7 @@ export interface CertificateRotationOptions {
 }
 
 export interface CertificateRotator {
-  counts(): ReconcilerCounts
+  counts(): ReconcilerMetrics
   stop(): Promise<void>
 }
 

@@ -15,7 +15,7 @@ import {
 } from "./collections.ts"
 import { createConfigurationStateWriter } from "./configuration-state.ts"
 import { getObjectCacheKey } from "./object-cache.ts"
-import { type EventRecorderCounts, createEventRecorder } from "./events.ts"
+import { type KubernetesEventCountsByOutcome, createEventRecorder } from "./events.ts"
 import { toNamespaceFacts, toNodeFacts, toSpeakerPodFacts } from "./facts/cluster.ts"
 import {
   getMetallbConfigApiCollections,
@@ -34,7 +34,7 @@ import type { ApiClientLogger } from "./log.ts"
 import { createPodOwnerReferenceGetter } from "./own-pod.ts"
 import { type ServiceFactsForPodReadiness, createPodReadinessWriter } from "./pod-readiness.ts"
 import { createPoolStatusWriter } from "./pool-status.ts"
-import type { ReconcilerCounts } from "./reconciler.ts"
+import type { ReconcilerMetrics } from "./reconciler.ts"
 import { createServiceConditionWriter } from "./service-conditions.ts"
 import { createAnnouncementStatusWriter } from "./service-statuses.ts"
 import { createBgpSessionStateWriter } from "./session-states.ts"
@@ -64,13 +64,13 @@ export interface KubernetesClusterApiOptions {
 }
 
 export interface KubernetesClusterApi extends ClusterApi {
-  eventCounts(): EventRecorderCounts
+  eventCounts(): KubernetesEventCountsByOutcome
   /** Relists all Services. The cache can be stale if a watch connection has died unnoticed. */
   relistServices(): Promise<void>
   /** Ensures that the controller's ConfigurationState object exists, without setting a condition in it. */
   keepConfigurationState(): void
   /** Returns the counters of each reconciler, keyed by the Kubernetes resource that the reconciler writes. */
-  writeCounts(): Readonly<Record<WrittenResource, ReconcilerCounts>>
+  writeCounts(): Readonly<Record<WrittenResource, ReconcilerMetrics>>
   /** Creates the BGP backend that configures frr-k8s for one node. Call it at most once. */
   frrK8s(target: { readonly namespace: string; readonly nodeName: string }): FrrBackendApi
   /** Stops all watches, and resolves when they are closed. */

@@ -16,12 +16,12 @@ import { computeBackoffMs, sleep, type ApiClientClock, formatTimestamp } from ".
 export interface EventRecorder {
   record(event: KubernetesServiceEvent): void
   recordOnNode(event: KubernetesNodeEvent): void
-  counts(): EventRecorderCounts
+  counts(): KubernetesEventCountsByOutcome
   stop(): Promise<void>
 }
 
 /** The numbers of Kubernetes Events, by outcome. */
-export interface EventRecorderCounts {
+export interface KubernetesEventCountsByOutcome {
   readonly written: number
   /** The number of Events that were not sent, because their object had reached its rate limit. */
   readonly suppressed: number

@@ -21,14 +21,14 @@ export interface Reconciler {
   enqueue(key: string): void
   /** Queues a key for reconciliation, because its object in the cluster may have changed. */
   add(key: string): void
-  counts(): ReconcilerCounts
+  counts(): ReconcilerMetrics
   /** Empties the work queue and aborts the reconciles that are running. */
   forget(): void
   stop(): Promise<void>
 }
 
 /** The queue sizes and counters of a `Reconciler`. */
-export interface ReconcilerCounts {
+export interface ReconcilerMetrics {
   /** The number of keys in the work queue that are waiting for a free worker. */
   readonly depth: number
   /** The number of keys that are waiting for a retry or are scheduled to be reconciled later. */

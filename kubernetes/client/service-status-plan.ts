@@ -68,7 +68,7 @@ export function planAnnouncementStatusWrites(
   }
 }
 
-export const isEmptyAnnouncementStatusPlan = (plan: AnnouncementStatusWritePlan): boolean =>
+export const isAnnouncementStatusUpToDate = (plan: AnnouncementStatusWritePlan): boolean =>
   plan.delete.length === 0 && !plan.shouldCreate && plan.ownerReferences === undefined && !plan.shouldWriteStatus
 
 const mayBecome = ({ node, service }: ServiceL2OrBgpStatus["status"], desired: DesiredServiceL2OrBgpStatus) =>

@@ -11,7 +11,7 @@ import { isResourceVersionAtLeast, type OwnerReference, getObjectName } from "./
 import { toReconcileResult, type ReconcileResult, startReconciler } from "./reconciler.ts"
 import {
   buildAnnouncementStatusLabels,
-  isEmptyAnnouncementStatusPlan,
+  isAnnouncementStatusUpToDate,
   type AnnouncementStatusWritePlan,
   planAnnouncementStatusWrites,
   areStringListsEqual,
@@ -62,7 +62,7 @@ export function createAnnouncementStatusWriter(kind: L2OrBgpStatusKind, context:
     const checked = await refreshWritten(service, signal)
     if (!checked.ok) return toReconcileResult(checked.error)
     const plan = planAnnouncementStatusWrites(wanted, getKnownObjects(service), owner.value)
-    const hasWritten = !isEmptyAnnouncementStatusPlan(plan)
+    const hasWritten = !isAnnouncementStatusUpToDate(plan)
     const performed = hasWritten ? await perform(plan, wanted, owner.value, signal) : ok(undefined)
     if (!performed.ok) return toReconcileResult(performed.error)
     return omitUndefined({ kind: "done", hasWritten, requeueAfterMs: written.has(service) ? watchLagMs : undefined })

@@ -53,7 +53,7 @@ export class SharedHttp2Connection {
         return await session?.send(request, headers)
       } catch (error) {
         if (request.signal.aborted) this.check()
-        const isRepeatable = wasNotProcessed(error) || (isApiConnectionFailoverError(error) && request.method === "GET")
+        const isRepeatable = wasNotProcessed(error) || (isApiConnectionReplacedError(error) && request.method === "GET")
         if (repeats === maxRepeats || request.signal.aborted || !isRepeatable) throw error
       }
     }
@@ -234,7 +234,7 @@ function wasNotProcessed(error: unknown): boolean {
 }
 
 /** Returns true if a request failed because its connection to the API server stopped responding and was replaced. */
-export const isApiConnectionFailoverError = (error: unknown): boolean =>
+export const isApiConnectionReplacedError = (error: unknown): boolean =>
   (error as NodeJS.ErrnoException).code === "FAILOVER"
 
 const createFailoverError = (): Error =>

@@ -1,5 +1,5 @@
 import { apiGroup } from "../../common/api-group.ts"
-import { maxUnresponsiveNodesPerReport } from "../../config/cluster-api.ts"
+import { maxNodesPerSilentNodeReport } from "../../config/cluster-api.ts"
 import { integerSchema, arraySchema, objectSchema, stringSchema } from "../../config/resources/schema.ts"
 import type { CrdDescription } from "./kind.ts"
 
@@ -26,11 +26,11 @@ export const silentNodeReportSpecSchema = objectSchema(
         "When the speaker last wrote this SilentNodeReport. It renews the report while any node is unresponsive.",
     }),
     silent: arraySchema(silent, {
-      maxItems: maxUnresponsiveNodesPerReport,
+      maxItems: maxNodesPerSilentNodeReport,
       description: "The nodes that do not answer the speaker's reachability probes. Empty if all nodes answer.",
     }),
     answered: arraySchema(stringSchema(), {
-      maxItems: maxUnresponsiveNodesPerReport,
+      maxItems: maxNodesPerSilentNodeReport,
       description: "The nodes that still answer the speaker's reachability probes.",
     }),
   },

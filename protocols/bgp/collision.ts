@@ -2,7 +2,7 @@ import { ipToNumber } from "../ip.ts"
 import type { BgpSession, BgpFsmState } from "./session.ts"
 
 /** The outcome of a connection collision: which connection to keep, or `both` if it is too early to decide. */
-export type BgpCollisionResolution = "both" | "first" | "second"
+export type BgpConnectionToKeepOnCollision = "both" | "first" | "second"
 
 const unconnected: ReadonlySet<BgpFsmState> = new Set(["idle", "active"])
 
@@ -17,7 +17,7 @@ export function resolveBgpConnectionCollision(
   first: BgpSession,
   second: BgpSession,
   isFirstInbound: boolean,
-): BgpCollisionResolution {
+): BgpConnectionToKeepOnCollision {
   if (first.state === "established") return "first"
   if (unconnected.has(first.state) || isFirstInbound || second.state === "established") return "second"
   if (second.state !== "open-confirm" || first.state === "open-sent") return "both"

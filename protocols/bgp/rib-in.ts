@@ -54,7 +54,7 @@ export interface AdjRibIn {
 }
 
 /** The session parameters against which received routes are checked. */
-export interface BgpRouteImportSessionParameters {
+export interface BgpSessionParametersForRouteImport {
   readonly myASN: number
   readonly peerASN: number
   /** Our address on the connection. */
@@ -98,7 +98,7 @@ export function applyUpdateToAdjRibIn(
   rib: AdjRibIn,
   update: ReceivedBgpUpdate,
   policy: RouteImportPolicy,
-  context: BgpRouteImportSessionParameters,
+  context: BgpSessionParametersForRouteImport,
 ): AdjRibInUpdateResult {
   const { attributes, errors } = update
   const { mpReach, mpUnreach } = attributes
@@ -141,7 +141,7 @@ function checkRoute(
   { nextHop: globalNextHop, linkLocal }: Hop,
   { asPath = [], origin = "incomplete", multiExitDisc = 0, localPref }: PathAttributes,
   { accept }: RouteImportPolicy,
-  { myASN, peerASN, local, families, extendedNextHop }: BgpRouteImportSessionParameters,
+  { myASN, peerASN, local, families, extendedNextHop }: BgpSessionParametersForRouteImport,
 ): ImportedBgpRoute | RouteRejectionReason {
   // A peer without a global IPv6 address sends `::` as the global next hop. Use its link-local next hop instead.
   const nextHop = globalNextHop === "::" ? linkLocal : globalNextHop

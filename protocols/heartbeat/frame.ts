@@ -10,7 +10,7 @@ import {
   type Heartbeat,
   heartbeatKinds,
   serviceIpClaimPrecedencesLowToHigh,
-  type HeartbeatSuspectedNode,
+  type SuspectedNodeInHeartbeat,
 } from "./message.ts"
 
 /*
@@ -145,7 +145,7 @@ export function decodeHeartbeats(
 }
 
 type Decoded = { -readonly [Key in keyof Heartbeat]: Heartbeat[Key] } & {
-  suspects: HeartbeatSuspectedNode[]
+  suspects: SuspectedNodeInHeartbeat[]
   addresses: ServiceIpClaimInHeartbeat[]
 }
 

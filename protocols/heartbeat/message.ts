@@ -34,7 +34,7 @@ export interface Heartbeat {
   /** How many times the sender has declared the recipient down. It wraps from 255 to 1, and is set only in an `ack` heartbeat. */
   readonly downCount: number
   /** The nodes that do not answer the sender's heartbeats. A reply (`ack`) lists only nodes that the request (`ping`) listed. */
-  readonly suspects: readonly HeartbeatSuspectedNode[]
+  readonly suspects: readonly SuspectedNodeInHeartbeat[]
   /** Service addresses, and whether the sender announces each one. A heartbeat ack lists the same addresses as its ping. */
   readonly addresses: readonly ServiceIpClaimInHeartbeat[]
   /** In a heartbeat ack, one Service address that the sender announces. The recipient can test that address with ARP or NDP. */
@@ -42,7 +42,7 @@ export interface Heartbeat {
 }
 
 /** A node that does not answer the sender's heartbeats. */
-export interface HeartbeatSuspectedNode {
+export interface SuspectedNodeInHeartbeat {
   readonly name: string
   /** The reason why the sender considers this node down. It is set only in an `ack` heartbeat. */
   readonly cause?: NodeFailureCause

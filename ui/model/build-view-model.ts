@@ -9,7 +9,7 @@ import { type ClusterFacts, buildClusterFacts } from "../../admin/manifests/fact
 import { createKubernetesObjectMap, type KubernetesObjectMap } from "../../admin/manifests/objects.ts"
 import {
   type NodesReportingServiceAnnouncement,
-  readReportedSessionsAndAnnouncers,
+  readBgpSessionsAndAnnouncingNodes,
 } from "../../admin/manifests/reported-status.ts"
 import { isBgpSessionEstablished, parseBgpSessionState } from "../../admin/status/session-states.ts"
 import type { ServiceKey } from "../../config/facts.ts"
@@ -81,7 +81,7 @@ export function buildClusterViewModel(
   const sessions = listKind("BGPSessionState")
     .map((object) => buildSessionModel(object, mayRun))
     .sort(compareBy(getSessionKey))
-  const { announced } = readReportedSessionsAndAnnouncers([
+  const { announced } = readBgpSessionsAndAnnouncingNodes([
     ...listKind("ServiceL2Status"),
     ...listKind("ServiceBGPStatus"),
   ])

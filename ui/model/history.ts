@@ -3,9 +3,9 @@ import { mergeHistories, type HistoryEntryWithSourceDaemon } from "../../actors/
 import { reconstructStateFromHistory } from "../../actors/history/historical-state.ts"
 import { toTimelineEvents } from "./events.ts"
 import {
-  listNameAndServiceIpsInHistory,
+  listHistorySearchTerms,
   tryFetchHistory,
-  type FetchedHistoryWithDaemon,
+  type HistoryFetchedFromDaemon,
   filterHistoryByService,
 } from "../../admin/history.ts"
 import type { Daemon, SelectedControllersAndSpeakers } from "../../admin/connect/daemons.ts"
@@ -57,7 +57,7 @@ export function watchEventHistory(
   const subnets = new Map<string, readonly string[]>()
   let missing: readonly string[] = []
   let entries: readonly HistoryEntryWithSourceDaemon[] = []
-  let pending: FetchedHistoryWithDaemon[] = []
+  let pending: HistoryFetchedFromDaemon[] = []
   let timer: NodeJS.Timeout | undefined
   /** Stops polling the daemons for their event histories, and aborts pending requests, which would keep the process alive. */
   const stopped = new AbortController()
@@ -144,7 +144,7 @@ function findEntries(
   name: string,
   entries: readonly HistoryEntryWithSourceDaemon[],
 ): readonly HistoryEntryWithSourceDaemon[] {
-  const names = listNameAndServiceIpsInHistory(name, entries)
+  const names = listHistorySearchTerms(name, entries)
   return filterHistoryByService(name, entries).filter(
     (entry) => entry.by === name || doesHistoryEntryMentionAny(entry, names),
   )

@@ -11,7 +11,7 @@ import type { ApiServerClient } from "../../kubernetes/client/cluster.ts"
 import { omitUndefined } from "../../common/omit-undefined.ts"
 import { watchClusterState } from "../model/cluster.ts"
 import type { LabFaultToggle, ClusterViewModel } from "../model/view-model.ts"
-import { startViewModelPublisher } from "./updates.ts"
+import { startDashboardUpdatePublisher } from "./updates.ts"
 import type { DashboardApiHandlers } from "./server.ts"
 import type { ServiceFilterOptions } from "../../admin/connect/select-services.ts"
 
@@ -55,7 +55,7 @@ export async function startDashboardApi(
   })
   const buildModel = (): ClusterViewModel =>
     experiments === undefined ? followed.model() : { ...followed.model(), experiments: experiments.list() }
-  const updates = startViewModelPublisher(buildModel)
+  const updates = startDashboardUpdatePublisher(buildModel)
   return {
     model: updates.after,
     past: past.getTimeline,

@@ -2,7 +2,7 @@ import { isDeepStrictEqual } from "node:util"
 import type { ClusterViewModel, ServiceViewModel, ClusterViewModelUpdate } from "../model/view-model.ts"
 
 /** Sends each new version of the cluster's view model to the browsers that wait for it by long polling. */
-export interface ViewModelPublisher {
+export interface DashboardUpdatePublisher {
   /** Signals that the cluster has changed, which schedules a rebuild of the view model. */
   readonly touch: () => void
   /**
@@ -18,7 +18,7 @@ const debounceMs = 20
 const pollTimeoutMs = 20_000
 
 /** Serves the dashboard's view model to long-polling clients. Calls `build` only after a cluster change has been signaled. */
-export function startViewModelPublisher(build: () => ClusterViewModel): ViewModelPublisher {
+export function startDashboardUpdatePublisher(build: () => ClusterViewModel): DashboardUpdatePublisher {
   const waiting = new Set<() => void>()
   let version = 0
   let newest: Snapshot | undefined

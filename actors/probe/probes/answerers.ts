@@ -1,7 +1,7 @@
 import { omitUndefined } from "../../../common/omit-undefined.ts"
 import type {
   NeighborResolutionObservation,
-  NeighborRequestsAndReplies,
+  ArpNdpRequestsAndReplies,
   ProbeResult,
 } from "../../../diagnosis/observations.ts"
 import { formatMac } from "../../../protocols/ethernet/mac.ts"
@@ -20,7 +20,7 @@ import {
   type NeighborResolver,
   openNeighborResolver,
   findOwnAddressInSameSubnet,
-  type SentNeighborRequest,
+  type SentArpNdpRequest,
 } from "../resolver.ts"
 import { findAnnouncingNodeIpInLocalSubnet, selectDiagnosticProbeInterfaces } from "../segments.ts"
 
@@ -77,9 +77,9 @@ async function probeLink(
 ): Promise<NeighborResolutionObservation> {
   async function collect(
     target: Ip,
-    sent: SentNeighborRequest,
+    sent: SentArpNdpRequest,
     waitMs = replyTimeoutMs,
-  ): Promise<NeighborRequestsAndReplies> {
+  ): Promise<ArpNdpRequestsAndReplies> {
     await sleepOnActorClock(environment, waitMs)
     const replies = resolver.replies
       .filter(({ ip, to, atMs }) => ip === target && to === sent.sender && atMs >= sent.atMs)

@@ -7,7 +7,7 @@ import type {
 } from "../../../diagnosis/observations.ts"
 import type { ActorEnvironment } from "../../../supervision/environment.ts"
 import { toProbeFailure, type DiagnosticProbeContext, toProbeSuccess, roundMs } from "../context.ts"
-import type { EndpointProbeTarget } from "../messages.ts"
+import type { ServiceEndpointToProbe } from "../messages.ts"
 
 /** The timeout for connecting to an endpoint. One retry follows, which is faster than the kernel's SYN retransmission (1 s). */
 const attemptTimeoutMs = 500
@@ -32,7 +32,7 @@ export async function probeEndpoints({
 
 function connect(
   { network, clock, timers }: ActorEnvironment,
-  { address, port }: EndpointProbeTarget,
+  { address, port }: ServiceEndpointToProbe,
 ): Promise<ConnectionProbeResult> {
   const fromMs = clock.monotonicMs()
   return new Promise((resolve) => {

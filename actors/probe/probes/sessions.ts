@@ -9,7 +9,7 @@ import { omitUndefined } from "../../../common/omit-undefined.ts"
 import { getIpFamily } from "../../../protocols/ip.ts"
 import type { ActorEnvironment } from "../../../supervision/environment.ts"
 import type { BgpSessionReport } from "../../session/messages.ts"
-import { openPacketSocketPortProber, type PacketSocketPortProbeTarget } from "../handshakes.ts"
+import { openRawFramePortProber, type RawFramePortProbeTarget } from "../handshakes.ts"
 import {
   toProbeFailure,
   type InterfaceWithAnnounceEligibility,
@@ -18,7 +18,7 @@ import {
   toProbeSuccess,
 } from "../context.ts"
 import { resolveNextHopMac, findNextHopToBgpPeer, type NextHopToBgpPeer, selectSourceAddress } from "../router-path.ts"
-import { findIpsToProbeBgpPeerWithoutPassword, type SourceAndDestinationIps } from "../alternate-source.ts"
+import { findIpsForUnauthenticatedBgpProbe, type SourceAndDestinationIps } from "../alternate-source.ts"
 
 const maxSessions = 16
 /** A TCP port that should be closed on any BGP peer. It is probed for comparison with the BGP port. */
@@ -74,7 +74,7 @@ async function probePeer(
   const [unsigned, toClosedPort, fromOtherAddress] = await Promise.all([
     tryPort({ source, destination: peer }, port),
     tryPort({ source, destination: peer }, closedPort),
-    findIpsToProbeBgpPeerWithoutPassword(path.observation, { source, mac: mac.observation }, context).then(
+    findIpsForUnauthenticatedBgpProbe(path.observation, { source, mac: mac.observation }, context).then(
       async (pair) => {
         if (pair === undefined)
           return toProbeFailure(
@@ -96,10 +96,10 @@ async function probePeer(
 
 async function tryHandshake(
   link: InterfaceWithAnnounceEligibility,
-  target: PacketSocketPortProbeTarget,
+  target: RawFramePortProbeTarget,
   environment: ActorEnvironment,
 ): Promise<ProbeResult<ConnectionProbeResult>> {
-  const handshakes = openPacketSocketPortProber(link, getIpFamily(target.destination), environment)
+  const handshakes = openRawFramePortProber(link, getIpFamily(target.destination), environment)
   if (!handshakes.ok) return convertErrnoToProbeFailure(handshakes.error)
   const { mac: _, outcome, ...rest } = await handshakes.value.probe(target)
   handshakes.value.close()

@@ -1,6 +1,6 @@
 import { createKubernetesObjectMap } from "../../../admin/manifests/objects.ts"
 import { buildClusterViewModel } from "../../../ui/model/build-view-model.ts"
-import { startViewModelPublisher } from "../../../ui/web/updates.ts"
+import { startDashboardUpdatePublisher } from "../../../ui/web/updates.ts"
 import { serveDashboard } from "../../../ui/web/server.ts"
 import type { JsonObject } from "../../../kubernetes/client/json.ts"
 import { labTest } from "../../support/lab/support.ts"
@@ -66,7 +66,7 @@ test("10,000 Services on 100 nodes render within 2 s, a change within 200 ms, an
   t.timeout(120_000)
   const objects = new Map(createKubernetesObjectMap(largeCluster(), installNamespace))
   const around = { answering: new Map(), subnets: new Map(nodes.map((name) => [name, ["10.1.0.0/24"]])) }
-  const updates = startViewModelPublisher(() =>
+  const updates = startDashboardUpdatePublisher(() =>
     buildClusterViewModel(objects, { cluster: "large", installNamespace, loadBalancerClass: "", atMs: 0, ...around }),
   )
   updates.touch()
@@ -131,7 +131,7 @@ test("10,000 Services on 100 nodes render within 2 s, a change within 200 ms, an
 test("with 150 Services, the problems and all 12 nodes fit the first screen, and every view is accessible", async (t) => {
   t.timeout(180_000)
   let model = productionModel()
-  const updates = startViewModelPublisher(() => model)
+  const updates = startDashboardUpdatePublisher(() => model)
   updates.touch()
   const events = toTimelineEvents(productionHistory).toReversed()
   const past = () => ({ events, count: events.length, errors: [] })

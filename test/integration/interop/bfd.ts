@@ -1,6 +1,6 @@
 import {
   type BfdCommand,
-  type BfdReport,
+  type BfdStatusReport,
   toBfdSessionKey,
   type BfdSessionReport,
 } from "../../../actors/bfd/messages.ts"
@@ -27,7 +27,7 @@ export interface BfdMonitor {
   session(watched: Watched): BfdSessionReport | undefined
 }
 
-type Message = BfdReport | { readonly kind: "started"; readonly bfd: ActorRef<BfdCommand> }
+type Message = BfdStatusReport | { readonly kind: "started"; readonly bfd: ActorRef<BfdCommand> }
 
 const idFor = ({ peer, local }: Watched) => ({ peer, local, multihop: false })
 
@@ -38,7 +38,7 @@ export function watch(all: readonly Watched[], onPaths: (paths: BfdStatesByBgpPe
   const config: BfdThreadConfig = { logLevel: "error", descriptors: createFileDescriptorTable() }
   // Long intervals tolerate a busy machine. The test checks interoperability, not speed.
   const profile = { transmitInterval: 300, receiveInterval: 300, detectMultiplier: 5 }
-  let sessions: BfdReport["sessions"] = []
+  let sessions: BfdStatusReport["sessions"] = []
   const session = (watched: Watched) => sessions.find(({ key }) => key === toBfdSessionKey(idFor(watched)))
   const actor: Actor<undefined, undefined, Message> = {
     kind: "watching",

@@ -1,6 +1,6 @@
 import assert from "node:assert/strict"
 import type { ExecutionContext } from "ava"
-import { replayDecisions } from "../../../actors/history/replay.ts"
+import { replayDecisionsFromHistory } from "../../../actors/history/replay.ts"
 import type { ServiceFacts } from "../../../config/facts.ts"
 import { createSimulator } from "../../../supervision/simulator/environment.ts"
 import { disk } from "../history/disk.ts"
@@ -35,7 +35,7 @@ export async function startSimulatedController(t: ExecutionContext, pools: PoolS
   t.teardown(async () => {
     await settle(system.stop())
     assert.deepEqual(running.duplicates, [])
-    assert.deepEqual(replayDecisions(history.recorded()).differences, [])
+    assert.deepEqual(replayDecisionsFromHistory(history.recorded()).differences, [])
   })
   await advance()
   return {

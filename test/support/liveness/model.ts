@@ -4,7 +4,7 @@ import { SpeakerLivenessMonitor } from "../../../cluster/liveness/segment.ts"
 import type {
   Layer2ElectionOverrides,
   ServiceIpOwnershipEvent,
-  PeerSpeakerGossipInfo,
+  RemoteSpeakerGossipMember,
   SpeakerLivenessMonitorEnvironment,
   OwnElectionRankForAddress,
 } from "../../../cluster/liveness/state.ts"
@@ -53,7 +53,7 @@ export class Model {
   readonly cache = new Map<string, string>()
   readonly events: (ServiceIpOwnershipEvent & { readonly at: string; readonly atMs: number })[] = []
   readonly byMac: ReadonlyMap<string, ModelNode>
-  readonly members: readonly PeerSpeakerGossipInfo[]
+  readonly members: readonly RemoteSpeakerGossipMember[]
   readonly random: () => number
   nowMs = 0
   /** Observes every frame that a node sends. */
@@ -238,7 +238,7 @@ export class ModelNode implements SpeakerLivenessMonitorEnvironment {
     const members =
       this.dead.size === 0
         ? all
-        : all.map((each, i): PeerSpeakerGossipInfo => (this.dead.has(i) ? { ...each, state: "dead" } : each))
+        : all.map((each, i): RemoteSpeakerGossipMember => (this.dead.has(i) ? { ...each, state: "dead" } : each))
     this.run((segment) => {
       this.#own = new Set(addresses.filter(({ role }) => role === "own").map(({ ip }) => ip))
       this.#hasChanged = true
@@ -286,7 +286,7 @@ export class ModelNode implements SpeakerLivenessMonitorEnvironment {
       })
   }
 
-  probePort({ name, macs: [mac = ""] }: PeerSpeakerGossipInfo): void {
+  probePort({ name, macs: [mac = ""] }: RemoteSpeakerGossipMember): void {
     const model = this.#model
     const peer = model.byMac.get(mac)
     if (peer === undefined || !model.routes(this, peer) || !model.routes(peer, this)) return

@@ -1,6 +1,6 @@
 import type { Layer2Command, Layer2StatusReport } from "../../../actors/layer2/messages.ts"
 import type { SpeakerMetrics, SpeakerStatus, SpeakerStatusQuery } from "../../../actors/announcer/messages.ts"
-import type { BfdCommand, BfdReport } from "../../../actors/bfd/messages.ts"
+import type { BfdCommand, BfdStatusReport } from "../../../actors/bfd/messages.ts"
 import type { BgpCommand, BgpBackendStatusReport, BgpSessionReport } from "../../../actors/session/messages.ts"
 import type { DiagnosticProbeThreadRequest } from "../../../actors/probe/messages.ts"
 import { type SpeakerConfig, speakerActor } from "../../../actors/speaker.ts"
@@ -43,7 +43,7 @@ export async function speaker(over: Partial<SpeakerConfig> & Harness = {}) {
   const layer2 = recorder<Layer2Command, Layer2StatusReport>()
   const bgp = recorder<BgpCommand, BgpBackendStatusReport>()
   const gossip = recorder<GossipCommand, GossipMemberList>()
-  const bfd = recorder<BfdCommand, BfdReport>()
+  const bfd = recorder<BfdCommand, BfdStatusReport>()
   const observer = recorder<DiagnosticProbeThreadRequest, never>()
   const { gossip: withGossip, seed: _, before, ...config } = over
 
@@ -119,7 +119,7 @@ export async function speaker(over: Partial<SpeakerConfig> & Harness = {}) {
     },
     layer2Report: (over: Partial<Layer2StatusReport>) => report(layer2, { ...noReport, ...over }),
     bgpReport: (report_: BgpBackendStatusReport) => report(bgp, report_),
-    bfdReport: (sessions: BfdReport["sessions"]) =>
+    bfdReport: (sessions: BfdStatusReport["sessions"]) =>
       report(bfd, { kind: "bfd-report", sessions, dropped: { ttl: 4 }, refused: 0 }),
     /** The thread misses its next update or version check. */
     loseNextUpdate: (thread: "layer2" | "bgp", onLost: () => void) => ({ layer2, bgp })[thread].loseNext(onLost),

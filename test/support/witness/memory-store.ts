@@ -1,13 +1,13 @@
 import type {
   SplitBrainWitnessResponse,
-  SplitBrainWitnessAddressClaim,
+  AddressClaimInSplitBrainWitness,
   SplitBrainWitnessStore,
 } from "../../../cluster/witness/messages.ts"
 
 /** Implements the rules of the Redis script in memory, on the test's clock. `store.test.ts` runs the same tests on both. */
 export class MemoryWitness {
   readonly #nowMs: () => number
-  readonly #claims = new Map<string, Map<string, SplitBrainWitnessAddressClaim>>()
+  readonly #claims = new Map<string, Map<string, AddressClaimInSplitBrainWitness>>()
   readonly #epochs = new Map<string, number>()
   /** The behavior of an exchange. By default it is answered at once. */
   mode: "answers" | "refuses" | "hangs" = "answers"
@@ -36,7 +36,7 @@ export class MemoryWitness {
         if (this.mode === "hangs") return new Promise(() => undefined)
         return requests.map(({ ip, operation }): SplitBrainWitnessResponse => {
           const nowMs = this.#nowMs()
-          const claims = this.#claims.get(ip) ?? new Map<string, SplitBrainWitnessAddressClaim>()
+          const claims = this.#claims.get(ip) ?? new Map<string, AddressClaimInSplitBrainWitness>()
           this.#claims.set(ip, claims)
           for (const [name, { renewedMs }] of claims) if (renewedMs + ttlMs < nowMs) claims.delete(name)
           const others = [...claims.values()].filter((claim) => claim.node !== node)

@@ -1,6 +1,6 @@
 import test from "ava"
 import type { Endpoint } from "../../../common/host-network.ts"
-import { findInterfaceAddresses } from "../../../supervision/real-tcp.ts"
+import { listAddressesOnSameInterface } from "../../../supervision/real-tcp.ts"
 import { createRealActorEnvironment } from "../../../supervision/real-environment.ts"
 import type { TcpConnection, TcpHandlers, TcpListener, TcpConnectOptions } from "../../../supervision/environment.ts"
 import { ipv6Loopback, linux } from "../../support/prerequisites.ts"
@@ -215,10 +215,10 @@ test("VLANs on one NIC share a link-local address, and the zone distinguishes th
     eth0: [{ address: "192.0.2.1" }, { address: "2001:db8::1" }, { address: "fe80::1" }],
     "eth0.100": [{ address: "fe80::1" }, { address: "2001:db8:100::1" }],
   }
-  t.deepEqual(findInterfaceAddresses("fe80::1", "eth0.100", interfaces), ["fe80::1", "2001:db8:100::1"])
-  t.deepEqual(findInterfaceAddresses("192.0.2.1", undefined, interfaces), ["192.0.2.1", "2001:db8::1", "fe80::1"])
-  t.deepEqual(findInterfaceAddresses("fe80::1", "a-vrf", interfaces), ["192.0.2.1", "2001:db8::1", "fe80::1"])
-  t.deepEqual(findInterfaceAddresses("192.0.2.9", undefined, interfaces), [])
+  t.deepEqual(listAddressesOnSameInterface("fe80::1", "eth0.100", interfaces), ["fe80::1", "2001:db8:100::1"])
+  t.deepEqual(listAddressesOnSameInterface("192.0.2.1", undefined, interfaces), ["192.0.2.1", "2001:db8::1", "fe80::1"])
+  t.deepEqual(listAddressesOnSameInterface("fe80::1", "a-vrf", interfaces), ["192.0.2.1", "2001:db8::1", "fe80::1"])
+  t.deepEqual(listAddressesOnSameInterface("192.0.2.9", undefined, interfaces), [])
 })
 
 test("a delay above Node's timer limit does not fire at once", async (t) => {

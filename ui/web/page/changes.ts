@@ -1,7 +1,7 @@
 import type { TimelineEvent, ClusterViewModel, ServiceViewModel } from "../../model/view-model.ts"
 
 /** A change in the cluster that the dashboard detects by comparing two consecutive snapshots of the cluster's state. */
-export interface DashboardDetectedChangeEvent extends TimelineEvent {
+export interface DetectedClusterChange extends TimelineEvent {
   /**
    * Changes that have the same `group` are shown as one event. The event's text is the number of changes followed by `group`, as
    * in "14 Services moved from node-1".
@@ -10,7 +10,7 @@ export interface DashboardDetectedChangeEvent extends TimelineEvent {
   readonly count?: number
 }
 
-type ChangeText = Omit<DashboardDetectedChangeEvent, "atMs" | "service">
+type ChangeText = Omit<DetectedClusterChange, "atMs" | "service">
 
 const mergeWithinMs = 10_000
 const maxChanges = 200
@@ -18,9 +18,9 @@ const maxDetails = 50
 
 /** Adds cluster changes to the dashboard's list, newest first. Related changes, such as those of one fail-over, form one item. */
 export function mergeDetectedClusterChanges(
-  known: readonly DashboardDetectedChangeEvent[],
-  added: readonly DashboardDetectedChangeEvent[],
-): readonly DashboardDetectedChangeEvent[] {
+  known: readonly DetectedClusterChange[],
+  added: readonly DetectedClusterChange[],
+): readonly DetectedClusterChange[] {
   const merged = [...known]
   for (const change of added.toReversed()) {
     const { group, atMs, severity, text } = change
@@ -38,12 +38,9 @@ export function mergeDetectedClusterChanges(
 }
 
 /** Lists the changes to Services, nodes and BGP sessions between two versions of the dashboard's view model, newest first. */
-export function diffViewModels(
-  before: ClusterViewModel,
-  after: ClusterViewModel,
-): readonly DashboardDetectedChangeEvent[] {
+export function diffViewModels(before: ClusterViewModel, after: ClusterViewModel): readonly DetectedClusterChange[] {
   const { atMs } = after
-  const changes: DashboardDetectedChangeEvent[] = []
+  const changes: DetectedClusterChange[] = []
   // An unchanged Service is the same object in both view models, so comparing references is enough.
   const [known, now] = [new Set(before.services), new Set(after.services)]
   const services = new Map(before.services.flatMap((other) => (now.has(other) ? [] : [[other.key, other] as const])))

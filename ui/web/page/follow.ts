@@ -1,12 +1,12 @@
 import { useEffect, useState } from "preact/hooks"
 import type { ClusterViewModel, ClusterViewModelUpdate } from "../../model/view-model.ts"
 import { requestDashboardApi, DashboardApiError, describeDashboardApiError } from "./api.ts"
-import { type DashboardDetectedChangeEvent, diffViewModels, mergeDetectedClusterChanges } from "./changes.ts"
+import { type DetectedClusterChange, diffViewModels, mergeDetectedClusterChanges } from "./changes.ts"
 
 interface DashboardState {
   readonly model?: ClusterViewModel
   /** The changes in the cluster since the dashboard was opened, newest first. */
-  readonly changes: readonly DashboardDetectedChangeEvent[]
+  readonly changes: readonly DetectedClusterChange[]
   /** The error message while the dashboard has no connection to its server. */
   readonly lost?: string
 }

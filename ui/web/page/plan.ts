@@ -1,7 +1,7 @@
 import { html } from "htm/preact"
 import { useState } from "preact/hooks"
 import type { ManifestFileError } from "../../../admin/manifests/parse.ts"
-import type { ManifestChangePlan, PlannedServiceChange } from "../../../admin/planning/plan.ts"
+import type { ManifestChangePlan, PredictedServiceChange } from "../../../admin/planning/plan.ts"
 import type { ClusterViewModel } from "../../model/view-model.ts"
 import { requestDashboardApi, describeDashboardApiError } from "./api.ts"
 import { ClusterMapView } from "./map.ts"
@@ -129,7 +129,7 @@ function applyPlan(model: ClusterViewModel, { services: changes }: ManifestChang
 function Changed({
   change: { service, addresses, pool, announcements, notes },
 }: {
-  readonly change: PlannedServiceChange
+  readonly change: PredictedServiceChange
 }) {
   const { before, after, reasons } = addresses
   const { layer2, bgp } = announcements

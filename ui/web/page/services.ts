@@ -23,7 +23,7 @@ export function ServicesView({ model: { services }, selected, search = "" }: Ser
     history.replaceState(null, "", toDashboardHref({ view: "services", search: text }))
     dispatchEvent(new HashChangeEvent("hashchange"))
   }
-  const keys = createServiceListKeyHandler(found, selected, search)
+  const keys = createServiceListArrowKeyHandler(found, selected, search)
   return html`
     <form class="search" role="search" onSubmit=${(event: Event) => event.preventDefault()}>
       <input
@@ -143,7 +143,7 @@ function Row({
 }
 
 /** Returns a handler that moves the selection with the arrow keys. */
-export function createServiceListKeyHandler(
+export function createServiceListArrowKeyHandler(
   services: readonly ServiceViewModel[],
   selected: string | undefined,
   search: string,

@@ -3,7 +3,7 @@ import { bfdActor } from "../../../../actors/bfd/bfd.ts"
 import {
   toBfdSessionKey,
   type BfdCommand,
-  type BfdReport,
+  type BfdStatusReport,
   type BfdSessionReport,
   type DesiredBfdSession,
 } from "../../../../actors/bfd/messages.ts"
@@ -17,7 +17,7 @@ const profile = { transmitInterval: 50, receiveInterval: 50, detectMultiplier: 3
 
 interface Node {
   readonly system: ActorSystem
-  readonly reports: BfdReport[]
+  readonly reports: BfdStatusReport[]
   /** Sends the sessions again, as after a restart of the actor. */
   republish(...sessions: DesiredBfdSession[]): void
   want(...sessions: DesiredBfdSession[]): void
@@ -32,8 +32,8 @@ function node(
   environment: ActorEnvironment = sim.environment(name, { addresses: [address] }),
 ): Node {
   const system = startActorSystem({ name, environment, log: recordingLog() })
-  const reports: BfdReport[] = []
-  const subscriber: Actor<undefined, undefined, BfdReport> = {
+  const reports: BfdStatusReport[] = []
+  const subscriber: Actor<undefined, undefined, BfdStatusReport> = {
     kind: "subscriber",
     start: () => undefined,
     receive(_state, report) {

@@ -6,7 +6,7 @@ import fc from "fast-check"
 import type { GossipMember } from "../../../../cluster/messages.ts"
 import { hashIpAddress } from "../../../../cluster/node-meta.ts"
 import type { NodeFacts } from "../../../../config/facts.ts"
-import { maxLiveSpeakersAheadOfStandbyNode } from "../../../../decisions/announcement/failover-rank.ts"
+import { maxLiveSpeakersOutrankingStandby } from "../../../../decisions/announcement/failover-rank.ts"
 import { ip, node } from "../../../support/announcer/facts.ts"
 import { bgpNamed, l2Named } from "../../../support/configuration.ts"
 import type { MemoryClusterApi } from "../../../support/memory-cluster-api.ts"
@@ -149,7 +149,7 @@ async function assertFullElections(speaker: Speaker): Promise<void> {
     if (place !== 0)
       assert.deepEqual(
         ahead,
-        place > 0 && place <= maxLiveSpeakersAheadOfStandbyNode ? candidates.slice(0, place) : undefined,
+        place > 0 && place <= maxLiveSpeakersOutrankingStandby ? candidates.slice(0, place) : undefined,
       )
   }
 }

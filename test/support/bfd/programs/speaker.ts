@@ -1,7 +1,7 @@
 // Runs the BFD thread under a parent that resends its state after a restart. Commands, logs and reports are JSON lines.
 import { readdirSync } from "node:fs"
 import { createInterface } from "node:readline"
-import type { BfdCommand, BfdReport, DesiredBfdSession } from "../../../../actors/bfd/messages.ts"
+import type { BfdCommand, BfdStatusReport, DesiredBfdSession } from "../../../../actors/bfd/messages.ts"
 import type { BfdThreadConfig } from "../../../../daemon/threads/bfd.ts"
 import { createFileDescriptorTable } from "../../../../io/descriptors.ts"
 import type { Actor, ActorContext, Log, ThreadEntryPoint } from "../../../../supervision/actor.ts"
@@ -20,7 +20,7 @@ export type SpeakerCommand =
 type Message =
   | { readonly kind: "sessions"; readonly sessions: readonly DesiredBfdSession[] }
   | { readonly kind: "up" }
-  | BfdReport
+  | BfdStatusReport
 
 interface State {
   readonly bfd: ActorRef<BfdCommand>

@@ -1,5 +1,5 @@
 import test from "ava"
-import { selectDesiredPeers } from "../../../../actors/peers/sessions.ts"
+import { selectDesiredBgpPeers } from "../../../../actors/peers/sessions.ts"
 import { diffDesiredBgpPeers } from "../../../../actors/peers/changes.ts"
 import { SecretText } from "../../../../config/secret-text.ts"
 import type { ValidatedBgpPeer, BgpPeerSessionSettings } from "../../../../config/snapshot.ts"
@@ -8,7 +8,7 @@ import type { DesiredBgpPeer, BgpPeerSettings } from "../../../../actors/session
 const session = { myASN: 64500, peerASN: 64501, address: "192.0.2.1", port: 179, holdSeconds: 90 }
 const peer: ValidatedBgpPeer = { name: "p", nodeSelectors: [], session }
 const sessionsOf = (...peers: readonly ValidatedBgpPeer[]): BgpPeerSettings[] =>
-  selectDesiredPeers({ peers, labels: { rack: "a" }, isDrained: false }, "worker-1").map((one) => one.session)
+  selectDesiredBgpPeers({ peers, labels: { rack: "a" }, isDrained: false }, "worker-1").map((one) => one.session)
 
 test("a session has its resolved secrets, and a fallback router ID for nodes without an IPv4 address", (t) => {
   const settings: BgpPeerSessionSettings = { ...session, vrf: "red", passive: true }

@@ -3,7 +3,7 @@ import test from "ava"
 import { EventHistoryBuffer } from "../../../../actors/history/entry-list.ts"
 import type { HistoryEntry } from "../../../../actors/history/entry.ts"
 import type { DecisionInputSnapshot } from "../../../../actors/history/facts.ts"
-import { replayDecisions } from "../../../../actors/history/replay.ts"
+import { replayDecisionsFromHistory } from "../../../../actors/history/replay.ts"
 import { temporaryDirectory } from "../../../support/kubernetes/client/fake-api.ts"
 import { troupe } from "../../../support/lab/support.ts"
 import { runScenario } from "../../../support/simulated/run.ts"
@@ -37,10 +37,14 @@ test("the decisions of simulated speakers replay with the same results", async (
   let same = 0
   for (const seed of seeds) {
     for (const [host, own] of await recorded(seed)) {
-      const again = replayDecisions(own.recorded())
+      const again = replayDecisionsFromHistory(own.recorded())
       t.deepEqual([again.differences, again.unknown], [[], 0], `seed ${seed}, ${host}`)
       same += again.same
-      t.deepEqual(replayDecisions(newest(own)).differences, [], `seed ${seed}, ${host}, without what is long ago`)
+      t.deepEqual(
+        replayDecisionsFromHistory(newest(own)).differences,
+        [],
+        `seed ${seed}, ${host}, without what is long ago`,
+      )
     }
   }
   t.log(`${same} decisions`)

@@ -1,6 +1,6 @@
 import test from "ava"
 import {
-  mergeHeartbeatResultsOfInterfaces,
+  mergePerInterfaceHeartbeatResults,
   updateHeartbeatResultsByInterface,
 } from "../../../../actors/layer2/report.ts"
 import type { Layer2RootActorState } from "../../../../actors/layer2/state.ts"
@@ -21,5 +21,5 @@ test("a removed interface leaves no entry behind", (t) => {
     report(`pod${i}`, [])
   }
   t.deepEqual([...nodes.keys()], ["eth0"])
-  t.deepEqual(mergeHeartbeatResultsOfInterfaces(nodes), { kind: "monitored-nodes", responsive: ["bravo"], silent: [] })
+  t.deepEqual(mergePerInterfaceHeartbeatResults(nodes), { kind: "monitored-nodes", responsive: ["bravo"], silent: [] })
 })

@@ -1,5 +1,5 @@
 import test, { type ExecutionContext } from "ava"
-import { routerAdvertiserActor } from "../../../../actors/session/advertiser.ts"
+import { ipv6RouterAdvertiserActor } from "../../../../actors/session/advertiser.ts"
 import type { DesiredBgpPeer } from "../../../../actors/session/messages.ts"
 import { omitUndefined } from "../../../../common/omit-undefined.ts"
 import { createRealActorEnvironment } from "../../../../supervision/real-environment.ts"
@@ -46,7 +46,7 @@ async function advertise(t: ExecutionContext, outcomes: readonly SendResult[], r
   })
   const log = { debug: write("debug"), info: write("info"), warn: write("warn"), error: write("error") }
   const system = startActorSystem({ name: "advertiser-test", environment, log })
-  system.spawn({ id: "advertiser", actor: routerAdvertiserActor, config: { device: "eth0" } })
+  system.spawn({ id: "advertiser", actor: ipv6RouterAdvertiserActor, config: { device: "eth0" } })
   await until("all rounds", () => waits.length >= rounds)
   const seen = { waits: [...waits], sent: [...sent], lines: [...lines] }
   await system.stop()

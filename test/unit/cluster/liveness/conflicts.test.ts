@@ -1,12 +1,18 @@
 import test from "ava"
 import { SpeakerLivenessMonitor } from "../../../../cluster/liveness/segment.ts"
-import type { SpeakerLivenessMonitorConfig, PeerSpeakerGossipInfo } from "../../../../cluster/liveness/state.ts"
+import type { SpeakerLivenessMonitorConfig, RemoteSpeakerGossipMember } from "../../../../cluster/liveness/state.ts"
 import { ip } from "../../../support/arp/frames.ts"
 import { RecordingHost } from "../../../support/liveness/recording-host.ts"
 
 const address = ip("192.0.2.200")
 const mac = "02:00:00:00:00:ee"
-const member: PeerSpeakerGossipInfo = { name: "other", address: ip("10.0.0.2"), port: 7946, macs: [mac], state: "dead" }
+const member: RemoteSpeakerGossipMember = {
+  name: "other",
+  address: ip("10.0.0.2"),
+  port: 7946,
+  macs: [mac],
+  state: "dead",
+}
 
 function start(change: Partial<SpeakerLivenessMonitorConfig>, ahead: readonly string[] = []) {
   const host = new RecordingHost()

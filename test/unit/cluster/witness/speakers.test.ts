@@ -5,7 +5,7 @@ import {
   selectIpsToWithdrawForSplitBrain,
   type ReactionToSplitBrain,
 } from "../../../../actors/announcer/yield-to-witness.ts"
-import type { SplitBrainWitnessClaimConflict } from "../../../../cluster/witness/messages.ts"
+import type { SplitBrainAddressConflict } from "../../../../cluster/witness/messages.ts"
 import { omitUndefined } from "../../../../common/omit-undefined.ts"
 import { type Cluster, cluster, web } from "../../../support/liveness/cluster.ts"
 import { member, put, speaker } from "../../../support/speaker/harness.ts"
@@ -183,7 +183,7 @@ test("settle: the older claim yields while gossip reaches the other node, and bo
   t.deepEqual(memory.holders(web), ["bravo", "charlie"], "a restarted witness actor gets the state again")
 })
 
-const conflict = (over: Partial<SplitBrainWitnessClaimConflict> = {}): SplitBrainWitnessClaimConflict => ({
+const conflict = (over: Partial<SplitBrainAddressConflict> = {}): SplitBrainAddressConflict => ({
   ip: web,
   node: "bravo",
   macs: [],
@@ -193,7 +193,7 @@ const conflict = (over: Partial<SplitBrainWitnessClaimConflict> = {}): SplitBrai
 })
 const rows: readonly (readonly [
   string,
-  SplitBrainWitnessClaimConflict,
+  SplitBrainAddressConflict,
   ReactionToSplitBrain,
   number | undefined,
   boolean,

@@ -1,8 +1,8 @@
 // Tests the witness actor on virtual time: its claims, its conflicts, and that nothing blocks on it.
 import test from "ava"
-import { findConflictingAddressClaim } from "../../../../cluster/witness/claims.ts"
+import { findConflictingClaimOfOtherNode } from "../../../../cluster/witness/claims.ts"
 import type {
-  SplitBrainWitnessAddressClaim,
+  AddressClaimInSplitBrainWitness,
   SplitBrainWitnessCommand,
   SplitBrainWitnessStatusReport,
 } from "../../../../cluster/witness/messages.ts"
@@ -196,7 +196,7 @@ test("addresses beyond the claim limit are not claimed", async (t) => {
   t.like(node("alpha").last(), { up: true, claims: 4096, unclaimed: 904 })
 })
 
-const claim = (over: Partial<SplitBrainWitnessAddressClaim>): SplitBrainWitnessAddressClaim => ({
+const claim = (over: Partial<AddressClaimInSplitBrainWitness>): AddressClaimInSplitBrainWitness => ({
   node: "alpha",
   macs: [],
   epoch: 1,
@@ -206,7 +206,7 @@ const claim = (over: Partial<SplitBrainWitnessAddressClaim>): SplitBrainWitnessA
 })
 test("a conflict needs both claims renewed for three seconds of overlap, and names the highest epoch", (t) => {
   const own = claim({})
-  const rows: readonly (readonly [Partial<SplitBrainWitnessAddressClaim>, boolean])[] = [
+  const rows: readonly (readonly [Partial<AddressClaimInSplitBrainWitness>, boolean])[] = [
     [{ sinceMs: 7000 }, true],
     [{ sinceMs: 7001 }, false],
     [{ sinceMs: -90_000, renewedMs: 2999 }, false],
@@ -214,13 +214,13 @@ test("a conflict needs both claims renewed for three seconds of overlap, and nam
   ]
   for (const [over, split] of rows) {
     const other = claim({ node: "bravo", ...over })
-    t.is(findConflictingAddressClaim({ own, others: [other] }) !== undefined, split, JSON.stringify(over))
+    t.is(findConflictingClaimOfOtherNode({ own, others: [other] }) !== undefined, split, JSON.stringify(over))
   }
   const [older, newer] = [claim({ node: "bravo", epoch: 2 }), claim({ node: "charlie", epoch: 3 })]
-  t.is(findConflictingAddressClaim({ own, others: [older, newer] }), newer)
-  t.is(findConflictingAddressClaim({ own, others: [] }), undefined)
+  t.is(findConflictingClaimOfOtherNode({ own, others: [older, newer] }), newer)
+  t.is(findConflictingClaimOfOtherNode({ own, others: [] }), undefined)
   t.is(
-    findConflictingAddressClaim({ others: [claim({ sinceMs: 9999 })] })?.node,
+    findConflictingClaimOfOtherNode({ others: [claim({ sinceMs: 9999 })] })?.node,
     "alpha",
     "an observer sees it at once",
   )

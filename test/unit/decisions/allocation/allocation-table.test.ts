@@ -1,7 +1,7 @@
 import test from "ava"
 import fc from "fast-check"
 import { AllocationTable } from "../../../../decisions/allocation/allocation-table.ts"
-import { checkPoolAccess } from "../../../../decisions/allocation/compatibility.ts"
+import { checkServiceMayUsePool } from "../../../../decisions/allocation/compatibility.ts"
 import { decideAllocation } from "../../../../decisions/allocation/decide.ts"
 import { prefersDualStack, hasSameAddresses } from "../../../../decisions/allocation/families.ts"
 import { FreeAddressIndex } from "../../../../decisions/allocation/free-space.ts"
@@ -129,7 +129,7 @@ function keepable(facts: ServiceFacts, naive: ReferenceTable): boolean {
     addresses.length > 0 &&
     facts.type === "LoadBalancer" &&
     owner !== undefined &&
-    checkPoolAccess(owner, facts) === undefined &&
+    checkServiceMayUsePool(owner, facts) === undefined &&
     addresses.every((ip) => naive.may(getAddressSharingConstraints(facts), ip)) &&
     (addresses.length === wanted || (wanted === 2 && prefersDualStack(facts))) &&
     (wanted === 2 || addresses[0]?.includes(":") === facts.clusterIPs[0]?.includes(":")) &&

@@ -5,7 +5,7 @@ import {
   describeBgpAnnouncementReason,
 } from "../../../../decisions/announcement/bgp.ts"
 import type { SpeakerClusterView } from "../../../../decisions/announcement/cluster-view.ts"
-import { groupRoutesForPeer } from "../../../../actors/session/route-groups.ts"
+import { groupPeerRoutesByPathAttributes } from "../../../../actors/session/route-groups.ts"
 import type { EndpointFacts, ServiceFacts } from "../../../../config/facts.ts"
 import type { BGPAdvertisement } from "../../../../config/snapshot.ts"
 import { bgp, endpoints, ip, node, pool, service, view } from "../../../support/announcer/facts.ts"
@@ -228,7 +228,7 @@ test("a session has the routes that name it and those for every peer", (t) => {
     route("192.0.2.3/32", { peers: ["c"] }),
   ]
   t.deepEqual(
-    groupRoutesForPeer("a", all).flatMap(({ prefixes }) => prefixes),
+    groupPeerRoutesByPathAttributes("a", all).flatMap(({ prefixes }) => prefixes),
     ["192.0.2.1/32", "192.0.2.2/32"],
   )
 })
@@ -238,7 +238,7 @@ test("one prefix gives one route, with merged communities in numeric order and t
     route("192.0.2.0/24", { localPref: 50, communities: ["65000:100", "65000:20"] }),
     route("192.0.2.0/24", { localPref: 70, communities: ["65000:3", "65000:20", "65000:1:2"] }),
   ]
-  t.deepEqual(groupRoutesForPeer("a", all), [
+  t.deepEqual(groupPeerRoutesByPathAttributes("a", all), [
     { localPref: 50, communities: ["65000:1:2", "65000:3", "65000:20", "65000:100"], prefixes: ["192.0.2.0/24"] },
   ])
 })
@@ -254,8 +254,8 @@ test("routes that differ only in prefix form one group, and groups and prefixes 
     { localPref: 0, communities: [], prefixes: ["192.0.2.2/32", "192.0.2.3/32"] },
     { localPref: 0, communities: ["65000:1"], prefixes: ["192.0.2.1/32", "192.0.2.9/32"] },
   ]
-  t.deepEqual(groupRoutesForPeer("a", all), groups)
-  t.deepEqual(groupRoutesForPeer("a", all.toReversed()), groups)
+  t.deepEqual(groupPeerRoutesByPathAttributes("a", all), groups)
+  t.deepEqual(groupPeerRoutesByPathAttributes("a", all.toReversed()), groups)
 })
 
 test("a route carries MED and prepend, which one of two overlapping advertisements may leave unset", (t) => {
@@ -263,7 +263,7 @@ test("a route carries MED and prepend, which one of two overlapping advertisemen
     advertisements: [bgp({ name: "a", med: 50 }), bgp({ name: "b", prepend: 2 }), bgp({ name: "c" })],
   })
   if (decision.kind !== "announce") return t.fail()
-  t.deepEqual(groupRoutesForPeer("p", decision.routes), [
+  t.deepEqual(groupPeerRoutesByPathAttributes("p", decision.routes), [
     { localPref: 0, communities: [], med: 50, prepend: 2, prefixes: ["192.0.2.10/32"] },
   ])
 })
@@ -298,11 +298,11 @@ test("Services that share an address get the lowest MED and the shortest prepend
     { ...route("192.0.2.1/32"), communities: ["65000:1"] },
   ]
   const want = [{ localPref: 0, communities: ["65000:1"], med: 30, prepend: 1, prefixes: ["192.0.2.1/32"] }]
-  t.deepEqual(groupRoutesForPeer("a", all), want)
-  t.deepEqual(groupRoutesForPeer("a", all.toReversed()), want)
+  t.deepEqual(groupPeerRoutesByPathAttributes("a", all), want)
+  t.deepEqual(groupPeerRoutesByPathAttributes("a", all.toReversed()), want)
 })
 
 test("routes that differ in MED or prepend are groups of their own", (t) => {
   const all = [{ ...route("192.0.2.1/32"), med: 1 }, { ...route("192.0.2.2/32"), prepend: 1 }, route("192.0.2.3/32")]
-  t.is(groupRoutesForPeer("a", all).length, 3)
+  t.is(groupPeerRoutesByPathAttributes("a", all).length, 3)
 })

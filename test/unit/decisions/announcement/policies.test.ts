@@ -12,8 +12,8 @@ import {
   buildLayer2ElectionPolicyInputs,
 } from "../../../../decisions/announcement/policies.ts"
 import {
-  emptySpreadElectionPolicyAssignment,
-  type SpreadElectionPolicyAssignment,
+  emptyNodeAssignmentBySpreadPolicy,
+  type NodeAssignmentBySpreadPolicy,
 } from "../../../../decisions/announcement/spread.ts"
 import type { SpeakerClusterView } from "../../../../decisions/announcement/cluster-view.ts"
 import { hashIpAddress, hashInterfaceName, type NodeMeta } from "../../../../cluster/node-meta.ts"
@@ -30,7 +30,7 @@ const web6 = ip("2001:db8::5")
 type AdvertisedMeta = Partial<Pick<NodeMeta, "subnets" | "claims">>
 const on = (
   metas: Readonly<Record<string, AdvertisedMeta>>,
-  spread: SpreadElectionPolicyAssignment = emptySpreadElectionPolicyAssignment,
+  spread: NodeAssignmentBySpreadPolicy = emptyNodeAssignmentBySpreadPolicy,
 ): Layer2ElectionPolicyInputs =>
   buildLayer2ElectionPolicyInputs(
     new Map(
@@ -46,7 +46,7 @@ const subnets = (...of: readonly (readonly [string, string])[]): AdvertisedMeta 
 const claims = (epoch: number, address = web): AdvertisedMeta => ({
   claims: [{ address: hashIpAddress(address), epoch }],
 })
-const spread = (...order: readonly string[]): SpreadElectionPolicyAssignment => ({
+const spread = (...order: readonly string[]): NodeAssignmentBySpreadPolicy => ({
   orders: new Map([[web, order]]),
   shares: new Map([[order[0] ?? "", 3]]),
 })

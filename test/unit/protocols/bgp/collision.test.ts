@@ -1,5 +1,8 @@
 import test from "ava"
-import { resolveBgpConnectionCollision, type BgpCollisionResolution } from "../../../../protocols/bgp/collision.ts"
+import {
+  resolveBgpConnectionCollision,
+  type BgpConnectionToKeepOnCollision,
+} from "../../../../protocols/bgp/collision.ts"
 import type { NegotiatedBgpParameters } from "../../../../protocols/bgp/negotiation.ts"
 import { createBgpSession, type BgpSession, type BgpFsmState } from "../../../../protocols/bgp/session.ts"
 import type { Ip } from "../../../../protocols/ip.ts"
@@ -21,7 +24,11 @@ const states: readonly BgpFsmState[] = ["idle", "connect", "active", "open-sent"
 const table: Readonly<
   Record<
     BgpFsmState,
-    readonly [sent: BgpCollisionResolution, confirm: BgpCollisionResolution, established: BgpCollisionResolution]
+    readonly [
+      sent: BgpConnectionToKeepOnCollision,
+      confirm: BgpConnectionToKeepOnCollision,
+      established: BgpConnectionToKeepOnCollision,
+    ]
   >
 > = {
   idle: ["second", "second", "second"],

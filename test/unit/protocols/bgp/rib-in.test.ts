@@ -4,7 +4,7 @@ import { matchesPrefixFilter, parsePrefixFilter, type PrefixFilter } from "../..
 import { decode } from "../../../../protocols/bgp/packet.ts"
 import {
   createAdjRibIn,
-  type BgpRouteImportSessionParameters,
+  type BgpSessionParametersForRouteImport,
   applyUpdateToAdjRibIn,
   type RouteRejectionReason,
   routeRejectionReasons,
@@ -24,7 +24,7 @@ const prefix = (text: string): Prefix => {
   if (parsed === undefined) throw new Error(text)
   return parsed
 }
-const context: BgpRouteImportSessionParameters = {
+const context: BgpSessionParametersForRouteImport = {
   myASN: 64512,
   peerASN: 64513,
   local: "192.0.2.1" as Ip,
@@ -162,7 +162,7 @@ for (const [reason, input, change] of [
     const rib = createAdjRibIn()
     const { policy = everything, context: around = context } = change as {
       policy?: typeof everything
-      context?: BgpRouteImportSessionParameters
+      context?: BgpSessionParametersForRouteImport
     }
     t.false(applyUpdateToAdjRibIn(rib, input, policy, around).hasChanged)
     t.is(rib.routes.size, 0)

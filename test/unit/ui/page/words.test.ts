@@ -5,7 +5,7 @@ import type { ServiceViewModel } from "../../../../ui/model/view-model.ts"
 const place = { hash: "" }
 Object.assign(globalThis, { location: place, sessionStorage: { getItem: () => null } })
 const { formatPoolSize } = await import("../../../../ui/web/page/pools.ts")
-const { createServiceListKeyHandler } = await import("../../../../ui/web/page/services.ts")
+const { createServiceListArrowKeyHandler } = await import("../../../../ui/web/page/services.ts")
 
 test("the displayed size of a pool is accurate", (t) => {
   t.is(formatPoolSize(254), "254")
@@ -17,7 +17,7 @@ test("the arrow keys move through the search results and keep the search", (t) =
   const found = ["a", "b"].map(
     (name): ServiceViewModel => ({ key: `default/${name}`, addresses: [], layer2: [], bgp: [] }),
   )
-  const press = createServiceListKeyHandler(found, "default/a", "is:problem")
+  const press = createServiceListArrowKeyHandler(found, "default/a", "is:problem")
   press({ key: "ArrowDown", preventDefault: () => undefined } as KeyboardEvent)
   t.is(place.hash, "#/services/default/b?is%3Aproblem")
 })
