@@ -71,19 +71,3 @@ export function truncateLine(input: string, width: number): string {
   const isLong = words.length > width / 2
   return `${isLong ? words : text.slice(0, width - 1)}…`
 }
-
-/** Wraps text at `width` columns, and puts a prefix before each line. */
-export function wrapText(
-  text: string,
-  width: number,
-  firstLinePrefix: string,
-  laterLinePrefix: string,
-): readonly string[] {
-  const lines: string[] = []
-  for (const word of text.split(/\s+/)) {
-    const last = lines.at(-1)
-    if (last !== undefined && last.length + 1 + word.length <= width) lines[lines.length - 1] = `${last} ${word}`
-    else lines.push(`${last === undefined ? firstLinePrefix : laterLinePrefix}${word}`)
-  }
-  return lines
-}

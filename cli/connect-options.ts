@@ -109,7 +109,7 @@ Uses the same cluster as kubectl. Without a kubeconfig, uses the lab on this mac
 
 /** Help text for commands that connect to daemons. */
 export const daemonSelectionHelpText = `
-Connects to the daemons by port forwarding (rights: list pods, create pods/portforward). Without a kubeconfig, uses the lab or
+Connects to the daemons by port forwarding (permissions: list pods, create pods/portforward). Without a kubeconfig, uses the lab or
 the speaker on this machine.`
 
 /** Help text for commands that take a Service as an argument. */

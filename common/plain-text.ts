@@ -14,3 +14,19 @@ export const toSingleLine = (text: string): string => escapeControlCharacters(te
 
 /** Quotes a value that a tenant controls, such as an annotation. The result is one line of limited length. */
 export const quoteUntrustedText = (text: string): string => toSingleLine(JSON.stringify(truncateText(text, 100)))
+
+/** Wraps text at `width` columns, and puts a prefix before each line. */
+export function wrapText(
+  text: string,
+  width: number,
+  firstLinePrefix: string,
+  laterLinePrefix: string,
+): readonly string[] {
+  const lines: string[] = []
+  for (const word of text.split(/\s+/)) {
+    const last = lines.at(-1)
+    if (last !== undefined && last.length + 1 + word.length <= width) lines[lines.length - 1] = `${last} ${word}`
+    else lines.push(`${last === undefined ? firstLinePrefix : laterLinePrefix}${word}`)
+  }
+  return lines
+}

@@ -111,7 +111,7 @@ export function createControllerLeadership(
     isLeading: () => isStandalone || (election?.isLeader() ?? false),
     getNotReadyReason: () =>
       election?.isForbidden()
-        ? `this controller cannot lead without the rights to get, create and update the Lease ${namespace}/${leaseName}`
+        ? `this controller cannot lead without the permissions to get, create and update the Lease ${namespace}/${leaseName}`
         : undefined,
     start(on: LeadershipHandlers): void {
       campaigning = campaign(on)

@@ -1,4 +1,4 @@
-# Additional rights for --dead-node-endpoints=fence, which removes the Pods of a dead node from all Services.
+# Additional permissions for --dead-node-endpoints=fence, which removes the Pods of a dead node from all Services.
 apiVersion: rbac.authorization.k8s.io/v1
 kind: ClusterRole
 metadata:

@@ -104,7 +104,7 @@ export const checkAnnouncementFlapping = (input: DiagnosisInput): readonly Servi
       ),
     )
 
-/** Returns warnings about recent disruptions of the Service that do not fail its diagnosis. A single fail-over gets none. */
+/** Returns warnings about recent disruptions that do not fail the Service's diagnosis. Ignores a single move to another node. */
 export const listServiceDisruptionWarnings = (input: DiagnosisInput): readonly string[] =>
   groupIntoSeries(input)
     .filter(({ kind, count, isOngoing }) => kind === "session-lost" || (!isOngoing && (kind !== "moved" || count > 1)))

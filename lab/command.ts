@@ -75,7 +75,7 @@ export async function runLabCommand(options: LabOptions): Promise<number> {
 }
 
 /**
- * Tries to give this process the right to create network namespaces. Returns undefined on success. If the lab has to use a
+ * Tries to give this process the permission to create network namespaces. Returns undefined on success. If the lab has to use a
  * simulated network instead, returns advice on how to get a real one.
  */
 async function prepareNetwork({ network, bgp }: LabOptions): Promise<string | undefined> {

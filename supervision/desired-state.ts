@@ -22,7 +22,7 @@ export interface DesiredStateUpdate<Header, Key, Value> {
   /** The version of the desired state that this incremental update applies to. Absent if the update is a full copy. */
   readonly baseVersion?: number
   readonly version: number
-  /** The desired state consists of this header and the key-value pairs in `entries`. Absent if the header is unchanged. */
+  /** The part of the desired state that is not stored by key. An incremental update omits it if it is unchanged. */
   readonly header?: Header
   /** The changed entries of the desired state. An undefined value deletes the entry. */
   readonly entries: ReadonlyMap<Key, Value | undefined>

@@ -23,7 +23,7 @@ interface Child extends SupervisedChildActor {
   lastError: string | undefined
   /** The child's running actor. Undefined between an exit and the restart. */
   cell: ActorInstance | undefined
-  /** The pending restart that includes this child, if any. */
+  /** The supervisor's pending restart of this child actor, which may restart its siblings too. Undefined if there is none. */
   plan: RestartPlan | undefined
 }
 

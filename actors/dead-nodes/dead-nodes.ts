@@ -86,8 +86,8 @@ interface DeadNodesState {
  */
 const maxPromptSilenceMs = 1_000
 /**
- * The minimum time between a speaker's first report of an unresponsive node and a second report that confirms the first. The
- * delay gives the speaker time to probe the node again.
+ * If a speaker's first report of an unresponsive node is late, a second report must confirm it. This is the minimum time between
+ * the two reports. It gives the speaker time to probe the node again.
  */
 const confirmAfterMs = 400
 /** How long a speaker's report of unresponsive nodes stays valid. Speakers renew it about every second or faster. */
@@ -196,7 +196,7 @@ function storeReports(state: DeadNodesState, reports: readonly ReceivedSilentNod
     for (const [node, forMs] of report.silentForMs) {
       const isNewAndLate = !before?.report.silentForMs.has(node) && forMs > maxPromptSilenceMs
       const sinceMs = before?.late.get(node)
-      // If a speaker has not reported for long, its next report may be stale. Wait for another to confirm an unresponsive node.
+      // A report that follows a long gap may be stale, so it cannot confirm a late report. Wait for the speaker's next report.
       const hasGap = before !== undefined && nowMs - before.atMs >= reportTtlMs
       if (isNewAndLate || (sinceMs !== undefined && hasGap)) late.set(node, nowMs)
       else if (sinceMs !== undefined && nowMs - sinceMs < confirmAfterMs) late.set(node, sinceMs)

@@ -54,7 +54,7 @@ export interface Layer2Config {
    * A regular expression for the interfaces to put into all-multicast mode, for network cards that otherwise lose NDP multicasts.
    */
   readonly allMulticastInterfaces?: string
-  /** The interval between periodic gratuitous ARP or NDP announcements. If absent, an address gets only its initial burst. */
+  /** The interval between periodic gratuitous ARP or NDP announcements. If absent, no periodic announcements are sent. */
   readonly repeatSeconds?: number
   /** The rate limit for the ARP and NDP packets that this node sends on each of its links to a switch. Default: no limit. */
   readonly maxPacketsPerSecond?: number

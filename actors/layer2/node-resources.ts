@@ -7,7 +7,7 @@ import { parsePrefix, type Prefix, prefixContains } from "../../protocols/prefix
 import type { ActorEnvironment } from "../../supervision/environment.ts"
 import { getLinkSubnets } from "./subnets.ts"
 
-/** The maximum number of ARP requests and Neighbor Solicitations that the layer 2 thread sends per second, on all interfaces. */
+/** The maximum number of non-gratuitous ARP or NDP requests that the layer 2 thread sends per second, summed over interfaces. */
 const maxRequestsPerSecond = 3
 const checkIntervalMs = 1000
 /**

@@ -54,7 +54,7 @@ const kinds = [serviceSplitBrainCondition, serviceReachableCondition]
 const expiryCheckMs = 5_000
 
 /**
- * Turns the speakers' reports into Service conditions. Speakers cannot write these themselves, because the right to
+ * Turns the speakers' reports into Service conditions. Speakers cannot write these themselves, because the permission to
  * update a Service's status would let them redirect its traffic. The actor has its own watch, so its crashes do not
  * affect the allocator.
  */

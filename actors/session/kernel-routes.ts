@@ -28,7 +28,7 @@ export interface KernelRoutesReportMessage {
 }
 
 export type KernelRoutesActorMessage =
-  /** Sets all routes imported from BGP peers, and the advertised prefixes that policy routing rules match as source addresses. */
+  /** Sets all routes imported from BGP peers, and the prefixes that policy routing rules match as source addresses. */
   | {
       readonly kind: "desired"
       readonly imports: readonly RoutesImportedFromBgpPeer[]

@@ -18,7 +18,7 @@ import { listCapabilities, extractLastNotification } from "./report.ts"
 import { needsNextHopFromInterface, shouldReplaceNextHop } from "./next-hops.ts"
 import { buildBgpUpdateEncodingParameters } from "./routes.ts"
 
-/** Passes an event to the BGP state machine and performs its effects. `dispatchBgpSessionEvent` also resolves collisions. */
+/** Passes an event to the BGP state machine and performs its effects. Does not resolve connection collisions. */
 export function stepBgpSession(
   state: BgpPeerActorState,
   event: BgpFsmEvent,

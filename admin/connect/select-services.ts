@@ -78,7 +78,7 @@ export function selectServices(
 
 /**
  * Lists the Services of a cluster and applies `selectServices`. Lists only one namespace if possible, which needs fewer
- * rights.
+ * permissions.
  * @throws {UserError} if the list fails, or `name` matches no Service.
  */
 export async function fetchServices(

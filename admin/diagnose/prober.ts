@@ -12,7 +12,7 @@ import { listServiceAddresses } from "../../diagnosis/text.ts"
 import type { Daemon } from "../connect/daemons.ts"
 import { RateLimitError, requestServiceDiagnosticProbes } from "../connect/debug-client.ts"
 
-/** Each ARP or NDP probe delays the node's next probe request by this long, to stay below the speaker's limit of 10 a second. */
+/** Each ARP or NDP probe delays the node's next probe request by this long. A speaker accepts at most 10 requests per second. */
 const packetIntervalMs = 150
 /** The maximum number of Services that one node probes at a time. It keeps the queue for the speaker's rate limiter short. */
 const maxServicesPerNode = 4

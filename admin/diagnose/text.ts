@@ -1,7 +1,7 @@
 import type { DiagnosisAdvice, Diagnosis, DiagnosisStep } from "../../diagnosis/diagnosis.ts"
 import { summarizeDiagnosticChecks } from "../../diagnosis/summary.ts"
 import { formatList, pluralize, toSentence, deduplicate, selectSingularOrPlural } from "../../diagnosis/text.ts"
-import { wrapText } from "../table.ts"
+import { wrapText } from "../../common/plain-text.ts"
 
 const signs = { passed: "ok", failed: "FAIL", unknown: "?", "not-applicable": "-" } as const
 

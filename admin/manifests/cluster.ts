@@ -113,7 +113,10 @@ export async function listApiCollection(
     const answer = await cluster.request({ verb: "list", path, resource, query, hasExactIntegers })
     if (!answer.ok && answer.error.kind === "refused" && answer.error.status === 404) return { objects }
     if (!answer.ok && answer.error.kind === "refused" && answer.error.status === 403)
-      return { resource, failure: `forbidden (missing right: ${listRight({ path, resource, apiVersion })})` }
+      return {
+        resource,
+        failure: `forbidden (missing permission: ${describeListPermission({ path, resource, apiVersion })})`,
+      }
     if (!answer.ok) return { resource, failure: answer.error.message }
     const items = asArray(getObjectAt(answer.value)["items"]).filter(isObject)
     objects.push(...items.map((item) => ({ ...item, apiVersion, kind })))
@@ -137,7 +140,7 @@ export async function listApiCollectionOrThrow(
 }
 
 /** Describes the RBAC permission needed to list a collection, such as "list ipaddresspools.metallb.io in namespace lb". */
-function listRight({
+function describeListPermission({
   path,
   resource,
   apiVersion,

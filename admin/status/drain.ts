@@ -29,7 +29,7 @@ function describe({ state, to, isOnlyCandidate }: NodeDrainProgressForService): 
     case "moved":
       return to === undefined ? "other nodes announce it" : `moved to ${to}`
     case "retained":
-      return "not moved; the speaker that would take over ignores drains"
+      return "still announced; the standby lacks drain support"
     case "unannounced":
       return "not announced"
   }

@@ -2,7 +2,7 @@
 const minLength = 6
 const maxLength = 8 * 1024
 const lineOfKey = 24
-/** Limits for redacting strings that only look like secrets. They are needed because any user can put these in an annotation. */
+/** Limits on the length and number of suspected secrets to redact. Any user can put suspected secrets in an annotation. */
 const maxUncertainLength = 512
 const maxPerPrefix = 16
 

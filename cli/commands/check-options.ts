@@ -8,7 +8,7 @@ export function addCheckCommand(program: TroupeCommand, exit: (code: number) => 
     .requiredOption("--pre", "Run the pre-installation checks. After installing, use troupe status")
     .addOption(createOutputOption())
     .notes(`
-Checks the versions of Kubernetes and the nodes, your rights, host ports in use, kube-proxy, other load balancers, and CNIs
+Checks the versions of Kubernetes and the nodes, your permissions, host ports in use, kube-proxy, other load balancers, and CNIs
 that use BGP. Changes nothing.
 
 Exit code: 0 ready; 2 action is needed first; 1 the cluster could not be read.`)

@@ -16,13 +16,13 @@ export function addDashboardCommand(program: TroupeCommand, exit: (code: number)
     .addOption(new Option("--port <port>", "Port on 127.0.0.1").default("0", "any free port"))
     .notes(`${clusterSelectionHelpText}
 
-Serves a read-only page on this machine and prints its URL. The page uses your rights, so keep the URL private. It shows the
+Serves a read-only page on this machine and prints its URL. The page uses your permissions, so keep the URL private. It shows the
 Services of all namespaces unless you use -n or -l.
 
-Rights: list and watch services, endpointslices, nodes, namespaces, pods, and the resources of metallb.io and ${apiGroup}. The
+Permissions: list and watch services, endpointslices, nodes, namespaces, pods, and the resources of metallb.io and ${apiGroup}. The
 timeline and the diagnosis also need create pods/portforward; without it, a fail-over appears about 5 s late. Probes need
 create serviceaccounts/token. The page names
-missing rights.
+missing permissions.
 
 Exit code: 0 stopped with Ctrl-C; 1 the cluster is unreachable, or the port is in use.`)
     .action(async (options) => exit(await (await import("./dashboard.ts")).runDashboardCommand(options)))

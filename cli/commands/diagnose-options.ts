@@ -26,8 +26,8 @@ Without a name, tests the LoadBalancer Services of all namespaces, or those that
 
 Follows the path of a client's packet: address, announcement, ARP, NDP or route, ingress, endpoints, return path.
 
-Rights: list services, endpointslices, nodes, namespaces, pods and the resources of metallb.io; create
-pods/portforward and serviceaccounts/token. The output names missing rights.
+Permissions: list services, endpointslices, nodes, namespaces, pods and the resources of metallb.io; create
+pods/portforward and serviceaccounts/token. The output names missing permissions.
 
 Exit code: 0 all checks passed; 2 a check failed; 1 a check could not be completed.`)
     .action(async (words: string[], options) => {

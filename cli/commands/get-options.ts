@@ -20,7 +20,7 @@ export function addGetCommand(program: TroupeCommand, exit: (code: number) => vo
   troupe get peers -o wide
 
 As in kubectl, Services are those of the current namespace unless you use -n or -A. Reads only the cluster's objects. A value
-that your rights do not allow is <unknown>, and a warning names the missing right.
+that your permissions do not allow is <unknown>, and a warning names the missing permission.
 
 Exit code: 0 the list was printed; 1 it could not be read, or the name was not found.`)
     .action(async (type: string, name: string | undefined, options) =>

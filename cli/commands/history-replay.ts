@@ -76,5 +76,5 @@ function describeNow(now: ReplayedDecisionMismatch["now"]): string {
   if ("type" in now) return describeHistoryEntry(now)
   if (now.kind === "release") return "releases the Service's addresses before assigning new ones"
   const description = now.kind === "assign" ? now.addresses.join(", ") : now.families.join(" and ")
-  return `the controller would request ${description} from pool ${now.pool} instead`
+  return `tries to allocate ${description} from pool ${now.pool}`
 }

@@ -99,7 +99,7 @@ Exit code: 0 the Service is announced, or the node is alive; 2 the Service is pe
     .addOption(createOutputOption())
     .notes(`
 Reads MetalLB's workloads, Helm values and configuration, and looks for other load balancers (k3s ServiceLB, kube-vip). Reports
-what stays the same, differs, is ignored, is lost, or could not be compared. Changes nothing. Needs administrator rights,
+what stays the same, differs, is ignored, is lost, or could not be compared. Changes nothing. Needs administrator permissions,
 because Helm keeps the values in a Secret.
 
 Exit code: 0 ready; 2 action is needed first, or a setting would be lost; 1 the cluster could not be read.`)

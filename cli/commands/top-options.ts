@@ -15,6 +15,6 @@ export function addTopCommand(program: TroupeCommand, exit: (code: number) => vo
 
 Shows the Services of all namespaces unless you use -n or -l. Press / to filter, p for problems only, ? for help, q to quit.
 
-Needs the same rights as troupe dashboard.`)
+Needs the same permissions as troupe dashboard.`)
     .action(async (options) => exit(await (await import("./top.ts")).runTopCommand(options)))
 }

@@ -125,7 +125,7 @@ function* checkBgpBackend({ bgp }: MetallbOrTroupeInstallation, kept: KeptFrr | 
     yield createMigrationFinding(
       "same",
       "BGP backend",
-      "FRR stays in the speaker Pods. Each BGP session restarts once.",
+      "FRR stays in the speaker Pods. The upgrade restarts each BGP session once.",
     )
   else if (bgp === "native")
     yield createMigrationFinding("same", "BGP backend", "Built-in BGP stays in use. Each BGP session restarts once.")

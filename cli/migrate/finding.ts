@@ -1,5 +1,5 @@
 import { omitUndefined } from "../../common/omit-undefined.ts"
-import { wrapText } from "../../admin/table.ts"
+import { wrapText } from "../../common/plain-text.ts"
 
 /**
  * The categories of the results of `troupe migrate check`, in output order. `first` means that the user must act before

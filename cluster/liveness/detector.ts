@@ -129,8 +129,8 @@ export class HeartbeatFailureDetector {
     for (const peer of this.peers.values()) {
       const member = members.get(peer.name)
       const hasChanged = member?.state !== before.get(peer.name)?.state
-      // Forget a speaker that is no longer alive in gossip and that this node does not ping, because its heartbeat state would
-      // become stale. If the speaker is still running, its next discovery broadcast adds it again.
+      // This node does not ping every speaker, so the heartbeat state of the others can become stale. Forget such a speaker when
+      // gossip stops listing it as alive. If it is still running, its next heartbeat broadcast adds it again.
       const isUnwatched =
         member?.state !== "alive" && hasChanged && peer.failure === undefined && !this.#isRelevant(peer)
       if (!config.liveness || isUnwatched || (member === undefined && !peer.isResponsive)) {

@@ -191,7 +191,7 @@ export class Layer2AddressOwnershipTracker {
 
   /**
    * Returns the Service addresses for the next heartbeat ping to the node `name`, which replies whether it announces them. Each
-   * entry also has this node's view of who should announce the address. Addresses that do not fit are sent in later pings.
+   * entry also says how strongly this node claims the address. Addresses that do not fit are sent in later pings.
    */
   buildPingPayload(name: string): readonly ServiceIpClaimInHeartbeat[] {
     const ips = this.queries.get(name)

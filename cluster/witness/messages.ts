@@ -78,7 +78,7 @@ export interface SplitBrainWitnessStatusReport {
   readonly up: boolean | undefined
   /** The number of addresses that this node claims in the split-brain witness. */
   readonly claims: number
-  /** The number of announced addresses missing from the split-brain witness, because it limits the claims of each node. */
+  /** The number of announced addresses missing from the split-brain witness, because this node sends at most `maxClaims`. */
   readonly unclaimed: number
   /**
    * The claims of other nodes in the split-brain witness that conflict with this node. Each is for an address that both nodes

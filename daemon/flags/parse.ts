@@ -1,3 +1,4 @@
+import { wrapText } from "../../common/plain-text.ts"
 import { err, ok, type Result } from "../../common/result.ts"
 
 /** The definition of a daemon's command-line flag. */
@@ -93,7 +94,7 @@ function suggestFlag(name: string, flags: readonly CommandLineFlag[]): string {
   return similar ? ` (did you mean -${similar.name}?)` : ""
 }
 
-/** Formats the flags for `--help`, with defaults and environment variables. */
+/** Formats the flags for `--help` in 80 columns, with defaults and environment variables. */
 export function formatFlagHelp(flags: readonly CommandLineFlag[]): string {
   const lines = flags.flatMap((flag) => {
     const kind = flag.kind === "boolean" ? "" : ` ${flag.kind}`
@@ -102,7 +103,9 @@ export function formatFlagHelp(flags: readonly CommandLineFlag[]): string {
       flag.alias === undefined ? undefined : `also --${flag.alias}`,
       flag.env === undefined ? undefined : `environment ${flag.env}`,
     ].filter((note) => note !== undefined)
-    return [`  --${flag.name}${kind}`, `        ${flag.help}${notes.length > 0 ? ` (${notes.join("; ")})` : ""}`]
+    const help = notes.length > 0 ? `${flag.help} (${notes.join("; ")})` : flag.help
+    const indent = " ".repeat(8)
+    return [`  --${flag.name}${kind}`, ...wrapText(help, 80, indent, indent)]
   })
   return lines.join("\n")
 }

@@ -26,7 +26,7 @@ export interface LocalNodeLayer2FailoverRank {
   readonly ahead: readonly string[]
   /** Set if this node is not a fail-over standby, because too many live speakers outrank it. `ahead` is then incomplete. */
   readonly isDistant?: true
-  /** The interfaces on which each higher-ranked node announces the Service. Omits nodes that use all interfaces. Never empty. */
+  /** The interfaces on which each node in `ahead` would announce the Service. Omits nodes that use all. Absent if empty. */
   readonly interfacesOf?: Readonly<Record<string, readonly string[]>>
   /**
    * The nodes that outrank this node only according to stale gossip data. A speaker with such data may not know that those

@@ -97,7 +97,7 @@ function buildContext({ service, endpoints, view, shared }: Layer2ElectionInput)
 
 /**
  * Computes a node's sort key, which is used to narrow a layer 2 election down to its best candidates. The key ignores the
- * election policies `sticky` and `spread`, because the nodes that those policies prefer always remain candidates.
+ * election policies `sticky` and `spread`, because the election always considers the nodes that those policies prefer.
  */
 const rankNode = ({ ips, advertisements, preferred }: Layer2ElectionContext, node: string): RankedElectionCandidate =>
   toRankedElectionCandidate(node, ips[0], computeNodePreferenceScore(node, advertisements), preferred)

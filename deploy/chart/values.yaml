@@ -26,7 +26,7 @@ fullnameOverride: ""
 loadBalancerClass: ""
 
 rbac:
-  # Creates the roles of controller and speaker. If false, you must grant the same rights yourself.
+  # Creates the roles of controller and speaker. If false, you must grant the same permissions yourself.
   create: true
 
 crds:

@@ -1,5 +1,6 @@
 import { styleText } from "node:util"
-import { wrapText, type TableColumnLayout, formatTable, truncateLine } from "../../admin/table.ts"
+import { wrapText } from "../../common/plain-text.ts"
+import { type TableColumnLayout, formatTable, truncateLine } from "../../admin/table.ts"
 import type { ServiceViewModel, DisplaySeverity, TimelineEvent, ClusterViewModel } from "../model/view-model.ts"
 import { formatServiceAge, formatAnnouncingNodes, getServiceStatus } from "./service-text.ts"
 import { matchesTerminalSearchFilter, type TerminalViewState } from "./view-state.ts"

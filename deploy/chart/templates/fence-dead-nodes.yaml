@@ -2,7 +2,7 @@
 {{- if .Values.rbac.create }}
 {{- if eq .Values.controller.deadNodes "fence" }}
 ---
-# Additional rights for --dead-node-endpoints=fence, which removes the Pods of a dead node from all Services.
+# Additional permissions for --dead-node-endpoints=fence, which removes the Pods of a dead node from all Services.
 apiVersion: rbac.authorization.k8s.io/v1
 kind: ClusterRole
 metadata:

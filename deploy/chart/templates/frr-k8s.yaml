@@ -1,4 +1,4 @@
-{{- /* The rights that a speaker needs to use an external frr-k8s, or to stop using it. */}}
+{{- /* The permissions that a speaker needs to use an external frr-k8s, or to stop using it. */}}
 {{- if and .Values.rbac.create .Values.speaker.enabled (or .Values.frrk8s.external .Values.frrk8s.namespace) }}
 {{- $name := printf "%s:frr-k8s" (include "troupe.fullName" .) }}
 {{- $namespace := .Values.frrk8s.namespace | default .Release.Namespace }}

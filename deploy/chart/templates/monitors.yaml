@@ -142,7 +142,7 @@ spec:
 
 {{- if and $prometheus.rbacPrometheus (or $prometheus.podMonitor.enabled $prometheus.serviceMonitor.enabled) }}
 ---
-# Prometheus finds the Pods by these rights.
+# Prometheus finds the Pods by these permissions.
 apiVersion: rbac.authorization.k8s.io/v1
 kind: Role
 metadata:

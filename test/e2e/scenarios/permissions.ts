@@ -50,12 +50,12 @@ function unused(granted: GrantedRbacRule, calls: readonly KubernetesApiCall[]): 
       )
       .map(textOf),
   )
-  const rights = accounts.flatMap((account) =>
+  const permissions = accounts.flatMap((account) =>
     asStringArray(rule["apiGroups"]).flatMap((group) =>
       asStringArray(rule["resources"]).flatMap((resource) =>
         asStringArray(rule["verbs"]).map((verb) => textOf({ account, verb, group, resource })),
       ),
     ),
   )
-  return rights.filter((right) => !used.has(right))
+  return permissions.filter((right) => !used.has(right))
 }

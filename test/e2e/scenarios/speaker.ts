@@ -329,7 +329,7 @@ export const speakerScenarios: readonly Scenario[] = [
       await gets("later", [second])
       await pollUntil("waiting for an ARP reply", timeoutMs, () => isAnswered(second))
       t.deepEqual((await cluster.see("old")).addresses, [first])
-      // A starting API server forbids everything until it has loaded the roles, so these logs would fail the check of the rights.
+      // A starting API server forbids everything until it has loaded the roles, so these logs would fail the check of the permissions.
       await cluster.daemons.end(speaker)
       await cluster.daemons.stopController()
     },

@@ -168,7 +168,7 @@ const refused: readonly (readonly [object, string])[] = [
   [{ prometheus: { podMonitor: { enabled: true } } }, "prometheus.serviceAccount: must be set"],
   [
     { prometheus: { podMonitor: { enabled: true }, serviceAccount: "prometheus" } },
-    "prometheus.namespace: must be set, so that Prometheus gets the right to find these Pods.",
+    "prometheus.namespace: must be set, so that Prometheus gets the permission to find these Pods.",
   ],
   [
     { frrk8s: { external: true }, speaker: { frr: { enabled: true } } },

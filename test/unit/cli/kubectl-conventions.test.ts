@@ -83,7 +83,7 @@ test("a tenant gets the Services of its own namespace, and the missing permissio
   const { code, out, err } = await troupe(`get services -n payments --kubeconfig ${file}`)
   t.is(code, 0)
   t.regex(out, /\nkafka-broker-external-0 Unknown 192\.0\.2\.100 <unknown> /)
-  t.regex(err, /missing right: list servicel2statuses\.metallb\.io in namespace/)
+  t.regex(err, /missing permission: list servicel2statuses\.metallb\.io in namespace/)
 })
 
 test("a usage error points to the help of its command, and two targets are rejected", async (t) => {

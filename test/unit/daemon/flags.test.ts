@@ -50,13 +50,14 @@ test("MetalLB's flag name is an alias", (t) => {
   t.is(parsed([], { METALLB_GRATUITOUS_ARP_INTERVAL: "30" }).number("layer2-repeat-seconds"), 30)
 })
 
-test("the help names every flag, its default and its environment variable", (t) => {
+test("the help names every flag, its default and its environment variable, in 80 columns", (t) => {
   for (const flags of [controllerFlags, speakerFlags]) {
     const help = formatFlagHelp(flags)
     for (const flag of flags) {
       t.true(help.includes(`--${flag.name}`), flag.name)
       if (flag.env !== undefined) t.true(help.includes(flag.env), flag.env)
     }
+    t.notRegex(help, /^.{81}/m)
     t.regex(help, /--port number\n\s+HTTPS port of \/metrics\. 0 disables it\. \(default 9120\)/)
   }
 })

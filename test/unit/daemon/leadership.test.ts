@@ -60,7 +60,7 @@ test("a controller that loses access to the Lease is not ready until access retu
   await until(lead.isLeading, "leadership")
   isForbidden = true
   await until(() => lead.getNotReadyReason() !== undefined, "a reason")
-  t.regex(lead.getNotReadyReason() ?? "", /rights .* the Lease metallb-system\/troupe-controller/)
+  t.regex(lead.getNotReadyReason() ?? "", /permissions .* the Lease metallb-system\/troupe-controller/)
   isForbidden = false
   await until(lead.isLeading, "leadership again")
   t.is(lead.getNotReadyReason(), undefined)

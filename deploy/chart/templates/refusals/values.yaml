@@ -33,7 +33,7 @@ deeper folders first, and of those the last by name. So these sentences come bef
 {{- if and .Values.prometheus.rbacPrometheus (or .Values.prometheus.podMonitor.enabled .Values.prometheus.serviceMonitor.enabled) }}
 {{- range $key := list "serviceAccount" "namespace" }}
 {{- if not (index $.Values.prometheus $key) }}
-{{- fail (printf "prometheus.%s: must be set, so that Prometheus gets the right to find these Pods. Or set prometheus.rbacPrometheus=false." $key) }}
+{{- fail (printf "prometheus.%s: must be set, so that Prometheus gets the permission to find these Pods. Or set prometheus.rbacPrometheus=false." $key) }}
 {{- end }}
 {{- end }}
 {{- end }}
