@@ -139,13 +139,13 @@ for (const cidr of ["10.0.0.0/24", "10.0.0.0/16", "10.0.0.0/8", "fc00::/64"])
     const present = aPresentOne === undefined ? "–" : number(aPresentOne)
     rows.push([cidr, `${percent} %`, number(held), number(aNewOne), present])
   }
-printTable(["pool", "full", "held", "a new one", "one of those present"], rows)
+printTable(["pool", "usage", "assigned", "new Service", "existing Service"], rows)
 
 console.log(
   `\n${number(poolCount)} pools: decision + release per second; live: CPU ms for a Service; ${describeMachine()}`,
 )
 const pools = poolsOf(manyPools((i) => `10.${i >> 8}.${i & 255}.0/24`))
-const head = ["full", "names its pool", "any, each pool so full", "any, so many pools full", "live, so many pools full"]
+const head = ["usage", "requested pool", "any, even usage", "any, % of pools full", "live, % of pools full"]
 const table: string[][] = []
 for (const percent of percents) {
   const each = buildTable(pools, () => Math.floor((256 * percent) / 100))

@@ -37,7 +37,7 @@ const firstMs = await cpuMs(() =>
 
 /** Even rounds make a change, and odd rounds undo it. */
 const changes: Readonly<Record<string, (round: number) => Promise<unknown>>> = {
-  "one Service more, or one less": (round) =>
+  "one Service added or removed": (round) =>
     it.change((cluster) => {
       if (round % 2 === 0) put(cluster, "one-more", addressOf(services))
       else cluster.deleteService("default/one-more")

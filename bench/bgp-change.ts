@@ -86,7 +86,7 @@ function alone(): number[] {
 }
 
 const wire = await onTheWire()
-console.log(`one Service more or less among ${count}, ${changes} times; ${describeMachine()}`)
+console.log(`one Service added or removed among ${count}, ${changes} times; ${describeMachine()}`)
 printTable(
   ["", "median ms", "p99 ms", "least", "most"],
   (

@@ -164,7 +164,7 @@ async function measure(services: number): Promise<void> {
     await order({ kind: "delete", from: a, to: a + half })
     await controller.until(({ services: { assigned, waiting } }) => assigned === half && waiting === 0)
     await controller.quiet()
-    rows.push(controller.row(`${half} wait, ${half} addresses come free`, { services: half }))
+    rows.push(controller.row(`${half} pending, ${half} addresses freed`, { services: half }))
     await controller.stop()
 
     console.log(table([head, ...rows]))

@@ -1,4 +1,4 @@
-// Packet rates and fail-over times on a simulated segment: `node bin/with-node.mjs bench/heartbeats.ts [--nodes 3,100,1000]`.
+// Packet rates and failover times on a simulated segment: `node bin/with-node.mjs bench/heartbeats.ts [--nodes 3,100,1000]`.
 import { type Model, randomFrom } from "../test/support/liveness/model.ts"
 import { measureRates, modelWithAddresses, type Rates } from "../test/support/liveness/rates.ts"
 import { parseBenchOptions } from "./support/arguments.ts"

@@ -22,11 +22,11 @@ import { parseBenchOptions } from "./support/arguments.ts"
 const onSpeaker = ["none", "frames", "dead", "array", "names", "claims"] as const
 const onController = ["idle", "bodies"] as const
 const what: Readonly<Record<string, string>> = {
-  none: "nothing",
+  none: "none",
   frames: "128 connections with unfinished frames of 20 MiB and 128 KiB",
-  dead: "20 datagrams a second: every speaker is dead for ever",
+  dead: "20 datagrams a second: every speaker is dead forever",
   array: "16 connections with an endless array in small pieces",
-  names: "5,000 made-up members a second",
+  names: "5,000 fake members a second",
   claims: "2,000 forged neighbor advertisements a second for a service address",
   idle: "600 idle connections to the health port",
   bodies: "200 unfinished bodies of 16 MiB to the webhook port",
@@ -166,6 +166,8 @@ async function freePort(): Promise<number> {
 
 await checkLabPrerequisites()
 console.log(`${seconds} s each; load average ${loadavg()[0]?.toFixed(1)}\n`)
-console.log("| attack | key | memory before, MiB | growth, MiB | CPU | questions answered |\n|---|---|---|---|---|---|")
+console.log(
+  "| attack | key | memory before, MiB | growth, MiB | CPU | test requests answered |\n|---|---|---|---|---|---|",
+)
 for (const key of ["with", "without"] as const) if (keys.includes(key)) await speakerUnderAttack(key)
 process.exit(0)

@@ -7,7 +7,7 @@ import { listServiceAddresses, formatList, pluralize } from "./text.ts"
 
 /** The period in which a Service's past disruptions are counted to detect flapping. */
 export const serviceFlapDetectionWindowMs = 5 * 60_000
-/** Number of disruptions that count as flapping. A normal fail-over or rollout causes one or two. */
+/** Number of disruptions that count as flapping. A normal failover or rollout causes one or two. */
 const minRepeats = 3
 /**
  * Returns the extra time for which a Service still counts as flapping after its disruptions seem to have stopped. The time is

@@ -40,7 +40,7 @@ export async function runLabCommand(options: LabOptions): Promise<number> {
   if (bgp === "frr" && !(await isFrrInstalled()))
     throw new UserError("--bgp frr needs FRR: install Debian's packages frr and frr-pythontools")
   if (options.script === "demo" && options.nodes < 2)
-    throw new UserError("The demo shows a fail-over and needs at least 2 nodes.")
+    throw new UserError("The demo shows a failover and needs at least 2 nodes.")
   // Debian installs BIRD outside the PATH of ordinary users.
   if (process.getuid?.() !== 0) process.env["PATH"] += ":/usr/sbin:/sbin"
   const advice = await prepareNetwork(options)

@@ -26,7 +26,7 @@ export function createDemoStepRunner(report: (line: string) => void): DemoStepRu
 
 /**
  * Runs the demo: assigns addresses, reaches them by ARP, NDP and BGP, crashes actors, kills the leader, and checks the
- * fail-over.
+ * failover.
  * @throws {UserError} at the first step that fails.
  */
 export async function runLabDemo(lab: Lab, report: (line: string) => void): Promise<void> {

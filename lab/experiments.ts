@@ -61,7 +61,7 @@ export function createFaultInjector(lab: Lab): FaultInjector {
       if (target === "gossip") return `${done}. The node should keep announcing its addresses.`
       if (ip === undefined) return `${done}. The node had no layer 2 address to fail over.`
       const to = await waitForArpReply(lab, ip, { not: node, limitMs: failoverTimeoutMs })
-      return `${done}. Fail-over of ${ip} to ${to} took ${Math.round(performance.now() - startMs)} ms.`
+      return `${done}. Failover of ${ip} to ${to} took ${Math.round(performance.now() - startMs)} ms.`
     },
   }
 }

@@ -87,7 +87,7 @@ function defineKeys(lab: Lab, added: string[]): Readonly<Record<string, Keyboard
           return `Killed the speaker on ${leader}. None is left. Press r to restart them all.`
         const successor = await actions.waitForArpReply(lab, ip, { not: leader })
         const durationMs = Math.round(performance.now() - killedMs)
-        return `Killed the speaker on ${leader}. Fail-over to ${successor} took ${durationMs} ms.`
+        return `Killed the speaker on ${leader}. Failover to ${successor} took ${durationMs} ms.`
       },
     },
     r: {

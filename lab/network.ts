@@ -69,7 +69,7 @@ export async function connectLabHosts(lab: LabLayout, hosts: readonly LabHost[])
     "net.ipv6.conf.all.forwarding": 1,
     "net.ipv6.fib_multipath_hash_policy": 1,
   })
-  // Short neighbor timers let the client notice a fail-over quickly.
+  // Short neighbor timers let the client notice a failover quickly.
   await setSysctls(lab.client, {
     "net.ipv4.neigh.eth0.retrans_time_ms": 100,
     "net.ipv4.neigh.eth0.base_reachable_time_ms": 1000,

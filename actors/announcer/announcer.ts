@@ -128,7 +128,7 @@ const isSame = <Parts extends object>(a: Parts, b: Parts): boolean =>
   (Object.keys(a) as (keyof Parts)[]).every((part) => a[part] === b[part])
 
 /**
- * Stores the endpoints of a Service. With fast fail-over and `externalTrafficPolicy: Local`, a node that gains its first endpoint
+ * Stores the endpoints of a Service. With fast failover and `externalTrafficPolicy: Local`, a node that gains its first endpoint
  * may have to wait before it can be elected, so that kube-proxy has time to install its rules (`stabilizing-endpoints.ts`).
  */
 function onEndpoints(

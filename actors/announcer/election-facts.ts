@@ -64,7 +64,7 @@ export function collectLayer2ElectionPolicyInputs(
   }
   const liveness = decideFastFailoverState(config, members)
   if (liveness === "on") return buildLayer2ElectionPolicyInputs(metas, spread)
-  return { kind: "off", reason: `fast fail-over is off (${liveness?.off ?? "not configured"})` }
+  return { kind: "off", reason: `fast failover is off (${liveness?.off ?? "not configured"})` }
 }
 
 const usesPolicy = ({ pools }: ConfigurationSnapshot, matches: (policy: string) => boolean): boolean =>

@@ -162,7 +162,7 @@ export function computeLayer2AddressRole(
     : undefined
 }
 
-/** Builds the fail-over and address conflict settings that are sent to the layer 2 thread with its address table. */
+/** Builds the failover and address conflict settings that are sent to the layer 2 thread with its address table. */
 export function buildGlobalLayer2Settings(
   config: AnnouncerConfig,
   membersByName: KnownGossipMembers["byName"],

@@ -130,7 +130,7 @@ export function collectDownLinksByNode({
 }
 
 /**
- * Returns "on" if fast fail-over is active, the reason if it is off, or undefined if it is not configured. It is active only if
+ * Returns "on" if fast failover is active, the reason if it is off, or undefined if it is not configured. It is active only if
  * all live speakers support it, because any other speaker would keep answering for an address that was taken over.
  */
 export function decideFastFailoverState(

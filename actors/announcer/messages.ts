@@ -95,7 +95,7 @@ export interface SpeakerStatus extends BgpPeeringStatus {
   readonly missingToJoin?: string
   /** The names of this node's interfaces. */
   readonly interfaces: readonly string[]
-  /** The state of fast fail-over. Absent if it is not configured. */
+  /** The state of fast failover. Absent if it is not configured. */
   readonly liveness?: FastFailoverStatus
   /** The state of the layer 2 election policies, such as `sticky` and `spread`. Absent if no L2Advertisement sets one. */
   readonly policies?: Layer2ElectionPoliciesStatus
@@ -131,10 +131,10 @@ export interface SplitBrainWitnessStatus extends Omit<SplitBrainWitnessStatusRep
   readonly yielded: readonly string[]
 }
 
-/** Whether fast fail-over is on, and the layer 2 thread's latest report on failure detection. */
+/** Whether fast failover is on, and the layer 2 thread's latest report on failure detection. */
 export interface FastFailoverStatus {
   readonly state: "on" | "off"
-  /** The reason why fast fail-over is off. */
+  /** The reason why fast failover is off. */
   readonly reason?: string
   readonly report?: HeartbeatAndFailoverReport
 }

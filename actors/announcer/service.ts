@@ -55,7 +55,7 @@ export interface LocalServiceAnnouncementState {
   readonly layer2Ips: readonly Ip[]
   /** How this node announces the Service, if it does. The same object is reused until the announcement changes. */
   readonly announcement: ServiceAnnouncement | undefined
-  /** This node's rank among the nodes that can take the Service over. Undefined if it is unranked or fast fail-over is off. */
+  /** This node's rank among the nodes that can take the Service over. Undefined if it is unranked or fast failover is off. */
   readonly failoverRank: LocalNodeLayer2FailoverRank | undefined
   /** The node that answers ARP and NDP for the Service. */
   readonly leader: string | undefined

@@ -34,7 +34,7 @@ export interface AnnouncerConfig {
   /** The connection to the witness, an external store that detects split brains. Absent if none is configured. */
   readonly witness?: SplitBrainHandlingConfig
   /**
-   * Whether fast fail-over is on, and how to react to address conflicts. Absent if fast fail-over and conflict detection are both
+   * Whether fast failover is on, and how to react to address conflicts. Absent if fast failover and conflict detection are both
    * off.
    */
   readonly livenessConfig?: { readonly liveness: boolean; readonly conflictPolicy: "defend" | "cease" }

@@ -49,7 +49,7 @@ type AnnouncementEntry =
       readonly to?: string
     }
 
-/** A layer 2 fail-over or conflict that a speaker observed. */
+/** A layer 2 failover or conflict that a speaker observed. */
 type Layer2HistoryEntry =
   /** This node began to answer ARP and NDP for the addresses, because the elected node `from` stopped responding. */
   | { readonly type: "taken-over"; readonly ips: readonly string[]; readonly from: string }

@@ -101,7 +101,7 @@ export interface Layer2InterfaceActorState {
    * acknowledges them, or after `watchLateMs` at the latest.
    */
   readonly waiting: Map<Ip, AnnouncingInterfaceLocation> | undefined
-  /** The Service addresses to which fast fail-over or address conflict detection applies on this interface. */
+  /** The Service addresses to which fast failover or address conflict detection applies on this interface. */
   readonly watched: Set<Ip>
   readonly isWatchStarted: boolean
   readonly watch: ActorRef<NodeFailureDetectorMessage> | undefined

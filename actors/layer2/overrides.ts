@@ -4,7 +4,7 @@ import { nodeFailureCauses } from "../../protocols/heartbeat/message.ts"
 /** No exceptions to the election result: this node has neither taken over nor given up any address. */
 export const noLayer2ElectionOverrides: Layer2ElectionOverrides = { taken: new Set(), yielded: new Set() }
 
-/** Adds two sets of layer 2 fail-over counters, such as takeovers, address conflicts and heartbeat pings. */
+/** Adds two sets of layer 2 failover counters, such as takeovers, address conflicts and heartbeat pings. */
 export function sumHeartbeatAndTakeoverCounters(
   a: HeartbeatAndTakeoverCounters,
   { takeovers: added, ...b }: HeartbeatAndTakeoverCounters,

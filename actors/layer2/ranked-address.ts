@@ -7,7 +7,7 @@ import type { LocalNodeRoleForLayer2Address, HeartbeatAndAddressConflictConfig }
 
 /**
  * Returns this node's role for an address, such as elected or standby, and the nodes that outrank it in the layer 2 election.
- * Returns undefined if neither fail-over nor conflict detection applies to the address on the interface `link`.
+ * Returns undefined if neither failover nor conflict detection applies to the address on the interface `link`.
  */
 export function getOwnElectionRankForAddress(
   { link, arp, ndp }: { readonly link: NetworkInterface; readonly arp: boolean; readonly ndp: boolean },

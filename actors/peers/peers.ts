@@ -77,7 +77,7 @@ interface PeersState {
 
 /**
  * The actor that decides which BGP and BFD sessions run and which routes they advertise. It is separate from the actor that
- * announces Services, so that a BGP failure does not delay a layer 2 fail-over.
+ * announces Services, so that a BGP failure does not delay a layer 2 failover.
  */
 export const bgpPeerManagerActor: Actor<BgpPeerManagerConfig, PeersState, Message> = {
   kind: "peers",

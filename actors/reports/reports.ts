@@ -84,7 +84,7 @@ const firstCheckMs = 12_000
 
 /**
  * Writes ServiceL2Status, ServiceBGPStatus, layer 2 Events and the ServiceReport. It is separate from the actor that makes the
- * announcement decisions, so that a crash here does not delay a fail-over.
+ * announcement decisions, so that a crash here does not delay a failover.
  */
 export const speakerStatusReporterActor: Actor<SpeakerStatusReporterConfig, ReportsState, Message> = {
   kind: "reports",

@@ -31,7 +31,7 @@ export interface ServiceDiagnosisRequest extends ClusterSelectionOptions {
 
 /**
  * Diagnoses the named Service, or all LoadBalancer Services in key order. A Service that does not pass is tested again with
- * fresh state, so that a lost packet, a roll-out or a fail-over in progress is not reported as a failure.
+ * fresh state, so that a lost packet, a roll-out or a failover in progress is not reported as a failure.
  * @throws {UserError} if the cluster cannot be read, or the Service or namespace does not exist.
  */
 export async function diagnoseServices(

@@ -34,7 +34,7 @@ export interface SpeakerClusterView {
   readonly withoutDrainSupport?: ReadonlySet<string>
   /** True while this speaker shuts down. */
   readonly leaving?: boolean
-  /** True if fast fail-over is on. The speaker then also computes which nodes rank before this node in each election. */
+  /** True if fast failover is on. The speaker then also computes which nodes rank before this node in each election. */
   readonly hasFailoverRanks?: boolean
   /** Inputs for layer 2 election policies, such as `sticky`. Absent if no L2Advertisement sets one, or without gossip data. */
   readonly election?: Layer2ElectionPolicyInputs

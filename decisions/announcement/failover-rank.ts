@@ -24,7 +24,7 @@ export interface LocalNodeLayer2FailoverRank {
   readonly interfaces: "all" | readonly string[]
   /** The nodes that rank before this node in the election, best first. Nodes without a speaker are omitted. */
   readonly ahead: readonly string[]
-  /** Set if this node is not a fail-over standby, because too many live speakers outrank it. `ahead` is then incomplete. */
+  /** Set if this node is not a failover standby, because too many live speakers outrank it. `ahead` is then incomplete. */
   readonly isDistant?: true
   /** The interfaces on which each node in `ahead` would announce the Service. Omits nodes that use all. Absent if empty. */
   readonly interfacesOf?: Readonly<Record<string, readonly string[]>>
@@ -40,7 +40,7 @@ export interface LocalNodeLayer2FailoverRank {
   readonly sticky?: { readonly isDefaultLeader: boolean }
 }
 
-/** A node is a fail-over standby for an address only if at most this many live speakers outrank it. */
+/** A node is a failover standby for an address only if at most this many live speakers outrank it. */
 export const maxLiveSpeakersOutrankingStandby = 4
 /**
  * The maximum number of dead speakers in the list of nodes that rank above this node in a layer 2 election. The list includes
@@ -49,7 +49,7 @@ export const maxLiveSpeakersOutrankingStandby = 4
 export const maxDeadSpeakersInFailoverRanking = 16
 
 /**
- * Computes this node's rank in the election as if all speakers were alive. Fast fail-over uses the rank to choose the node that
+ * Computes this node's rank in the election as if all speakers were alive. Fast failover uses the rank to choose the node that
  * takes over before gossip has detected a failure. Returns undefined if this node is not a candidate.
  */
 export function computeOwnLayer2FailoverRank(
@@ -81,7 +81,7 @@ export function computeOwnLayer2FailoverRank(
   const getScore = (node: string) => computeNodePreferenceScore(node, advertisements)
   const rank = (criteria: ExtraLayer2ElectionCriteria, among = eligible): readonly string[] =>
     rankElectionCandidates(among, election.ip, getScore, { ...preferred, ...criteria }).map(({ node }) => node)
-  // Unlike the layer 2 election, the fail-over order includes dead speakers. If no speaker is dead, reuse the election's order.
+  // Unlike the layer 2 election, the failover order includes dead speakers. If no speaker is dead, reuse the election's order.
   const elected = election.candidates.map(({ node }) => node)
   const canReuseElection = view.withoutDrainSupport === undefined && eligible.length === elected.length
   const order = canReuseElection ? elected : rank(precedence)

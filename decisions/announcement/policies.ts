@@ -19,7 +19,7 @@ export type Layer2ElectionPolicyInputs =
       readonly claims: ReadonlyMap<number, ReadonlyMap<string, number>>
       readonly spread: NodeAssignmentBySpreadPolicy
     }
-  /** The election policies, such as `sticky`, are off. Either a speaker does not support them, or fast fail-over is off. */
+  /** The election policies, such as `sticky`, are off. Either a speaker does not support them, or fast failover is off. */
   | { readonly kind: "off"; readonly reason: string }
 
 /** The subnets that a speaker publishes by gossip. `interface` is a hash of the interface name, from `hashInterfaceName`. */

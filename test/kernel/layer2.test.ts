@@ -12,7 +12,7 @@ import { measureOutageMs, servingNodes } from "./client.ts"
 import { addVlan, bondNodes, cards, raiseVlan, setCables, shell, vlanPool } from "./wiring.ts"
 
 const layout = layoutOf("kernel", 3)
-/** The limit for every fail-over here. Gossip alone needs more than five seconds. */
+/** The limit for every failover here. Gossip alone needs more than five seconds. */
 const maxOutageMs = 1_000
 /** A node repeats its gratuitous announcements for five seconds. These repeats would hide a missing announcement. */
 const announcementsMs = 6_000

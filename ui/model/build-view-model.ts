@@ -45,7 +45,7 @@ export interface ClusterViewModelOptions {
   readonly isInScope?: (service: JsonObject) => boolean
   /** True if the cluster is a lab, whose controller runs without a Pod. */
   readonly isLab?: boolean
-  /** The node that announces each address after a recent fail-over. An entry is removed when the ServiceL2Status is updated. */
+  /** The node that announces each address after a recent failover. An entry is removed when the ServiceL2Status is updated. */
   readonly answering: ReadonlyMap<string, Layer2AnnouncingNode>
   /** The subnets of each node's interfaces by node name, as far as they are known. */
   readonly subnets: ReadonlyMap<string, readonly string[]>
@@ -291,7 +291,7 @@ function buildServiceModel(
 ): ServiceViewModel {
   const { key, addresses, pool, ports, createdMs, pendingReason } = fields
   const { answering, down } = context
-  // Fail-overs are recorded per address, so a Service with two addresses can list the same node twice. Remove duplicates.
+  // Failovers are recorded per address, so a Service with two addresses can list the same node twice. Remove duplicates.
   const moved = addresses.flatMap((ip) => answering.get(ip) ?? [])
   const layer2 = moved.length === 0 ? written : [...new Set(moved.map(({ node }) => node))]
   const takeoverReason = moved[0]?.reason

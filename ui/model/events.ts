@@ -28,7 +28,7 @@ const bad = new Set<HistoryEntryWithSourceDaemon["type"]>([
 
 type Group = [HistoryEntryWithSourceDaemon, ...HistoryEntryWithSourceDaemon[]]
 
-/** Converts history entries to timeline events, oldest first. All entries of one fail-over become a single event. */
+/** Converts history entries to timeline events, oldest first. All entries of one failover become a single event. */
 export function toTimelineEvents(entries: readonly HistoryEntryWithSourceDaemon[]): readonly TimelineEvent[] {
   const groups: Group[] = []
   const open = new Map<string, Group>()

@@ -11,7 +11,7 @@ export interface Layer2AnnouncingNode {
 }
 
 /**
- * Tracks layer 2 fail-overs from the speakers' histories, so that the UI shows them at once. The ServiceL2Status objects
+ * Tracks layer 2 failovers from the speakers' histories, so that the UI shows them at once. The ServiceL2Status objects
  * change only about 5 s later, when gossip has converged.
  */
 export class Layer2FailoverTracker {
@@ -41,7 +41,7 @@ export class Layer2FailoverTracker {
 
   /**
    * Handles the deletion of a ServiceL2Status. `node` is still shown as the announcing node for one second, because in a
-   * fail-over the old status object is deleted before the new one is created.
+   * failover the old status object is deleted before the new one is created.
    */
   onStatusDeleted(ips: readonly string[], node: string): void {
     const previous = { node }

@@ -136,7 +136,7 @@ export interface BgpSessionViewModel {
   readonly lastError?: string
 }
 
-/** An event in the cluster's past, such as a fail-over, as the dashboard's timeline shows it. */
+/** An event in the cluster's past, such as a failover, as the dashboard's timeline shows it. */
 export interface TimelineEvent {
   /** The time of the event, in Unix milliseconds. */
   readonly atMs: number

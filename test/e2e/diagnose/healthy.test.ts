@@ -34,7 +34,7 @@ test("diagnose raises no alarm on a healthy single node", async (t) => {
   }
 })
 
-test("diagnose raises no alarm for varied Services on three nodes, before and after a fail-over, and finds the one broken Service of 43", async (t) => {
+test("diagnose raises no alarm for varied Services on three nodes, before and after a failover, and finds the one broken Service of 43", async (t) => {
   t.timeout(180_000)
   const lab = await startLab(createLabLayout(`healthy${process.pid}`, 3), { report: (line) => t.log(line) })
   try {

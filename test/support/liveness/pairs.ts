@@ -161,11 +161,11 @@ export function runScenario(scenario: Scenario, liveness: boolean) {
 /**
  * Returns the steps of outage that are due to a second failure, the only case in which heartbeats may do worse:
  *
- * 1. Just before a fault, its node was the best working candidate, so a fast fail-over has to send the clients there.
+ * 1. Just before a fault, its node was the best working candidate, so a fast failover has to send the clients there.
  * 2. At that moment, because of an earlier fault, gossip alone used another node, instead of this one or besides it.
  * 3. The fault lasts, and the clients have not been sent to any other node.
  *
- * No fail-over can know of a later fault. It avoids this outage only by leaving the clients where gossip leaves them.
+ * No failover can know of a later fault. It avoids this outage only by leaving the clients where gossip leaves them.
  */
 function secondFailureSteps(
   { faults: list }: Scenario,

@@ -417,7 +417,7 @@ function afterWithdrawals(secondsAgo: readonly number[], successor: { readonly t
   return verdictOf([...healthy, web], { histories: [{ name: "n1", nowMs: 0, entries }] })
 }
 
-test("flapping is a failure while it lasts and a warning afterwards, and one fail-over is neither", (t) => {
+test("flapping is a failure while it lasts and a warning afterwards, and one failover is neither", (t) => {
   t.is(afterWithdrawals([25, 15, 5]).cause, "announcement-flaps")
   t.is(afterWithdrawals([25, 15, 5], { to: "n2" }).cause, "announcement-flaps")
   t.like(afterWithdrawals([55, 50, 45]), {

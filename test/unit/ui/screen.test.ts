@@ -152,7 +152,7 @@ test("keys that arrive in one chunk are all handled, and escape sequences are na
   t.deepEqual(parseKeyPresses("\x1b[17~é\r"), ["é", "enter"])
 })
 
-test("with 150 Services at 80 columns, problems come first and whole, and a fail-over is one line", (t) => {
+test("with 150 Services at 80 columns, problems come first and whole, and a failover is one line", (t) => {
   const production = productionModel()
   const text = drawn({ model: production, events: toTimelineEvents(productionHistory) })
     .join(" ")

@@ -16,7 +16,7 @@ const mergeWithinMs = 10_000
 const maxChanges = 200
 const maxDetails = 50
 
-/** Adds cluster changes to the dashboard's list, newest first. Related changes, such as those of one fail-over, form one item. */
+/** Adds cluster changes to the dashboard's list, newest first. Related changes, such as those of one failover, form one item. */
 export function mergeDetectedClusterChanges(
   known: readonly DetectedClusterChange[],
   added: readonly DetectedClusterChange[],

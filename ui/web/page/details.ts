@@ -9,7 +9,7 @@ import { toDashboardHref } from "./route.ts"
 import { TimelineEventItem } from "./events.ts"
 
 type Explained = ServiceExplanation & {
-  /** The nodes that can announce the Service by layer 2, in fail-over order. The announcing node comes first. */
+  /** The nodes that can announce the Service by layer 2, in failover order. The announcing node comes first. */
   readonly order: readonly string[]
 }
 

@@ -9,7 +9,7 @@ import { RouterCard } from "./router.ts"
 
 interface MapProps extends Omit<ClusterMapDisplayOptions, "isCompact"> {
   readonly model: ClusterViewModel
-  /** The nodes that can announce the selected Service by layer 2, in fail-over order. The announcing node comes first. */
+  /** The nodes that can announce the selected Service by layer 2, in failover order. The announcing node comes first. */
   readonly order?: readonly string[]
   /** Receives the result of injecting or repairing a fault. If absent, the fault injection buttons are hidden. */
   readonly report?: (text: string) => void

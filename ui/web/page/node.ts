@@ -11,7 +11,7 @@ interface NodeProps {
   readonly own: readonly ServiceViewModel[]
   readonly sessions: readonly BgpSessionViewModel[]
   /**
-   * The node's position among the nodes that can announce the selected Service, in fail-over order. It starts at 0, and is -1 if
+   * The node's position among the nodes that can announce the selected Service, in failover order. It starts at 0, and is -1 if
    * the node cannot announce that Service.
    */
   readonly rank: number

@@ -31,7 +31,7 @@ for (const [family, prefix] of [
   }
 
   for (const answers of ["suppression", "proxy"] as const)
-    test(`${family}: a switch that answers for a dead leader (${answers}) does not delay the fail-over`, async (t) => {
+    test(`${family}: a switch that answers for a dead leader (${answers}) does not delay the failover`, async (t) => {
       const it = await start({ switch: { answers } })
       it.sim.network.kill(it.leader)
       await it.sim.runFor(250)
@@ -153,7 +153,7 @@ for (const [family, prefix] of [
     ["link", "vlan", 3],
     ["trunk", "vlan", 3],
   ] as const)
-    test(`${family}: the leader loses its ${second} (${fault}, ${hosts} nodes), and restarts do not undo the fail-over`, async (t) => {
+    test(`${family}: the leader loses its ${second} (${fault}, ${hosts} nodes), and restarts do not undo the failover`, async (t) => {
       const it = await start({ second, hosts })
       if (fault === "link") it.sim.network.setLink(it.leader, "eth1", false)
       else it.blocked.set(it.leader, "all")
@@ -168,7 +168,7 @@ for (const [family, prefix] of [
       t.deepEqual([it.cache.get(address), await it.resolve(address)], [it.leader, [it.leader]])
     })
 
-  test(`${family}: a delay of 150 ± 50 ms with 2 % loss moves nothing, and fail-over still works`, async (t) => {
+  test(`${family}: a delay of 150 ± 50 ms with 2 % loss moves nothing, and failover still works`, async (t) => {
     const it = await start()
     it.sim.network.shape({ delayMs: [100, 200], loss: 0.02 })
     await it.sim.runFor(30_000)

@@ -15,7 +15,7 @@ for (let seed = first; seed < first + count; seed++) {
   const lines = [
     describeScenario(scenario),
     ...violations.map((text) => `FAILED: ${text}`),
-    ...secondFailures.map(({ text, failOverMs }) => `${text} (second failure, fail-over ${failOverMs} ms)`),
+    ...secondFailures.map(({ text, failOverMs }) => `${text} (second failure, failover ${failOverMs} ms)`),
   ]
   console.log(lines.join("\n  "))
 }
@@ -23,7 +23,7 @@ const seconds = (ms: number) => (ms / 1000).toFixed(1)
 console.log(`${count - total.failed - total.secondFailures} of ${count} pairs hold. ${total.failed} fail.`)
 console.log(
   `${total.secondFailures} are worse only because of a second failure, by at most ${seconds(total.excessMs)} s. ` +
-    `The longest fail-over among them takes ${seconds(total.failOverMs)} s.`,
+    `The longest failover among them takes ${seconds(total.failOverMs)} s.`,
 )
 console.log(`Total outage: ${seconds(total.outageMs)} s, with gossip alone ${seconds(total.baselineMs)} s.`)
 process.exitCode = total.failed === 0 ? 0 : 1

@@ -59,7 +59,7 @@ test("lost replies set the condition, and recovery clears it", async (t) => {
   t.is(condition(it), undefined)
   it.guard(true)
   await it.sim.runFor(15_000)
-  t.is(condition(it), undefined, "it may be a fail-over")
+  t.is(condition(it), undefined, "it may be a failover")
   await it.sim.runFor(30_000)
   t.deepEqual(condition(it), { status: "False", reason: "NoReply", message: lost })
   await it.sim.runFor(50_000)

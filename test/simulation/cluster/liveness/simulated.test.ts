@@ -1,4 +1,4 @@
-// Fail-over with whole speakers, for several seeds.
+// Failover with whole speakers, for several seeds.
 import test from "ava"
 import type { HeartbeatAndTakeoverCounters } from "../../../../cluster/liveness/state.ts"
 import { ip } from "../../../support/arp/frames.ts"

@@ -47,7 +47,7 @@ test("a hand-over sorts after the takeover despite clock skew", (t) => {
   )
 })
 
-test("the announcing node is reconstructed throughout a fail-over and fail-back", (t) => {
+test("the announcing node is reconstructed throughout a failover and fail-back", (t) => {
   const merged = mergeHistories([
     fetched("alpha", [leads(1000), { atMs: 5000, type: "started", version: "1" }, leads(5500)]),
     fetched("bravo", [

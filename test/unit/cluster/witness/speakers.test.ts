@@ -96,7 +96,7 @@ test("fence: yielded addresses are announced again when the witness is down", as
 })
 
 for (const mode of ["refuses", "hangs"] as const) {
-  test(`a witness that ${mode} from the start: fail-over is as fast, and nothing is withdrawn`, async (t) => {
+  test(`a witness that ${mode} from the start: failover is as fast, and nothing is withdrawn`, async (t) => {
     for (const seed of seeds) {
       const it = cluster(seed, {
         witness(nowMs) {

@@ -262,7 +262,7 @@ function standing(
   return computeOwnLayer2FailoverRank(facts, decision, advertisements, endpoints("alpha"), surround)
 }
 
-test("the fail-over order is the election order", (t) => {
+test("the failover order is the election order", (t) => {
   const all = ["alpha", "bravo", "charlie"]
   const claimed = on({ alpha: claims(2), bravo: claims(1) })
   t.deepEqual(standing(claimed, all, "charlie")?.ahead, ["alpha", "bravo"])

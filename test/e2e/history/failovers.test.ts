@@ -13,7 +13,7 @@ import { labTest, troupe } from "../../support/lab/support.ts"
 
 const live = labTest()
 
-live("the history records the node and time of three fail-overs, and survives killing all speakers", async (t) => {
+live("the history records the node and time of three failovers, and survives killing all speakers", async (t) => {
   t.timeout(300_000)
   const lab = await startLab(createLabLayout(`history-${process.pid}`, 3), { report: () => undefined })
   t.teardown(() => lab.stop())
