@@ -12,7 +12,7 @@ test("probes send four requests a second, and fail instead of waiting more than 
     },
   })
   const sentAtMs = Array.from({ length: 64 }, () => budget.acquire().then(() => nowMs))
-  await t.throwsAsync(budget.acquire(), { message: /rate limit/ })
+  await t.throwsAsync(budget.acquire(), { message: /probe queue is full/ })
   for (const timer of timers) {
     nowMs = timer.atMs
     timer.run()
