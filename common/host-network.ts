@@ -17,7 +17,8 @@ export interface NetworkError {
   readonly message: string
 }
 
-type Outcome<T> = Result<T, NetworkError>
+/** The value of a successful network operation, or its error. */
+export type NetworkResult<T> = Result<T, NetworkError>
 
 /** Lists network interfaces and opens packet sockets on them. */
 export interface PacketSocketApi {
@@ -25,12 +26,12 @@ export interface PacketSocketApi {
    * Lists the network interfaces. After `watchInterfaces`, pass `cached` to read only the interfaces that have changed. For
    * the other interfaces, the same objects as before are returned.
    */
-  interfaces(source?: "cached"): Outcome<readonly NetworkInterface[]>
+  interfaces(source?: "cached"): NetworkResult<readonly NetworkInterface[]>
   /** Calls `changed` after any change of links or addresses. The caller should then read `interfaces` again. */
-  watchInterfaces(changed: () => void): Outcome<CancelFunction>
-  open(at: PacketFilter, on: PacketSocketHandlers): Outcome<PacketSocket>
+  watchInterfaces(changed: () => void): NetworkResult<CancelFunction>
+  open(at: PacketFilter, on: PacketSocketHandlers): NetworkResult<PacketSocket>
   /** Opens a socket for `troupe capture`, which sees received and sent frames. Absent if unsupported. */
-  readonly capture?: (at: PacketCaptureFilter, on: PacketSocketHandlers) => Outcome<PacketSocket>
+  readonly capture?: (at: PacketCaptureFilter, on: PacketSocketHandlers) => NetworkResult<PacketSocket>
 }
 
 /** Selects the packets to capture: this speaker's gossip, and the ARP, NDP, BGP and BFD packets that concern `address`. */
@@ -98,16 +99,16 @@ export interface PacketSocketHandlers {
 }
 /** A socket for raw Ethernet frames on one interface. */
 export interface PacketSocket {
-  send(frame: Uint8Array): Outcome<void>
+  send(frame: Uint8Array): NetworkResult<void>
   /** Joins an Ethernet multicast group, such as `33:33:…`. `mac` has six bytes. */
-  joinGroup(mac: Uint8Array): Outcome<void>
+  joinGroup(mac: Uint8Array): NetworkResult<void>
   leaveGroup(mac: Uint8Array): void
   close(): void
 }
 
 /** Opens UDP sockets that report the TTL and interface of each datagram, as BFD requires. */
 export interface DatagramSocketApi {
-  open(at: DatagramBindOptions, on: DatagramHandlers): Outcome<DatagramSocket>
+  open(at: DatagramBindOptions, on: DatagramHandlers): NetworkResult<DatagramSocket>
 }
 /** The local address and options of a `DatagramSocket`. */
 export interface DatagramBindOptions extends Endpoint {
@@ -135,7 +136,7 @@ export interface DatagramMetadata {
 /** A UDP socket that was opened with `DatagramSocketApi`. */
 export interface DatagramSocket {
   /** Sends a datagram. `scopeId` is the index of the interface through which a link-local IPv6 address is reached. */
-  send(bytes: Uint8Array, to: Endpoint, scopeId?: number): Outcome<void>
+  send(bytes: Uint8Array, to: Endpoint, scopeId?: number): NetworkResult<void>
   close(): void
 }
 
@@ -145,11 +146,11 @@ export interface DatagramSocket {
  */
 export interface KernelRoutingApi {
   /** Lists Troupe's routes and rules of both address families. */
-  listOwned(): Outcome<{ readonly routes: readonly KernelRoute[]; readonly rules: readonly KernelRoutingRule[] }>
+  listOwned(): NetworkResult<{ readonly routes: readonly KernelRoute[]; readonly rules: readonly KernelRoutingRule[] }>
   /** Applies the changes in order and returns one result for each. The changes are idempotent. */
-  apply(changes: readonly RoutingChange[]): readonly Outcome<void>[]
+  apply(changes: readonly RoutingChange[]): readonly NetworkResult<void>[]
   /** Looks up the route to an address, like `ip route get`. Fails for a local address. */
-  reach(address: string, device?: string): Outcome<RouteLookupResult>
+  reach(address: string, device?: string): NetworkResult<RouteLookupResult>
 }
 /** A route in a kernel routing table. */
 export interface KernelRoute {
@@ -190,20 +191,20 @@ export type RoutingChange =
 /** Read-only access to the host's network configuration. */
 export interface HostNetworkReader {
   /** Returns the effective IPv4 sysctls of an interface, which combine its own values with those in `net.ipv4.conf.all`. */
-  settings(interfaceName: string): Outcome<{
+  settings(interfaceName: string): NetworkResult<{
     readonly arpIgnore: number
     readonly arpAnnounce: number
     readonly rpFilter: number
     readonly proxyArp: boolean
   }>
   /** Lists entries of the ARP and NDP tables. */
-  neighbors(limit: number): Outcome<readonly NeighborTableEntry[]>
+  neighbors(limit: number): NetworkResult<readonly NeighborTableEntry[]>
   /** Lists IPv4 unicast routes of all tables. */
-  listRoutes(limit: number): Outcome<readonly HostRoutingTableEntry[]>
+  listRoutes(limit: number): NetworkResult<readonly HostRoutingTableEntry[]>
   /** Returns true if a packet from `from` to the local address `to` passes the interface's reverse path filter (rp_filter). */
-  accepts(from: string, to: string, interfaceIndex: number): Outcome<boolean>
+  accepts(from: string, to: string, interfaceIndex: number): NetworkResult<boolean>
   /** Looks up the route to an address, like `ip route get`. Fails for a local address. */
-  reach(address: string, vrf?: string): Outcome<RouteLookupResult>
+  reach(address: string, vrf?: string): NetworkResult<RouteLookupResult>
   /** Returns the kernel's `TcpExt` counters by name. */
   tcpCounters(): ReadonlyMap<string, number>
 }

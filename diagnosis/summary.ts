@@ -6,7 +6,7 @@ export type DiagnosticCheckStatus = "passed" | "failed" | "unknown" | "not-appli
 /** The result of one diagnostic check, such as that of a Service port on a node or of a BGP session. */
 export interface DiagnosticCheckOutcome {
   readonly result: DiagnosticCheckStatus
-  /** What the check observed, or why it could not run. The text is one statement without a final period. */
+  /** The check's observation, or the reason why it could not run, as one statement without a final period. */
   readonly message: string
   /**
    * Names what cannot be tested from inside the cluster, such as "UDP port 53". It is set only if `result` is `unknown`. The

@@ -5,9 +5,9 @@ import type {
   HostNetworkReader,
   KernelRoutingApi,
   NetworkError,
+  NetworkResult,
   PacketSocketApi,
 } from "../common/host-network.ts"
-import type { Result } from "../common/result.ts"
 
 /**
  * An actor's only access to time, random numbers and the network. `real-environment.ts` uses the operating system. The
@@ -57,12 +57,10 @@ export interface RandomNumberSource {
   bytes(length: number): Uint8Array
 }
 
-type Outcome<T> = Result<T, NetworkError>
-
 /** UDP and TCP sockets. */
 export interface SocketApi {
-  openUdp(at: Endpoint, on: UdpHandlers): Promise<Outcome<BoundUdpSocket>>
-  listenTcp(at: TcpListenOptions, on: TcpListenerHandlers): Promise<Outcome<TcpListener>>
+  openUdp(at: Endpoint, on: UdpHandlers): Promise<NetworkResult<BoundUdpSocket>>
+  listenTcp(at: TcpListenOptions, on: TcpListenerHandlers): Promise<NetworkResult<TcpListener>>
   /** Starts to connect and returns immediately. `on.opened` reports success. `on.closed` is always called exactly once. */
   connectTcp(to: TcpConnectOptions, on: TcpHandlers): TcpConnection
   /** True if `connectTcp` supports TCP MD5 signatures (RFC 2385). */
@@ -75,7 +73,7 @@ export interface SocketApi {
    * Sends an ICMPv6 message to ff02::1 from the device's link-local address, with hop limit 255. The kernel adds the
    * checksum. Absent if unsupported.
    */
-  readonly sendToAllNodes?: (device: string, message: Uint8Array) => Outcome<void>
+  readonly sendToAllNodes?: (device: string, message: Uint8Array) => NetworkResult<void>
   /** True if `listenTcp` supports socket options and per-peer keys. */
   readonly supportsTcpListening?: boolean
   /** Returns the ifindex of a device, or 0 if it does not exist. Absent where sockets cannot be bound to devices. */
@@ -114,7 +112,7 @@ export interface TcpListenerHandlers {
 export interface TcpListener {
   readonly local: Endpoint
   /** Sets the TCP MD5 or TCP-AO key for new connections from `peer`. `{}` removes the key. Absent if keys are unsupported. */
-  readonly setKey?: (peer: string, key: TcpAuthenticationKey) => Outcome<void>
+  readonly setKey?: (peer: string, key: TcpAuthenticationKey) => NetworkResult<void>
   /** Stops listening. Established connections stay open. */
   close(): void
 }
@@ -182,5 +180,5 @@ export interface TcpConnection {
   pause?(): void
   resume?(): void
   /** From now on, makes the kernel drop TCP segments whose TTL or hop limit is below `minimumTtl`. Absent if unsupported. */
-  readonly setMinimumTtl?: (minimumTtl: number) => Outcome<void>
+  readonly setMinimumTtl?: (minimumTtl: number) => NetworkResult<void>
 }

@@ -4,7 +4,7 @@ import type { EndpointSliceEntry, NodeFacts, ServiceFacts, ServiceKey } from "..
 import { omitUndefined } from "../../common/omit-undefined.ts"
 import type { SpeakerServiceAndNodeCache } from "./facts.ts"
 
-/** What this speaker knows about one Service, the gossip members and the Nodes. `troupe diagnose` requests it. */
+/** This speaker's view of one Service, the gossip members and the Nodes, for `troupe diagnose`. */
 export interface ServiceDiagnosisDetails {
   readonly kind: "get-service-details"
   /** The Service's details. Absent if it does not exist or belongs to another load balancer. */

@@ -41,7 +41,7 @@ export interface AnnouncerActorState {
   readonly routes: VersionedDesiredState<BgpPeerSelectionInputs, string, AdvertisedRoutesForPrefix>
   /** The Services and their announcements, as sent to the actor that writes status objects and Events. */
   readonly services: VersionedDesiredState<AnnounceableServicesUpdateHeader, ServiceKey, AnnounceableService>
-  /** What the status reporter actor was last told about live gossip members, ARP and NDP counters, and address conflicts. */
+  /** The live gossip members, ARP and NDP counters and address conflicts that were last sent to the status reporter actor. */
   networkState: GossipAndArpNdpState | undefined
 }
 

@@ -200,6 +200,8 @@ function readResponse(name: string, options: http.RequestOptions): Promise<strin
       response.setEncoding("utf8")
       response.on("data", (chunk: string) => {
         body += chunk
+        // A large response may take longer than the timeout, as long as data keeps arriving.
+        timer.refresh()
       })
       response.on("error", fail).on("end", () => {
         if (response.statusCode === 200) return resolve(body)
@@ -211,8 +213,6 @@ function readResponse(name: string, options: http.RequestOptions): Promise<strin
     // A forwarded connection is not a socket, so the `timeout` option does not apply to it.
     const timer = setTimeout(abort, options.timeout).unref()
     request.on("timeout", abort).on("error", fail)
-    // A large response may take longer than the timeout, as long as data keeps arriving.
-    request.on("response", (response) => response.on("data", () => timer.refresh()))
     request.on("close", () => clearTimeout(timer))
     request.end()
   })

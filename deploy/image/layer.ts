@@ -41,7 +41,7 @@ export async function buildLayerTar(files: readonly ImageLayerFile[]): Promise<B
       pack.entry({ ...common, mode }, Buffer.from(file.content))
       continue
     }
-    // File capabilities are a binary extended attribute, which the tar library cannot write. Write a 20-byte placeholder for now.
+    // File capabilities are a binary extended attribute, which the tar library cannot write. A placeholder reserves its 20 bytes.
     const placeholder = createHash("sha256").update(name).digest("hex").slice(0, 20)
     capabilities.set(placeholder, encodeFileCapabilities(file.capabilities))
     pack.entry({ ...common, mode, pax: { "SCHILY.xattr.security.capability": placeholder } }, Buffer.from(file.content))
