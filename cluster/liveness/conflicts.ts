@@ -151,7 +151,9 @@ export class AddressConflictHandler {
     // If two nodes announce the same address and exchange no heartbeats, only the one that ranks higher in the election defends
     // the address with gratuitous ARP or NDP. Clients then settle on that node.
     const isOutranked = this.#isAhead(by, ip) && this.#detector.peers.get(by)?.mac === undefined
-    const defended = !isOutranked && dispute.defences++ < maxDefences
+    // A higher-ranked speaker that left gossip and now announces has restarted. A defense would move the clients twice more.
+    const hasRestarted = this.#isAhead(by, ip) && members.get(by)?.state === "left"
+    const defended = !isOutranked && !hasRestarted && dispute.defences++ < maxDefences
     counts.contests++
     if (defended) {
       dispute.defendedMs = nowMs

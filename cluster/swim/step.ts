@@ -76,6 +76,9 @@ export function step(
     case "reply":
       onGossipTrafficReceived(context)
       onGossipTcpReplyOrFailure(context, event.exchange, event.message)
+      // A restarted node learns from the reply to its join that the others still list it as gone. It is about to announce its
+      // addresses, so its refutation must not wait for the next gossip interval.
+      if (context.draft.incarnation > state.incarnation) sendBroadcasts(context)
       break
     case "no-reply":
       onGossipTcpReplyOrFailure(context, event.exchange, { kind: "nothing", reason: event.reason })
@@ -166,7 +169,7 @@ const timers: Readonly<Record<string, (context: GossipProtocolStepContext, nodeN
   probe: onGossipMemberProbeTick,
   "probe-timeout": onDirectPingTimeout,
   "probe-deadline": onGossipMemberProbeDeadline,
-  gossip,
+  gossip: onGossipTick,
   "push-pull": onGossipPushPullTick,
   suspicion: onGossipSuspicionTimeout,
   relay: (context, seqNo) => onGossipIndirectPingTimer(context, Number(seqNo)),
@@ -194,12 +197,17 @@ function scheduleGossip(context: GossipProtocolStepContext): void {
   setGossipProtocolTimer(context, "gossip", draft.nextGossipMs - nowMs)
 }
 
-/** Sends queued broadcasts to a few random nodes, including recently dead ones, but not those that have left. */
-function gossip(context: GossipProtocolStepContext): void {
-  const { draft, nowMs, random } = context
-  const { gossipIntervalMs, gossipNodes, gossipToTheDeadMs } = draft.settings
+function onGossipTick(context: GossipProtocolStepContext): void {
+  const { draft } = context
   draft.isGossiping = false
-  draft.nextGossipMs += gossipIntervalMs
+  draft.nextGossipMs += draft.settings.gossipIntervalMs
+  sendBroadcasts(context)
+}
+
+/** Sends queued broadcasts to a few random nodes, including recently dead ones, but not those that have left. */
+function sendBroadcasts(context: GossipProtocolStepContext): void {
+  const { draft, nowMs, random } = context
+  const { gossipNodes, gossipToTheDeadMs } = draft.settings
   const reachable = [...draft.nodes.values()].filter(
     ({ name, state, changedMs }) =>
       name !== draft.name &&

@@ -101,3 +101,18 @@ test("a node that rejoins at 1 keeps contacting missing peers", (t) => {
     [endpoint("b")],
   )
 })
+
+test("a restarted node refutes its earlier leave as soon as it joins", (t) => {
+  const left = 3
+  const harness = new Harness().put({ kind: "peers", peers: [endpoint("b")] })
+  reply(harness, tableEntry("b"), tableEntry("c"), tableEntry("self", left, 7))
+  const notified = harness
+    .sent()
+    .filter(({ messages }) => messages.some((m) => m.kind === "alive" && m.node === "self" && m.incarnation === 8))
+  t.deepEqual(notified.map(({ to }) => to).sort(), [at("b"), at("c")])
+})
+
+test("a reply that needs no refutation sends no gossip before the next interval", (t) => {
+  const harness = new Harness().put({ kind: "peers", peers: [endpoint("b")] })
+  t.deepEqual(reply(harness, tableEntry("b"), tableEntry("c")).sent(), [])
+})

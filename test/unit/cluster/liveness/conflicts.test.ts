@@ -74,3 +74,15 @@ test("a member that keeps announcing is contradicted 16 times, with two announce
   for (let i = 0; i < 30; i++) claim(1100)
   t.is(host.announced.length, 32)
 })
+
+for (const [state, isDefended] of [
+  ["left", false],
+  ["dead", true],
+] as const)
+  test(`a higher-ranked member (${state}) that announces is ${isDefended ? "" : "not "}contradicted`, (t) => {
+    const { host, segment, claim } = start({ members: [{ ...member, state }] }, [member.name])
+    const empty = { session: 2, sentMs: 0, downCount: 0, suspects: [], addresses: [], sample: undefined }
+    segment.onHeartbeat({ ...empty, kind: "hello", from: member.name, to: "", mac })
+    claim(300)
+    t.is(host.announced.length > 0, isDefended)
+  })
