@@ -1,16 +1,16 @@
 import type {
-  ClusterApi,
-  ServiceReportWithRenewTime,
-  ReceivedSilentNodeReport,
+  KubernetesWatchAndWriteApi,
+  ReceivedServiceProblemsReport,
+  ReceivedUnresponsiveNodesReport,
   KubernetesResourcesToWatch,
 } from "../config/cluster-api.ts"
 import type {
-  ConfigurationFacts,
-  EndpointFacts,
-  NodeFacts,
-  ServiceFacts,
+  MetallbConfigResources,
+  ServiceEndpoints,
+  ParsedNode,
+  ParsedService,
   ServiceKey,
-  SpeakerPodFacts,
+  SpeakerPodNameAndIp,
 } from "../config/facts.ts"
 import type { Actor } from "../supervision/actor.ts"
 import type { ActorRef } from "../supervision/reference.ts"
@@ -21,19 +21,19 @@ import type { ActorRef } from "../supervision/reference.ts"
  * that are not in that list.
  */
 export type KubernetesWatchMessage =
-  | { readonly kind: "service"; readonly key: ServiceKey; readonly service: ServiceFacts | undefined }
-  | { readonly kind: "endpoints"; readonly key: ServiceKey; readonly endpoints: EndpointFacts }
-  | { readonly kind: "node"; readonly name: string; readonly node: NodeFacts | undefined }
-  | { readonly kind: "configuration"; readonly facts: ConfigurationFacts }
-  | { readonly kind: "speaker-pods"; readonly pods: readonly SpeakerPodFacts[] }
-  | { readonly kind: "service-reports"; readonly reports: readonly ServiceReportWithRenewTime[] }
-  | { readonly kind: "silent-nodes"; readonly reports: readonly ReceivedSilentNodeReport[] }
+  | { readonly kind: "service"; readonly key: ServiceKey; readonly service: ParsedService | undefined }
+  | { readonly kind: "endpoints"; readonly key: ServiceKey; readonly endpoints: ServiceEndpoints }
+  | { readonly kind: "node"; readonly name: string; readonly node: ParsedNode | undefined }
+  | { readonly kind: "configuration"; readonly facts: MetallbConfigResources }
+  | { readonly kind: "speaker-pods"; readonly pods: readonly SpeakerPodNameAndIp[] }
+  | { readonly kind: "service-reports"; readonly reports: readonly ReceivedServiceProblemsReport[] }
+  | { readonly kind: "silent-nodes"; readonly reports: readonly ReceivedUnresponsiveNodesReport[] }
   | { readonly kind: "synced"; readonly services: ReadonlySet<ServiceKey>; readonly nodes: ReadonlySet<string> }
   | { readonly kind: "connection"; readonly connected: boolean; readonly reason: string }
 
 /** The resources to watch, and the actor that receives them. */
 export interface KubernetesWatchActorConfig {
-  readonly api: ClusterApi
+  readonly api: KubernetesWatchAndWriteApi
   readonly watched: KubernetesResourcesToWatch
   readonly subscriber: ActorRef<KubernetesWatchMessage>
 }

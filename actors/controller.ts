@@ -1,4 +1,4 @@
-import type { ClusterApi } from "../config/cluster-api.ts"
+import type { KubernetesWatchAndWriteApi } from "../config/cluster-api.ts"
 import type { Actor, ActorContext } from "../supervision/actor.ts"
 import type { ActorRef } from "../supervision/reference.ts"
 import { allocatorActor } from "./allocator/allocator.ts"
@@ -10,7 +10,7 @@ import { omitUndefined } from "../common/omit-undefined.ts"
 
 /** The settings of the controller's supervision tree. */
 export interface ControllerConfig extends Pick<AllocatorConfig, "history" | "retention" | "probeStore"> {
-  readonly api: ClusterApi
+  readonly api: KubernetesWatchAndWriteApi
   /** The class of the managed Services (`--lb-class`). If absent, Services without a class are managed. */
   readonly loadBalancerClass?: string
   /** The namespace of the custom resources. It is used only in error messages. */

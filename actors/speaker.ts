@@ -1,21 +1,21 @@
 import type { AnnouncerConfig } from "./announcer/wiring.ts"
 import type { GossipCommand, GossipCounters, GossipKeyring } from "../cluster/messages.ts"
-import type { ClusterApi } from "../config/cluster-api.ts"
+import type { KubernetesWatchAndWriteApi } from "../config/cluster-api.ts"
 import type { ConfigurationSnapshot } from "../config/snapshot.ts"
 import { omitUndefined } from "../common/omit-undefined.ts"
 import type { Actor, ActorContext, ThreadEntryPoint } from "../supervision/actor.ts"
 import type { Ip } from "../protocols/ip.ts"
-import { DesiredStateReplica } from "../supervision/desired-state.ts"
+import { DesiredStateMapReplica } from "../supervision/desired-state.ts"
 import type { ActorRef } from "../supervision/reference.ts"
 import { createActorRef } from "../supervision/system.ts"
-import type { SplitBrainWitnessStore } from "../cluster/witness/messages.ts"
-import { splitBrainWitnessActor } from "../cluster/witness/witness.ts"
+import type { SplitBrainDetectionStore } from "../cluster/witness/messages.ts"
+import { splitBrainDetectorActor } from "../cluster/witness/witness.ts"
 import { announcerActor } from "./announcer/announcer.ts"
-import type { DrainStatus, ShutdownHandOverPlan } from "./announcer/drain-messages.ts"
+import type { NodeDrainStatus, ShutdownHandOverPlan } from "./announcer/drain-messages.ts"
 import type { ReactionToSplitBrain } from "./announcer/yield-to-witness.ts"
 import type {
   AddressHandOverReply,
-  LocalNodeRoleForLayer2Address,
+  ArpNdpResponderEntry,
   Layer2Command,
   GlobalLayer2Settings,
   Layer2AddressTableUpdate,
@@ -25,7 +25,7 @@ import { kubernetesWatchActor } from "./api.ts"
 import type { BfdCommand } from "./bfd/messages.ts"
 import type {
   BgpOrBfdThreadName,
-  BgpAndBfdThreadsNeededMessage,
+  StartOrStopBgpAndBfdThreadsMessage,
   BgpPeerManagerCommand,
   BgpPeeringStatus,
 } from "./peers/messages.ts"
@@ -53,7 +53,7 @@ export interface SpeakerConfig
     AnnouncerConfig,
     "nodeName" | "loadBalancerClass" | "ignoreExcludeLoadBalancer" | "livenessConfig" | "history"
   > {
-  readonly api: ClusterApi
+  readonly api: KubernetesWatchAndWriteApi
   readonly threads: {
     /** The gossip thread. Absent if gossip is off; every Node then counts as alive. */
     readonly gossip?: ThreadEntryPoint<GossipCommand>
@@ -68,7 +68,7 @@ export interface SpeakerConfig
   /** The FRR backend. Absent for native BGP. */
   readonly frr?: { readonly mode: "frr" | "frr-k8s"; readonly secrets: BgpPasswordSecretReader }
   /** The optional external store that reveals when two nodes announce one address (split brain), and how this node reacts. */
-  readonly witness?: { readonly store: SplitBrainWitnessStore; readonly onSplit: ReactionToSplitBrain }
+  readonly witness?: { readonly store: SplitBrainDetectionStore; readonly onSplit: ReactionToSplitBrain }
   /** The TCP ports on which this speaker checks that other nodes are alive. Requires gossip. Absent if nodes are not checked. */
   readonly nodeWatch?: TcpPortsForNodeLivenessProbes
   /** The label selector of the speaker Pods. This speaker contacts those Pods to join the gossip cluster. */
@@ -87,7 +87,7 @@ export type SpeakerMessage =
   | { readonly kind: "keyring"; readonly keyring: GossipKeyring }
   /** Starts or ends a drain of this node. The setting is kept when child actors restart. */
   | { readonly kind: "drain"; readonly isDrained: boolean }
-  | { readonly kind: "drain-status"; readonly replyTo: ActorRef<DrainStatus> }
+  | { readonly kind: "drain-status"; readonly replyTo: ActorRef<NodeDrainStatus> }
   /** Tests from this node whether a Service is reachable, for `troupe diagnose`. */
   | RunDiagnosticProbesCommand
   /** Shuts gossip, BGP and BFD down gracefully. Stop the actor system after the reply. */
@@ -97,7 +97,7 @@ type Message =
   | SpeakerMessage
   | { readonly kind: "thread-started"; readonly thread: "gossip" | "layer2" | "witness" }
   | { readonly kind: "bgp-thread-started"; readonly thread: BgpOrBfdThreadName }
-  | BgpAndBfdThreadsNeededMessage
+  | StartOrStopBgpAndBfdThreadsMessage
   /** The BGP or BFD thread has been unused for `unneededMs`. */
   | { readonly kind: "unneeded"; readonly thread: BgpOrBfdThreadName }
   | { readonly kind: "announcer-started" | "peers-started" | "api-started" }
@@ -123,9 +123,9 @@ interface SpeakerState {
   /** The last valid configuration. The speaker's root actor keeps it, so that it survives a restart of a child actor. */
   readonly lastValid: ConfigurationSnapshot | undefined
   /** A copy of this node's layer 2 role for each Service address. It is sent to the announcer after that actor restarts. */
-  readonly lastTable: DesiredStateReplica<GlobalLayer2Settings, Ip, LocalNodeRoleForLayer2Address>
+  readonly lastTable: DesiredStateMapReplica<GlobalLayer2Settings, Ip, ArpNdpResponderEntry>
   /** A copy of the desired BGP peers and routes. It is sent to the `peers` actor after that actor restarts. */
-  readonly lastPeers: DesiredStateReplica<DesiredBgpPeersWithoutRoutes, string, AdvertisedRoutesForPrefix>
+  readonly lastPeers: DesiredStateMapReplica<DesiredBgpPeersWithoutRoutes, string, AdvertisedRoutesForPrefix>
   /** The gossip encryption keys from the latest key rotation, if any. They are sent again when the gossip thread restarts. */
   readonly keyring?: GossipKeyring
   /** True if `troupe drain` drained this node. The root actor keeps this flag, so that it survives a restart of a child actor. */
@@ -175,7 +175,7 @@ export const speakerActor: Actor<SpeakerConfig, SpeakerState, Message> = {
       config.witness &&
       context.spawn({
         id: "witness",
-        actor: splitBrainWitnessActor,
+        actor: splitBrainDetectorActor,
         config: { nodeName, store: config.witness.store },
         started: notifyStarted("witness"),
       })
@@ -251,8 +251,8 @@ export const speakerActor: Actor<SpeakerConfig, SpeakerState, Message> = {
       nodeWatch,
       api: undefined,
       lastValid: undefined,
-      lastTable: new DesiredStateReplica(),
-      lastPeers: new DesiredStateReplica(),
+      lastTable: new DesiredStateMapReplica(),
+      lastPeers: new DesiredStateMapReplica(),
       isDrained: false,
     }
   },
@@ -361,7 +361,7 @@ const unneededMs = 60_000
 /** Starts and stops the BGP and BFD threads on demand, because each thread uses about 14 MB of memory. */
 function onThreadDemand(
   state: SpeakerState,
-  { hasPeers, usesBfd }: BgpAndBfdThreadsNeededMessage,
+  { hasPeers, usesBfd }: StartOrStopBgpAndBfdThreadsMessage,
   context: ActorContext<Message>,
 ): SpeakerState {
   let next = state

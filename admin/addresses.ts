@@ -1,10 +1,10 @@
 import { UserError } from "../common/user-error.ts"
 import {
-  type AddressRetentionRecords,
-  formatAddressRetentionRecords,
-  maxAddressRetentionConfigMapBytes,
-  parseAddressRetentionRecords,
-  addressRetentionConfigMapName,
+  type RetainedIpsByService,
+  formatRetainedIpsByService,
+  maxRetainedServiceIpsConfigMapBytes,
+  parseRetainedIpsByService,
+  retainedServiceIpsConfigMapName,
 } from "../config/address-records.ts"
 import type { ConfigMapStore } from "../config/config-map-store.ts"
 import type { ServiceKey } from "../config/facts.ts"
@@ -13,7 +13,7 @@ import { parseServiceStatusAddresses } from "../decisions/allocation/request.ts"
 import type { ApiServerClient } from "../kubernetes/client/cluster.ts"
 import { serviceCollection } from "../kubernetes/client/collections.ts"
 import { openConfigMapStore } from "../kubernetes/client/config-map-store.ts"
-import { toServiceFacts } from "../kubernetes/client/facts/service.ts"
+import { parseKubernetesService } from "../kubernetes/client/facts/service.ts"
 import { noOpApiClientLogger } from "../kubernetes/client/log.ts"
 import type { Ip } from "../protocols/ip.ts"
 import { listApiCollection } from "./manifests/cluster.ts"
@@ -28,9 +28,9 @@ const maxAttempts = 5
 export async function exportAssignedAndRetainedIps(
   cluster: ApiServerClient,
   namespace: string,
-): Promise<AddressRetentionRecords> {
+): Promise<RetainedIpsByService> {
   const { records } = await readRecords(
-    openConfigMapStore(cluster, namespace, addressRetentionConfigMapName, noOpApiClientLogger),
+    openConfigMapStore(cluster, namespace, retainedServiceIpsConfigMapName, noOpApiClientLogger),
   )
   for (const [key, addresses] of await listAssignments(cluster)) records.set(key, { addresses })
   return records
@@ -41,17 +41,17 @@ export async function exportAssignedAndRetainedIps(
  * records that conflict with a current address assignment, and returns a message for each of them.
  * @throws {UserError} if retention is off, the records are too large, or the cluster cannot be read or written.
  */
-export async function importAddressRetentionRecords(
+export async function importIpsRetainedForServices(
   cluster: ApiServerClient,
   namespace: string,
-  imported: AddressRetentionRecords,
+  imported: RetainedIpsByService,
   nowMs: number,
 ): Promise<readonly string[]> {
   const assigned = await listAssignments(cluster)
   const conflicts = findConflicts(imported, assigned)
   const accepted = [...imported].filter(([key]) => !conflicts.has(key) && !assigned.has(key))
   const claimed = new Set(accepted.flatMap(([, { addresses }]) => addresses))
-  const store = openConfigMapStore(cluster, namespace, addressRetentionConfigMapName, noOpApiClientLogger)
+  const store = openConfigMapStore(cluster, namespace, retainedServiceIpsConfigMapName, noOpApiClientLogger)
   for (let attempt = 1; ; attempt++) {
     const { records, stored } = await readRecords(store)
     if (stored?.data["retention"] === "0s")
@@ -61,19 +61,19 @@ export async function importAddressRetentionRecords(
     for (const [key, { addresses }] of records)
       if (!assigned.has(key) && addresses.some((ip) => claimed.has(ip))) records.delete(key)
     for (const [key, { addresses }] of accepted) records.set(key, { addresses, releasedAtMs: nowMs })
-    const assignments = formatAddressRetentionRecords(records)
-    if (assignments.length > maxAddressRetentionConfigMapBytes)
+    const assignments = formatRetainedIpsByService(records)
+    if (assignments.length > maxRetainedServiceIpsConfigMapBytes)
       throw new UserError(
-        `Nothing was imported because the address retention records would exceed ${maxAddressRetentionConfigMapBytes} bytes.`,
+        `Nothing was imported because the address retention records would exceed ${maxRetainedServiceIpsConfigMapBytes} bytes.`,
       )
     const written = await store.apply({ ...stored?.data, assignments }, stored?.resourceVersion)
     if (written.ok) return [...conflicts.values()]
     if (written.error !== "conflict" || attempt === maxAttempts)
-      throw new UserError(`Cannot write ConfigMap ${namespace}/${addressRetentionConfigMapName}: ${written.error}`)
+      throw new UserError(`Cannot write ConfigMap ${namespace}/${retainedServiceIpsConfigMapName}: ${written.error}`)
   }
 }
 
-function findConflicts(imported: AddressRetentionRecords, assigned: ReadonlyMap<ServiceKey, readonly Ip[]>) {
+function findConflicts(imported: RetainedIpsByService, assigned: ReadonlyMap<ServiceKey, readonly Ip[]>) {
   // Find the addresses that are taken. Services can share an address, so an address does not count as taken by a Service if the
   // imported record of that Service also lists the address.
   const holders = new Map<Ip, ServiceKey>()
@@ -93,10 +93,10 @@ function findConflicts(imported: AddressRetentionRecords, assigned: ReadonlyMap<
 
 async function readRecords(store: ConfigMapStore) {
   const result = await store.read()
-  if (!result.ok) throw new UserError(`Cannot read ConfigMap ${addressRetentionConfigMapName}: ${result.error}`)
+  if (!result.ok) throw new UserError(`Cannot read ConfigMap ${retainedServiceIpsConfigMapName}: ${result.error}`)
   return {
     stored: result.value,
-    records: new Map(parseAddressRetentionRecords(result.value?.data["assignments"] ?? "").records),
+    records: new Map(parseRetainedIpsByService(result.value?.data["assignments"] ?? "").records),
   }
 }
 
@@ -104,7 +104,7 @@ async function listAssignments(cluster: ApiServerClient): Promise<ReadonlyMap<Se
   const result = await listApiCollection(cluster, serviceCollection)
   if ("failure" in result) throw new UserError(`Cannot list Services: ${result.failure}`)
   const all = result.objects
-    .map(toServiceFacts)
+    .map(parseKubernetesService)
     .map((service) => [service.key, parseServiceStatusAddresses(service)] as const)
   // Troupe assigns at most two addresses, so a Service with more belongs to another load balancer.
   return new Map(all.filter(([, { length }]) => length === 1 || length === 2))

@@ -1,19 +1,19 @@
-import type { DaemonHistoryWithRequestTimes, HistoryEntryWithSourceDaemon } from "../actors/history/merge.ts"
-import type { DebugHistoryResponse } from "../actors/history/messages.ts"
+import type { EventHistoryWithFetchTimestamps, EventHistoryEntryWithSource } from "../actors/history/merge.ts"
+import type { EventHistoryHttpResponse } from "../actors/history/messages.ts"
 import { UserError } from "../common/user-error.ts"
-import { fetchHistory, type DaemonEventHistoryQuery } from "./connect/debug-client.ts"
-import type { Daemon } from "./connect/daemons.ts"
-import { doesHistoryEntryMentionAny } from "../actors/history/entry.ts"
+import { fetchDaemonEventHistory, type DaemonEventHistoryQuery } from "./connect/debug-client.ts"
+import type { ControllerOrSpeakerProcess } from "./connect/daemons.ts"
+import { doesEventMentionAnyName } from "../actors/history/entry.ts"
 
 /** The event history fetched from one daemon, with the times at which the fetch started and ended. */
-export interface HistoryFetchedFromDaemon extends DaemonHistoryWithRequestTimes {
-  readonly daemon: Daemon
-  readonly history: DebugHistoryResponse
+export interface EventHistoryFetchedFromDaemon extends EventHistoryWithFetchTimestamps {
+  readonly daemon: ControllerOrSpeakerProcess
+  readonly history: EventHistoryHttpResponse
 }
 
 /** The event histories fetched from controllers and speakers, and an error for each daemon that did not respond. */
-export interface DaemonHistoryFetchResults {
-  readonly responses: readonly HistoryFetchedFromDaemon[]
+export interface EventHistoryFetchResults {
+  readonly responses: readonly EventHistoryFetchedFromDaemon[]
   /** One error for each daemon that did not respond. */
   readonly silent: readonly string[]
 }
@@ -25,14 +25,14 @@ const maxNamesInUrl = 40
 
 /** Fetches the entries for `troupe history` from each daemon. Also returns an error message for each daemon that fails. */
 export async function fetchDaemonHistories(
-  daemons: readonly Daemon[],
+  daemons: readonly ControllerOrSpeakerProcess[],
   query: DaemonEventHistoryQuery,
-): Promise<DaemonHistoryFetchResults> {
-  const responses: HistoryFetchedFromDaemon[] = []
+): Promise<EventHistoryFetchResults> {
+  const responses: EventHistoryFetchedFromDaemon[] = []
   const silent: string[] = []
   for (let from = 0; from < daemons.length; from += batchSize) {
     const batch = daemons.slice(from, from + batchSize)
-    for (const answer of await Promise.all(batch.map((daemon) => tryFetchHistory(daemon, query))))
+    for (const answer of await Promise.all(batch.map((daemon) => tryFetchDaemonEventHistory(daemon, query))))
       if (typeof answer === "string") silent.push(answer)
       else responses.push(answer)
   }
@@ -40,14 +40,14 @@ export async function fetchDaemonHistories(
 }
 
 /** Reads one daemon's history. Returns an error message if that fails. */
-export async function tryFetchHistory(
-  daemon: Daemon,
+export async function tryFetchDaemonEventHistory(
+  daemon: ControllerOrSpeakerProcess,
   query: DaemonEventHistoryQuery,
-): Promise<HistoryFetchedFromDaemon | string> {
+): Promise<EventHistoryFetchedFromDaemon | string> {
   try {
-    if (query.subjects.length <= maxNamesInUrl) return { daemon, ...(await fetchHistory(daemon.at, query)) }
-    const all = await fetchHistory(daemon.at, { ...query, subjects: [] })
-    const entries = all.history.entries.filter((entry) => doesHistoryEntryMentionAny(entry, query.subjects))
+    if (query.subjects.length <= maxNamesInUrl) return { daemon, ...(await fetchDaemonEventHistory(daemon.at, query)) }
+    const all = await fetchDaemonEventHistory(daemon.at, { ...query, subjects: [] })
+    const entries = all.history.entries.filter((entry) => doesEventMentionAnyName(entry, query.subjects))
     return { daemon, ...all, history: { ...all.history, entries } }
   } catch (thrown) {
     if (!(thrown instanceof UserError)) throw thrown
@@ -59,9 +59,9 @@ export async function tryFetchHistory(
  * Returns the terms with which to search the controller's and speakers' history: `name` and, if it names a Service, that
  * Service's IP addresses. Layer 2 history entries can be found only by address, because they do not name the Service.
  */
-export function listHistorySearchTerms(
+export function listEventHistorySearchTerms(
   name: string,
-  entries: readonly HistoryEntryWithSourceDaemon[],
+  entries: readonly EventHistoryEntryWithSource[],
 ): readonly string[] {
   const ips = entries.flatMap((entry) =>
     "service" in entry && isService(entry.service, name) && "ips" in entry ? entry.ips : [],
@@ -72,8 +72,8 @@ export function listHistorySearchTerms(
 /** Keeps the history entries that are about the Service `name` or about no Service. Drops the entries of other Services. */
 export const filterHistoryByService = (
   name: string,
-  entries: readonly HistoryEntryWithSourceDaemon[],
-): readonly HistoryEntryWithSourceDaemon[] =>
+  entries: readonly EventHistoryEntryWithSource[],
+): readonly EventHistoryEntryWithSource[] =>
   entries.filter((entry) => !("service" in entry) || isService(entry.service, name))
 
 const isService = (key: string, name: string): boolean => key === name || key.endsWith(`/${name}`)

@@ -2,7 +2,7 @@ import { stringifyLosslessJson } from "../common/exact-json.ts"
 import { getApiVersion, type ServedResourceKind } from "./kinds/kind.ts"
 import { decodeMetadata, validateMetadata } from "./metadata.ts"
 import {
-  type StatusCause,
+  type ApiErrorStatusCause,
   cloneJson,
   formatJsonValue,
   isObject,
@@ -84,8 +84,8 @@ export function validateObject(
   object: KubeObject,
   old: KubeObject | undefined,
   subresource: string,
-): readonly StatusCause[] {
-  const out: StatusCause[] = validateMetadata(kind, object.metadata)
+): readonly ApiErrorStatusCause[] {
+  const out: ApiErrorStatusCause[] = validateMetadata(kind, object.metadata)
   if (kind.isCustom && kind.schema !== undefined) {
     const errors = validateAgainstSchema(kind.schema, omit(object, "metadata"), "")
     out.push(...(errors.length > 0 ? errors : checkCelRules(kind.schema, object, old, "")))

@@ -1,9 +1,9 @@
 import type { ServedResourceKind } from "./kinds/kind.ts"
 import { validateObjectName } from "./names.ts"
-import { type StatusCause, isObject, type KubeObject, type ObjectMetadata } from "./object.ts"
+import { type ApiErrorStatusCause, isObject, type KubeObject, type ObjectMetadata } from "./object.ts"
 import { findJsonTypeMismatch } from "./schema/decode.ts"
 import { dropZeroValues } from "./schema/prune.ts"
-import { metadataSchema } from "./schema/shape.ts"
+import { objectMetaSchema } from "./schema/shape.ts"
 import { invalidValueFieldError, requiredFieldError, undecodableBodyError } from "./status.ts"
 
 // This file decodes and validates the `metadata` (ObjectMeta) of Kubernetes objects.
@@ -17,11 +17,11 @@ const MAX_ANNOTATION_BYTES = 256 * 1024
 export function decodeMetadata(object: KubeObject): ObjectMetadata {
   const raw: unknown = object.metadata ?? {}
   const error =
-    findJsonTypeMismatch(metadataSchema, raw, "ObjectMeta") ?? (isObject(raw) ? findNullEntry(raw) : undefined)
+    findJsonTypeMismatch(objectMetaSchema, raw, "ObjectMeta") ?? (isObject(raw) ? findNullEntry(raw) : undefined)
   if (error !== undefined || !isObject(raw))
     throw undecodableBodyError({ kind: object.kind, version: object.apiVersion }, `${error}`)
-  const known = Object.entries(raw).filter(([key]) => Object.hasOwn(metadataSchema.properties ?? {}, key))
-  const metadata = dropZeroValues(metadataSchema, Object.fromEntries(known)) as ObjectMetadata
+  const known = Object.entries(raw).filter(([key]) => Object.hasOwn(objectMetaSchema.properties ?? {}, key))
+  const metadata = dropZeroValues(objectMetaSchema, Object.fromEntries(known)) as ObjectMetadata
   const managed = raw["managedFields"]
   // A client clears `managedFields` by sending `[{}]`. If `dropZeroValues` removed that value, store an empty list, so that later
   // code can tell this request from one that omits the field.
@@ -46,8 +46,8 @@ const nameText =
   "name part must consist of alphanumeric characters, '-', '_' or '.', and must start and end with an alphanumeric character (e.g. 'MyName',  or 'my.name',  or '123-abc', regex used for validation is '([A-Za-z0-9][-A-Za-z0-9_.]*)?[A-Za-z0-9]')"
 
 /** Returns the validation errors of names, labels, annotations and finalizers. */
-export function validateMetadata(kind: ServedResourceKind, metadata: ObjectMetadata): StatusCause[] {
-  const out: StatusCause[] = []
+export function validateMetadata(kind: ServedResourceKind, metadata: ObjectMetadata): ApiErrorStatusCause[] {
+  const out: ApiErrorStatusCause[] = []
   const { name = "", generateName = "", labels = {}, annotations = {}, finalizers = [] } = metadata
   const generateNameError = generateName === "" ? undefined : validateObjectName(kind.rules.names, generateName, true)
   if (generateNameError !== undefined)

@@ -136,7 +136,7 @@ export interface ObjectStorageKey {
 }
 
 /** A field's validation error, as in `Status.details.causes`. */
-export interface StatusCause {
+export interface ApiErrorStatusCause {
   readonly reason?: string
   readonly message: string
   readonly field?: string

@@ -1,6 +1,6 @@
 import { omitUndefined } from "../common/omit-undefined.ts"
 import type { ServedResourceKind } from "./kinds/kind.ts"
-import { type StatusCause, type JsonObject, formatJsonValue } from "./object.ts"
+import { type ApiErrorStatusCause, type JsonObject, formatJsonValue } from "./object.ts"
 
 /** An error that a handler throws to answer the client with a Status object. Any other exception is a bug. */
 export class ApiError extends Error {
@@ -78,7 +78,7 @@ export function forbiddenError(
   kind: ServedResourceKind,
   name: string,
   reason: string,
-  causes?: readonly StatusCause[],
+  causes?: readonly ApiErrorStatusCause[],
 ): ApiError {
   const message = `${formatResourceName(kind)} "${name}" is forbidden: ${reason}`
   return new ApiError(403, "Forbidden", message, buildApiStatusDetails(kind, name, { causes }))
@@ -88,7 +88,7 @@ export function forbiddenError(
 export function invalidObjectError(
   kind: ServedResourceKind,
   name: string,
-  causes: readonly StatusCause[],
+  causes: readonly ApiErrorStatusCause[],
   identifyBy: "kind" | "resource" = "kind",
 ): ApiError {
   const word = identifyBy === "kind" ? kind.kind : kind.resource
@@ -103,7 +103,7 @@ export function invalidObjectError(
 }
 
 /** Creates a 422 error for invalid request options, such as `PatchOptions`. */
-export function invalidOptionsError(optionsKind: string, causes: readonly StatusCause[]): ApiError {
+export function invalidOptionsError(optionsKind: string, causes: readonly ApiErrorStatusCause[]): ApiError {
   const text = causes.map((cause) => `${cause.field}: ${cause.message}`).join(", ")
   const details = { group: "meta.k8s.io", kind: optionsKind, causes }
   return new ApiError(422, "Invalid", `${optionsKind}.meta.k8s.io "" is invalid: ${text}`, details)
@@ -143,7 +143,7 @@ export function resourceVersionTooLargeError(requested: number, current: number)
 }
 
 /** Builds the validation error for a missing field, as Kubernetes' `field.Required` does. */
-export const requiredFieldError = (field: string, detail = ""): StatusCause => ({
+export const requiredFieldError = (field: string, detail = ""): ApiErrorStatusCause => ({
   reason: "FieldValueRequired",
   message: detail === "" ? "Required value" : `Required value: ${detail}`,
   field,
@@ -155,7 +155,7 @@ function formatInvalidFieldValue(value: unknown): string {
 }
 
 /** Builds the validation error for an invalid value, as Kubernetes' `field.Invalid` does. */
-export const invalidValueFieldError = (field: string, value: unknown, detail: string): StatusCause => ({
+export const invalidValueFieldError = (field: string, value: unknown, detail: string): ApiErrorStatusCause => ({
   reason: "FieldValueInvalid",
   message: `Invalid value: ${formatInvalidFieldValue(value)}: ${detail}`,
   field,
@@ -166,21 +166,21 @@ export const unsupportedValueFieldError = (
   field: string,
   value: unknown,
   allowed: readonly unknown[],
-): StatusCause => ({
+): ApiErrorStatusCause => ({
   reason: "FieldValueNotSupported",
   message: `Unsupported value: ${formatInvalidFieldValue(value)}: supported values: ${allowed.map(formatInvalidFieldValue).join(", ")}`,
   field,
 })
 
 /** Builds the validation error for a repeated list item, as Kubernetes' `field.Duplicate` does. */
-export const duplicateValueFieldError = (field: string, value: unknown): StatusCause => ({
+export const duplicateValueFieldError = (field: string, value: unknown): ApiErrorStatusCause => ({
   reason: "FieldValueDuplicate",
   message: `Duplicate value: ${formatInvalidFieldValue(value)}`,
   field,
 })
 
 /** Builds the validation error for a field that must not be set, as Kubernetes' `field.Forbidden` does. */
-export const forbiddenFieldError = (field: string, detail: string): StatusCause => ({
+export const forbiddenFieldError = (field: string, detail: string): ApiErrorStatusCause => ({
   reason: "FieldValueForbidden",
   message: `Forbidden: ${detail}`,
   field,

@@ -7,7 +7,7 @@
 //
 // It also measures the diff and the encoding alone, without the thread.
 import { setTimeout as sleep } from "node:timers/promises"
-import type { DesiredBgpPeer, BgpRouteGroup } from "../actors/session/messages.ts"
+import type { DesiredBgpPeer, BgpRoutesWithSameAttributes } from "../actors/session/messages.ts"
 import { diffAdjRibOut, buildBgpUpdates, type BgpUpdateEncodingParameters } from "../protocols/bgp/rib-out.ts"
 import type { Ip } from "../protocols/ip.ts"
 import { startSpeaker, until } from "../test/support/session/system.ts"
@@ -21,13 +21,13 @@ const [count = 10_000, changes = short ? 100 : 1_000] = numbers
 const warmUp = 50
 const routes = prefixes(count)
 const more = "203.0.113.1/32"
-const group = (wanted: readonly string[]): BgpRouteGroup => ({
+const group = (wanted: readonly string[]): BgpRoutesWithSameAttributes => ({
   localPref: 0,
   communities: ["65000:1"],
   prefixes: wanted,
 })
 /** Creates a new array for each change. */
-const setAt = (i: number): BgpRouteGroup => group(i % 2 === 0 ? [...routes, more].sort() : [...routes])
+const setAt = (i: number): BgpRoutesWithSameAttributes => group(i % 2 === 0 ? [...routes, more].sort() : [...routes])
 
 async function onTheWire(): Promise<{ readonly tookMs: number[]; readonly octets: number }> {
   const sink = new Sink(64513)
@@ -35,7 +35,7 @@ async function onTheWire(): Promise<{ readonly tookMs: number[]; readonly octets
   const speaker = startSpeaker({ thread: true })
   const tookMs: number[] = []
   const session = { myASN: 64512, peerASN: 64513, address: "127.0.0.1", port, holdSeconds: 90 }
-  const desired = (one: BgpRouteGroup): DesiredBgpPeer => ({ name: "sink", session, routes: [one] })
+  const desired = (one: BgpRoutesWithSameAttributes): DesiredBgpPeer => ({ name: "sink", session, routes: [one] })
   try {
     speaker.want(desired(group(routes)))
     await until("all routes", () => speaker.session("sink")?.prefixesSent === count)

@@ -5,10 +5,10 @@
 //
 //     node bin/with-node.mjs bench/dead-node-bgp.ts [--runs 3] [--seconds 60] [--peer default,hold-3s,bfd-300ms,bfd-50ms]
 import * as actions from "../lab/actions.ts"
-import { labInstallNamespace } from "../lab/objects.ts"
+import { testLabInstallNamespace } from "../lab/objects.ts"
 import { prepareBirdRouterCommand } from "../lab/router.ts"
 import type { DevCluster } from "../dev-cluster/cluster.ts"
-import { createDemoService, installTroupe } from "../dev-cluster/troupe.ts"
+import { createDemoService, installHelmChartAndWait } from "../dev-cluster/troupe.ts"
 import { lose, restore } from "./dead-node/loss.ts"
 import { Results } from "./dead-node/results.ts"
 import { parseBenchOptions } from "./support/arguments.ts"
@@ -25,14 +25,14 @@ const results = new Results()
 
 async function setPeer(cluster: DevCluster, peer: string): Promise<void> {
   const { holdTime, bfdMs } = settings[peer] ?? {}
-  const inSystem = (name: string) => ({ name, namespace: labInstallNamespace })
+  const inSystem = (name: string) => ({ name, namespace: testLabInstallNamespace })
   if (bfdMs !== undefined) {
     const spec = { receiveInterval: bfdMs, transmitInterval: bfdMs }
     await cluster.apply([{ apiVersion: "metallb.io/v1beta1", kind: "BFDProfile", metadata: inSystem("fast"), spec }])
     await cluster.processes.kill("router")
     cluster.processes.start(prepareBirdRouterCommand(cluster.layout, bfdMs))
   }
-  const theRouter = ["--namespace", labInstallNamespace, "bgppeer", "router"]
+  const theRouter = ["--namespace", testLabInstallNamespace, "bgppeer", "router"]
   const before = JSON.parse(await cluster.kubectl(["get", ...theRouter, "--output=jsonpath={.spec}"])) as object
   // `enableGracefulRestart` cannot be changed in an existing BGPPeer.
   await cluster.kubectl(["delete", ...theRouter])
@@ -49,7 +49,7 @@ async function addWithPolicy(cluster: DevCluster, pool: string, externalTrafficP
 
 /** Returns a function that performs one run. The run returns a function that restores the node. */
 async function prepare(cluster: DevCluster, peer: string) {
-  await installTroupe(cluster, "--set", "controller.deadNodes=fence")
+  await installHelmChartAndWait(cluster, "--set", "controller.deadNodes=fence")
   const web = await addWeb(cluster)
   await setPeer(cluster, peer)
   const routed = [await addWithPolicy(cluster, "routed", "Cluster"), await addWithPolicy(cluster, "routed", "Local")]

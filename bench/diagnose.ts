@@ -4,10 +4,10 @@ import os from "node:os"
 import { setTimeout } from "node:timers/promises"
 import { fileURLToPath } from "node:url"
 import { runIpCommandsInNamespace, runProgram } from "../lab/run.ts"
-import { checkLabPrerequisites } from "../lab/lock.ts"
-import { type Lab, startLab } from "../lab/lab.ts"
-import { createLabLayout } from "../lab/layout.ts"
-import { buildPoolWithL2Advertisement, buildLabServiceManifest } from "../lab/objects.ts"
+import { checkTestLabPrerequisites } from "../lab/lock.ts"
+import { type TestLab, startTestLab } from "../lab/lab.ts"
+import { createTestLabLayout } from "../lab/layout.ts"
+import { buildPoolWithL2Advertisement, buildTestLabServiceManifest } from "../lab/objects.ts"
 import { getServiceIps } from "../lab/observe.ts"
 import { pollUntil } from "../lab/wait.ts"
 import { parseBenchOptions } from "./support/arguments.ts"
@@ -17,14 +17,14 @@ const values = parseBenchOptions({ services: 1000, rounds: 5, name: "diagnose" }
 const range = "10.20.16.0/20"
 const entry = fileURLToPath(new URL("../bin/troupe.mjs", import.meta.url))
 
-async function fill(lab: Lab): Promise<void> {
+async function fill(lab: TestLab): Promise<void> {
   for (const [i, { namespace }] of lab.layout.nodes.entries())
     await runIpCommandsInNamespace(namespace, [
       `route add local ${range} dev lo`,
       `addr add 10.20.255.${i + 1}/16 dev eth0`,
     ])
   for (const object of buildPoolWithL2Advertisement("many", [range])) await lab.kube.apply(object)
-  for (let i = 0; i < values.services; i++) await lab.kube.apply(buildLabServiceManifest(`many-${i}`))
+  for (let i = 0; i < values.services; i++) await lab.kube.apply(buildTestLabServiceManifest(`many-${i}`))
   await pollUntil("waiting for an address for every Service", 120_000, async () => {
     const services = await lab.kube.list("/api/v1/namespaces/default/services")
     return services.filter((one) => getServiceIps(one).length > 0).length === values.services
@@ -32,13 +32,13 @@ async function fill(lab: Lab): Promise<void> {
 }
 
 /** Returns the total CPU time of the three speakers, in seconds. */
-const speakersCpuSeconds = (lab: Lab): number =>
+const speakersCpuSeconds = (lab: TestLab): number =>
   lab.layout.nodes
     .flatMap(({ name }) => [...readThreadCpuTimes(lab.processes.pid(name) ?? 0).values()])
     .reduce((sum, ns) => sum + ns / 1e9, 0)
 
-await checkLabPrerequisites()
-const lab = await startLab(createLabLayout(values.name, 3), { report: () => undefined })
+await checkTestLabPrerequisites()
+const lab = await startTestLab(createTestLabLayout(values.name, 3), { report: () => undefined })
 try {
   await fill(lab)
   await setTimeout(20_000)

@@ -7,12 +7,12 @@ import { type ChildProcess, spawn } from "node:child_process"
 import fs from "node:fs"
 import os from "node:os"
 import { setTimeout } from "node:timers/promises"
-import { createLabService, applyLabMetalLbResources } from "../lab/actions.ts"
+import { createTestLabService, applyTestLabMetalLbResources } from "../lab/actions.ts"
 import { debugStatus } from "../test/support/lab/speaker-status.ts"
-import { checkLabPrerequisites } from "../lab/lock.ts"
-import { type Lab, startLab } from "../lab/lab.ts"
+import { checkTestLabPrerequisites } from "../lab/lock.ts"
+import { type TestLab, startTestLab } from "../lab/lab.ts"
 import { lossyNodes } from "./failover/lossy.ts"
-import { createLabLayout } from "../lab/layout.ts"
+import { createTestLabLayout } from "../lab/layout.ts"
 import { runProgram } from "../lab/run.ts"
 import { pollUntil } from "../lab/wait.ts"
 import { monotonicMs, type Prober, probe } from "../test/support/lab/arp-watch.ts"
@@ -33,7 +33,7 @@ interface Repair {
   (): Promise<void>
 }
 
-const inject: Readonly<Record<Fault, (lab: Lab, node: string) => Promise<Repair>>> = {
+const inject: Readonly<Record<Fault, (lab: TestLab, node: string) => Promise<Repair>>> = {
   async kill(lab, node) {
     await lab.processes.kill(node)
     return async () => lab.startSpeaker(node)
@@ -53,7 +53,7 @@ const inject: Readonly<Record<Fault, (lab: Lab, node: string) => Promise<Repair>
 
 /** Waits until the ring is complete and the elected leader answers. */
 async function waitForSteadyState(
-  lab: Lab,
+  lab: TestLab,
   prober: Prober,
   leader: string | undefined,
   liveness: boolean,
@@ -72,12 +72,12 @@ async function waitForSteadyState(
 }
 
 /** The leader when all nodes are healthy. */
-async function leaderOf(lab: Lab, prober: Prober, liveness: boolean): Promise<string> {
+async function leaderOf(lab: TestLab, prober: Prober, liveness: boolean): Promise<string> {
   await waitForSteadyState(lab, prober, undefined, liveness)
   return pollUntil("waiting for an answer", 30_000, async () => prober.now())
 }
 
-async function measure(lab: Lab, prober: Prober, fault: Fault, runs: number, liveness: boolean): Promise<number[]> {
+async function measure(lab: TestLab, prober: Prober, fault: Fault, runs: number, liveness: boolean): Promise<number[]> {
   const leader = await leaderOf(lab, prober, liveness)
   const took: number[] = []
   for (let i = 0; i < runs; i++) {
@@ -102,12 +102,12 @@ function row(what: string, took: readonly number[]): string {
 async function withLab(
   nodes: number,
   speakerFlags: readonly string[],
-  work: (lab: Lab, prober: Prober) => Promise<void>,
+  work: (lab: TestLab, prober: Prober) => Promise<void>,
 ): Promise<void> {
-  const lab = await startLab(createLabLayout(values.name, nodes), { report: () => undefined }, { speakerFlags })
+  const lab = await startTestLab(createTestLabLayout(values.name, nodes), { report: () => undefined }, { speakerFlags })
   try {
-    await applyLabMetalLbResources(lab)
-    const prober = probe(lab, await createLabService(lab, "web"))
+    await applyTestLabMetalLbResources(lab)
+    const prober = probe(lab, await createTestLabService(lab, "web"))
     try {
       await work(lab, prober)
     } finally {
@@ -119,7 +119,7 @@ async function withLab(
 }
 
 /** Counts matching lines in the logs of all speakers. */
-const logged = (lab: Lab, event: string): string[] =>
+const logged = (lab: TestLab, event: string): string[] =>
   lab.layout.nodes.flatMap(({ name }) =>
     fs
       .readFileSync(`${lab.layout.directory}/${name}.log`, "utf8")
@@ -127,7 +127,7 @@ const logged = (lab: Lab, event: string): string[] =>
       .filter((line) => line.includes(`"event":"${event}"`)),
   )
 
-async function probes(lab: Lab): Promise<{ readonly sent: number; readonly missed: number }> {
+async function probes(lab: TestLab): Promise<{ readonly sent: number; readonly missed: number }> {
   const statuses = await Promise.all(lab.layout.nodes.map(({ name }) => debugStatus(lab, name)))
   const sum = (of: "probesSent" | "probesMissed") => statuses.reduce((all, one) => all + (one?.[of] ?? 0), 0)
   return { sent: sum("probesSent"), missed: sum("probesMissed") }
@@ -170,7 +170,7 @@ async function quiet(nodes: number, minutes: number): Promise<void> {
   })
 }
 
-await checkLabPrerequisites()
+await checkTestLabPrerequisites()
 if (values["quiet-minutes"] > 0) {
   for (const nodes of values.nodes) await quiet(nodes, values["quiet-minutes"])
 } else {

@@ -16,12 +16,12 @@ import os from "node:os"
 import { setTimeout } from "node:timers/promises"
 import { uniformInt } from "pure-rand/distribution/uniformInt"
 import { xoroshiro128plus } from "pure-rand/generator/xoroshiro128plus"
-import { labInstallNamespace } from "../lab/objects.ts"
+import { testLabInstallNamespace } from "../lab/objects.ts"
 import { pollUntil } from "../lab/wait.ts"
 import type { DevCluster } from "../dev-cluster/cluster.ts"
 import { wrapCommandToDieWithParent } from "../dev-cluster/process.ts"
 import { type HttpPollingClient, startHttpPollingClient } from "../dev-cluster/polling-client.ts"
-import { installTroupe } from "../dev-cluster/troupe.ts"
+import { installHelmChartAndWait } from "../dev-cluster/troupe.ts"
 import {
   type SeededChoices,
   type Disturbance,
@@ -60,7 +60,7 @@ function chanceOf(seed: number): SeededChoices {
 
 /** Prints the latest logs and Events of controllers, speakers and Kubernetes, to explain a false fence. */
 async function explain(cluster: DevCluster): Promise<void> {
-  const inSystem = ["--namespace", labInstallNamespace]
+  const inSystem = ["--namespace", testLabInstallNamespace]
   const logs = ["--selector=app.kubernetes.io/name", "--all-containers", "--prefix", "--max-log-requests=50"]
   for (const query of [
     ["get", "events", "--sort-by=.lastTimestamp"],
@@ -106,7 +106,7 @@ async function disturb(cluster: DevCluster, client: HttpPollingClient, chance: S
 }
 
 async function disturbAll(cluster: DevCluster): Promise<void> {
-  await installTroupe(cluster, "--set", "controller.deadNodes=fence")
+  await installHelmChartAndWait(cluster, "--set", "controller.deadNodes=fence")
   const fencedPods = watchFencedPods(cluster)
   const ip = await addWeb(cluster)
   for (let i = 0; i < options.busy; i++)

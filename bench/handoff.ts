@@ -2,18 +2,18 @@
 // node is stopped, drained, tainted or marked out of service, and then returns: `node bin/with-node.mjs bench/handoff.ts
 // [--runs 5] [--nodes 3] [--rate 200] [--forget-ms 50] [--only sigterm,drain]`.
 import { setTimeout } from "node:timers/promises"
-import { requestDrain } from "../admin/connect/debug-client.ts"
+import { sendNodeDrainOperation } from "../admin/connect/debug-client.ts"
 import {
-  createLabService,
-  applyLabMetalLbResources,
+  createTestLabService,
+  applyTestLabMetalLbResources,
   waitForArpReply,
   waitForBgpRoute,
   waitForGossipConvergence,
 } from "../lab/actions.ts"
-import { checkLabPrerequisites } from "../lab/lock.ts"
-import { getLabNode, type Lab, startLab } from "../lab/lab.ts"
-import { getLabDebugSocketPath } from "../admin/connect/local-labs.ts"
-import { createLabLayout } from "../lab/layout.ts"
+import { checkTestLabPrerequisites } from "../lab/lock.ts"
+import { getTestLabNode, type TestLab, startTestLab } from "../lab/lab.ts"
+import { getTestLabDebugSocketPath } from "../admin/connect/local-labs.ts"
+import { createTestLabLayout } from "../lab/layout.ts"
 import { buildNodeManifest as nodeObject } from "../lab/objects.ts"
 import { pollUntil } from "../lab/wait.ts"
 import { debugStatus } from "../test/support/lab/speaker-status.ts"
@@ -23,13 +23,13 @@ import { parseBenchOptions } from "./support/arguments.ts"
 
 interface Way {
   readonly description: string
-  readonly leave: (lab: Lab, node: string) => Promise<void>
-  readonly back: (lab: Lab, node: string) => Promise<void>
+  readonly leave: (lab: TestLab, node: string) => Promise<void>
+  readonly back: (lab: TestLab, node: string) => Promise<void>
 }
 
-const taints = (lab: Lab, node: string, ...keys: readonly string[]) =>
+const taints = (lab: TestLab, node: string, ...keys: readonly string[]) =>
   lab.kube.apply({
-    ...nodeObject(getLabNode(lab.layout, node)),
+    ...nodeObject(getTestLabNode(lab.layout, node)),
     spec: { taints: keys.length === 0 ? null : keys.map((key) => ({ key, effect: "NoSchedule" })) },
   })
 const taint = (key: string): Way => ({
@@ -50,8 +50,10 @@ const ways: Readonly<Record<string, Way>> = {
   },
   drain: {
     description: "troupe drain, troupe undrain",
-    leave: async (lab, node) => void (await requestDrain(getLabDebugSocketPath(lab.layout, node), "drain", false)),
-    back: async (lab, node) => void (await requestDrain(getLabDebugSocketPath(lab.layout, node), "undo", false)),
+    leave: async (lab, node) =>
+      void (await sendNodeDrainOperation(getTestLabDebugSocketPath(lab.layout, node), "drain", false)),
+    back: async (lab, node) =>
+      void (await sendNodeDrainOperation(getTestLabDebugSocketPath(lab.layout, node), "undo", false)),
   },
   taint: taint("troupe.dev/drain"),
   "out-of-service": taint("node.kubernetes.io/out-of-service"),
@@ -70,7 +72,7 @@ const settleMs = 2000
 
 /** Measures from before the node leaves until it has its addresses back. */
 async function run(
-  lab: Lab,
+  lab: TestLab,
   { leave, back }: Way,
   node: string,
   ip: string,
@@ -103,11 +105,11 @@ function row(description: string, runs: readonly Outcome[]): string {
   return `${description.padEnd(44)}${cells.map((cell) => cell.padStart(10)).join("")}  ${reasons}`.trimEnd()
 }
 
-await checkLabPrerequisites()
-const lab = await startLab(createLabLayout(values.name, values.nodes), { report: () => undefined })
+await checkTestLabPrerequisites()
+const lab = await startTestLab(createTestLabLayout(values.name, values.nodes), { report: () => undefined })
 try {
-  await applyLabMetalLbResources(lab)
-  const [ip, routed] = [await createLabService(lab, "web"), await createLabService(lab, "routed", "routed")]
+  await applyTestLabMetalLbResources(lab)
+  const [ip, routed] = [await createTestLabService(lab, "web"), await createTestLabService(lab, "routed", "routed")]
   await waitForGossipConvergence(lab)
   const leader = await waitForArpReply(lab, ip)
   const all = lab.layout.nodes.map(({ name }) => name)

@@ -10,11 +10,11 @@ import path from "node:path"
 import tls from "node:tls"
 import { fileURLToPath } from "node:url"
 import * as actions from "../lab/actions.ts"
-import { checkLabPrerequisites } from "../lab/lock.ts"
-import { type Lab, getLabNode, startLab } from "../lab/lab.ts"
-import { getKubeconfigPath, createLabLayout } from "../lab/layout.ts"
-import { labInstallNamespace } from "../lab/objects.ts"
-import { buildTroupeCommand } from "../lab/processes.ts"
+import { checkTestLabPrerequisites } from "../lab/lock.ts"
+import { type TestLab, getTestLabNode, startTestLab } from "../lab/lab.ts"
+import { getKubeconfigPath, createTestLabLayout } from "../lab/layout.ts"
+import { testLabInstallNamespace } from "../lab/objects.ts"
+import { buildCommandLineToRunCli } from "../lab/processes.ts"
 import { runProgram } from "../lab/run.ts"
 import { pollUntil } from "../lab/wait.ts"
 import { parseBenchOptions } from "./support/arguments.ts"
@@ -85,13 +85,17 @@ async function speakerUnderAttack(key: "with" | "without"): Promise<void> {
   const secret = fs.mkdtempSync(path.join(tmpdir(), "troupe-hostile-"))
   fs.writeFileSync(`${secret}/secretkey`, "MDEyMzQ1Njc4OWFiY2RlZg")
   const speakerFlags = key === "with" ? [`--ml-secret-key-path=${secret}`] : []
-  const lab = await startLab(createLabLayout(`hostile${process.pid}`, 2), { report: console.error }, { speakerFlags })
+  const lab = await startTestLab(
+    createTestLabLayout(`hostile${process.pid}`, 2),
+    { report: console.error },
+    { speakerFlags },
+  )
   try {
-    await actions.applyLabMetalLbResources(lab)
+    await actions.applyTestLabMetalLbResources(lab)
     await actions.waitForGossipConvergence(lab)
-    const { ipv4, ipv6 } = await actions.createDualStackLabService(lab, "web")
+    const { ipv4, ipv6 } = await actions.createDualStackTestLabService(lab, "web")
     const leader = await actions.waitForArpReply(lab, ipv4)
-    const { address } = getLabNode(lab.layout, leader)
+    const { address } = getTestLabNode(lab.layout, leader)
     const names = lab.layout.nodes.map(({ name }) => name)
     const inClient = ["ip", "netns", "exec", lab.layout.client.namespace]
     const arping = ["-i", "eth0", "-C", "1", "-w", "1", ipv4]
@@ -110,13 +114,13 @@ async function speakerUnderAttack(key: "with" | "without"): Promise<void> {
   }
 }
 
-async function controllerUnderAttack(lab: Lab): Promise<void> {
+async function controllerUnderAttack(lab: TestLab): Promise<void> {
   if (!onController.some((attack) => attacks.includes(attack))) return
   const [health, webhook] = [await freePort(), await freePort()]
   const name = "attacked-controller"
   const flags = [
     `--kubeconfig=${getKubeconfigPath(lab.layout)}`,
-    `--namespace=${labInstallNamespace}`,
+    `--namespace=${testLabInstallNamespace}`,
     "--webhook-mode=onlywebhook",
     `--webhook-port=${webhook}`,
     `--health-probe-port=${health}`,
@@ -124,7 +128,7 @@ async function controllerUnderAttack(lab: Lab): Promise<void> {
     "--leader-elect=false",
     "--exit-with-stdin=true",
   ]
-  lab.processes.start({ name, ...buildTroupeCommand("controller", ...flags) })
+  lab.processes.start({ name, ...buildCommandLineToRunCli("controller", ...flags) })
   const healthy = () => answers(() => net.connect({ host: "127.0.0.1", port: health }), "/healthz")
   const reviewed = () =>
     answers(() => tls.connect({ host: "127.0.0.1", port: webhook, rejectUnauthorized: false }), "/")
@@ -164,7 +168,7 @@ async function freePort(): Promise<number> {
   return typeof address === "object" && address !== null ? address.port : 0
 }
 
-await checkLabPrerequisites()
+await checkTestLabPrerequisites()
 console.log(`${seconds} s each; load average ${loadavg()[0]?.toFixed(1)}\n`)
 console.log(
   "| attack | key | memory before, MiB | growth, MiB | CPU | test requests answered |\n|---|---|---|---|---|---|",

@@ -3,10 +3,10 @@
 // the first lab has finished all rounds, which takes about 40 s even with `--seconds 2`.
 import os from "node:os"
 import { setTimeout } from "node:timers/promises"
-import { checkLabPrerequisites } from "../lab/lock.ts"
-import { type Lab, startLab } from "../lab/lab.ts"
-import { createLabLayout } from "../lab/layout.ts"
-import { buildPoolWithL2Advertisement, buildLabServiceManifest } from "../lab/objects.ts"
+import { checkTestLabPrerequisites } from "../lab/lock.ts"
+import { type TestLab, startTestLab } from "../lab/lab.ts"
+import { createTestLabLayout } from "../lab/layout.ts"
+import { buildPoolWithL2Advertisement, buildTestLabServiceManifest } from "../lab/objects.ts"
 import { getServiceIps } from "../lab/observe.ts"
 import { pollUntil } from "../lab/wait.ts"
 import { debugStatus } from "../test/support/lab/speaker-status.ts"
@@ -18,9 +18,9 @@ const values = parseBenchOptions({ nodes: 3, services: 200, seconds: 60, rounds:
 /** 200 addresses of a documentation range that no host of the lab has. */
 const pool = buildPoolWithL2Advertisement("rest", ["198.51.100.0/24"])
 
-async function fill(lab: Lab, liveness: boolean): Promise<void> {
+async function fill(lab: TestLab, liveness: boolean): Promise<void> {
   for (const object of pool) await lab.kube.apply(object)
-  for (let i = 0; i < values.services; i++) await lab.kube.apply(buildLabServiceManifest(`rest-${i}`))
+  for (let i = 0; i < values.services; i++) await lab.kube.apply(buildTestLabServiceManifest(`rest-${i}`))
   await pollUntil("waiting for an address for every Service", 60_000, async () => {
     const services = await lab.kube.list("/api/v1/namespaces/default/services")
     return services.filter((one) => getServiceIps(one).length > 0).length === values.services ? true : undefined
@@ -38,7 +38,7 @@ async function fill(lab: Lab, liveness: boolean): Promise<void> {
 type Shares = Map<string, number[]>
 
 /** Returns the percentage of one core by process and thread, for each round. */
-async function measure(lab: Lab): Promise<Shares> {
+async function measure(lab: TestLab): Promise<Shares> {
   const names = ["controller", ...lab.layout.nodes.map(({ name }) => name)]
   const shares: Shares = new Map()
   const note = (key: string, percent: number) => shares.set(key, [...(shares.get(key) ?? []), percent])
@@ -63,10 +63,10 @@ async function measure(lab: Lab): Promise<Shares> {
 const median = (numbers: readonly number[]): number =>
   [...numbers].sort((a, b) => a - b)[Math.floor(numbers.length / 2)] ?? Number.NaN
 
-await checkLabPrerequisites()
+await checkTestLabPrerequisites()
 for (const liveness of values.liveness === "both" ? [false, true] : [values.liveness === "on"]) {
-  const lab = await startLab(
-    createLabLayout(values.name, values.nodes),
+  const lab = await startTestLab(
+    createTestLabLayout(values.name, values.nodes),
     { report: () => undefined },
     { speakerFlags: liveness ? [] : ["--layer2-liveness=false"] },
   )

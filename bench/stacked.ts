@@ -8,9 +8,9 @@
 import { setTimeout } from "node:timers/promises"
 import type { DevCluster } from "../dev-cluster/cluster.ts"
 import { routeClientToApiServer, runShellOnHost, debianPackagesForStackedControlPlane } from "../dev-cluster/stacked.ts"
-import { createDemoService, installTroupe } from "../dev-cluster/troupe.ts"
+import { createDemoService, installHelmChartAndWait } from "../dev-cluster/troupe.ts"
 import { waitForArpReply } from "../lab/actions.ts"
-import type { LabHost } from "../lab/layout.ts"
+import type { TestLabHost } from "../lab/layout.ts"
 import { pollUntil } from "../lab/wait.ts"
 import { lose, restore } from "./dead-node/loss.ts"
 import { Results } from "./dead-node/results.ts"
@@ -30,7 +30,7 @@ async function prepare(cluster: DevCluster, role: string) {
     () => findLeaders(cluster).catch(() => undefined),
     1_000,
   )
-  const fits = (leader: keyof typeof leaders, { name }: LabHost) => (leaders[leader] === name) === (role === leader)
+  const fits = (leader: keyof typeof leaders, { name }: TestLabHost) => (leaders[leader] === name) === (role === leader)
   const candidates = layout.nodes.filter((node) => fits("controller", node))
   const victim = candidates.find((node) => fits("manager", node)) ?? candidates[0]
   const survivors = layout.nodes.filter((node) => node !== victim)
@@ -69,11 +69,11 @@ async function measure(cluster: DevCluster, role: string, ipByNode: ReadonlyMap<
   return () => restore(cluster, loss, ip)
 }
 
-const countUpdates = (node: LabHost) =>
+const countUpdates = (node: TestLabHost) =>
   runShellOnHost(node, "curl --silent 127.0.0.1:17472/metrics | grep ^metallb_k8s_client_updates_total")
 
 /** Prints an upper bound for the time that a speaker's watches were stalled: it includes the time until the EndpointSlices change. */
-async function printFirstUpdate(node: LabHost, countBefore: string, lost: Promise<number>): Promise<void> {
+async function printFirstUpdate(node: TestLabHost, countBefore: string, lost: Promise<number>): Promise<void> {
   const lostMs = await lost
   // Scrapes cost CPU time, so none runs while the speakers detect the failure.
   await setTimeout(1_000)
@@ -81,7 +81,7 @@ async function printFirstUpdate(node: LabHost, countBefore: string, lost: Promis
   console.log(`  ${Date.now() - lostMs} ms: the speaker of ${node.name} has received a watch event`)
 }
 
-async function printControllerLog(cluster: DevCluster, { name }: LabHost, lostMs: number): Promise<void> {
+async function printControllerLog(cluster: DevCluster, { name }: TestLabHost, lostMs: number): Promise<void> {
   const { out } = await cluster.inNode(name, "sh", ["-c", "cat /var/log/pods/*/controller/*.log"])
   for (const [, time = "", line = ""] of out.matchAll(/^(\S+) \w+ F (\{.*\})$/gm)) {
     const { msg, reason = "" } = JSON.parse(line) as { msg: string; reason?: string }
@@ -102,7 +102,7 @@ async function retry<T>(step: () => Promise<T>, attempts = 4): Promise<T> {
 }
 
 async function measureAll(cluster: DevCluster): Promise<void> {
-  await retry(() => installTroupe(cluster, "--set", "controller.deadNodes=fence"))
+  await retry(() => installHelmChartAndWait(cluster, "--set", "controller.deadNodes=fence"))
   const web = await retry(() => addWeb(cluster))
   const ipByNode = new Map([[await waitForArpReply(cluster, web), web]])
   for (let i = 0; ipByNode.size < cluster.layout.nodes.length; i++) {

@@ -10,7 +10,7 @@ import { runProgram } from "../lab/run.ts"
 import { pollUntil } from "../lab/wait.ts"
 import type { DevCluster } from "../dev-cluster/cluster.ts"
 import { startHttpPollingClient } from "../dev-cluster/polling-client.ts"
-import { installTroupe } from "../dev-cluster/troupe.ts"
+import { installHelmChartAndWait } from "../dev-cluster/troupe.ts"
 import { listDeadNodeEvents } from "./false-fences/deaths.ts"
 import { stopProcesses } from "./false-fences/disturbances.ts"
 import { parseBenchOptions } from "./support/arguments.ts"
@@ -66,7 +66,7 @@ async function measure(cluster: DevCluster, ip: string, after: number, seconds: 
 async function measureAll(cluster: DevCluster): Promise<void> {
   const install = (after: number) => {
     const late = `controller.extraArgs={--dead-node-after=${after}s}`
-    return installTroupe(cluster, "--set", "controller.deadNodes=fence", "--set", late)
+    return installHelmChartAndWait(cluster, "--set", "controller.deadNodes=fence", "--set", late)
   }
   await install(0)
   const ip = await addWeb(cluster)

@@ -4,9 +4,9 @@ const getCommandPath = (command: Command): string =>
   command.parent ? `${getCommandPath(command.parent)} ${command.name()}` : command.name()
 
 /** A commander command with kubectl's behavior for help and errors. */
-export class TroupeCommand extends Command {
-  override createCommand(name?: string): TroupeCommand {
-    return new TroupeCommand(name)
+export class CliCommand extends Command {
+  override createCommand(name?: string): CliCommand {
+    return new CliCommand(name)
   }
 
   /** Returns the line that follows an error, such as `See 'troupe status bgp --help'.` */

@@ -1,5 +1,5 @@
 import type { Command, Option } from "commander"
-import { type CliResourceType, parseResourceType, resourceTypeNames } from "../admin/connect/target.ts"
+import { type CliResourceType, parseResourceType, cliResourceTypeAliases } from "../admin/connect/target.ts"
 import { normalizeKubectlStyleArguments } from "./command.ts"
 import type { ShellCompletionNameKind } from "./live-names.ts"
 
@@ -41,7 +41,7 @@ async function listCandidates({ command, pending, values, operands }: Line, last
   const [prefix = ""] = last.split("/")
   if (last.includes("/") && findType(prefix) !== undefined)
     return (await fetchNames(findType(prefix))).map((name) => `${prefix}/${name}`)
-  if (command.name() === "get") return types.map((type) => resourceTypeNames[type][0])
+  if (command.name() === "get") return types.map((type) => cliResourceTypeAliases[type][0])
   return [
     ...listSubcommands(command).map((subcommand) => subcommand.name()),
     ...(types.length > 1 ? types : []),

@@ -1,31 +1,31 @@
 import { Option } from "commander"
 import { printError } from "../common/output.ts"
 import { UserError } from "../common/user-error.ts"
-import type { TroupeCommand } from "./command.ts"
+import type { CliCommand } from "./command.ts"
 
 /** The names of the options that select a cluster. They cannot be combined with --socket or --address. */
 export const clusterSelectionFlags = ["kubeconfig", "context", "lab"]
 
 /** Adds the options that select a cluster. */
-export const addClusterSelectionOptions = (command: TroupeCommand): TroupeCommand =>
+export const addKubeconfigAndContextOptions = (command: CliCommand): CliCommand =>
   command
     .option("--kubeconfig <path>", "Kubeconfig file (default: as kubectl)")
     .option("--context <name>", "Kubeconfig context")
     .option("--lab <name>", "Use a local test cluster started by troupe lab")
 
 /** Returns the option --troupe-namespace, without a default. */
-export const createTroupeNamespaceOption = (): Option =>
+export const createInstallNamespaceOption = (): Option =>
   new Option("--troupe-namespace <name>", "Namespace in which Troupe runs (default: detected)")
 
 /**
  * Adds the options that select a cluster and Troupe's namespace. If --troupe-namespace is omitted, the namespace is detected
  * before the command runs. If the command uses no cluster, as with files or --socket, the default namespace applies.
  */
-export const addClusterAndNamespaceOptions = (command: TroupeCommand): TroupeCommand =>
-  addClusterSelectionOptions(command)
-    .addOption(createTroupeNamespaceOption())
+export const addClusterAndNamespaceOptions = (command: CliCommand): CliCommand =>
+  addKubeconfigAndContextOptions(command)
+    .addOption(createInstallNamespaceOption())
     .hook("preAction", async (_, action) => {
-      const { defaultTroupeNamespace, findTroupeNamespace } = await import("../admin/connect/troupe-namespace.ts")
+      const { defaultTroupeNamespace, findInstallNamespace } = await import("../admin/connect/troupe-namespace.ts")
       const options = action.optsWithGlobals()
       const hasFiles = action.registeredArguments[0]?.name() === "files" && action.args.length > 0
       const isOffline =
@@ -35,12 +35,12 @@ export const addClusterAndNamespaceOptions = (command: TroupeCommand): TroupeCom
       if (options["troupeNamespace"] === undefined)
         action.setOptionValue(
           "troupeNamespace",
-          isOffline ? defaultTroupeNamespace : await findTroupeNamespace(options),
+          isOffline ? defaultTroupeNamespace : await findInstallNamespace(options),
         )
     })
 
 /** Adds the options that select daemons. */
-export const addDaemonSelectionOptions = (command: TroupeCommand): TroupeCommand =>
+export const addDaemonSelectionOptions = (command: CliCommand): CliCommand =>
   addClusterAndNamespaceOptions(command)
     .option("--node <name>", "Connect only to the speaker on this node")
     .addOption(
@@ -56,7 +56,7 @@ export const addDaemonSelectionOptions = (command: TroupeCommand): TroupeCommand
     )
 
 /** Adds -n, -A and -l. As in kubectl, -A overrides -n. */
-export const addServiceFilterOptions = (command: TroupeCommand): TroupeCommand =>
+export const addServiceFilterOptions = (command: CliCommand): CliCommand =>
   command
     .option("-n, --namespace <name>", "Namespace of the Services")
     .option("-A, --all-namespaces", "Services in all namespaces")
@@ -70,9 +70,9 @@ export const addServiceFilterOptions = (command: TroupeCommand): TroupeCommand =
  * --troupe-namespace, the command warns or fails, as `onOtherNamespace` specifies.
  */
 export const addKubectlCompatNamespaceFlags = (
-  command: TroupeCommand,
+  command: CliCommand,
   onOtherNamespace: "warn" | "refuse" = "warn",
-): TroupeCommand =>
+): CliCommand =>
   command
     .addOption(new Option("-n, --namespace <name>").hideHelp())
     .addOption(new Option("-A, --all-namespaces").hideHelp())
@@ -87,7 +87,7 @@ export const addKubectlCompatNamespaceFlags = (
     })
 
 /** Adds --wait and --timeout. */
-export const addWaitOptions = (command: TroupeCommand): TroupeCommand =>
+export const addWaitOptions = (command: CliCommand): CliCommand =>
   command.option("--wait", "Repeat until all checks pass").option("--timeout <duration>", "Time limit", "5m")
 
 /** Returns the option --lb-class. */

@@ -1,10 +1,10 @@
 import fs from "node:fs"
 import { parse } from "yaml"
 import { type ClusterSelectionOptions, withClusterClient } from "../admin/connect/cluster.ts"
-import { listRunningLabs } from "../admin/connect/local-labs.ts"
+import { listRunningTestLabs } from "../admin/connect/local-labs.ts"
 import { fetchServices, type ServiceFilterOptions, getServiceKey } from "../admin/connect/select-services.ts"
 import type { CliResourceType } from "../admin/connect/target.ts"
-import { findTroupeNamespace } from "../admin/connect/troupe-namespace.ts"
+import { findInstallNamespace } from "../admin/connect/troupe-namespace.ts"
 import { listApiCollection } from "../admin/manifests/cluster.ts"
 import { namespaceCollection, nodeCollection } from "../kubernetes/client/collections.ts"
 import { getMetallbConfigApiCollections } from "../kubernetes/client/facts/configuration.ts"
@@ -27,7 +27,7 @@ async function readNames(
   kind: ShellCompletionNameKind,
   options: ClusterSelectionOptions & ServiceFilterOptions,
 ): Promise<readonly string[]> {
-  if (kind === "lab") return listRunningLabs()
+  if (kind === "lab") return listRunningTestLabs()
   if (kind === "context") return listContextNames(options)
   return withClusterClient(options, async (cluster) => {
     if (kind === "service") {
@@ -41,7 +41,7 @@ async function readNames(
     }
     const collection =
       kind === "pool" || kind === "peer"
-        ? getMetallbConfigApiCollections(await findTroupeNamespace(options))[`${kind}s`]
+        ? getMetallbConfigApiCollections(await findInstallNamespace(options))[`${kind}s`]
         : { node: nodeCollection, namespace: namespaceCollection }[kind]
     const listed = await listApiCollection(cluster, collection)
     return "failure" in listed ? [] : listed.objects.map((object) => asString(getObjectAt(object, "metadata")["name"]))

@@ -3,11 +3,11 @@ import { listShellCompletions } from "./complete.ts"
 import { exitCode } from "../common/exit-code.ts"
 import { printError, exitOnStdoutError, print } from "../common/output.ts"
 import { createCliCommandTree } from "./program.ts"
-import { normalizeKubectlStyleArguments, type TroupeCommand } from "./command.ts"
+import { normalizeKubectlStyleArguments, type CliCommand } from "./command.ts"
 
 const completionTimeoutMs = 5_000
 
-let running: TroupeCommand | undefined
+let running: CliCommand | undefined
 
 /** Runs the command that the arguments name, and returns its exit code. */
 async function main(args: readonly string[]): Promise<number> {
@@ -28,7 +28,7 @@ async function main(args: readonly string[]): Promise<number> {
     return exitCode.ok
   }
   program.hook("preAction", (_, action) => {
-    running = action as TroupeCommand
+    running = action as CliCommand
   })
   await program.parseAsync(normalizeKubectlStyleArguments(args), { from: "user" })
   return code

@@ -3,7 +3,7 @@ import { gossipEncryptionOverheadBytes, deriveMetallbGossipKeys } from "../proto
 import { err, ok, type Result } from "../common/result.ts"
 import { type GossipProfileName, type GossipProtocolSettings, resolveGossipProtocolSettings } from "./swim/settings.ts"
 import type { GossipEndpoint } from "./swim/state.ts"
-import type { NodeMeta } from "./node-meta.ts"
+import type { GossipNodeMeta } from "./node-meta.ts"
 
 /** The gossip actor's configuration. It must survive structured cloning. */
 export interface GossipConfig {
@@ -24,7 +24,7 @@ export interface GossipConfig {
    */
   readonly isSilentUntilPeers?: boolean
   /** The initial NodeMeta that this node publishes by gossip. If absent, the node publishes none, as in MetalLB. */
-  readonly nodeMeta?: NodeMeta
+  readonly nodeMeta?: GossipNodeMeta
   /** The memberlist label, at most 255 bytes of UTF-8. Nodes with different labels ignore each other. */
   readonly label?: string
 }
@@ -39,7 +39,7 @@ export interface ResolvedGossipConfig {
   readonly label: Uint8Array
   readonly settings: GossipProtocolSettings
   readonly overheadBytes: number
-  readonly nodeMeta: NodeMeta | undefined
+  readonly nodeMeta: GossipNodeMeta | undefined
   readonly isSilentUntilPeers: boolean
 }
 

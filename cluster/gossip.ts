@@ -20,7 +20,7 @@ import {
   listGossipMembers,
   type GossipProtocolState,
 } from "./swim/state.ts"
-import { step } from "./swim/step.ts"
+import { stepGossipStateMachine } from "./swim/step.ts"
 import { KnownGossipMemberAddresses } from "./known-ring.ts"
 import type {
   GossipCommand,
@@ -31,8 +31,8 @@ import type {
 } from "./messages.ts"
 import { openGossipSockets } from "./sockets.ts"
 import { encodeGossipNodeMeta } from "./node-meta.ts"
-import { GossipPeerEncryptionKeys } from "./peer-keys.ts"
-import { GossipStreams } from "./streams.ts"
+import { GossipKeyPerPeerTracker } from "./peer-keys.ts"
+import { GossipTcpConnectionManager } from "./streams.ts"
 import { GossipErrorCounter } from "./error-counter.ts"
 
 /** The messages that the gossip actor receives from its own sockets and timers. */
@@ -48,16 +48,16 @@ export type GossipActorMessage = GossipCommand | Internal
 
 interface GossipState {
   readonly config: ResolvedGossipConfig
-  /** The gossip encryption settings. `GossipStreams` shares this object, so a key rotation changes it in place. */
+  /** The gossip encryption settings. `GossipTcpConnectionManager` shares this object, so a key rotation changes it in place. */
   readonly security: Omit<GossipDecryptionOptions, "keys"> & { keys: readonly Uint8Array[] }
   readonly machine: GossipProtocolState
   /** Whether incoming gossip is handled. If `isSilentUntilPeers` is set, gossip is ignored until the peers to join are known. */
   readonly inbound: { isOpen: boolean }
   readonly udp: BoundUdpSocket
   readonly listener: TcpListener
-  readonly streams: GossipStreams
+  readonly streams: GossipTcpConnectionManager
   readonly ring: KnownGossipMemberAddresses
-  readonly peerKeys: GossipPeerEncryptionKeys
+  readonly peerKeys: GossipKeyPerPeerTracker
   readonly errorCounter: GossipErrorCounter
   /** How many datagrams have arrived, and how many have been handled. Changed in place. */
   readonly datagrams: { received: number; read: number }
@@ -157,10 +157,10 @@ async function initialize(config: ResolvedGossipConfig, context: Gossip): Promis
   const inbound = { isOpen: !config.isSilentUntilPeers }
   const dispatch = (event: GossipProtocolEvent) => context.send(self, { kind: "machine", event })
   const ring = new KnownGossipMemberAddresses()
-  const peerKeys = new GossipPeerEncryptionKeys(keys)
+  const peerKeys = new GossipKeyPerPeerTracker(keys)
   const errorCounter = new GossipErrorCounter(log)
   const datagrams = { received: 0, read: 0 }
-  const streams = new GossipStreams({
+  const streams = new GossipTcpConnectionManager({
     network: environment.network,
     security,
     shouldCompress: settings.enableCompression,
@@ -265,7 +265,7 @@ function onPacket(state: GossipState, bytes: Uint8Array, from: GossipEndpoint, c
 }
 
 function advance(state: GossipState, event: GossipProtocolEvent, context: Gossip): GossipState {
-  const [machine, effects] = step(
+  const [machine, effects] = stepGossipStateMachine(
     state.machine,
     event,
     context.environment.clock.monotonicMs(),

@@ -1,6 +1,6 @@
 import type { Ip } from "../protocols/ip.ts"
 import type { ActorRef } from "../supervision/reference.ts"
-import type { NodeMeta } from "./node-meta.ts"
+import type { GossipNodeMeta } from "./node-meta.ts"
 
 /** Messages to the gossip actor. */
 export type GossipCommand =
@@ -11,7 +11,7 @@ export type GossipCommand =
   /** Broadcasts a leave message, so that other members do not suspect this node. Replies when it is sent, or after a second. */
   | { readonly kind: "leave"; readonly replyTo: ActorRef<{ readonly kind: "left" }> }
   /** Replaces this node's metadata. */
-  | { readonly kind: "node-meta"; readonly nodeMeta: NodeMeta }
+  | { readonly kind: "node-meta"; readonly nodeMeta: GossipNodeMeta }
   /** Starts a push/pull (full state exchange) with the member now. Ignored if the member is unknown. */
   | { readonly kind: "sync"; readonly name: string }
   /** Replaces the gossip encryption keys, including those that were derived from `secretKey`. */
@@ -86,5 +86,5 @@ export interface GossipMember {
   readonly port: number
   readonly state: "alive" | "suspect" | "dead" | "left"
   /** Troupe's node metadata. Absent for a member that publishes none, such as MetalLB's speaker. */
-  readonly nodeMeta?: NodeMeta
+  readonly nodeMeta?: GossipNodeMeta
 }

@@ -1,7 +1,7 @@
 import { hash } from "node:crypto"
 import { formatMac, parseMac } from "../protocols/ethernet/mac.ts"
 import { getIpFamily, ipFromBytes, ipToBytes } from "../protocols/ip.ts"
-import { getAddressBits, parsePrefix, toEnclosingPrefix } from "../protocols/prefix.ts"
+import { getAddressLengthInBits, parsePrefix, toEnclosingPrefix } from "../protocols/prefix.ts"
 
 /**
  * Section types of node metadata. A section is a type byte, a two-byte length and the content, in network byte order. Unknown
@@ -28,7 +28,7 @@ const maxSubnetBytes = 180
 const maxDown = { interfaces: 16, subnets: 8 } as const
 const ipv6From = 64
 
-type Sections = Pick<NodeMeta, "subnets" | "claims" | "drained" | "isLivenessOff" | "downLinks">
+type Sections = Pick<GossipNodeMeta, "subnets" | "claims" | "drained" | "isLivenessOff" | "downLinks">
 
 /**
  * Encodes the optional sections of gossip NodeMeta. Includes as many subnets, and as many address claims of the election policy
@@ -113,7 +113,7 @@ function encodeSubnet({ interface: tag, prefix: text }: NodeMetaSubnet): readonl
   return [tag >> 8, tag & 255, code, ...ipToBytes(address).subarray(0, Math.ceil(length / 8))]
 }
 
-function decodeSubnets(bytes: Uint8Array): NodeMeta["subnets"] {
+function decodeSubnets(bytes: Uint8Array): GossipNodeMeta["subnets"] {
   const [complete] = bytes
   if (complete === undefined) return undefined
   const list: NodeMetaSubnet[] = []
@@ -124,7 +124,7 @@ function decodeSubnets(bytes: Uint8Array): NodeMeta["subnets"] {
     const length = code < ipv6From ? code : code - ipv6From
     const used = Math.ceil(length / 8)
     const leading = bytes.subarray(at + 3, at + 3 + used)
-    if (length > getAddressBits(family) || leading.length < used) return undefined
+    if (length > getAddressLengthInBits(family) || leading.length < used) return undefined
     const full = new Uint8Array(family === "ipv4" ? 4 : 16)
     full.set(leading)
     const ip = ipFromBytes(full)
@@ -149,7 +149,10 @@ const tagBytes = 3
 const maxGroupSize = 255
 
 /** Encodes the addresses that this node claims under the election policy `sticky`, in at most `budgetBytes` of NodeMeta. */
-function encodeStickyAddressClaims(claims: readonly StickyAddressClaim[], budgetBytes: number): readonly number[] {
+function encodeStickyAddressClaims(
+  claims: readonly NodeClaimToKeepAnnouncingIp[],
+  budgetBytes: number,
+): readonly number[] {
   const groups: { readonly epoch: number; readonly tags: number[] }[] = []
   let remainingBytes = budgetBytes
   for (const { address, epoch } of claims) {
@@ -168,8 +171,8 @@ function encodeStickyAddressClaims(claims: readonly StickyAddressClaim[], budget
 }
 
 /** Decodes a node's address claims for the election policy `sticky` from gossip metadata. Returns undefined if truncated. */
-function decodeStickyAddressClaims(bytes: Uint8Array): readonly StickyAddressClaim[] | undefined {
-  const claims: StickyAddressClaim[] = []
+function decodeStickyAddressClaims(bytes: Uint8Array): readonly NodeClaimToKeepAnnouncingIp[] | undefined {
+  const claims: NodeClaimToKeepAnnouncingIp[] = []
   const view = new DataView(bytes.buffer, bytes.byteOffset, bytes.byteLength)
   for (let at = 0; at < bytes.length; ) {
     if (at + claimsHeadBytes > bytes.length) return undefined
@@ -188,14 +191,14 @@ function decodeStickyAddressClaims(bytes: Uint8Array): readonly StickyAddressCla
  * the letters `Tr` and a version byte. Version 1 continues with the node's MAC addresses. Version 2 continues with the number
  * of MAC addresses, the addresses themselves, and optional sections such as the node's subnets.
  */
-export interface NodeMeta {
+export interface GossipNodeMeta {
   readonly version: number
   /** The MAC addresses of the interfaces that can answer ARP or NDP, in the form `52:54:00:12:34:56`. */
   readonly macs: readonly string[]
   /** The subnets of the interfaces that can announce. Absent until they are known. */
   readonly subnets?: NodeInterfaceSubnets
   /** The addresses that this node holds under the `sticky` election policy. If absent, the node's previous list still applies. */
-  readonly claims?: readonly StickyAddressClaim[]
+  readonly claims?: readonly NodeClaimToKeepAnnouncingIp[]
   /** True if the node is drained: it hands over its addresses and takes none over. */
   readonly drained?: true
   /** True if the node does not take part in layer 2 failure detection. */
@@ -228,7 +231,7 @@ interface NodeMetaSubnet {
   readonly prefix: string
 }
 /** A node's request to keep announcing an address even if a higher-ranked node returns (the election policy `sticky`). */
-export interface StickyAddressClaim {
+export interface NodeClaimToKeepAnnouncingIp {
   /** The hash of the Service address that the node claims, as computed by `hashIpAddress`. */
   readonly address: number
   /** A counter that orders an address's successive owners (1 to 65535). A new owner uses the highest known value plus 1. */
@@ -236,9 +239,9 @@ export interface StickyAddressClaim {
 }
 
 /** A speaker supports election policies if its gossip node metadata has at least this version. */
-export const minGossipNodeMetaVersionForPolicies = 2
+export const firstMetaVersionWithElectionPolicies = 2
 /** A speaker supports node drains if its gossip metadata has at least this version. */
-export const minGossipNodeMetaVersionForDrain = 2
+export const firstMetaVersionWithNodeDrain = 2
 /** The version of node metadata that this speaker publishes. */
 export const gossipNodeMetaVersion = 2
 const prefix = [0x54, 0x72] as const
@@ -249,7 +252,7 @@ const maxBytes = 512
 const maxMacs = { 1: 84, 2: 16 } as const
 
 /** Encodes a node's gossip metadata. Omits the subnets and address claims (election policy `sticky`) that do not fit. */
-export function encodeGossipNodeMeta(meta: NodeMeta): Uint8Array {
+export function encodeGossipNodeMeta(meta: GossipNodeMeta): Uint8Array {
   const { version } = meta
   const macs = meta.macs.slice(0, version === 1 ? maxMacs[1] : maxMacs[2]).flatMap((mac) => {
     const bytes = parseMac(mac)
@@ -260,7 +263,7 @@ export function encodeGossipNodeMeta(meta: NodeMeta): Uint8Array {
 }
 
 /** Decodes gossip NodeMeta, skipping unknown sections. Returns undefined if it is truncated or not Troupe's. Never throws. */
-export function decodeGossipNodeMeta(meta: Uint8Array | undefined): NodeMeta | undefined {
+export function decodeGossipNodeMeta(meta: Uint8Array | undefined): GossipNodeMeta | undefined {
   const [first, second, version] = meta ?? []
   if (meta === undefined || first !== prefix[0] || second !== prefix[1] || version === undefined) return undefined
   if (version === 0) return undefined

@@ -1,4 +1,4 @@
-import type { Endpoint } from "../common/host-network.ts"
+import type { IpAndPort } from "../common/host-network.ts"
 import type {
   TcpListenerHandlers,
   SocketApi,
@@ -21,7 +21,7 @@ export interface GossipSockets {
  */
 export async function openGossipSockets(
   network: SocketApi,
-  bind: Endpoint,
+  bind: IpAndPort,
   onUdp: UdpHandlers,
   onTcp: TcpListenerHandlers,
 ): Promise<GossipSockets> {

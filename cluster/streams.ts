@@ -18,7 +18,7 @@ import {
 } from "./stream-eviction.ts"
 import type { KnownGossipMemberAddresses } from "./known-ring.ts"
 import type { GossipEndpoint } from "./swim/state.ts"
-import type { GossipPeerEncryptionKeys } from "./peer-keys.ts"
+import type { GossipKeyPerPeerTracker } from "./peer-keys.ts"
 
 export interface GossipStreamOptions {
   readonly network: SocketApi
@@ -26,7 +26,7 @@ export interface GossipStreamOptions {
   readonly shouldCompress: boolean
   /** The source address of the gossip TCP connections that this node opens. */
   readonly sourceAddress: string | undefined
-  readonly peerKeys: GossipPeerEncryptionKeys
+  readonly peerKeys: GossipKeyPerPeerTracker
   /** Pairs `key` with a new nonce, to encrypt one gossip message. Returns undefined if encryption is off. */
   readonly createEncryption: (key: Uint8Array | undefined) => GossipEncryptionParameters | undefined
   readonly inboundTimeoutMs: number
@@ -71,7 +71,7 @@ const isSameTable = (a: GossipPushPullMessage, b: GossipPushPullMessage): boolea
   a.join === b.join && a.nodes.length === b.nodes.length && a.nodes.every((node, i) => node === b.nodes[i])
 
 /** Manages gossip's TCP streams. Each has one request, at most one reply, and a deadline. */
-export class GossipStreams {
+export class GossipTcpConnectionManager {
   readonly #options: GossipStreamOptions
   readonly #streams = new Map<string, Stream>()
   /** The gossip TCP connections that other nodes have opened, oldest first. */

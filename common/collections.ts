@@ -13,7 +13,7 @@ export function setLruEntry<Value>(map: Map<string, Value>, key: string, value: 
 }
 
 /** Empties a set and returns its former elements. */
-export function takeAllFromSet<Value>(set: Set<Value>): readonly Value[] {
+export function drainSetToArray<Value>(set: Set<Value>): readonly Value[] {
   const values = [...set]
   set.clear()
   return values
@@ -31,7 +31,7 @@ export function findLowerBoundIndex(sorted: readonly string[], value: string): n
 }
 
 /** A secondary index from a lookup key to object names, such as from an IP address to the Services that have that address. */
-export class ObjectNamesByKeyIndex<Key> {
+export class SecondaryIndex<Key> {
   readonly #names = new Map<Key, readonly string[]>()
 
   /** Returns the sorted names that are indexed under `key`, such as the names of the Services that have an address. */

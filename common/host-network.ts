@@ -5,7 +5,7 @@ import type { Result } from "./result.ts"
 export type CancelFunction = () => void
 
 /** An IP address and a port. */
-export interface Endpoint {
+export interface IpAndPort {
   /** The IPv4 or IPv6 address, as text. */
   readonly address: string
   readonly port: number
@@ -40,7 +40,7 @@ export interface PacketCaptureFilter {
   /** The IPv4 or IPv6 address whose packets are captured, as text. */
   readonly address: string
   /** The address and port on which this speaker listens for gossip. Undefined if gossip is off. */
-  readonly gossip: Endpoint | undefined
+  readonly gossip: IpAndPort | undefined
 }
 
 /** A network interface with its addresses. Its flags are named after the kernel's `IFF_*` and `IFA_F_*` flags. */
@@ -111,7 +111,7 @@ export interface DatagramSocketApi {
   open(at: DatagramBindOptions, on: DatagramHandlers): NetworkResult<DatagramSocket>
 }
 /** The local address and options of a `DatagramSocket`. */
-export interface DatagramBindOptions extends Endpoint {
+export interface DatagramBindOptions extends IpAndPort {
   /** The outgoing TTL or hop limit, from 1 to 255. */
   readonly ttl: number
   /** Binds the socket to this interface or VRF. */
@@ -122,7 +122,7 @@ export interface DatagramBindOptions extends Endpoint {
 /** Callbacks for a `DatagramSocket`. */
 export interface DatagramHandlers {
   /** Called for each received datagram. `bytes` is valid only during the call. Copy it to keep it. */
-  datagram(bytes: Uint8Array, from: Endpoint, arrival: DatagramMetadata): void
+  datagram(bytes: Uint8Array, from: IpAndPort, arrival: DatagramMetadata): void
   error(error: NetworkError): void
 }
 /** The ancillary data of a received datagram. */
@@ -136,7 +136,7 @@ export interface DatagramMetadata {
 /** A UDP socket that was opened with `DatagramSocketApi`. */
 export interface DatagramSocket {
   /** Sends a datagram. `scopeId` is the index of the interface through which a link-local IPv6 address is reached. */
-  send(bytes: Uint8Array, to: Endpoint, scopeId?: number): NetworkResult<void>
+  send(bytes: Uint8Array, to: IpAndPort, scopeId?: number): NetworkResult<void>
   close(): void
 }
 

@@ -3,13 +3,13 @@ import { type Ip, parseIp } from "../protocols/ip.ts"
 import type { ServiceKey } from "./facts.ts"
 
 /** The ConfigMap that records each Service's addresses, under the key `assignments`. The key `retention` holds a duration. */
-export const addressRetentionConfigMapName = "troupe-address-retention"
+export const retainedServiceIpsConfigMapName = "troupe-address-retention"
 
 /** The size limit for the text of all address retention records. A ConfigMap holds at most 1 MiB. */
-export const maxAddressRetentionConfigMapBytes = 900_000
+export const maxRetainedServiceIpsConfigMapBytes = 900_000
 
 /** A record of the addresses that are assigned to a Service, or were last assigned to it. */
-export interface AddressRetentionRecord {
+export interface IpsRetainedForService {
   /**
    * The Service's addresses, in order of preference. There is normally at most one for each IP family. There can be more
    * shortly after a pool is deleted.
@@ -20,27 +20,27 @@ export interface AddressRetentionRecord {
 }
 
 /** The current or last addresses of each Service, by the Service's `namespace/name`. */
-export type AddressRetentionRecords = ReadonlyMap<ServiceKey, AddressRetentionRecord>
+export type RetainedIpsByService = ReadonlyMap<ServiceKey, IpsRetainedForService>
 
 /** Formats a record as one line: `default/web 192.0.2.1,2001:db8::1 2026-01-01T00:00:00.000Z`. */
-export const formatAddressRetentionRecord = (
+export const formatIpsRetainedForService = (
   key: ServiceKey,
-  { addresses, releasedAtMs }: AddressRetentionRecord,
+  { addresses, releasedAtMs }: IpsRetainedForService,
 ): string =>
   `${key} ${addresses.join(",")}${releasedAtMs === undefined ? "" : ` ${new Date(releasedAtMs).toISOString()}`}\n`
 
 /** Formats address retention records as text, one per line, sorted by Service. */
-export const formatAddressRetentionRecords = (records: AddressRetentionRecords): string =>
-  Array.from(records, ([key, record]) => formatAddressRetentionRecord(key, record))
+export const formatRetainedIpsByService = (records: RetainedIpsByService): string =>
+  Array.from(records, ([key, record]) => formatIpsRetainedForService(key, record))
     .sort()
     .join("")
 
-/** Parses the output of `formatAddressRetentionRecords`, skipping blank lines and `#` comments. Line numbers start at 1. Never throws. */
-export function parseAddressRetentionRecords(text: string): {
-  records: AddressRetentionRecords
+/** Parses the output of `formatRetainedIpsByService`, skipping blank lines and `#` comments. Line numbers start at 1. Never throws. */
+export function parseRetainedIpsByService(text: string): {
+  records: RetainedIpsByService
   invalidLines: readonly number[]
 } {
-  const records = new Map<ServiceKey, AddressRetentionRecord>()
+  const records = new Map<ServiceKey, IpsRetainedForService>()
   const invalidLines: number[] = []
   for (const [index, line] of text.split("\n").entries()) {
     const [key = "", list = "", time, ...extra] = line.trim().split(/\s+/)

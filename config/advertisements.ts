@@ -1,4 +1,4 @@
-import type { LabelSelector, NodeFacts } from "./facts.ts"
+import type { LabelSelector, ParsedNode } from "./facts.ts"
 import type { ValidationErrorCallback } from "./validation-error.ts"
 import { quoteStringLikeGo, formatLabelSelectorLikeGo } from "./go-text.ts"
 import type { ParsedPool } from "./pools.ts"
@@ -42,7 +42,7 @@ export function rejectDuplicateSelectors(spec: AdvertisementSelectorFields, addE
 export function selectAdvertisementNodes(
   name: string,
   spec: AdvertisementSelectorFields,
-  nodes: readonly NodeFacts[],
+  nodes: readonly ParsedNode[],
   addError: ValidationErrorCallback,
 ): Set<string> {
   const selectors = spec.nodeSelectors ?? []

@@ -1,7 +1,7 @@
-import type { BFDProfileSpec, CustomResourceFacts } from "./facts.ts"
+import type { BFDProfileSpec, ParsedCustomResource } from "./facts.ts"
 import { createValidationErrorCollector, type ValidationError } from "./validation-error.ts"
 
-type ProfileFacts = CustomResourceFacts<BFDProfileSpec>
+type ProfileFacts = ParsedCustomResource<BFDProfileSpec>
 
 /** FRR's limits for the BFD parameters (RFC 5880 §4.1 and §6.8.1), in the order in which MetalLB checks them. */
 const ranges = [

@@ -15,7 +15,7 @@ import {
   resolveCommunity,
 } from "./communities.ts"
 import { readIntegerAnnotation } from "./annotations.ts"
-import type { BGPAdvertisementSpec, NodeFacts, CustomResourceFacts } from "./facts.ts"
+import type { BGPAdvertisementSpec, ParsedNode, ParsedCustomResource } from "./facts.ts"
 import {
   type ValidationErrorCallback,
   createValidationErrorCollector,
@@ -25,14 +25,14 @@ import { quoteStringLikeGo } from "./go-text.ts"
 import type { ParsedPool } from "./pools.ts"
 import type { BGPAdvertisement } from "./snapshot.ts"
 
-type BGPFacts = CustomResourceFacts<BGPAdvertisementSpec>
+type BGPFacts = ParsedCustomResource<BGPAdvertisementSpec>
 
 /** Returns the valid BGPAdvertisements by pool name. Adds the validation errors of invalid ones to `errors`. */
 export function parseBgpAdvertisements(
   objects: readonly BGPFacts[],
   pools: ReadonlyMap<string, ParsedPool>,
   aliases: CommunityAliases,
-  nodes: readonly NodeFacts[],
+  nodes: readonly ParsedNode[],
   errors: ValidationError[],
 ): ReadonlyMap<string, readonly BGPAdvertisement[]> {
   const attached = new Map<string, BGPAdvertisement[]>([...pools.keys()].map((name) => [name, []]))
@@ -54,7 +54,7 @@ const maxPrepend = 32
 function readAdvertisement(
   { name, spec, annotations }: BGPFacts,
   aliases: CommunityAliases,
-  nodes: readonly NodeFacts[],
+  nodes: readonly ParsedNode[],
   addError: ValidationErrorCallback,
 ): BGPAdvertisement {
   const { aggregationLength = 32, aggregationLengthV6 = 128, communities = [], peers = [], localPref = 0 } = spec

@@ -1,18 +1,18 @@
 import type {
-  ConfigurationFacts,
-  EndpointFacts,
-  NodeFacts,
+  MetallbConfigResources,
+  ServiceEndpoints,
+  ParsedNode,
   ServiceCondition,
-  ServiceFacts,
+  ParsedService,
   ServiceKey,
-  SpeakerPodFacts,
+  SpeakerPodNameAndIp,
 } from "./facts.ts"
 
 /**
  * The actors' interface to Kubernetes. Watches are level-triggered: a callback gives the current state, may be late or
  * repeated, and is called for every difference after a reconnect.
  */
-export interface ClusterApi {
+export interface KubernetesWatchAndWriteApi {
   /** Calls the handlers until stopped. `synced` is called once, after the initial list. */
   watch(selection: KubernetesResourcesToWatch, handlers: ClusterWatchHandlers): { stop(): void }
   /** Writes status and annotations in one request, conditional on `resourceVersion`. */
@@ -31,15 +31,15 @@ export interface ClusterApi {
    * Sets a node's desired ServiceL2Status or ServiceBGPStatus objects, and deletes its other objects of that kind. No objects are
    * written or deleted before the first call.
    */
-  setDesiredServiceStatuses(desired: DesiredServiceStatuses): void
+  setDesiredServiceStatuses(desired: DesiredL2OrBgpStatusObjects): void
   /** Sets all desired BGPSessionStates of a node, and deletes the others. */
   setDesiredSessionStates(desired: DesiredBgpSessionStates): void
   /** Sets the desired status condition of one type on the listed Services. Other Services are unchanged. Controller only. */
   setDesiredServiceConditions(desired: DesiredServiceConditions): void
   /** Publishes the problems that a speaker has detected for Services, so that the controller sees them for `speakerReportTtlMs`. */
-  reportServices(report: ServiceReport): void
+  reportServices(report: ServiceProblemsReport): void
   /** Reports to the controller which nodes do not respond to this speaker. */
-  reportSilentNodes(report: SilentNodeReport): void
+  reportSilentNodes(report: UnresponsiveNodesReport): void
   /**
    * Requests that a node's Pods be marked `not-ready`, which removes them from all Services, or that their readiness be
    * `restored`. Only the controller calls this method.
@@ -75,17 +75,17 @@ export interface KubernetesResourcesToWatch {
 
 /** The callbacks of a Kubernetes watch. A callback receives undefined if the object was deleted. */
 export interface ClusterWatchHandlers {
-  service?(key: ServiceKey, service: ServiceFacts | undefined): void
-  endpoints?(key: ServiceKey, endpoints: EndpointFacts): void
-  node?(name: string, node: NodeFacts | undefined): void
+  service?(key: ServiceKey, service: ParsedService | undefined): void
+  endpoints?(key: ServiceKey, endpoints: ServiceEndpoints): void
+  node?(name: string, node: ParsedNode | undefined): void
   /** Called with all configuration resources, such as IPAddressPools and BGPPeers, and all Nodes and Namespaces. */
-  configuration?(facts: ConfigurationFacts): void
+  configuration?(facts: MetallbConfigResources): void
   /** Receives the ServiceReports of all speakers. */
-  serviceReports?(reports: readonly ServiceReportWithRenewTime[]): void
+  serviceReports?(reports: readonly ReceivedServiceProblemsReport[]): void
   /** Receives the SilentNodeReports of all speakers. */
-  silentNodes?(reports: readonly ReceivedSilentNodeReport[]): void
+  silentNodes?(reports: readonly ReceivedUnresponsiveNodesReport[]): void
   /** Called with the complete list of speaker Pods. */
-  speakerPods?(pods: readonly SpeakerPodFacts[]): void
+  speakerPods?(pods: readonly SpeakerPodNameAndIp[]): void
   synced(): void
   /** Called when the API connection is lost or restored. The last known state stays active meanwhile. */
   connection?(isConnected: boolean, reason: string): void
@@ -157,7 +157,7 @@ export type ConfigurationCondition =
   | { readonly status: "False"; readonly reason: "ConfigurationError" | "UnknownError"; readonly message: string }
 
 /** The desired ServiceL2Status or ServiceBGPStatus objects of one node. There is one object for each Service. */
-export interface DesiredServiceStatuses {
+export interface DesiredL2OrBgpStatusObjects {
   readonly kind: "layer2" | "bgp"
   readonly nodeName: string
   /**
@@ -179,7 +179,7 @@ export interface DesiredServiceConditions {
 }
 
 /** The problems that one speaker has detected for Services. */
-export interface ServiceReport {
+export interface ServiceProblemsReport {
   readonly nodeName: string
   readonly findings: readonly DetectedServiceProblem[]
 }
@@ -214,13 +214,13 @@ export const serviceProblemReasons = [
 export type ServiceProblemReason = (typeof serviceProblemReasons)[number]
 
 /** One speaker's report of Service problems, as the controller receives it. */
-export interface ServiceReportWithRenewTime extends ServiceReport {
+export interface ReceivedServiceProblemsReport extends ServiceProblemsReport {
   /** The ServiceReport's `renewTime` timestamp. A changed value shows that the speaker has written the report again. */
   readonly renewed: string
 }
 
 /** One speaker's report of which other nodes answer its liveness probes and which do not. */
-export interface SilentNodeReport {
+export interface UnresponsiveNodesReport {
   readonly nodeName: string
   /** Time since the last response, by unresponsive node. */
   readonly silentForMs: ReadonlyMap<string, number>
@@ -231,13 +231,13 @@ export interface SilentNodeReport {
 }
 
 /** A speaker's report of unresponsive nodes, as the controller reads it from a SilentNodeReport object. */
-export interface ReceivedSilentNodeReport extends Omit<SilentNodeReport, "wallMs"> {
+export interface ReceivedUnresponsiveNodesReport extends Omit<UnresponsiveNodesReport, "wallMs"> {
   /** The SilentNodeReport's `renewTime`. It changes with every write, so it shows whether the speaker has renewed the report. */
   readonly renewed: string
 }
 
 /** Maximum number of nodes in a SilentNodeReport. */
-export const maxNodesPerSilentNodeReport = 32
+export const maxUnresponsiveNodesPerReport = 32
 
 /** Maximum number of findings in a ServiceReport. */
 export const maxServiceProblemsPerReport = 500

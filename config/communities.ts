@@ -1,5 +1,5 @@
 import { err, ok, type Result } from "../common/result.ts"
-import type { CommunitySpec, CustomResourceFacts } from "./facts.ts"
+import type { CommunitySpec, ParsedCustomResource } from "./facts.ts"
 import { createValidationErrorCollector, type ValidationError } from "./validation-error.ts"
 import { quoteStringLikeGo } from "./go-text.ts"
 
@@ -54,7 +54,7 @@ export type CommunityAliases = ReadonlyMap<string, BgpCommunity>
 
 /** Returns the valid aliases of all Community objects. Adds the validation errors of invalid ones to `errors`. */
 export function parseCommunityAliases(
-  objects: readonly CustomResourceFacts<CommunitySpec>[],
+  objects: readonly ParsedCustomResource<CommunitySpec>[],
   errors: ValidationError[],
 ): CommunityAliases {
   const aliases = new Map<string, BgpCommunity>()

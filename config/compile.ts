@@ -4,11 +4,11 @@ import { err, ok, type Result } from "../common/result.ts"
 import { parseBfdProfiles } from "./bfd-profiles.ts"
 import { parseBgpAdvertisements } from "./bgp-advertisements.ts"
 import { parseCommunityAliases } from "./communities.ts"
-import type { BFDProfileSpec, ConfigurationFacts, LabelSelector, CustomResourceFacts } from "./facts.ts"
+import type { BFDProfileSpec, MetallbConfigResources, LabelSelector, ParsedCustomResource } from "./facts.ts"
 import type { ValidationError, ConfigurationKind } from "./validation-error.ts"
 import { parseL2Advertisements } from "./l2-advertisements.ts"
 import { toFrrPeerSettings } from "./frr-mode.ts"
-import { type BgpMode, validateForBgpMode } from "./modes.ts"
+import { type BgpMode, findSettingsUnsupportedInBgpMode } from "./modes.ts"
 import {
   validateBfdEchoMode,
   validateBgpPeerReferences,
@@ -16,7 +16,7 @@ import {
 } from "./peer-references.ts"
 import { parseBgpPeers } from "./peers.ts"
 import { parseIpAddressPools } from "./pools.ts"
-import { validateSchemaTypes } from "./resources/check.ts"
+import { validateTypesAgainstSchema } from "./resources/check.ts"
 import type { TypedOpenApiSchema } from "./resources/schema.ts"
 import { specSchemasByKind } from "./resources/specs.ts"
 import { matchesAnySelector, validateLabelSelector } from "./selector.ts"
@@ -39,15 +39,15 @@ export interface CompileConfigurationOptions {
  * name. Never throws.
  */
 export function compileConfiguration(
-  facts: ConfigurationFacts,
+  facts: MetallbConfigResources,
   { nodeName, namespace = "metallb-system", mode = "native" }: CompileConfigurationOptions = {},
 ): Result<ConfigurationSnapshot, readonly ValidationError[]> {
   const errors: ValidationError[] = []
   const labels = facts.nodes.find(({ name }) => name === nodeName)?.labels
   const selectForNode = <S extends { readonly nodeSelectors?: readonly LabelSelector[] }>(
-    all: readonly CustomResourceFacts<S>[],
+    all: readonly ParsedCustomResource<S>[],
   ) => (nodeName === undefined ? all : all.filter(({ spec }) => appliesToNode(spec.nodeSelectors ?? [], labels)))
-  const sorted: ConfigurationFacts = {
+  const sorted: MetallbConfigResources = {
     ...facts,
     pools: filterWellTyped("IPAddressPool", facts.pools, errors),
     l2Advertisements: filterWellTyped("L2Advertisement", facts.l2Advertisements, errors),
@@ -57,7 +57,7 @@ export function compileConfiguration(
     bfdProfiles: filterWellTyped("BFDProfile", facts.bfdProfiles ?? [], errors),
   }
 
-  errors.push(...validateForBgpMode(mode, sorted))
+  errors.push(...findSettingsUnsupportedInBgpMode(mode, sorted))
   const profiles = parseBfdProfiles(sorted.bfdProfiles ?? [], errors)
   const peers = readPeersAndReferences(facts, sorted, profiles, namespace, errors)
   const aliases = parseCommunityAliases(sorted.communities, errors)
@@ -85,7 +85,7 @@ export function compileConfiguration(
 }
 
 /** Removes the resources that address allocation does not need, so that errors in them do not block the controller. */
-export const omitSpeakerOnlyConfiguration = (facts: ConfigurationFacts): ConfigurationFacts => {
+export const omitSpeakerOnlyConfiguration = (facts: MetallbConfigResources): MetallbConfigResources => {
   const { passwordSecrets: _, bfdProfiles: __, ...rest } = facts
   return { ...rest, l2Advertisements: [], bgpAdvertisements: [], peers: [] }
 }
@@ -108,11 +108,15 @@ const appliesToNode = (
  */
 function filterWellTyped<Spec>(
   kind: ConfigurationKind,
-  all: readonly CustomResourceFacts<Spec>[],
+  all: readonly ParsedCustomResource<Spec>[],
   errors: ValidationError[],
-): readonly CustomResourceFacts<Spec>[] {
+): readonly ParsedCustomResource<Spec>[] {
   return sortByName(all).flatMap((resource) => {
-    const spec = validateSchemaTypes(specSchemasByKind[kind] as TypedOpenApiSchema<Spec>, resource.spec ?? {}, "spec")
+    const spec = validateTypesAgainstSchema(
+      specSchemasByKind[kind] as TypedOpenApiSchema<Spec>,
+      resource.spec ?? {},
+      "spec",
+    )
     if (spec.ok) return [{ ...resource, spec: spec.value }]
     for (const { path, rule } of spec.error)
       errors.push({
@@ -126,8 +130,8 @@ function filterWellTyped<Spec>(
 
 /** Validates the BGPPeers. Errors are grouped by peer. Errors about references to other objects come last. */
 function readPeersAndReferences(
-  { bfdProfiles, passwordSecrets }: ConfigurationFacts,
-  { peers }: ConfigurationFacts,
+  { bfdProfiles, passwordSecrets }: MetallbConfigResources,
+  { peers }: MetallbConfigResources,
   profiles: ReadonlyMap<string, BFDProfileSpec>,
   namespace: string,
   errors: ValidationError[],
@@ -145,7 +149,7 @@ function readPeersAndReferences(
 }
 
 function* findDuplicateAdvertisements(
-  advertisements: ConfigurationFacts["bgpAdvertisements"],
+  advertisements: MetallbConfigResources["bgpAdvertisements"],
 ): Iterable<ValidationError> {
   for (const [j, later] of advertisements.entries())
     for (const [i, earlier] of advertisements.entries()) {

@@ -15,7 +15,7 @@ import type { SecretText } from "./secret-text.ts"
 export type ServiceKey = string
 
 /** The fields of a Service that allocation and announcement depend on. */
-export interface ServiceFacts {
+export interface ParsedService {
   readonly key: ServiceKey
   readonly namespace: string
   readonly name: string
@@ -62,13 +62,13 @@ export interface EndpointSliceEntry {
 }
 
 /** All EndpointSlices of one Service together. */
-export interface EndpointFacts {
+export interface ServiceEndpoints {
   readonly key: ServiceKey
   readonly endpoints: readonly EndpointSliceEntry[]
 }
 
 /** The fields of a Node that allocation and announcement depend on. */
-export interface NodeFacts {
+export interface ParsedNode {
   readonly name: string
   readonly labels: Readonly<Record<string, string>>
   /** True if the Node's condition NetworkUnavailable is True. */
@@ -90,19 +90,19 @@ export interface Taint {
 }
 
 /** The fields of a Namespace that a pool's `serviceAllocation` depends on. */
-export interface NamespaceFacts {
+export interface ParsedNamespace {
   readonly name: string
   readonly labels: Readonly<Record<string, string>>
 }
 
 /** A speaker Pod that matches the label selector in the flag `--ml-labels`. */
-export interface SpeakerPodFacts {
+export interface SpeakerPodNameAndIp {
   readonly name: string
   readonly podIP: string
 }
 
 /** A custom resource that has passed only the schema validation of its CRD. */
-export interface CustomResourceFacts<Spec = Readonly<Record<string, unknown>>> {
+export interface ParsedCustomResource<Spec = Readonly<Record<string, unknown>>> {
   readonly name: string
   readonly labels: Readonly<Record<string, string>>
   /** The object's annotations that have Troupe's prefix. Absent if there are none. */
@@ -126,7 +126,7 @@ export type CommunitySpec = SchemaValueType<typeof communitySchema>
 export type BFDProfileSpec = SchemaValueType<typeof bfdProfileSchema>
 
 /** A Secret in Troupe's namespace. Its content is read only if `type` is `kubernetes.io/basic-auth`. */
-export interface KubernetesSecretFacts {
+export interface ParsedSecret {
   readonly name: string
   readonly type: string
   /** The value of the Secret's key `password`, which may be empty. Absent if there is no such key. */
@@ -134,15 +134,15 @@ export interface KubernetesSecretFacts {
 }
 
 /** The input of `compileConfiguration`. The lists can be in any order. */
-export interface ConfigurationFacts {
-  readonly pools: readonly CustomResourceFacts<IPAddressPoolSpec>[]
-  readonly l2Advertisements: readonly CustomResourceFacts<L2AdvertisementSpec>[]
-  readonly bgpAdvertisements: readonly CustomResourceFacts<BGPAdvertisementSpec>[]
-  readonly peers: readonly CustomResourceFacts<BGPPeerSpec>[]
-  readonly communities: readonly CustomResourceFacts<CommunitySpec>[]
-  readonly bfdProfiles?: readonly CustomResourceFacts<BFDProfileSpec>[]
+export interface MetallbConfigResources {
+  readonly pools: readonly ParsedCustomResource<IPAddressPoolSpec>[]
+  readonly l2Advertisements: readonly ParsedCustomResource<L2AdvertisementSpec>[]
+  readonly bgpAdvertisements: readonly ParsedCustomResource<BGPAdvertisementSpec>[]
+  readonly peers: readonly ParsedCustomResource<BGPPeerSpec>[]
+  readonly communities: readonly ParsedCustomResource<CommunitySpec>[]
+  readonly bfdProfiles?: readonly ParsedCustomResource<BFDProfileSpec>[]
   /** All Secrets of the installation's namespace. Absent if they are not watched. */
-  readonly passwordSecrets?: readonly KubernetesSecretFacts[]
-  readonly nodes: readonly NodeFacts[]
-  readonly namespaces: readonly NamespaceFacts[]
+  readonly passwordSecrets?: readonly ParsedSecret[]
+  readonly nodes: readonly ParsedNode[]
+  readonly namespaces: readonly ParsedNamespace[]
 }

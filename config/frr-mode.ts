@@ -1,14 +1,14 @@
 import { apiGroup } from "../common/api-group.ts"
 import { omitUndefined } from "../common/omit-undefined.ts"
-import { troupeAnnotationsByKind } from "./annotations.ts"
+import { annotationDescriptionsByKind } from "./annotations.ts"
 import { parseDurationMs } from "../common/duration.ts"
 import { parseIp } from "../protocols/ip.ts"
-import type { BFDProfileSpec, BGPPeerSpec, ConfigurationFacts, NodeFacts, CustomResourceFacts } from "./facts.ts"
+import type { BFDProfileSpec, BGPPeerSpec, MetallbConfigResources, ParsedNode, ParsedCustomResource } from "./facts.ts"
 import type { ValidationError } from "./validation-error.ts"
 import { hasNoSelectorsOrMatchesAny } from "./selector.ts"
 import type { FrrPeerSettings } from "./snapshot.ts"
 
-type PeerFacts = CustomResourceFacts<BGPPeerSpec>
+type PeerFacts = ParsedCustomResource<BGPPeerSpec>
 
 /** A validation rule that compares two BGPPeers, because one FRR instance must be able to run both. */
 interface PairRule {
@@ -46,7 +46,7 @@ const pairRules: readonly PairRule[] = [
 ]
 
 /** Yields MetalLB's errors for BGPPeers on one node whose router IDs, peer addresses or local ASNs conflict in FRR. */
-export function* validateFrrPeers({ peers, nodes }: ConfigurationFacts): Iterable<ValidationError> {
+export function* validateFrrPeers({ peers, nodes }: MetallbConfigResources): Iterable<ValidationError> {
   for (const [i, p] of peers.entries())
     for (const q of peers.slice(0, i)) {
       if (!haveCommonNode(p, q, nodes)) continue
@@ -58,7 +58,7 @@ export function* validateFrrPeers({ peers, nodes }: ConfigurationFacts): Iterabl
 }
 
 /** Warns about BGPPeers that connect one node to the same router. The built-in speaker opens a session for each. */
-export function* findDuplicateBgpPeers({ peers, nodes }: ConfigurationFacts): Iterable<BgpBackendWarning> {
+export function* findDuplicateBgpPeers({ peers, nodes }: MetallbConfigResources): Iterable<BgpBackendWarning> {
   const byRouter = Map.groupBy(peers, ({ spec }) =>
     getNeighborKey({ ...spec, peerAddress: parseIp(spec.peerAddress ?? "") ?? "" }),
   )
@@ -77,8 +77,8 @@ export function* findDuplicateBgpPeers({ peers, nodes }: ConfigurationFacts): It
 }
 
 /** Returns true if the node selectors of both BGPPeers match a common node, or if no nodes are known. */
-function haveCommonNode(p: PeerFacts, q: PeerFacts, nodes: readonly NodeFacts[]): boolean {
-  const isSelected = ({ labels }: NodeFacts) =>
+function haveCommonNode(p: PeerFacts, q: PeerFacts, nodes: readonly ParsedNode[]): boolean {
+  const isSelected = ({ labels }: ParsedNode) =>
     [p, q].every(({ spec }) => hasNoSelectorsOrMatchesAny(spec.nodeSelectors ?? [], labels))
   return nodes.length === 0 || nodes.some(isSelected)
 }
@@ -120,7 +120,7 @@ const backendNames = { frr: "an FRR beside the speaker", "frr-k8s": "frr-k8s" }
 /** Warns about settings of BGPPeers and BGPAdvertisements that cannot be passed to FRR. */
 export function* findUnsupportedFrrSettings(
   mode: "frr" | "frr-k8s",
-  { peers, bgpAdvertisements }: ConfigurationFacts,
+  { peers, bgpAdvertisements }: MetallbConfigResources,
 ): Iterable<BgpBackendWarning> {
   for (const { name, spec, annotations } of peers) {
     const object = { kind: "BGPPeer", name } as const
@@ -139,7 +139,7 @@ function* findUnsupportedAnnotations(
   object: ValidationError["object"],
   annotations: Readonly<Record<string, string>> = {},
 ): Iterable<BgpBackendWarning> {
-  for (const annotation of Object.keys(troupeAnnotationsByKind[object.kind] ?? {}))
+  for (const annotation of Object.keys(annotationDescriptionsByKind[object.kind] ?? {}))
     if (annotation in annotations && (mode === "frr-k8s" || !sidecarAnnotations.includes(annotation))) {
       const text = `${object.kind} ${object.name}: ${annotation} has no effect with ${backendNames[mode]}`
       yield { object, field: "metadata.annotations", text }

@@ -7,7 +7,7 @@ import {
   selectAdvertisementPools,
 } from "./advertisements.ts"
 import { readLayer2ElectionPolicies } from "./election-policy.ts"
-import type { L2AdvertisementSpec, NodeFacts, CustomResourceFacts } from "./facts.ts"
+import type { L2AdvertisementSpec, ParsedNode, ParsedCustomResource } from "./facts.ts"
 import {
   type ValidationErrorCallback,
   createValidationErrorCollector,
@@ -20,13 +20,13 @@ import type { L2Advertisement } from "./snapshot.ts"
 import { getIpFamily, type Ip, ipToNumber } from "../protocols/ip.ts"
 import { getPrefixBounds } from "../protocols/ip-range.ts"
 
-type L2Facts = CustomResourceFacts<L2AdvertisementSpec>
+type L2Facts = ParsedCustomResource<L2AdvertisementSpec>
 
 /** Returns the valid L2Advertisements by pool name. Adds the validation errors of invalid ones to `errors`. */
 export function parseL2Advertisements(
   objects: readonly L2Facts[],
   pools: ReadonlyMap<string, ParsedPool>,
-  nodes: readonly NodeFacts[],
+  nodes: readonly ParsedNode[],
   errors: ValidationError[],
 ): ReadonlyMap<string, readonly L2Advertisement[]> {
   const attached = new Map<string, L2Advertisement[]>([...pools.keys()].map((name) => [name, []]))
@@ -61,7 +61,7 @@ const findNodeAddresses = ({ blocks }: ParsedPool, addresses: readonly { ip: Ip;
 
 function readAdvertisement(
   { name, spec, annotations = {} }: L2Facts,
-  nodes: readonly NodeFacts[],
+  nodes: readonly ParsedNode[],
   addError: ValidationErrorCallback,
 ): L2Advertisement {
   rejectDuplicateListEntries("ipAddressPools", "ipAddressPools", spec.ipAddressPools ?? [], addError)
@@ -90,7 +90,7 @@ function readAdvertisement(
 function readScores(
   name: string,
   spec: L2AdvertisementSpec,
-  nodes: readonly NodeFacts[],
+  nodes: readonly ParsedNode[],
   addError: ValidationErrorCallback,
 ) {
   const scores = new Map<string, number>()

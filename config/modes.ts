@@ -1,5 +1,5 @@
 import { parseDurationMs } from "../common/duration.ts"
-import type { BGPPeerSpec, ConfigurationFacts } from "./facts.ts"
+import type { BGPPeerSpec, MetallbConfigResources } from "./facts.ts"
 import type { ValidationError } from "./validation-error.ts"
 import {
   findDuplicateBgpPeers,
@@ -21,7 +21,7 @@ export const bgpModes = ["native", "frr", "frr-k8s", "metallb-native"] as const
 export type BgpMode = (typeof bgpModes)[number] | "any"
 
 /** A validation rule that returns an error for each setting that a BGP backend does not support. */
-type ModeRule = (facts: ConfigurationFacts) => Iterable<ValidationError>
+type ModeRule = (facts: MetallbConfigResources) => Iterable<ValidationError>
 
 /** A BGPPeer field that a backend does not support. `description` is MetalLB's error wording, such as "vrf set". */
 interface RefusedField {
@@ -57,11 +57,11 @@ const rules: Readonly<Record<BgpMode, readonly ModeRule[]>> = {
 }
 
 /** Returns the errors for settings that this BGP backend does not support. */
-export const validateForBgpMode = (mode: BgpMode, facts: ConfigurationFacts): ValidationError[] =>
+export const findSettingsUnsupportedInBgpMode = (mode: BgpMode, facts: MetallbConfigResources): ValidationError[] =>
   rules[mode].flatMap((rule) => [...rule(facts)])
 
 /** Returns warnings about valid settings that may not work with the BGP backend `mode`. */
-export const findBgpModeWarnings = (mode: BgpMode, facts: ConfigurationFacts): readonly BgpBackendWarning[] =>
+export const findBgpModeWarnings = (mode: BgpMode, facts: MetallbConfigResources): readonly BgpBackendWarning[] =>
   mode === "frr" || mode === "frr-k8s"
     ? [...findUnsupportedFrrSettings(mode, facts)]
     : [...findDuplicateBgpPeers(facts)]
@@ -79,13 +79,13 @@ function rejectFields(fields: readonly RefusedField[]): ModeRule {
   }
 }
 
-function* rejectBfdProfiles({ bfdProfiles = [] }: ConfigurationFacts): Iterable<ValidationError> {
+function* rejectBfdProfiles({ bfdProfiles = [] }: MetallbConfigResources): Iterable<ValidationError> {
   const [first] = bfdProfiles
   if (first !== undefined) yield { object: { kind: "BFDProfile", name: first.name }, text: "bfd profiles section set" }
 }
 
 /** Rejects IPv6 pools that a BGPAdvertisement selects, because MetalLB's native BGP mode does not support IPv6. */
-function* rejectIpv6Pools({ pools, bgpAdvertisements }: ConfigurationFacts): Iterable<ValidationError> {
+function* rejectIpv6Pools({ pools, bgpAdvertisements }: MetallbConfigResources): Iterable<ValidationError> {
   const selected = pools.filter(({ name, labels }) =>
     bgpAdvertisements.some(({ spec: { ipAddressPools = [], ipAddressPoolSelectors = [] } }) => {
       if (ipAddressPools.length + ipAddressPoolSelectors.length === 0) return true
@@ -103,7 +103,10 @@ function* rejectIpv6Pools({ pools, bgpAdvertisements }: ConfigurationFacts): Ite
 }
 
 /** Rejects large communities. Malformed communities are reported elsewhere. */
-function* rejectLargeCommunities({ bgpAdvertisements, communities }: ConfigurationFacts): Iterable<ValidationError> {
+function* rejectLargeCommunities({
+  bgpAdvertisements,
+  communities,
+}: MetallbConfigResources): Iterable<ValidationError> {
   const isLarge = (text: string) => text.startsWith("large:") && parseCommunity(text).ok
   const only = "native BGP mode only supports legacy communities"
   for (const { name, spec } of bgpAdvertisements)

@@ -3,7 +3,7 @@ import { parsePrefixFilter } from "../protocols/bgp/import-filter.ts"
 import { omitUndefined } from "../common/omit-undefined.ts"
 import { parsePrefix } from "../protocols/prefix.ts"
 import { readIntegerAnnotation } from "./annotations.ts"
-import type { BGPPeerSpec, KubernetesSecretFacts } from "./facts.ts"
+import type { BGPPeerSpec, ParsedSecret } from "./facts.ts"
 import type { ValidationErrorCallback } from "./validation-error.ts"
 import { quoteStringLikeGo } from "./go-text.ts"
 import type { ValidatedBgpPeer, PeerRouteImportSettings, BgpPeerSessionSettings } from "./snapshot.ts"
@@ -24,7 +24,7 @@ const bgpPort = 179
 export function parseBgpPeerAnnotations(
   annotations: Annotations = {},
   spec: BGPPeerSpec,
-  secrets: readonly KubernetesSecretFacts[] | undefined,
+  secrets: readonly ParsedSecret[] | undefined,
   addError: ValidationErrorCallback,
 ): BgpPeerSettingsFromAnnotations {
   return omitUndefined({
@@ -71,7 +71,7 @@ const algorithms = ["hmac-sha-1-96", "aes-128-cmac-96"] as const
 function readAuthentication(
   annotations: Annotations,
   { password, passwordSecret }: BGPPeerSpec,
-  secrets: readonly KubernetesSecretFacts[] | undefined,
+  secrets: readonly ParsedSecret[] | undefined,
   addError: ValidationErrorCallback,
 ): Pick<BgpPeerSettingsFromAnnotations, "authentication" | "isPasswordUnread"> {
   const secret = annotations[`${apiGroup}/tcp-ao-secret`]

@@ -1,17 +1,17 @@
 import { apiGroup } from "../common/api-group.ts"
 import { omitUndefined } from "../common/omit-undefined.ts"
-import type { BFDProfileSpec, BGPPeerSpec, CustomResourceFacts, KubernetesSecretFacts } from "./facts.ts"
+import type { BFDProfileSpec, BGPPeerSpec, ParsedCustomResource, ParsedSecret } from "./facts.ts"
 import type { ValidatedAddressPool } from "./snapshot.ts"
 import type { ValidationError } from "./validation-error.ts"
 import { quoteStringLikeGo } from "./go-text.ts"
 
-type PeerFacts = CustomResourceFacts<BGPPeerSpec>
+type PeerFacts = ParsedCustomResource<BGPPeerSpec>
 
 /** The objects that a BGPPeer can refer to. */
 export interface AvailableSecretsAndBfdProfiles {
   readonly namespace: string
   /** The Secrets of the namespace. If the list is absent, references to Secrets are not checked. */
-  readonly secrets?: readonly KubernetesSecretFacts[]
+  readonly secrets?: readonly ParsedSecret[]
   /** The names of the existing BFDProfiles. If absent, validation does not check that a BGPPeer's BFD profile exists. */
   readonly profiles?: ReadonlySet<string>
 }

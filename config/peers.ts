@@ -1,7 +1,7 @@
 import { omitUndefined } from "../common/omit-undefined.ts"
 import { type Ip, parseIp } from "../protocols/ip.ts"
 import { describeInvalidSelector } from "./advertisements.ts"
-import type { BFDProfileSpec, BGPPeerSpec, CustomResourceFacts, KubernetesSecretFacts } from "./facts.ts"
+import type { BFDProfileSpec, BGPPeerSpec, ParsedCustomResource, ParsedSecret } from "./facts.ts"
 import {
   type ValidationErrorCallback,
   createValidationErrorCollector,
@@ -14,7 +14,7 @@ import type { SecretText } from "./secret-text.ts"
 import { findDuplicateSelector } from "./selector.ts"
 import type { ValidatedBgpPeer, BgpPeerSessionSettings } from "./snapshot.ts"
 
-type PeerFacts = CustomResourceFacts<BGPPeerSpec>
+type PeerFacts = ParsedCustomResource<BGPPeerSpec>
 
 /**
  * Returns the valid BGPPeers. Adds the errors of invalid ones to `errors`. `peer-references.ts` checks references to other
@@ -25,7 +25,7 @@ export function parseBgpPeers(
   namespace: string,
   errors: ValidationError[],
   profiles: ReadonlyMap<string, BFDProfileSpec>,
-  secrets?: readonly KubernetesSecretFacts[],
+  secrets?: readonly ParsedSecret[],
 ): ValidatedBgpPeer[] {
   return peers.flatMap((facts) => {
     const { addError, isValid } = createValidationErrorCollector(errors, "BGPPeer", facts.name)
@@ -46,7 +46,7 @@ function readPeer(
   { name, spec, annotations }: PeerFacts,
   namespace: string,
   addError: ValidationErrorCallback,
-  secrets: readonly KubernetesSecretFacts[] | undefined,
+  secrets: readonly ParsedSecret[] | undefined,
 ): ValidatedBgpPeer | undefined {
   const { myASN, peerASN = 0, dynamicASN = "", peerAddress = "", interface: device = "", nodeSelectors = [] } = spec
   if (myASN === 0) addError("myASN", "missing local ASN")
@@ -128,7 +128,7 @@ function checkNodeSelectors(
 /** Returns the TCP MD5 password. As in MetalLB, the Secret is read from the peer's namespace, whatever the reference says. */
 function getPassword(
   { password, passwordSecret }: BGPPeerSpec,
-  secrets: readonly KubernetesSecretFacts[] | undefined,
+  secrets: readonly ParsedSecret[] | undefined,
 ): string | SecretText | undefined {
   if (password) return password
   const named = passwordSecret?.name

@@ -3,7 +3,7 @@ import { parseIp } from "../protocols/ip.ts"
 import { getPrefixBounds, rangeToPrefixes } from "../protocols/ip-range.ts"
 import { parsePrefix, type Prefix } from "../protocols/prefix.ts"
 import { err, ok, type Result } from "../common/result.ts"
-import type { IPAddressPoolSpec, LabelSelector, NamespaceFacts, CustomResourceFacts } from "./facts.ts"
+import type { IPAddressPoolSpec, LabelSelector, ParsedNamespace, ParsedCustomResource } from "./facts.ts"
 import {
   type ValidationErrorCallback,
   createValidationErrorCollector,
@@ -23,12 +23,12 @@ export interface ParsedPool extends Omit<ValidatedAddressPool, "l2Advertisements
   readonly entries: readonly { readonly text: string; readonly blocks: readonly Prefix[] }[]
 }
 
-type PoolFacts = CustomResourceFacts<IPAddressPoolSpec>
+type PoolFacts = ParsedCustomResource<IPAddressPoolSpec>
 
 /** Returns the valid IPAddressPools in name order. Adds the validation errors of invalid ones to `errors`. */
 export function parseIpAddressPools(
   pools: readonly PoolFacts[],
-  namespaces: readonly NamespaceFacts[],
+  namespaces: readonly ParsedNamespace[],
   errors: ValidationError[],
 ): Map<string, ParsedPool> {
   const drafts = new Map<string, ParsedPool>()
@@ -47,7 +47,7 @@ export function parseIpAddressPools(
 
 function readPool(
   { name, labels, annotations = {}, spec }: PoolFacts,
-  namespaces: readonly NamespaceFacts[],
+  namespaces: readonly ParsedNamespace[],
   addError: ValidationErrorCallback,
 ): ParsedPool {
   if (name === "") addError("name", "missing pool name")
@@ -93,7 +93,7 @@ function readExcluded(list: string, addError: ValidationErrorCallback): readonly
 }
 
 /** Returns true if the pool enables `troupe.dev/probe-before-assign`. */
-export const isProbeBeforeAssignEnabled = ({ annotations }: PoolFacts): boolean =>
+export const shouldProbeIpBeforeAssigning = ({ annotations }: PoolFacts): boolean =>
   readProbeSetting(annotations?.[probeAnnotation], () => undefined) ?? false
 
 function readProbeSetting(text: string | undefined, addError: ValidationErrorCallback): true | undefined {
@@ -127,7 +127,7 @@ export function parseAddressRange(text: string): Result<readonly Prefix[], strin
 function readAllocation(
   pool: string,
   spec: IPAddressPoolSpec["serviceAllocation"],
-  namespaces: readonly NamespaceFacts[],
+  namespaces: readonly ParsedNamespace[],
   addError: ValidationErrorCallback,
 ): PoolServiceAllocationPolicy | undefined {
   if (spec === undefined) return undefined

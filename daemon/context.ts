@@ -14,7 +14,7 @@ import type { SpeakerConfig } from "../actors/speaker.ts"
 import type { ActorEnvironment } from "../supervision/environment.ts"
 
 /** The parsed flags, the logger and the HTTP ports. The controller and the speaker both set these up first. */
-export interface DaemonContext {
+export interface DaemonFlagsLoggerAndPorts {
   readonly flags: ParsedCommandLineFlags
   readonly log: Log
   readonly logLevel: LogLevel
@@ -53,7 +53,7 @@ const namespaceFile = "/var/run/secrets/kubernetes.io/serviceaccount/namespace"
 export function initializeDaemon(
   { role, description, flags: definitions, healthHost }: DaemonDefinition,
   args: readonly string[],
-): DaemonContext | undefined {
+): DaemonFlagsLoggerAndPorts | undefined {
   if (args.some((arg) => /^--?(h|help)$/.test(arg))) {
     console.log(`troupe ${role}: ${description}\n\nFlags (-x and --x are the same):\n${formatFlagHelp(definitions)}`)
     return undefined
@@ -92,7 +92,7 @@ export function initializeDaemon(
 function openHealthPort(
   at: { readonly host: string; readonly port: number },
   ports: HttpListenerSet,
-): DaemonContext["setHealthHandlers"] {
+): DaemonFlagsLoggerAndPorts["setHealthHandlers"] {
   let handlers: readonly HttpHandler[] = [createHealthHandler(() => "the daemon is starting")]
   if (at.port !== 0) ports.keepOpen("health", () => serveHttp(at, [(request) => runHttpHandlers(handlers, request)]))
   return (next) => {

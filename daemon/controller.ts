@@ -8,14 +8,14 @@ import { type ControllerCommand, controllerActor } from "../actors/controller.ts
 import { deadNodeDetectorActor } from "../actors/dead-nodes/dead-nodes.ts"
 import type { DeadNodeDetectionStatusRequest, DeadNodeDetectionStatus } from "../actors/dead-nodes/messages.ts"
 import { createTokenAuthorizer } from "../kubernetes/client/access.ts"
-import { HelmResourceReconciler } from "../kubernetes/client/chart-resources.ts"
+import { HelmValuesToResourcesReconciler } from "../kubernetes/client/chart-resources.ts"
 import { systemClock } from "../kubernetes/client/time.ts"
-import { createKubernetesClusterApi } from "../kubernetes/client/cluster-api.ts"
+import { createKubernetesWatchAndWriteApi } from "../kubernetes/client/cluster-api.ts"
 import { createRealActorEnvironment } from "../supervision/real-environment.ts"
 import { createActorRef, startActorSystem } from "../supervision/system.ts"
 import { omitUndefined } from "../common/omit-undefined.ts"
 import { UserError } from "../common/user-error.ts"
-import type { DaemonContext } from "./context.ts"
+import type { DaemonFlagsLoggerAndPorts } from "./context.ts"
 import {
   type ControllerLeaderMetrics,
   exportControllerK8sClientMetrics,
@@ -34,7 +34,7 @@ import { startWebhooks, readWebhookMode } from "./webhooks.ts"
 import { exportWorkQueueMetrics, toWorkQueueMetrics } from "./metrics/work.ts"
 import { parseDurationMs } from "../common/duration.ts"
 import { addressConflictProbeConfigMapName } from "../config/address-probes.ts"
-import { addressRetentionConfigMapName } from "../config/address-records.ts"
+import { retainedServiceIpsConfigMapName } from "../config/address-records.ts"
 import { openConfigMapStore } from "../kubernetes/client/config-map-store.ts"
 import { queryActor } from "./query-actor.ts"
 import type { ActorRef } from "../supervision/reference.ts"
@@ -51,14 +51,14 @@ const standByWithinMs = 20_000
  * Runs the controller until it stops, and returns the exit code.
  * @throws {UserError} if a flag or the kubeconfig is invalid.
  */
-export async function runController(context: DaemonContext): Promise<number> {
+export async function runController(context: DaemonFlagsLoggerAndPorts): Promise<number> {
   const { flags, log, namespace } = context
   const mode = readWebhookMode(flags)
   const deadNodes = parseDeadNodeDetectionFlags(flags)
   const retentionMs = parseRetentionMs(flags.text("address-retention"))
   const cluster = await connectToCluster(context)
   const gossipKey = ensureGossipKeySecret(cluster, context)
-  const api = createKubernetesClusterApi(cluster, { namespace, podName: flags.text("pod-name"), log })
+  const api = createKubernetesWatchAndWriteApi(cluster, { namespace, podName: flags.text("pod-name"), log })
   setInterval(() => api.checkConnection(), apiHealthCheckMs).unref()
   const system = startActorSystem({
     name: "controller",
@@ -80,7 +80,7 @@ export async function runController(context: DaemonContext): Promise<number> {
     system.spawn({ id: "dead-nodes", actor: deadNodeDetectorActor, config: { api, ...deadNodes, isLeader } })
     const retention = {
       durationMs: retentionMs,
-      store: openConfigMapStore(cluster, namespace, addressRetentionConfigMapName, log),
+      store: openConfigMapStore(cluster, namespace, retainedServiceIpsConfigMapName, log),
     }
     const probeStore = openConfigMapStore(cluster, namespace, addressConflictProbeConfigMapName, log)
     const controller = system.spawn({
@@ -119,7 +119,7 @@ export async function runController(context: DaemonContext): Promise<number> {
   const chartResources =
     secretName === ""
       ? undefined
-      : new HelmResourceReconciler({
+      : new HelmValuesToResourcesReconciler({
           cluster,
           namespace,
           secretName,

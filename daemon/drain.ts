@@ -1,9 +1,9 @@
-import type { DrainStatus } from "../actors/announcer/drain-messages.ts"
+import type { NodeDrainStatus } from "../actors/announcer/drain-messages.ts"
 import { type HttpHandlerResponse, type HttpHandler, jsonResponse, textResponse } from "./http/serve.ts"
 
 export interface NodeDrainApi {
   /** Returns the drain status of this node, or undefined if the speaker does not reply in time. */
-  readonly status: () => Promise<DrainStatus | undefined>
+  readonly status: () => Promise<NodeDrainStatus | undefined>
   readonly drain: (isDrained: boolean) => void
 }
 
@@ -41,7 +41,7 @@ const timeoutResponse: HttpHandlerResponse = textResponse("the speaker did not a
 
 const maxListed = 5
 
-function describeRefusal(stranded: DrainStatus["services"]): string {
+function describeRefusal(stranded: NodeDrainStatus["services"]): string {
   const names = stranded.slice(0, maxListed).map(({ service, protocol }) => `${service} (${protocol})`)
   const more = stranded.length > maxListed ? ` and ${stranded.length - maxListed} more` : ""
   return `no other node can announce ${names.join(", ")}${more}. Use --force to drain anyway.`

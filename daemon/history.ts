@@ -1,16 +1,16 @@
 import os from "node:os"
-import { historyEntryMemoryBudgetChars } from "../actors/history/entry-list.ts"
+import { memoryBudgetPerHistoryEntryChars } from "../actors/history/entry-list.ts"
 import {
   type EventHistoryConfig,
-  historyActor,
-  historyActorMailboxLimits,
-  historyActorRef,
+  eventHistoryActor,
+  eventHistoryMailboxLimits,
+  eventHistoryActorRef,
 } from "../actors/history/history.ts"
 import type {
-  HistoryActorCommand,
+  EventHistoryActorCommand,
   EventHistoryMetrics,
-  DaemonHistoryPage,
-  DaemonHistoryQuery,
+  EventHistoryResultPage,
+  EventHistoryPageQuery,
 } from "../actors/history/messages.ts"
 import { omitUndefined } from "../common/omit-undefined.ts"
 import { parsePrefix } from "../protocols/prefix.ts"
@@ -18,9 +18,9 @@ import pkg from "../package.json" with { type: "json" }
 import type { ActorRef } from "../supervision/reference.ts"
 import type { ActorSystem } from "../supervision/system.ts"
 import { UserError } from "../common/user-error.ts"
-import type { DaemonContext } from "./context.ts"
+import type { DaemonFlagsLoggerAndPorts } from "./context.ts"
 import type { MetricsExporter } from "./metrics/exporter.ts"
-import { HistoryFileWriter } from "./history-files.ts"
+import { EventHistoryFileWriter } from "./history-files.ts"
 import { type HttpHandlerResponse, type HttpHandler, textResponse } from "./http/serve.ts"
 import { exportEventHistoryMetrics } from "./metrics/components.ts"
 import { queryActor, actorReplyTimeoutMs } from "./query-actor.ts"
@@ -32,7 +32,7 @@ const stoppingWithinMs = 200
 /** The daemon's access to its history, the record of past events that `troupe history` shows. */
 export interface DaemonEventHistory {
   /** The history actor. Absent if the history is disabled. */
-  readonly ref?: ActorRef<HistoryActorCommand>
+  readonly ref?: ActorRef<EventHistoryActorCommand>
   readonly handler: HttpHandler
   readonly exportMetrics: (exporter: MetricsExporter) => Promise<void>
   /** Records the crash of an actor. */
@@ -53,7 +53,7 @@ interface Self {
  */
 export function startEventHistory(
   system: ActorSystem,
-  { flags, log }: Pick<DaemonContext, "flags" | "log">,
+  { flags, log }: Pick<DaemonFlagsLoggerAndPorts, "flags" | "log">,
   { component, name }: Self,
 ): DaemonEventHistory {
   const maxEntries = flags.number("history-entries")
@@ -72,24 +72,28 @@ export function startEventHistory(
   const files =
     directory === ""
       ? undefined
-      : new HistoryFileWriter(`${directory}/${component}.jsonl`, maxEntries * historyEntryMemoryBudgetChars, log)
+      : new EventHistoryFileWriter(
+          `${directory}/${component}.jsonl`,
+          maxEntries * memoryBudgetPerHistoryEntryChars,
+          log,
+        )
   const config = omitUndefined<EventHistoryConfig>({ maxEntries, files })
-  system.spawn({ id: "history", actor: historyActor, config, mailbox: historyActorMailboxLimits })
+  system.spawn({ id: "history", actor: eventHistoryActor, config, mailbox: eventHistoryMailboxLimits })
   // The history actor does not record the process start itself, because it would do so again each time it restarts.
   const started = { atMs: Date.now(), type: "started", version: pkg.version } as const
-  system.send(historyActorRef, { kind: "entry", entry: started })
+  system.send(eventHistoryActorRef, { kind: "entry", entry: started })
 
   async function respond(parameters: URLSearchParams): Promise<HttpHandlerResponse> {
     const parsed = parseQuery(parameters, name)
     if (typeof parsed === "string") return textResponse(parsed, 400)
     const { waitMs, ...query } = parsed
-    const createRequest = (replyTo: ActorRef<DaemonHistoryPage>): HistoryActorCommand => ({
+    const createRequest = (replyTo: ActorRef<EventHistoryResultPage>): EventHistoryActorCommand => ({
       kind: "read",
       query,
       waitMs,
       replyTo,
     })
-    const page = await queryActor(system, historyActorRef, createRequest, waitMs + actorReplyTimeoutMs)
+    const page = await queryActor(system, eventHistoryActorRef, createRequest, waitMs + actorReplyTimeoutMs)
     if (page === undefined) return textResponse("timed out reading the event history", 503)
     const { lines, ...rest } = page
     const header = JSON.stringify({ component, name, nowMs: Date.now(), subnets: listSubnets(), ...rest })
@@ -98,27 +102,27 @@ export function startEventHistory(
   }
 
   return {
-    ref: historyActorRef,
+    ref: eventHistoryActorRef,
     handler: ({ path, query }) => (path === "/debug/history" ? respond(query) : undefined),
     async exportMetrics(exporter) {
-      const createRequest = (replyTo: ActorRef<EventHistoryMetrics>): HistoryActorCommand => ({
+      const createRequest = (replyTo: ActorRef<EventHistoryMetrics>): EventHistoryActorCommand => ({
         kind: "metrics",
         replyTo,
       })
-      const counts = await queryActor(system, historyActorRef, createRequest)
+      const counts = await queryActor(system, eventHistoryActorRef, createRequest)
       if (counts !== undefined) exportEventHistoryMetrics(exporter, counts)
     },
     recordCrash(actor, reason) {
       const entry = { atMs: Date.now(), type: "actor-crashed", actor, reason } as const
-      system.send(historyActorRef, { kind: "entry", entry })
+      system.send(eventHistoryActorRef, { kind: "entry", entry })
     },
     async recordShutdown() {
-      const createRequest = (replyTo: ActorRef<"written">): HistoryActorCommand => ({
+      const createRequest = (replyTo: ActorRef<"written">): EventHistoryActorCommand => ({
         kind: "stopping",
         atMs: Date.now(),
         replyTo,
       })
-      await queryActor(system, historyActorRef, createRequest, stoppingWithinMs)
+      await queryActor(system, eventHistoryActorRef, createRequest, stoppingWithinMs)
     },
   }
 }
@@ -139,7 +143,10 @@ function listSubnets(): readonly string[] {
  * Parses the URL parameters of a history request, or returns an error. The `subject` parameters filter the history entries. They
  * are ignored if one of them is this node's name (`self`), because every entry concerns this node.
  */
-function parseQuery(query: URLSearchParams, self: string): (DaemonHistoryQuery & { readonly waitMs: number }) | string {
+function parseQuery(
+  query: URLSearchParams,
+  self: string,
+): (EventHistoryPageQuery & { readonly waitMs: number }) | string {
   const [since, after, wait] = ["since", "after", "wait"].map((name) => query.get(name) ?? undefined)
   if (since !== undefined && !/^\d{1,15}$/.test(since))
     return "the parameter `since` must be a time in Unix milliseconds"

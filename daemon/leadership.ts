@@ -1,14 +1,14 @@
 import { randomBytes } from "node:crypto"
 import os from "node:os"
-import type { ClusterApi } from "../config/cluster-api.ts"
+import type { KubernetesWatchAndWriteApi } from "../config/cluster-api.ts"
 import { parseDurationMs } from "../common/duration.ts"
 import type { ApiServerClient } from "../kubernetes/client/cluster.ts"
-import { type Election, startLeaderElection } from "../kubernetes/client/lease.ts"
+import { type LeaseLeaderElector, startLeaderElection } from "../kubernetes/client/lease.ts"
 import { checkLeasePermission } from "../kubernetes/client/lease-access.ts"
 import { sleep, systemClock } from "../kubernetes/client/time.ts"
 import type { Log } from "../supervision/actor.ts"
 import { UserError } from "../common/user-error.ts"
-import type { DaemonContext } from "./context.ts"
+import type { DaemonFlagsLoggerAndPorts } from "./context.ts"
 
 const leaseName = "troupe-controller"
 const accessRetryMs = 2_000
@@ -45,7 +45,7 @@ interface LeadershipHandlers {
  */
 export function createControllerLeadership(
   cluster: ApiServerClient,
-  { flags, namespace, log }: Pick<DaemonContext, "flags" | "namespace" | "log">,
+  { flags, namespace, log }: Pick<DaemonFlagsLoggerAndPorts, "flags" | "namespace" | "log">,
 ): ControllerLeadership {
   const isElectionEnabled = flags.boolean("leader-elect")
   const leaseDurationMs = parseLeaseDurationMs(flags.text("leader-elect-lease-duration"))
@@ -53,7 +53,7 @@ export function createControllerLeadership(
   const stopping = new AbortController()
   let role: "leader" | "standby" = "standby"
   let isStandalone = false
-  let election: Election | undefined
+  let election: LeaseLeaderElector | undefined
   let campaigning: Promise<void> | undefined
   let endWork: () => Promise<void> = async () => undefined
 
@@ -126,7 +126,10 @@ export function createControllerLeadership(
 }
 
 /** Wraps the Kubernetes API client, so that the controller's writes are not sent while it is not the leader. */
-export function restrictWritesToLeader(api: ClusterApi, isLeader: () => boolean): ClusterApi {
+export function restrictWritesToLeader(
+  api: KubernetesWatchAndWriteApi,
+  isLeader: () => boolean,
+): KubernetesWatchAndWriteApi {
   return {
     watch: (wanted, on) => api.watch(wanted, on),
     writeServiceStatus: async (write) =>

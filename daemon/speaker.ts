@@ -1,6 +1,6 @@
 import { minArpNdpRateLimitPerSecond } from "../actors/layer2/node-resources.ts"
 import { compileInterfaceNamePattern, type InterfaceNamePatternField } from "../actors/layer2/selection.ts"
-import type { DrainStatus } from "../actors/announcer/drain-messages.ts"
+import type { NodeDrainStatus } from "../actors/announcer/drain-messages.ts"
 import type { SpeakerMetrics, SpeakerStatus, SpeakerStatusQuery } from "../actors/announcer/messages.ts"
 import type { RunDiagnosticProbesReply } from "../actors/probe/messages.ts"
 import type { AdvertisedRoutesReport } from "../actors/session/messages.ts"
@@ -11,7 +11,7 @@ import { gossipNodeMetaVersion } from "../cluster/node-meta.ts"
 import { createFileDescriptorTable } from "../io/descriptors.ts"
 import { disableParallelGarbageCollection } from "../io/priority.ts"
 import { createTokenAuthorizer } from "../kubernetes/client/access.ts"
-import { createKubernetesClusterApi } from "../kubernetes/client/cluster-api.ts"
+import { createKubernetesWatchAndWriteApi } from "../kubernetes/client/cluster-api.ts"
 import { omitUndefined } from "../common/omit-undefined.ts"
 import { createRealActorEnvironment } from "../supervision/real-environment.ts"
 import type { ActorRef } from "../supervision/reference.ts"
@@ -26,16 +26,16 @@ import type { BgpThreadConfig } from "./threads/bgp.ts"
 import type { GossipThreadConfig } from "./threads/gossip.ts"
 import type { Layer2ThreadConfig } from "./threads/layer2.ts"
 import { createFrrReadinessCheck } from "./frr/readiness.ts"
-import { createRealTimePriorityLossCounter, readRealTimePriorityLossCount } from "./threads/real-time.ts"
+import { createRealTimeDemotionCounter, readRealTimePriorityLossCount } from "./threads/real-time.ts"
 import { getThreadModuleUrl } from "./threads/thread.ts"
 import type { LogLevel } from "./logging.ts"
-import type { DaemonContext } from "./context.ts"
+import type { DaemonFlagsLoggerAndPorts } from "./context.ts"
 import { selectBgpBackend, connectFrrSidecar, createFrrActorEntryPoint } from "./bgp-backend.ts"
 import { getLowMemoryLimitWarning } from "./memory-limit.ts"
 import { exportCommonDaemonMetrics, exportKubernetesEventMetrics, collectPrometheusMetrics } from "./metrics/metrics.ts"
 import { createDrainHandler, createDrainStatusHandler } from "./drain.ts"
 import { DiagnosticProbeHandler } from "./probe.ts"
-import { createSplitBrainWitnessClient } from "./witness/open.ts"
+import { configureSplitBrainDetection } from "./witness/open.ts"
 import { runDaemonUntilStopped, connectToCluster } from "./run.ts"
 import { jsonResponse, textResponse } from "./http/serve.ts"
 import { createDebugTokenAuthHandler } from "./http/debug-access.ts"
@@ -62,13 +62,13 @@ const apiHealthCheckMs = 2_000
 const probedWithinMs = 29_000
 
 /** Counts how often each time-critical thread has lost its real-time priority. */
-const stepDowns = { layer2: createRealTimePriorityLossCounter(), bfd: createRealTimePriorityLossCounter() }
+const stepDowns = { layer2: createRealTimeDemotionCounter(), bfd: createRealTimeDemotionCounter() }
 
 /**
  * Runs the speaker until it stops, and returns the exit code.
  * @throws {UserError} if a flag or the kubeconfig is invalid.
  */
-export async function runSpeaker(context: DaemonContext): Promise<number> {
+export async function runSpeaker(context: DaemonFlagsLoggerAndPorts): Promise<number> {
   const { flags, log, namespace } = context
   const nodeName = flags.text("node-name")
   if (nodeName === "") throw new UserError("must specify --node-name or METALLB_NODE_NAME")
@@ -83,12 +83,12 @@ export async function runSpeaker(context: DaemonContext): Promise<number> {
     log.info("when memberlist is disabled, the speaker pods must run on all nodes")
   }
   const cluster = await connectToCluster(context)
-  const witness = createSplitBrainWitnessClient(flags, process.env)
+  const witness = configureSplitBrainDetection(flags, process.env)
   // The gossip key may not be available yet. Only the gossip thread waits for it; the rest of the speaker starts now.
   const secret = gossip && loadGossipSecret(cluster, context)
   const gossipWithKey = secret === undefined ? gossip : secret.key.then((secretKey) => ({ ...gossip, secretKey }))
   const sidecar = backend.kind === "frr" ? connectFrrSidecar(flags, context.logLevel, log) : undefined
-  const api = createKubernetesClusterApi(
+  const api = createKubernetesWatchAndWriteApi(
     cluster,
     omitUndefined({
       namespace,
@@ -157,7 +157,7 @@ export async function runSpeaker(context: DaemonContext): Promise<number> {
     return reply
   }
   const frrReadiness = frr && createFrrReadinessCheck(systemClock)
-  const queryDrainStatus = () => querySpeaker<DrainStatus>((replyTo) => ({ kind: "drain-status", replyTo }))
+  const queryDrainStatus = () => querySpeaker<NodeDrainStatus>((replyTo) => ({ kind: "drain-status", replyTo }))
   const probeEndpoint = new DiagnosticProbeHandler((service, probeNames, targets) =>
     querySpeaker<RunDiagnosticProbesReply>(
       (replyTo) => ({ kind: "run-probes", service, probeNames, targets, replyTo }),

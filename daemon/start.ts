@@ -1,12 +1,12 @@
 import { UserError } from "../common/user-error.ts"
 import { exitCode } from "../common/exit-code.ts"
 import { printError } from "../common/output.ts"
-import { type DaemonContext, initializeDaemon, type DaemonDefinition } from "./context.ts"
+import { type DaemonFlagsLoggerAndPorts, initializeDaemon, type DaemonDefinition } from "./context.ts"
 import { awaitDaemonAndLogFatalError } from "./fatal.ts"
 
 export interface RunnableDaemonDefinition extends DaemonDefinition {
   /** Runs until shutdown, and returns the exit code. */
-  readonly run: (context: DaemonContext) => Promise<number>
+  readonly run: (context: DaemonFlagsLoggerAndPorts) => Promise<number>
 }
 
 /** Runs the controller or the speaker, and then exits the process. The health port opens before most code is loaded. */

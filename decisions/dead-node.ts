@@ -1,5 +1,5 @@
 import type { NodeLivenessProbeSummary } from "../cluster/node-watch/watch.ts"
-import type { Verdict } from "./verdict.ts"
+import type { DecisionWithReasons } from "./verdict.ts"
 
 /** Everything that the controller considers when it decides whether to declare a node dead. */
 export interface DeadNodeEvidence {
@@ -17,7 +17,7 @@ export interface DeadNodeEvidence {
   readonly isLeaseRenewed: boolean
   /** How long this controller has been connected to the API server without a gap. */
   readonly connectedForMs: number
-  readonly limits: DeadNodeDeclarationLimits
+  readonly limits: LimitsOnDeclaringNodesDead
 }
 
 /** The state of a Node according to Kubernetes, as far as it affects whether the node is declared dead. */
@@ -28,7 +28,7 @@ export interface KubernetesNodeStatus {
 }
 
 /** The configured limits on how soon and how many nodes the controller may declare dead. */
-export interface DeadNodeDeclarationLimits {
+export interface LimitsOnDeclaringNodesDead {
   /** How long a node must stay unresponsive, after the speakers have detected that, before it is declared dead. */
   readonly afterMs: number
   /** No further node is declared dead while this many nodes, or a third of all nodes rounded down, are already dead. */
@@ -36,7 +36,7 @@ export interface DeadNodeDeclarationLimits {
 }
 
 /** One reason why the controller does or does not declare a node dead. */
-export type DeadNodeVerdictReason =
+export type EvidenceWhetherNodeIsDead =
   | { readonly rule: "silent"; readonly to: readonly string[]; readonly forMs: number }
   | { readonly rule: "answers"; readonly to: string }
   | { readonly rule: "answers-controller" }
@@ -53,7 +53,7 @@ export type DeadNodeVerdictReason =
   | { readonly rule: "too-many-dead"; readonly dead: readonly string[]; readonly max: number }
 
 /** Whether a node is dead, with the reasons. The last reason is the deciding one. */
-export type DeadNodeVerdict = Verdict<"dead" | "not-dead", DeadNodeVerdictReason>
+export type DeadNodeVerdict = DecisionWithReasons<"dead" | "not-dead", EvidenceWhetherNodeIsDead>
 
 /**
  * How long the controller waits after reconnecting to the API server before it declares a node dead. This gives the speakers'
@@ -67,7 +67,7 @@ const minConnectedMs = 10_000
  */
 export function decideWhetherNodeIsDead(evidence: DeadNodeEvidence): DeadNodeVerdict {
   const { node, nodes, dead, limits } = evidence
-  const decideNotDead = (...reasons: readonly DeadNodeVerdictReason[]): DeadNodeVerdict => ({
+  const decideNotDead = (...reasons: readonly EvidenceWhetherNodeIsDead[]): DeadNodeVerdict => ({
     decision: "not-dead",
     reasons,
   })
@@ -85,7 +85,7 @@ export function decideWhetherNodeIsDead(evidence: DeadNodeEvidence): DeadNodeVer
     return forMs === undefined ? [] : [{ to, forMs }]
   })
   const forMs = Math.min(...silences.map(({ forMs }) => forMs))
-  const silent: DeadNodeVerdictReason = { rule: "silent", to: silences.map(({ to }) => to).toSorted(), forMs }
+  const silent: EvidenceWhetherNodeIsDead = { rule: "silent", to: silences.map(({ to }) => to).toSorted(), forMs }
   // Keep the verdict `dead` until the node shows a sign of life, or Kubernetes takes over by marking it as not ready. A lack of
   // reports about the node is no sign of life, because reports can expire while speakers restart.
   if (dead.has(node)) return { decision: "dead", reasons: silences.length > 0 ? [silent] : [] }
@@ -111,7 +111,7 @@ export function decideWhetherNodeIsDead(evidence: DeadNodeEvidence): DeadNodeVer
 }
 
 /** Describes why a node is or is not declared dead, for logs, Events and `troupe explain node`. */
-export function describeDeadNodeVerdictReason(reason: DeadNodeVerdictReason): string {
+export function describeEvidenceWhetherNodeIsDead(reason: EvidenceWhetherNodeIsDead): string {
   switch (reason.rule) {
     case "silent":
       return `the node has not answered the speakers on ${reason.to.join(", ")} for ${(reason.forMs / 1000).toFixed(1)} s`

@@ -3,7 +3,7 @@ import type { ServiceProblemReason, DetectedServiceProblem } from "../config/clu
 import type { ServiceCondition } from "../config/facts.ts"
 
 /** Defines a Service condition that the controller sets when a speaker reports one of the problems listed in `reasons`. */
-export interface ServiceProblemToConditionMapping {
+export interface ServiceConditionDefinition {
   readonly type: string
   readonly reasons: readonly ServiceProblemReason[]
   /**
@@ -20,7 +20,7 @@ export interface ServiceProblemToConditionMapping {
 }
 
 /** The condition that two nodes announce the same address of a Service. */
-export const serviceSplitBrainCondition: ServiceProblemToConditionMapping = {
+export const serviceSplitBrainCondition: ServiceConditionDefinition = {
   type: `${apiGroup}/SplitBrain`,
   reasons: ["GossipSplit", "BothAnnounce"],
   status: "True",
@@ -32,7 +32,7 @@ export const serviceSplitBrainCondition: ServiceProblemToConditionMapping = {
 }
 
 /** The Service condition `Reachable`, which says whether other nodes or routers can reach the Service's addresses. */
-export const serviceReachableCondition: ServiceProblemToConditionMapping = {
+export const serviceReachableCondition: ServiceConditionDefinition = {
   type: `${apiGroup}/Reachable`,
   reasons: ["NoReply", "NoSession"],
   detailedReasons: ["RequestsLost", "RepliesLost", "NotAnswering"],
@@ -46,7 +46,7 @@ export const serviceReachableCondition: ServiceProblemToConditionMapping = {
 }
 
 /** A problem with a Service, as reported by one speaker. */
-export interface SpeakerProblemReport extends Pick<DetectedServiceProblem, "reason" | "message" | "nodes"> {
+export interface ServiceProblemReportedBySpeaker extends Pick<DetectedServiceProblem, "reason" | "message" | "nodes"> {
   /**
    * True if the speaker reported the problem after this controller started. An older report may come from a node that no longer
    * exists. Such a report keeps an existing Service condition set, but never sets a new one.
@@ -56,9 +56,9 @@ export interface SpeakerProblemReport extends Pick<DetectedServiceProblem, "reas
 
 /** Computes a Service condition from the speakers' problem reports. Returns undefined if no update is needed. */
 export function decideServiceCondition(
-  { status, resolved, reasons, detailedReasons = [] }: ServiceProblemToConditionMapping,
+  { status, resolved, reasons, detailedReasons = [] }: ServiceConditionDefinition,
   currentCondition: ServiceCondition | undefined,
-  findings: readonly SpeakerProblemReport[],
+  findings: readonly ServiceProblemReportedBySpeaker[],
 ): ServiceCondition | undefined {
   const isCurrent = currentCondition?.status === status
   const byReason = Map.groupBy(findings, ({ reason }) => reason)

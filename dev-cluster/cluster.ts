@@ -1,5 +1,5 @@
 import path from "node:path"
-import { acquireLabNameLock, cleanUpLabAndReleaseNameLock } from "../lab/lock.ts"
+import { acquireTestLabLock, tearDownTestLab } from "../lab/lock.ts"
 import { getKubeconfigPath } from "../lab/layout.ts"
 import { readNodeMacs } from "../lab/network.ts"
 import { type ProcessSupervisor, type SupervisedProgram, createProcessSupervisor } from "../lab/processes.ts"
@@ -59,10 +59,10 @@ export async function startDevCluster(options: DevClusterOptions = {}): Promise<
   if (!areDevClusterBinariesBuilt()) onProgress("building Kubernetes (first run only, about ten minutes) …")
   const programs = path.dirname(await awaitUnlessStopped(getDevClusterBinaryPath("kubelet")))
   const layout = createDevClusterLayout(name, nodes)
-  await acquireLabNameLock(layout)
+  await acquireTestLabLock(layout)
   const undo: (() => Promise<void> | void)[] = [
     async () => {
-      await cleanUpLabAndReleaseNameLock(layout)
+      await tearDownTestLab(layout)
       removeNodeCgroups(layout)
     },
   ]

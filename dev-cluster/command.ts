@@ -2,9 +2,9 @@ import path from "node:path"
 import { Command } from "commander"
 import { UserError } from "../common/user-error.ts"
 import { waitForArpReply, type DualStackAddresses } from "../lab/actions.ts"
-import { runScriptedLabScenario } from "../lab/command.ts"
-import { isLabName } from "../admin/connect/local-labs.ts"
-import { labInstallNamespace } from "../lab/objects.ts"
+import { runScriptedTestLabScenario } from "../lab/command.ts"
+import { isTestLabName } from "../admin/connect/local-labs.ts"
+import { testLabInstallNamespace } from "../lab/objects.ts"
 import { awaitUnlessAborted } from "../lab/wait.ts"
 import { parseKeyPresses } from "../ui/terminal/terminal.ts"
 import { getDevClusterBinaryPath } from "./programs/build.ts"
@@ -15,8 +15,8 @@ import { debianPackagesForStackedControlPlane } from "./stacked.ts"
 import {
   createDemoService,
   buildDemoDeployment,
-  applyLabConfiguration,
-  installTroupe,
+  applyDemoPoolsAndBgpPeer,
+  installHelmChartAndWait,
   speakerDaemonSetRef,
 } from "./troupe.ts"
 
@@ -31,7 +31,7 @@ interface Options {
 
 /** Runs `npm run cluster`, always cleans up, and returns the exit code. */
 async function runClusterCommand({ name, nodes, stacked = false, script, troupe }: Options): Promise<number> {
-  if (!isLabName(name))
+  if (!isTestLabName(name))
     throw new UserError(`--name must start with a letter and have at most 31 lowercase letters, digits and dashes`)
   if (!/^[1-9]$/.test(nodes)) throw new UserError("--nodes must be a number from 1 to 9.")
   if (stacked && Number(nodes) < 3)
@@ -62,7 +62,7 @@ async function runClusterCommand({ name, nodes, stacked = false, script, troupe 
         await provision(cluster, report)
         await runClusterDemo(cluster, console.log)
       }
-      return await runScriptedLabScenario(scenario, console.log, cluster.layout.directory, stopped.signal)
+      return await runScriptedTestLabScenario(scenario, console.log, cluster.layout.directory, stopped.signal)
     } finally {
       report("stopping the cluster …")
       await cluster.stop()
@@ -75,10 +75,10 @@ async function runClusterCommand({ name, nodes, stacked = false, script, troupe 
 }
 
 async function provision(cluster: DevCluster, report: (line: string) => void): Promise<void> {
-  await installTroupe(cluster)
+  await installHelmChartAndWait(cluster)
   report("Troupe is installed: a controller, and a speaker on each node")
   await cluster.apply([buildDemoDeployment(cluster.layout.nodes.length)])
-  await applyLabConfiguration(cluster)
+  await applyDemoPoolsAndBgpPeer(cluster)
   await cluster.kubectl(["rollout", "status", "deployment/hello", "--timeout=60s"], { timeoutMs: 60_000 })
   report("created the lab's address pools and BGP peer, and a web server on each node")
 }
@@ -152,7 +152,7 @@ function formatHints({ layout, kubeconfig }: DevCluster, { ipv4, ipv6 }: DualSta
 export KUBECONFIG=${kubeconfig}
 
 look around     kubectl get nodes,pods,services -A -o wide
-ask a speaker   kubectl -n ${labInstallNamespace} exec ${speakerDaemonSetRef} -- /troupe status
+ask a speaker   kubectl -n ${testLabInstallNamespace} exec ${speakerDaemonSetRef} -- /troupe status
 be the client   ${client} curl http://${ipv4}/
                 ${client} curl -g http://[${ipv6}]/
 ask the router  birdc -s ${layout.directory}/bird.ctl show route
@@ -169,7 +169,7 @@ async function formatInstallHints({ layout, kubeconfig }: DevCluster): Promise<s
 export KUBECONFIG=${kubeconfig}
 export PATH=$PATH:${path.dirname(await getDevClusterBinaryPath("helm"))}
 
-install Troupe  helm install metallb deploy/chart --namespace ${labInstallNamespace} --create-namespace --wait
+install Troupe  helm install metallb deploy/chart --namespace ${testLabInstallNamespace} --create-namespace --wait
 for your pool   ${layout.subnets.layer2} and ${layout.subnets.layer2v6} are free
 add a Service   kubectl expose deployment hello --type=LoadBalancer --port=80
 be the client   ip netns exec ${layout.client.namespace} curl http://ADDRESS/

@@ -1,6 +1,6 @@
 import fs from "node:fs"
 import path from "node:path"
-import { type LabHost, getKubeconfigPath } from "../lab/layout.ts"
+import { type TestLabHost, getKubeconfigPath } from "../lab/layout.ts"
 import type { ProcessSupervisor, SupervisedProgram } from "../lab/processes.ts"
 import {
   apiServerAdminUser,
@@ -23,7 +23,7 @@ const managerUser = "system:kube-controller-manager"
 const schedulerUser = "system:kube-scheduler"
 const getNodeUser = (node: DevClusterNode): string => `system:node:${node.name}`
 
-export interface ControlPlane {
+export interface KubernetesControlPlane {
   /** Where the API server listens, as seen from the hosts of the cluster. */
   readonly server: { readonly host: string; readonly port: number }
   /**
@@ -46,9 +46,9 @@ export async function startControlPlane(
   processes: ProcessSupervisor,
   localPort: number,
   isStacked: boolean,
-): Promise<ControlPlane> {
+): Promise<KubernetesControlPlane> {
   const { address } = cluster.controlPlane
-  const hosts: readonly LabHost[] = isStacked ? cluster.nodes.slice(0, 3) : [cluster.controlPlane]
+  const hosts: readonly TestLabHost[] = isStacked ? cluster.nodes.slice(0, 3) : [cluster.controlPlane]
   const directory = `${cluster.directory}/control-plane`
   const authority = `${directory}/certificates/apiserver.crt`
   fs.mkdirSync(directory)
@@ -71,7 +71,7 @@ export async function startControlPlane(
   }
 
   const binaries = path.dirname(await getDevClusterBinaryPath("kube-apiserver"))
-  const defineProgram = (host: LabHost, name: string, args: readonly string[]): SupervisedProgram => {
+  const defineProgram = (host: TestLabHost, name: string, args: readonly string[]): SupervisedProgram => {
     // An API server derives the name of its Lease from the host name, so each API server needs a different host name.
     const withHostName = ["--uts", "sh", "-c", 'hostname "$0" && exec "$@"', host.name]
     const command = wrapCommandToDieWithParent("unshare", [
@@ -81,7 +81,7 @@ export async function startControlPlane(
     ])
     return { name: isStacked ? `${host.name}-${name}` : name, namespace: host.namespace, ...command }
   }
-  const defineServers = (host: LabHost) => [
+  const defineServers = (host: TestLabHost) => [
     defineProgram(host, "etcd", [
       `--data-dir=${directory}/etcd-${host.name}`,
       "--unsafe-no-fsync",
@@ -104,7 +104,7 @@ export async function startControlPlane(
   const commonArguments = [`--leader-elect=${isStacked}`, "--secure-port=0"]
   const asManager = writeUserKubeconfig(`${directory}/controller-manager.kubeconfig`, managerUser)
   const asScheduler = writeUserKubeconfig(`${directory}/scheduler.kubeconfig`, schedulerUser)
-  const defineControllers = (host: LabHost) => [
+  const defineControllers = (host: TestLabHost) => [
     defineProgram(host, "kube-controller-manager", [
       asManager,
       "--use-service-account-credentials",

@@ -1,7 +1,7 @@
 import { UserError } from "../common/user-error.ts"
 import * as actions from "../lab/actions.ts"
 import { type DemoStepRunner, createDemoStepRunner, runCreateServiceDemoStep } from "../lab/demo.ts"
-import { curlFromLabClient } from "../lab/client.ts"
+import { curlFromTestLabClient } from "../lab/client.ts"
 import { pollUntil } from "../lab/wait.ts"
 import type { DevCluster } from "./cluster.ts"
 import { type HttpPollingClient, startHttpPollingClient } from "./polling-client.ts"
@@ -37,7 +37,7 @@ export function waitForHttpResponseFromEveryNode(cluster: DevCluster, ip: string
   const nodes = cluster.layout.nodes.map(({ name }) => name)
   const responders = new Set<string>()
   return pollUntil(`waiting for the Pods on ${nodes.join(", ")} to answer HTTP requests to ${ip}`, 60_000, async () => {
-    const { ok, text } = await curlFromLabClient(cluster.layout, ip, 1)
+    const { ok, text } = await curlFromTestLabClient(cluster.layout, ip, 1)
     if (ok) responders.add(text)
     return nodes.every((name) => responders.has(name)) && nodes.join(", ")
   })

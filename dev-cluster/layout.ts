@@ -1,17 +1,17 @@
-import { type LabHost, listLabHosts, type LabLayout, createLabLayout } from "../lab/layout.ts"
+import { type TestLabHost, listTestLabHosts, type TestLabLayout, createTestLabLayout } from "../lab/layout.ts"
 
 /** The hosts and addresses of the development cluster: those of a lab, plus a control plane host and Pod CIDRs. */
-export interface DevClusterLayout extends LabLayout {
-  readonly controlPlane: LabHost
+export interface DevClusterLayout extends TestLabLayout {
+  readonly controlPlane: TestLabHost
   readonly nodes: readonly DevClusterNode[]
 }
 
-export interface DevClusterNode extends LabHost {
+export interface DevClusterNode extends TestLabHost {
   readonly podCidrs: { readonly ipv4: string; readonly ipv6: string }
 }
 
 export function createDevClusterLayout(name: string, nodes: number): DevClusterLayout {
-  const lab = createLabLayout(name, nodes)
+  const lab = createTestLabLayout(name, nodes)
   return {
     ...lab,
     controlPlane: {
@@ -27,7 +27,7 @@ export function createDevClusterLayout(name: string, nodes: number): DevClusterL
   }
 }
 
-export const listClusterHosts = (cluster: DevClusterLayout): readonly LabHost[] => [
-  ...listLabHosts(cluster),
+export const listClusterHosts = (cluster: DevClusterLayout): readonly TestLabHost[] => [
+  ...listTestLabHosts(cluster),
   cluster.controlPlane,
 ]

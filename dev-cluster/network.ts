@@ -1,10 +1,10 @@
-import { connectLabHosts, setSysctls } from "../lab/network.ts"
+import { connectTestLabHosts, setSysctls } from "../lab/network.ts"
 import { runIpCommandsInNamespace } from "../lab/run.ts"
 import { type DevClusterLayout, listClusterHosts } from "./layout.ts"
 
 /** Builds the lab's network, and adds routes to each node's Pod CIDRs as a CNI plugin would. */
 export async function buildClusterNetwork(cluster: DevClusterLayout): Promise<void> {
-  await connectLabHosts(cluster, listClusterHosts(cluster))
+  await connectTestLabHosts(cluster, listClusterHosts(cluster))
   for (const host of [cluster.controlPlane, ...cluster.nodes]) {
     const others = cluster.nodes.filter((node) => node !== host)
     await runIpCommandsInNamespace(host.namespace, [

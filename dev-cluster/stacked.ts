@@ -2,7 +2,7 @@
 // shared certificate and a load balancer for the API servers.
 import fs from "node:fs"
 import { UserError } from "../common/user-error.ts"
-import type { LabHost } from "../lab/layout.ts"
+import type { TestLabHost } from "../lab/layout.ts"
 import { runProgram } from "../lab/run.ts"
 import type { DevClusterLayout } from "./layout.ts"
 
@@ -15,7 +15,7 @@ export const debianPackagesForStackedControlPlane = { conntrack: "conntrack", op
  * Runs a shell script in a host's network namespace, and returns its output.
  * @throws {UserError} if the script's last command fails.
  */
-export async function runShellOnHost({ name, namespace }: LabHost, script: string): Promise<string> {
+export async function runShellOnHost({ name, namespace }: TestLabHost, script: string): Promise<string> {
   // Put /usr/sbin first on the PATH. Under npm, an unrelated program named `nft` would otherwise hide the nftables tool.
   const args = ["netns", "exec", namespace, "sh", "-c", `PATH=/usr/sbin:$PATH; ${script}`]
   const { code, out, error } = await runProgram("ip", args, { timeoutMs: 30_000 })
@@ -26,8 +26,8 @@ export async function runShellOnHost({ name, namespace }: LabHost, script: strin
 /** Acts as the control plane's load balancer: redirects new API connections from the `client` host to the `server` host. */
 export async function routeClientToApiServer(
   { controlPlane }: DevClusterLayout,
-  client: LabHost,
-  server: LabHost,
+  client: TestLabHost,
+  server: TestLabHost,
 ): Promise<void> {
   const rule = `ip daddr ${controlPlane.address} tcp dport ${apiServerPort} dnat to ${server.address}`
   const table = `table ip balancer { chain out { type nat hook output priority -110; ${rule}; }; }`
@@ -35,7 +35,7 @@ export async function routeClientToApiServer(
 }
 
 /** Clears a node's sockets, conntrack entries and kube-proxy rules, as a reboot would. They outlive its processes. */
-export async function resetHostNetworkState(host: LabHost): Promise<void> {
+export async function resetHostNetworkState(host: TestLabHost): Promise<void> {
   await runShellOnHost(
     host,
     "ss --kill --tcp; nft delete table ip kube-proxy; nft delete table ip6 kube-proxy; conntrack --flush",
@@ -43,8 +43,8 @@ export async function resetHostNetworkState(host: LabHost): Promise<void> {
 }
 
 /** Returns the flags that make the etcd on `host` a member of one cluster, with default timers. */
-export function buildEtcdArguments(host: LabHost, members: readonly LabHost[]): readonly string[] {
-  const peerUrl = ({ address }: LabHost) => `http://${address}:2380`
+export function buildEtcdArguments(host: TestLabHost, members: readonly TestLabHost[]): readonly string[] {
+  const peerUrl = ({ address }: TestLabHost) => `http://${address}:2380`
   return [
     `--name=${host.name}`,
     "--pre-vote", // This is the default since etcd 3.5.
@@ -60,7 +60,7 @@ export function buildEtcdArguments(host: LabHost, members: readonly LabHost[]): 
  * Writes one self-signed certificate for all API servers into their `--cert-dir`.
  * @throws {UserError} if openssl fails.
  */
-export async function writeSharedApiServerCertificate(directory: string, hosts: readonly LabHost[]): Promise<void> {
+export async function writeSharedApiServerCertificate(directory: string, hosts: readonly TestLabHost[]): Promise<void> {
   fs.mkdirSync(directory)
   const names = ["DNS:localhost", "IP:10.96.0.1", ...hosts.map(({ address }) => `IP:${address}`)]
   const request = "req -x509 -newkey ec -pkeyopt ec_paramgen_curve:P-256 -nodes -days 365 -subj /CN=kube-apiserver"

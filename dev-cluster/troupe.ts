@@ -1,9 +1,9 @@
 import { fileURLToPath } from "node:url"
 import { getImageName } from "../deploy/image/image.ts"
-import { buildLabConfiguration, buildLabServiceManifest, labInstallNamespace } from "../lab/objects.ts"
+import { buildDemoPoolsAndBgpPeer, buildTestLabServiceManifest, testLabInstallNamespace } from "../lab/objects.ts"
 import { getServiceIps } from "../lab/observe.ts"
 import { pollUntil } from "../lab/wait.ts"
-import type { LabKubernetesObject } from "../lab/kube.ts"
+import type { KubernetesManifestJson } from "../lab/kube.ts"
 import type { ClusterAdminClient } from "./administrator.ts"
 import type { DevCluster } from "./cluster.ts"
 import type { DualStackAddresses } from "../lab/actions.ts"
@@ -12,11 +12,14 @@ const chart = fileURLToPath(new URL("../deploy/chart", import.meta.url))
 const release = "metallb"
 /** The speakers' DaemonSet, as a kubectl argument. */
 export const speakerDaemonSetRef = `daemonset/${release}-speaker`
-const inSystem = ["--namespace", labInstallNamespace]
+const inSystem = ["--namespace", testLabInstallNamespace]
 const rolloutMs = 180_000
 
 /** Installs Troupe as a user does, and waits until it is ready. */
-export async function installTroupe(cluster: ClusterAdminClient, ...options: readonly string[]): Promise<void> {
+export async function installHelmChartAndWait(
+  cluster: ClusterAdminClient,
+  ...options: readonly string[]
+): Promise<void> {
   await cluster.helm(
     ["upgrade", "--install", release, chart, ...inSystem, "--create-namespace", "--wait", ...options],
     { timeoutMs: rolloutMs },
@@ -37,16 +40,16 @@ export async function waitForSpeakerRollout(cluster: ClusterAdminClient): Promis
 }
 
 /** Runs `troupe` in a speaker's Pod, and returns its output. */
-export const runTroupeCliInSpeakerPod = (cluster: ClusterAdminClient, ...args: readonly string[]): Promise<string> =>
+export const runCliInSpeakerPod = (cluster: ClusterAdminClient, ...args: readonly string[]): Promise<string> =>
   cluster.kubectl([...inSystem, "exec", speakerDaemonSetRef, "--", "/troupe", ...args])
 
 /** Applies the lab's pools, advertisements and BGP peer. */
-export async function applyLabConfiguration(cluster: DevCluster): Promise<void> {
-  await cluster.apply(buildLabConfiguration(cluster.layout))
+export async function applyDemoPoolsAndBgpPeer(cluster: DevCluster): Promise<void> {
+  await cluster.apply(buildDemoPoolsAndBgpPeer(cluster.layout))
 }
 
 /** Returns a Deployment of web servers, one per node, that respond with their node's name. */
-export function buildDemoDeployment(replicas: number): LabKubernetesObject {
+export function buildDemoDeployment(replicas: number): KubernetesManifestJson {
   const script = `require("node:http").createServer((_, answer) => answer.end(process.env.NODE)).listen(80, "::")`
   const labels = { app: "hello" }
   return {
@@ -89,9 +92,9 @@ export function buildDemoDeployment(replicas: number): LabKubernetesObject {
 
 /** Creates a dual-stack LoadBalancer Service for the demo web servers, and waits until it has both addresses. */
 export async function createDemoService(cluster: DevCluster, name: string, pool?: string): Promise<DualStackAddresses> {
-  await cluster.apply([buildLabServiceManifest(name, pool, true)])
+  await cluster.apply([buildTestLabServiceManifest(name, pool, true)])
   return pollUntil(`waiting for an IPv4 and an IPv6 address for Service ${name}`, 30_000, async () => {
-    const found = JSON.parse(await cluster.kubectl(["get", "service", name, "--output=json"])) as LabKubernetesObject
+    const found = JSON.parse(await cluster.kubectl(["get", "service", name, "--output=json"])) as KubernetesManifestJson
     const [ipv4, ipv6] = getServiceIps(found)
     return ipv4 !== undefined && ipv6 !== undefined && { ipv4, ipv6 }
   })

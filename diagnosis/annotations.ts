@@ -1,5 +1,5 @@
 import { quoteUntrustedText } from "../common/plain-text.ts"
-import type { ServiceFacts } from "../config/facts.ts"
+import type { ParsedService } from "../config/facts.ts"
 import { deprecatedAnnotationPrefix } from "../decisions/allocation/request.ts"
 
 const names = ["loadBalancerIPs", "address-pool", "allow-shared-ip", "ip-allocated-from-pool"]
@@ -8,7 +8,7 @@ const supported = new Set(
 )
 
 /** Returns warnings for a Service's misspelled MetalLB annotations, and for annotations that were mistakenly set as labels. */
-export function findAnnotationWarnings({ annotations, labels }: ServiceFacts): readonly string[] {
+export function findAnnotationWarnings({ annotations, labels }: ParsedService): readonly string[] {
   const misspelt = Object.keys(annotations).filter(
     (key) =>
       !supported.has(key) && (names.includes(key) || measureSimilarity(key.split(/[./]/)[0] ?? "", "metallb") > 0.6),

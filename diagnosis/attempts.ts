@@ -1,12 +1,12 @@
-import type { Diagnosis } from "./diagnosis.ts"
+import type { ServiceReachabilityDiagnosis } from "./diagnosis.ts"
 
 const maxAttempts = 3
 
 /** Returns true if the diagnosis need not be repeated, for example because it passed, or failed twice in the same way. */
-export function isDiagnosisConclusive(attempts: readonly Diagnosis[]): boolean {
+export function isDiagnosisConclusive(attempts: readonly ServiceReachabilityDiagnosis[]): boolean {
   const [last, previous] = [attempts.at(-1), attempts.at(-2)]
   if (last?.state === "works" || last?.state === "unmanaged" || attempts.length >= maxAttempts) return true
-  const formatOutcome = (attempt: Diagnosis | undefined) =>
+  const formatOutcome = (attempt: ServiceReachabilityDiagnosis | undefined) =>
     `${attempt?.state} ${attempt?.steps.map(({ result }) => result).join()}`
   return formatOutcome(last) === formatOutcome(previous)
 }
@@ -16,7 +16,10 @@ export function isDiagnosisConclusive(attempts: readonly Diagnosis[]): boolean {
  * ended. Returns the earlier one if its failed check now has the result `unknown`. That result does not prove recovery, because
  * a host that rejected the earlier probe with an ICMP error may now be rate-limiting such errors.
  */
-export function combineSuccessiveDiagnoses(earlier: Diagnosis, later: Diagnosis): Diagnosis {
+export function combineSuccessiveDiagnoses(
+  earlier: ServiceReachabilityDiagnosis,
+  later: ServiceReachabilityDiagnosis,
+): ServiceReachabilityDiagnosis {
   const failure = earlier.checks.find(({ result }) => result === "failed")
   if (failure === undefined) return later
   const repeated = later.checks.filter((check) =>

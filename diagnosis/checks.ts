@@ -1,13 +1,13 @@
 import type { DiagnosisFinding, ServiceDiagnosticCheck, DiagnosticCheckTarget } from "./diagnosis.ts"
-import type { DiagnosisInput } from "./input.ts"
-import type { ObservationsByDiagnosticProbeName, ProbeResult, DiagnosticProbeName } from "./observations.ts"
+import type { ServiceDiagnosisInput } from "./input.ts"
+import type { ResultTypeOfEachDiagnosticProbe, DiagnosticProbeResult, DiagnosticProbeName } from "./observations.ts"
 
 /** Returns the result of one diagnostic probe on a node, or an error that says why the result is missing. */
 function getProbeResult<Name extends DiagnosticProbeName>(
-  { network }: DiagnosisInput,
+  { network }: ServiceDiagnosisInput,
   node: string,
   probeName: Name,
-): ProbeResult<ObservationsByDiagnosticProbeName[Name]> {
+): DiagnosticProbeResult<ResultTypeOfEachDiagnosticProbe[Name]> {
   const toFailure = (message: string) => ({ error: { reason: "failed", message } }) as const
   if (network.kind === "skipped") return toFailure(network.reason)
   const observed = network.observations.find(
@@ -18,17 +18,17 @@ function getProbeResult<Name extends DiagnosticProbeName>(
 
 /** Returns the data that a diagnostic probe collected on a node, or undefined if the probe could not run. */
 export function getDataCollectedByDiagnosticProbe<Name extends DiagnosticProbeName>(
-  input: DiagnosisInput,
+  input: ServiceDiagnosisInput,
   node: string,
   probeName: Name,
-): ObservationsByDiagnosticProbeName[Name] | undefined {
+): ResultTypeOfEachDiagnosticProbe[Name] | undefined {
   const answer = getProbeResult(input, node, probeName)
   return "observation" in answer ? answer.observation : undefined
 }
 
 /** Returns true if the node's speaker reported that the diagnostic test `probeName` does not apply to the Service. */
 export function isDiagnosticProbeInapplicable(
-  input: DiagnosisInput,
+  input: ServiceDiagnosisInput,
   node: string,
   probeName: DiagnosticProbeName,
 ): boolean {
@@ -62,7 +62,7 @@ export const buildFailedCheck = (
 })
 
 /** Builds the result for something that cannot be tested from inside the cluster. `description` names it, as in "UDP port 53". */
-export const buildUntestableFromClusterResult = (
+export const buildCannotBeTestedResult = (
   subject: DiagnosticCheckTarget,
   description: string,
   message: string,
@@ -73,7 +73,7 @@ export const buildUntestableFromClusterResult = (
 
 /** Builds a check with the result `unknown`, for a probe that `node` did not complete. */
 export function buildCheckForIncompleteProbe(
-  input: DiagnosisInput,
+  input: ServiceDiagnosisInput,
   node: string,
   probeName: DiagnosticProbeName,
   subject: DiagnosticCheckTarget,

@@ -1,10 +1,10 @@
 import { formatElapsedTime } from "../common/elapsed.ts"
-import type { DiagnosisInput } from "./input.ts"
+import type { ServiceDiagnosisInput } from "./input.ts"
 import type { ArpNdpRequestSender } from "./observations.ts"
 import { getDataCollectedByDiagnosticProbe } from "./checks.ts"
 
 /** The client whose return path is checked. */
-export interface ClientForReturnPathCheck {
+export interface ExternalClientToRouteBackTo {
   readonly address: string
   /** Why the diagnosis chose this client, such as " (it sent an ARP request 5s ago)". Empty if it was given with `--from`. */
   readonly origin: string
@@ -14,7 +14,7 @@ export interface ClientForReturnPathCheck {
 const maxAgeMs = 10 * 60_000
 
 /** Lists the hosts outside the cluster that recently sent ARP or NDP requests for the Service, the latest first. */
-export const listRecentArpNdpClients = (input: DiagnosisInput): readonly ArpNdpRequestSender[] =>
+export const listRecentArpNdpRequestSenders = (input: ServiceDiagnosisInput): readonly ArpNdpRequestSender[] =>
   (getDataCollectedByDiagnosticProbe(input, input.announced.layer2?.node ?? "", "clients") ?? []).filter(
     ({ lastAgoMs }) => lastAgoMs < maxAgeMs,
   )
@@ -23,11 +23,11 @@ export const listRecentArpNdpClients = (input: DiagnosisInput): readonly ArpNdpR
  * Selects the client whose return path is checked: the address given with `--from`, or else the host that most recently sent an
  * ARP request for the Service and is not a router.
  */
-export function selectClientForReturnPathCheck(input: DiagnosisInput): ClientForReturnPathCheck | undefined {
+export function selectClientForReturnPathCheck(input: ServiceDiagnosisInput): ExternalClientToRouteBackTo | undefined {
   if (input.client !== undefined) return { address: input.client, origin: "" }
   const arriving =
     getDataCollectedByDiagnosticProbe(input, input.announced.layer2?.node ?? "", "returnPath")?.arriving ?? []
   const routers = new Set(arriving.flatMap(({ sources }) => sources.map(({ gateway }) => gateway)))
-  const last = listRecentArpNdpClients(input).find(({ client }) => !client.includes(":") && !routers.has(client))
+  const last = listRecentArpNdpRequestSenders(input).find(({ client }) => !client.includes(":") && !routers.has(client))
   return last && { address: last.client, origin: ` (it sent an ARP request ${formatElapsedTime(last.lastAgoMs)} ago)` }
 }

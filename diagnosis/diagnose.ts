@@ -2,7 +2,7 @@ import { omitUndefined } from "../common/omit-undefined.ts"
 import { quoteUntrustedText, toSingleLine } from "../common/plain-text.ts"
 import {
   type DiagnosisAdvice,
-  type Diagnosis,
+  type ServiceReachabilityDiagnosis,
   type DiagnosisFinding,
   type ServiceDiagnosticCheck,
   type DiagnosisStep,
@@ -11,15 +11,15 @@ import {
 } from "./diagnosis.ts"
 import { formatServiceFailureSummary } from "./summary-line.ts"
 import { checkAnnouncementFlapping } from "./flapping.ts"
-import type { DiagnosisInput } from "./input.ts"
+import type { ServiceDiagnosisInput } from "./input.ts"
 import { planDiagnosisProbes, type DiagnosisProbePlan } from "./plan.ts"
 import { isDiagnosticProbeInapplicable, getDataCollectedByDiagnosticProbe, buildInconclusiveCheck } from "./checks.ts"
 import { checkAddressAssignment } from "./steps/address.ts"
 import { checkServiceAnnounced } from "./steps/announced.ts"
-import { checkEndpoints } from "./steps/endpoints.ts"
-import { checkNeighborResolution, checkServiceReachableCondition } from "./steps/resolution.ts"
+import { checkEndpointConnectivity } from "./steps/endpoints.ts"
+import { checkArpNdpResolution, checkServiceReachableCondition } from "./steps/resolution.ts"
 import { checkServicePortsReachable, checkLoadBalancerSourceRanges } from "./steps/ingress.ts"
-import { checkReturnPath } from "./steps/return-path.ts"
+import { checkRouteBackToClient } from "./steps/return-path.ts"
 import { checkRoutesOnRouters } from "./steps/routes.ts"
 import { summarizeDiagnosticChecks, type DiagnosticCheckSummary } from "./summary.ts"
 import { collectDiagnosisWarnings } from "./warnings.ts"
@@ -37,9 +37,9 @@ type StepCheck = ServiceDiagnosticCheck & { readonly step: DiagnosisStepName }
 const emptyFields = { steps: [], checks: [], evidence: [], candidates: [], fix: [], commands: [], warnings: [] }
 
 /** Checks one Service and finds the cause of the first failure. No text of the result contains a line break. */
-export function diagnose(input: DiagnosisInput): Diagnosis {
+export function diagnoseServiceReachability(input: ServiceDiagnosisInput): ServiceReachabilityDiagnosis {
   const { service, allocation, network } = input
-  const reportUnmanaged = (field: string, value: string): Diagnosis => ({
+  const reportUnmanaged = (field: string, value: string): ServiceReachabilityDiagnosis => ({
     ...emptyFields,
     service: service.key,
     state: "unmanaged",
@@ -81,7 +81,7 @@ export function diagnose(input: DiagnosisInput): Diagnosis {
  * Runs a Service's diagnostic checks, and lists root causes before their symptoms. For example, a dead endpoint or a wrong return
  * path also makes the checks of incoming traffic fail.
  */
-function runChecks(input: DiagnosisInput, plan: DiagnosisProbePlan): readonly StepCheck[] {
+function runChecks(input: ServiceDiagnosisInput, plan: DiagnosisProbePlan): readonly StepCheck[] {
   const checks: StepCheck[] = []
   const add = (step: DiagnosisStepName, more: readonly ServiceDiagnosticCheck[]) =>
     checks.push(...more.map((check) => ({ step, ...check })))
@@ -97,10 +97,10 @@ function runChecks(input: DiagnosisInput, plan: DiagnosisProbePlan): readonly St
     for (const step of ["found", "ingress", "endpoints", "return-path"] as const) add(step, [skipped])
     return checks
   }
-  add("found", [...checkNeighborResolution(input, plan), ...checkRoutesOnRouters(input, plan)])
+  add("found", [...checkArpNdpResolution(input, plan), ...checkRoutesOnRouters(input, plan)])
   const isFound = !hasFailed()
-  if (isFound) add("return-path", checkReturnPath(input, plan))
-  add("endpoints", checkEndpoints(input, plan))
+  if (isFound) add("return-path", checkRouteBackToClient(input, plan))
+  add("endpoints", checkEndpointConnectivity(input, plan))
   if (isFound) add("ingress", checkServicePortsReachable(input, plan))
   add(
     "announced",
@@ -109,7 +109,7 @@ function runChecks(input: DiagnosisInput, plan: DiagnosisProbePlan): readonly St
   return checks
 }
 
-const hasAllAnswers = (input: DiagnosisInput, { probeNames }: DiagnosisProbePlan): boolean =>
+const hasAllAnswers = (input: ServiceDiagnosisInput, { probeNames }: DiagnosisProbePlan): boolean =>
   input.network.kind === "skipped" ||
   [...probeNames].every(([node, names]) =>
     names.every(
@@ -156,7 +156,7 @@ function summarizeStep(step: DiagnosisStepName, all: readonly StepCheck[]): Diag
 }
 
 function formatOutcomeLine(
-  input: DiagnosisInput,
+  input: ServiceDiagnosisInput,
   { announcers }: DiagnosisProbePlan,
   checks: readonly StepCheck[],
   summary: DiagnosticCheckSummary,

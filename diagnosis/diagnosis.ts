@@ -2,7 +2,7 @@ import type { ServiceKey } from "../config/facts.ts"
 import type { DiagnosticCheckOutcome, DiagnosticCheckStatus, DiagnosticCheckSummary } from "./summary.ts"
 
 /** The diagnosis of one Service. This is the JSON output of `troupe diagnose`. */
-export interface Diagnosis {
+export interface ServiceReachabilityDiagnosis {
   readonly service: ServiceKey
   readonly state: DiagnosticCheckSummary["state"] | "unmanaged"
   /** A one-line summary of the Service's diagnosis. */
@@ -65,8 +65,8 @@ export interface ServiceDiagnosticCheck extends DiagnosticCheckOutcome, Diagnost
 
 /** The explanation of a failed check. */
 export interface DiagnosisFinding
-  extends Pick<Diagnosis, "certainty" | "fix">,
-    Partial<Pick<Diagnosis, "evidence" | "candidates" | "commands">> {
+  extends Pick<ServiceReachabilityDiagnosis, "certainty" | "fix">,
+    Partial<Pick<ServiceReachabilityDiagnosis, "evidence" | "candidates" | "commands">> {
   readonly cause: DiagnosisCause
   /** How the failure affects clients, as a phrase that follows the Service's name, such as `does not answer at 192.0.2.200`. */
   readonly effect: string

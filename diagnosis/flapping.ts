@@ -1,7 +1,7 @@
 import { formatElapsedTime } from "../common/elapsed.ts"
 import { quoteUntrustedText } from "../common/plain-text.ts"
 import type { DiagnosisFinding, ServiceDiagnosticCheck } from "./diagnosis.ts"
-import type { ServiceDisruption, DiagnosisInput } from "./input.ts"
+import type { ServiceDisruption, ServiceDiagnosisInput } from "./input.ts"
 import { buildFailedCheck } from "./checks.ts"
 import { listServiceAddresses, formatList, pluralize } from "./text.ts"
 
@@ -22,7 +22,7 @@ interface Series extends ServiceDisruption {
   readonly isOngoing: boolean
 }
 
-function groupIntoSeries({ disruptions }: DiagnosisInput): readonly Series[] {
+function groupIntoSeries({ disruptions }: ServiceDiagnosisInput): readonly Series[] {
   const recent = disruptions
     .filter(({ agoMs }) => agoMs < serviceFlapDetectionWindowMs)
     .toSorted((a, b) => a.agoMs - b.agoMs)
@@ -53,7 +53,7 @@ function describe({ kind, by, reason, count, agoMs }: Series): string {
 }
 
 /** Finds another controller that keeps writing `status.loadBalancer`. */
-export function findCompetingStatusWriter(input: DiagnosisInput): DiagnosisFinding | undefined {
+export function findCompetingStatusWriter(input: ServiceDiagnosisInput): DiagnosisFinding | undefined {
   const { service, pool } = input
   const series = groupIntoSeries(input).find(({ kind, isOngoing }) => kind === "overwritten" && isOngoing)
   const manager =
@@ -76,7 +76,7 @@ export function findCompetingStatusWriter(input: DiagnosisInput): DiagnosisFindi
 }
 
 /** Fails if the Service's announcement is repeatedly withdrawn or moved, even if it is announced right now. */
-export const checkAnnouncementFlapping = (input: DiagnosisInput): readonly ServiceDiagnosticCheck[] =>
+export const checkAnnouncementFlapping = (input: ServiceDiagnosisInput): readonly ServiceDiagnosticCheck[] =>
   groupIntoSeries(input)
     .filter(({ kind, isOngoing }) => isOngoing && (kind === "withdrawn" || kind === "moved"))
     .map((series) =>
@@ -105,7 +105,7 @@ export const checkAnnouncementFlapping = (input: DiagnosisInput): readonly Servi
     )
 
 /** Returns warnings about recent disruptions that do not fail the Service's diagnosis. Ignores a single move to another node. */
-export const listServiceDisruptionWarnings = (input: DiagnosisInput): readonly string[] =>
+export const listServiceDisruptionWarnings = (input: ServiceDiagnosisInput): readonly string[] =>
   groupIntoSeries(input)
     .filter(({ kind, count, isOngoing }) => kind === "session-lost" || (!isOngoing && (kind !== "moved" || count > 1)))
     .slice(0, 3)

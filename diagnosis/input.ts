@@ -1,13 +1,13 @@
-import type { AllocationVerdict } from "../decisions/allocation/outcome.ts"
+import type { AllocationDecisionWithReasons } from "../decisions/allocation/outcome.ts"
 import type { ServiceAnnouncementVerdict } from "../decisions/announcement/service.ts"
-import type { EndpointSliceEntry, NodeFacts, ServiceFacts } from "../config/facts.ts"
+import type { EndpointSliceEntry, ParsedNode, ParsedService } from "../config/facts.ts"
 import type { ValidatedAddressPool } from "../config/snapshot.ts"
 import type { IpFamily, Ip } from "../protocols/ip.ts"
 import type { NodeDiagnosticProbeResults, ServicePort, ObservedBgpSession } from "./observations.ts"
 
 /** The state and probe results from which one Service is diagnosed. */
-export interface DiagnosisInput {
-  readonly service: ServiceFacts
+export interface ServiceDiagnosisInput {
+  readonly service: ParsedService
   readonly endpoints: readonly EndpointSliceEntry[]
   /** Pod names by endpoint address. */
   readonly pods: ReadonlyMap<string, string>
@@ -21,7 +21,7 @@ export interface DiagnosisInput {
   /** Validation errors of the current configuration. Empty if it is valid. */
   readonly configurationErrors: readonly string[]
   readonly controller: "runs" | "does-not-run" | "not-known"
-  readonly nodes: ReadonlyMap<string, NodeFacts>
+  readonly nodes: ReadonlyMap<string, ParsedNode>
   readonly pools: readonly ValidatedAddressPool[]
   /** The Service's `spec.loadBalancerSourceRanges`. */
   readonly sourceRanges: readonly string[]
@@ -52,7 +52,7 @@ export interface DiagnosisInput {
 /** The addresses that the controller would allocate to a Service, or the reason why it would not process the Service. */
 export type AllocationPreview =
   /** The decision that the controller would make now. */
-  | { readonly kind: "decided"; readonly verdict: AllocationVerdict }
+  | { readonly kind: "decided"; readonly verdict: AllocationDecisionWithReasons }
   | { readonly kind: "other-class"; readonly serviceClass: string }
   /** The pool configuration is invalid. Each error message names its object. */
   | { readonly kind: "no-valid-pools"; readonly errors: readonly string[] }

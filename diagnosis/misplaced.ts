@@ -1,12 +1,12 @@
 import type { FailureCauseExplanation } from "./diagnosis.ts"
-import type { DiagnosisInput } from "./input.ts"
+import type { ServiceDiagnosisInput } from "./input.ts"
 
 /**
  * Looks for a resource of the given `kinds` that Troupe ignores because it is in the wrong namespace, and reports it as the cause
  * of a Service's failure. If `name` is omitted, a resource of any name matches, and the cause is only `probable`.
  */
 export function findResourceInWrongNamespace(
-  { misplaced, installNamespace }: DiagnosisInput,
+  { misplaced, installNamespace }: ServiceDiagnosisInput,
   kinds: readonly string[],
   name?: string,
 ): FailureCauseExplanation | undefined {

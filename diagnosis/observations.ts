@@ -13,7 +13,9 @@ export interface NodeDiagnosticProbeResults {
   readonly atMs: number
   readonly durationMs: number
   /** The result of each requested probe, by probe name. */
-  readonly answers: { readonly [Name in DiagnosticProbeName]?: ProbeResult<ObservationsByDiagnosticProbeName[Name]> }
+  readonly answers: {
+    readonly [Name in DiagnosticProbeName]?: DiagnosticProbeResult<ResultTypeOfEachDiagnosticProbe[Name]>
+  }
 }
 
 /** Options for the network tests that `troupe diagnose` asks a speaker to run. Nodes are given by name, not by address. */
@@ -34,10 +36,12 @@ export interface ServicePort {
 }
 
 /** The name of a probe that a speaker can run. */
-export type DiagnosticProbeName = keyof ObservationsByDiagnosticProbeName
+export type DiagnosticProbeName = keyof ResultTypeOfEachDiagnosticProbe
 
 /** The data that a diagnostic probe collected, or the error that prevented it from running. */
-export type ProbeResult<Observation> = { readonly observation: Observation } | { readonly error: DiagnosticProbeError }
+export type DiagnosticProbeResult<Observation> =
+  | { readonly observation: Observation }
+  | { readonly error: DiagnosticProbeError }
 
 /** The error that kept a diagnostic probe from producing a result. */
 export interface DiagnosticProbeError {
@@ -60,7 +64,7 @@ export type DiagnosticProbeErrorReason =
   | "no-neighbor"
 
 /** Maps the name of each diagnostic probe to the type of the data that it collects. */
-export interface ObservationsByDiagnosticProbeName {
+export interface ResultTypeOfEachDiagnosticProbe {
   /** The settings and neighbor cache entries of the interfaces that may carry the Service's traffic. */
   readonly interfaces: ObservedInterfacesAndNeighbors
   /** The hosts that answer ARP or NDP for the Service's addresses. */
@@ -74,9 +78,9 @@ export interface ObservationsByDiagnosticProbeName {
   /** The results of probing the Service's ports directly on one node that announces the Service by BGP. */
   readonly nextHop: readonly PortProbeResult[]
   /** The results of probing the Service's ports through each BGP peer. */
-  readonly routers: readonly PortProbeViaRouterResult[]
+  readonly routers: readonly ServicePortTestThroughRouter[]
   /** For each client prefix, how this node routes replies and whether `rp_filter` accepts the client's packets. */
-  readonly returnPath: ClientReturnPathObservation
+  readonly returnPath: ObservedRoutesBackToClients
   /** Whether the Service's endpoints accept connections from this node. */
   readonly endpoints: EndpointConnectivityObservation
   /** The state of the node's BGP sessions, with the results of test connections to the peers whose session is down. */
@@ -217,16 +221,16 @@ export interface PortProbeResult extends Omit<ConnectionProbeResult, "outcome">,
 }
 
 /** A port probe that was sent through a router that has a BGP session with this node. */
-export interface PortProbeViaRouterResult extends PortProbeResult {
+export interface ServicePortTestThroughRouter extends PortProbeResult {
   /** The name of the BGPPeer. */
   readonly peer: string
   readonly router: string
 }
 
 /** A node's routes back to clients and its `rp_filter` drops, as reported by the `returnPath` probe. */
-export interface ClientReturnPathObservation {
+export interface ObservedRoutesBackToClients {
   /** One entry for each interface on which the Service's traffic can arrive. */
-  readonly arriving: readonly InboundInterfaceWithReturnRoutes[]
+  readonly arriving: readonly InterfaceWithRoutesBackToClients[]
   /** Packets that this node dropped because of `rp_filter`, since it started (TcpExtIPReversePathFilter). */
   readonly reversePathDrops: number
   /** The number of packets that `rp_filter` dropped while `troupe diagnose` was checking the return path. */
@@ -234,7 +238,7 @@ export interface ClientReturnPathObservation {
 }
 
 /** An interface on which client traffic can arrive, with the return route for each source prefix. */
-export interface InboundInterfaceWithReturnRoutes {
+export interface InterfaceWithRoutesBackToClients {
   readonly interface: string
   readonly rpFilter: number
   /** The routes that replies to clients take, by IPv4 client prefix. The longest prefix is first, so the first match applies. */
@@ -302,12 +306,12 @@ export interface ObservedBgpSession {
  */
 export interface BgpConnectionAttempts {
   /** The result of connecting from the node's address to the peer's BGP port, without TCP MD5 or TCP-AO. */
-  readonly unsigned: ProbeResult<ConnectionProbeResult>
+  readonly unsigned: DiagnosticProbeResult<ConnectionProbeResult>
   /**
    * The result of connecting to the peer's BGP port from a source address that is not configured as a BGP neighbor on the peer.
    * The source is a second address of this node, or its link-local address.
    */
-  readonly fromOtherAddress: ProbeResult<ConnectionProbeResult & { readonly from: string }>
+  readonly fromOtherAddress: DiagnosticProbeResult<ConnectionProbeResult & { readonly from: string }>
   /** The result of connecting to a closed port of the peer. It shows whether the peer is reachable at all. */
-  readonly toClosedPort: ProbeResult<ConnectionProbeResult & { readonly port: number }>
+  readonly toClosedPort: DiagnosticProbeResult<ConnectionProbeResult & { readonly port: number }>
 }

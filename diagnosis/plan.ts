@@ -1,4 +1,4 @@
-import type { DiagnosisInput } from "./input.ts"
+import type { ServiceDiagnosisInput } from "./input.ts"
 import type { DiagnosticProbeName } from "./observations.ts"
 import { listElectionCandidates } from "./steps/unannounced/reasons.ts"
 import { deduplicate } from "./text.ts"
@@ -25,7 +25,7 @@ const resolverCount = 2
 const maxEndpointNodes = 3
 
 /** Selects the nodes that probe a Service, and the probes that each of them runs. */
-export function planDiagnosisProbes(input: DiagnosisInput): DiagnosisProbePlan {
+export function planDiagnosisProbes(input: ServiceDiagnosisInput): DiagnosisProbePlan {
   const { announced, endpoints, sessions = [], silentSpeakers } = input
   const speakers = input.speakers.filter((node) => !silentSpeakers.has(node))
   const probeNames = new Map<string, readonly DiagnosticProbeName[]>()
@@ -69,7 +69,7 @@ export function planDiagnosisProbes(input: DiagnosisInput): DiagnosisProbePlan {
  * are on the address's network segment. Their order differs for each address, which spreads the load.
  */
 function selectResolvers(
-  { announced, pool }: DiagnosisInput,
+  { announced, pool }: ServiceDiagnosisInput,
   leader: string,
   speakers: readonly string[],
 ): readonly string[] {

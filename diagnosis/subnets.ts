@@ -1,6 +1,6 @@
 import { parseIp } from "../protocols/ip.ts"
 import { parsePrefix, type Prefix, prefixContains } from "../protocols/prefix.ts"
-import type { DiagnosisInput } from "./input.ts"
+import type { ServiceDiagnosisInput } from "./input.ts"
 import type { ObservedInterface } from "./observations.ts"
 import { getDataCollectedByDiagnosticProbe } from "./checks.ts"
 
@@ -14,12 +14,12 @@ export function findSubnet(address: string, cidrs: readonly string[]): Prefix | 
 export const isSameIpFamily = (a: string, b: string): boolean => a.includes(":") === b.includes(":")
 
 /** Returns the interfaces that a node reported. The list is empty if it did not report any. */
-export const listNodeInterfaces = (input: DiagnosisInput, node: string): readonly ObservedInterface[] =>
+export const listNodeInterfaces = (input: ServiceDiagnosisInput, node: string): readonly ObservedInterface[] =>
   getDataCollectedByDiagnosticProbe(input, node, "interfaces")?.interfaces ?? []
 
 /** Returns the node's interfaces in the subnet of the address. Ignores /32 and /128 addresses, as on `kube-ipvs0`. */
 export const findInterfacesInSubnet = (
-  input: DiagnosisInput,
+  input: ServiceDiagnosisInput,
   node: string,
   address: string,
 ): readonly ObservedInterface[] =>
@@ -32,7 +32,7 @@ export const findInterfacesInSubnet = (
   )
 
 /** Returns the subnet in which the node reaches the address directly, or undefined if it has no such interface. */
-export function findAttachedSubnet(input: DiagnosisInput, node: string, address: string): Prefix | undefined {
+export function findAttachedSubnet(input: ServiceDiagnosisInput, node: string, address: string): Prefix | undefined {
   const cidrs = findInterfacesInSubnet(input, node, address).flatMap(({ addresses }) => addresses)
   return findSubnet(address, cidrs)
 }

@@ -1,5 +1,5 @@
-import type { DiagnosisInput } from "./input.ts"
-import type { EffectivePoolOfService } from "../decisions/announcement/service-pool.ts"
+import type { ServiceDiagnosisInput } from "./input.ts"
+import type { PoolContainingServiceAddresses } from "../decisions/announcement/service-pool.ts"
 
 /** Joins names as `a, b and c`. A long list ends with "and N more". */
 export function formatList(names: readonly string[], maxNames = 4): string {
@@ -9,7 +9,7 @@ export function formatList(names: readonly string[], maxNames = 4): string {
 }
 
 /** Returns the addresses in the Service's status, without hostname entries. */
-export const listServiceAddresses = ({ service }: Pick<DiagnosisInput, "service">): readonly string[] =>
+export const listServiceAddresses = ({ service }: Pick<ServiceDiagnosisInput, "service">): readonly string[] =>
   service.ingress.flatMap(({ ip }) => (ip === "" ? [] : [ip]))
 
 /**
@@ -17,7 +17,7 @@ export const listServiceAddresses = ({ service }: Pick<DiagnosisInput, "service"
  * addresses from two pools, and the pool of `address` is advertised only by the other protocol.
  */
 export function isProtocolApplicableToAddress(
-  { pool }: { readonly pool?: EffectivePoolOfService },
+  { pool }: { readonly pool?: PoolContainingServiceAddresses },
   address: string,
   protocol: "layer2" | "bgp",
 ): boolean {
@@ -37,7 +37,7 @@ export const selectSingularOrPlural = (names: readonly unknown[], singular: stri
   names.length === 1 ? singular : plural
 
 /** Formats ports as `TCP ports 80 and 443 and UDP port 53`. */
-export const formatPorts = (ports: DiagnosisInput["service"]["ports"]): string =>
+export const formatPorts = (ports: ServiceDiagnosisInput["service"]["ports"]): string =>
   [...Map.groupBy(ports, ({ protocol }) => protocol)]
     .map(
       ([protocol, all]) =>
@@ -46,7 +46,7 @@ export const formatPorts = (ports: DiagnosisInput["service"]["ports"]): string =
     .join(" and ")
 
 /** Adds a final period, and capitalizes the first word if it is a common one such as "the". Object names are left unchanged. */
-export const toSentence = (text: string): string =>
+export const capitalizeAndAddPeriod = (text: string): string =>
   text
     .replace(/^(the|an?|another|no|gossip|pool|cannot) /, (word) => word.charAt(0).toUpperCase() + word.slice(1))
     .replace(/(?<![.?])$/, ".")

@@ -1,11 +1,11 @@
 import { findAnnotationWarnings } from "./annotations.ts"
 import { listServiceDisruptionWarnings } from "./flapping.ts"
-import type { DiagnosisInput } from "./input.ts"
+import type { ServiceDiagnosisInput } from "./input.ts"
 import { explainNoBgpAnnouncement } from "./steps/unannounced/bgp.ts"
 import { listServiceAddresses, formatList, pluralize, selectSingularOrPlural } from "./text.ts"
 
 /** Lists the problems that do not break the Service at this moment. */
-export const collectDiagnosisWarnings = (input: DiagnosisInput): readonly string[] => [
+export const collectDiagnosisWarnings = (input: ServiceDiagnosisInput): readonly string[] => [
   ...findAnnotationWarnings(input.service),
   ...listServiceDisruptionWarnings(input),
   ...listNodeAddressWarnings(input),
@@ -20,7 +20,7 @@ function listClusterWarnings({
   silentSpeakers,
   speakers,
   controller,
-}: DiagnosisInput): readonly string[] {
+}: ServiceDiagnosisInput): readonly string[] {
   const warnings: string[] = []
   const [first, ...others] = configurationErrors
   const more = others.length === 0 ? "" : `, and ${pluralize(others.length, "more error")}`
@@ -38,10 +38,10 @@ function listClusterWarnings({
 }
 
 /** Formats the warning about pairs of running speakers that cannot reach each other by gossip. */
-export const describeGossipPartitions = (partitions: DiagnosisInput["gossipPartitions"]): string =>
+export const describeGossipPartitions = (partitions: ServiceDiagnosisInput["gossipPartitions"]): string =>
   `running speakers cannot reach each other by gossip (${formatList(partitions.map((pair) => pair.join(" to ")))}). Check TCP and UDP port 7946 and the gossip key`
 
-function listSessionWarnings({ sessions = [] }: DiagnosisInput): readonly string[] {
+function listSessionWarnings({ sessions = [] }: ServiceDiagnosisInput): readonly string[] {
   const down = sessions.filter(({ state }) => state !== "established")
   // If all BGP sessions are down, the diagnosis reports a failure, so no warning is needed.
   if (down.length === sessions.length) return []
@@ -51,13 +51,13 @@ function listSessionWarnings({ sessions = [] }: DiagnosisInput): readonly string
   )
 }
 
-function listNodeAddressWarnings(input: DiagnosisInput): readonly string[] {
+function listNodeAddressWarnings(input: ServiceDiagnosisInput): readonly string[] {
   const leader = input.nodes.get(input.announced.layer2?.node ?? "")
   const own = leader?.internalIPs.filter((ip) => listServiceAddresses(input).includes(ip)) ?? []
   return own.map((ip) => `${ip} cannot fail over because it is also the node IP of ${leader?.name}`)
 }
 
-function listUnusedBgpWarnings(input: DiagnosisInput): readonly string[] {
+function listUnusedBgpWarnings(input: ServiceDiagnosisInput): readonly string[] {
   const { layer2, bgp, verdicts } = input.announced
   if (layer2 === undefined || bgp.length > 0 || !input.pool?.bgpAdvertisements.length) return []
   const finding = explainNoBgpAnnouncement(input, [...verdicts.values()])

@@ -1,4 +1,4 @@
-import { setOrDelete, takeAllFromSet } from "../common/collections.ts"
+import { setOrDelete, drainSetToArray } from "../common/collections.ts"
 import type { FileDescriptorTable } from "./descriptors.ts"
 import { addressFamily, rtnetlinkSocketProtocol, netlinkMessageType, socketType } from "./linux.ts"
 import {
@@ -6,7 +6,7 @@ import {
   decodeNetlinkLink,
   encodeNetlinkDumpRequest,
   encodeNetlinkRequestForInterface,
-  type LinkAddress,
+  type InterfaceIpAddress,
   type NetlinkLink,
 } from "./netlink.ts"
 import { bindNetlink, dumpNetlink, enableNetlinkStrictChecking } from "./netlink-socket.ts"
@@ -15,7 +15,7 @@ import { openSocket } from "./socket.ts"
 
 /** A network interface with its IP addresses. */
 export interface NetlinkInterfaceWithAddresses extends NetlinkLink {
-  readonly addresses: readonly LinkAddress[]
+  readonly addresses: readonly InterfaceIpAddress[]
 }
 
 /**
@@ -89,7 +89,7 @@ export class InterfaceCache {
   }
 
   list(): SyscallResult<readonly NetlinkInterfaceWithAddresses[]> {
-    const stale = takeAllFromSet(this.#stale)
+    const stale = drainSetToArray(this.#stale)
     if (performance.now() < this.#expiresMs && stale.every((index) => this.#read(index)))
       return { ok: true, value: [...this.#links.values()] }
     const all = listInterfaces(this.#descriptors)

@@ -2,7 +2,7 @@
 export const addressFamily = { ipv4: 2, ipv6: 10, netlink: 16, packet: 17 } as const
 export const socketType = { stream: 1, datagram: 2, raw: 3, nonBlocking: 0x800, closeOnExec: 0x80000 } as const
 export const socketLevel = { ip: 0, socket: 1, tcp: 6, ipv6: 41, packet: 263, netlink: 270 } as const
-export const socketOption = {
+export const socketOptionNumbers = {
   reuseAddress: 2,
   receiveBuffer: 8,
   priority: 12,
@@ -33,8 +33,8 @@ export const socketProtocol = { icmpv6: 58 } as const
 export const etherType = { all: 0x0003, ipv4: 0x0800, arp: 0x0806, ipv6: 0x86dd, heartbeat: 0x88b5 } as const
 export const schedulingPolicy = { ordinary: 0, roundRobin: 2 } as const
 /** The resource number of RLIMIT_RTTIME, which limits the CPU time of a real-time thread. See getrlimit(2). */
-export const rlimitRtTime = 15
-export const pollEventFlag = { in: 1 } as const
+export const rlimitRtTimeResourceNumber = 15
+export const pollEventFlags = { in: 1 } as const
 
 /** Negated error numbers, as the functions of `system-calls.ts` return them. */
 export const errno = {

@@ -109,7 +109,7 @@ export function readDeletedLinkIndex(body: DataView): number | undefined {
   return body.byteLength < linkLength || body.getUint8(0) !== 0 ? undefined : body.getInt32(4, true)
 }
 
-export interface LinkAddress {
+export interface InterfaceIpAddress {
   readonly index: number
   readonly address: string
   readonly prefixLength: number
@@ -118,7 +118,7 @@ export interface LinkAddress {
 }
 
 /** Decodes an ifaddrmsg. On a point-to-point link, IFA_ADDRESS is the peer and IFA_LOCAL is the local address. */
-export function decodeNetlinkAddress(body: DataView): LinkAddress | undefined {
+export function decodeNetlinkAddress(body: DataView): InterfaceIpAddress | undefined {
   if (body.byteLength < addressLength) return undefined
   const attributes = decodeNetlinkAttributes(body, addressLength)
   const address = formatLinkAddress(

@@ -7,7 +7,7 @@ import {
   socketLevel,
   socketMessageFlag,
   packetSocketOption,
-  socketOption,
+  socketOptionNumbers,
   socketType,
 } from "./linux.ts"
 import { MulticastMemberships, encodePacketMembershipRequest } from "./memberships.ts"
@@ -124,7 +124,7 @@ export function openPacketSocket(
   if (!opened.ok) return opened
   const fd = opened.value
   // Request 1 MiB. The kernel caps it at net.core.rmem_max.
-  setsockopt(fd, socketLevel.socket, socketOption.receiveBuffer, Uint8Array.of(0, 0, 0x10, 0), 4)
+  setsockopt(fd, socketLevel.socket, socketOptionNumbers.receiveBuffer, Uint8Array.of(0, 0, 0x10, 0), 4)
   const failed =
     "frames" in filter
       ? (attachFilter(fd, buildBpfFilterProgram(filter.frames, filter.interfaceIndex)) ??
@@ -142,7 +142,7 @@ function attachFilter(fd: number, program: Buffer | undefined): SyscallFailure |
   const descriptor = Buffer.alloc(16)
   descriptor.writeUInt16LE(program.length / 8, 0)
   descriptor.writeBigUInt64LE(getBufferMemoryAddress(program), 8)
-  const result = setsockopt(fd, socketLevel.socket, socketOption.attachFilter, descriptor, descriptor.length)
+  const result = setsockopt(fd, socketLevel.socket, socketOptionNumbers.attachFilter, descriptor, descriptor.length)
   return result < 0 ? toSyscallFailure("cannot attach the BPF filter to a packet socket", result) : undefined
 }
 

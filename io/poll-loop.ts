@@ -1,6 +1,6 @@
 import type { CancelFunction } from "../common/host-network.ts"
 import { FileDescriptorTable, createFileDescriptorTable, closeLeakedFileDescriptors } from "./descriptors.ts"
-import { errno, pollEventFlag } from "./linux.ts"
+import { errno, pollEventFlags } from "./linux.ts"
 import { convertErrnoToNetworkError } from "./outcome.ts"
 import { EpollSet } from "./poll-set.ts"
 import { getEventLoopFileDescriptor, poll } from "./system-calls.ts"
@@ -174,7 +174,7 @@ export class PollLoop {
     const entries = new DataView(new ArrayBuffer(fds.length * entryLength))
     for (const [i, fd] of fds.entries()) {
       entries.setInt32(i * entryLength, fd, true)
-      entries.setInt16(i * entryLength + 4, pollEventFlag.in, true)
+      entries.setInt16(i * entryLength + 4, pollEventFlags.in, true)
     }
     this.#pollEntries = new Uint8Array(entries.buffer)
     this.#events = new Int16Array(entries.buffer)

@@ -1,5 +1,5 @@
 import type { FileDescriptorTable } from "./descriptors.ts"
-import { pollEventFlag, socketType } from "./linux.ts"
+import { pollEventFlags, socketType } from "./linux.ts"
 import { closeFileDescriptor, epollControl, epollCreate, epollWait } from "./system-calls.ts"
 
 /** The size of struct epoll_event and the offset of its data, in 32-bit words. The struct is packed on x86-64 only. */
@@ -32,7 +32,7 @@ export class EpollSet {
   /** Adds a descriptor to the epoll set. Returns a function that removes it, or undefined if `epoll_ctl` fails. */
   add(fd: number, ready: () => void): (() => void) | undefined {
     const event = new Int32Array(eventWords)
-    event[0] = pollEventFlag.in
+    event[0] = pollEventFlags.in
     event[dataWord] = fd
     if (epollControl(this.fd, operation.add, fd, event) < 0) return undefined
     this.#handlers.set(fd, ready)

@@ -1,6 +1,6 @@
 import v8 from "node:v8"
 import type { CancelFunction } from "../common/host-network.ts"
-import { rlimitRtTime, schedulingPolicy } from "./linux.ts"
+import { rlimitRtTimeResourceNumber, schedulingPolicy } from "./linux.ts"
 import { syscallSuccess, toSyscallFailure, type SyscallResult } from "./outcome.ts"
 import type { PollLoop } from "./poll-loop.ts"
 import { setResourceLimit, setThreadSchedulingPolicy } from "./system-calls.ts"
@@ -66,7 +66,7 @@ export class RealTimePriorityController {
   #setPolicy(isRealTime: boolean): SyscallResult<void> {
     if (isRealTime) {
       const seconds = new BigUint64Array(2).fill(BigInt(maxRunSeconds) * 1_000_000n)
-      const limited = setResourceLimit(rlimitRtTime, new Uint8Array(seconds.buffer))
+      const limited = setResourceLimit(rlimitRtTimeResourceNumber, new Uint8Array(seconds.buffer))
       if (limited < 0) return toSyscallFailure("cannot set the CPU time limit for real-time threads", limited)
     }
     const [policy, priority] = isRealTime ? [schedulingPolicy.roundRobin, 1] : [schedulingPolicy.ordinary, 0]

@@ -1,6 +1,13 @@
 import { omitUndefined } from "../common/omit-undefined.ts"
 import { encodeSocketAddress } from "./ip-address.ts"
-import { errno, ipv4SocketOption, ipv6SocketOption, socketLevel, socketOption, tcpSocketOption } from "./linux.ts"
+import {
+  errno,
+  ipv4SocketOption,
+  ipv6SocketOption,
+  socketLevel,
+  socketOptionNumbers,
+  tcpSocketOption,
+} from "./linux.ts"
 import { syscallSuccess, type SyscallResult, toSyscallFailureWithoutErrnoName, type SyscallFailure } from "./outcome.ts"
 import { bind, setsockopt } from "./system-calls.ts"
 
@@ -67,7 +74,7 @@ function bindToDevice(fd: number, name: string): SyscallResult<void> {
   const bytes = new TextEncoder().encode(`${name}\0`)
   const isNameValid = bytes.length <= maxInterfaceNameBytes + 1
   const result = isNameValid
-    ? setsockopt(fd, socketLevel.socket, socketOption.bindToDevice, bytes, bytes.length)
+    ? setsockopt(fd, socketLevel.socket, socketOptionNumbers.bindToDevice, bytes, bytes.length)
     : errno.noDevice
   if (result !== errno.noDevice)
     return result < 0

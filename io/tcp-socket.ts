@@ -1,6 +1,6 @@
 import net from "node:net"
 import { findRouterLinkLocalAddress } from "./link-routers.ts"
-import { errno, addressFamily, ipv6SocketOption, socketLevel, socketOption, socketType } from "./linux.ts"
+import { errno, addressFamily, ipv6SocketOption, socketLevel, socketOptionNumbers, socketType } from "./linux.ts"
 import { syscallSuccess, type SyscallResult, toSyscallFailureWithoutErrnoName } from "./outcome.ts"
 import { closeFileDescriptor, getInterfaceIndexByName, listen, socket } from "./system-calls.ts"
 import { explainTcpConnectTimeout, readKernelTcpCounters } from "./tcp-counters.ts"
@@ -161,7 +161,7 @@ function getDescriptor(socket: net.Socket): number | undefined {
 
 function startListening(fd: number, options: ListenAt): SyscallResult<void> {
   // Without SO_REUSEADDR, connections in TIME_WAIT would block the port after a restart.
-  const reusable = setIntegerSocketOption(fd, socketLevel.socket, socketOption.reuseAddress, 1, "SO_REUSEADDR")
+  const reusable = setIntegerSocketOption(fd, socketLevel.socket, socketOptionNumbers.reuseAddress, 1, "SO_REUSEADDR")
   const single =
     reusable.ok && options.onlyIpv6 === true
       ? setIntegerSocketOption(fd, socketLevel.ipv6, ipv6SocketOption.only, 1, "IPv6 alone")

@@ -3,7 +3,7 @@ import type {
   DatagramHandlers,
   DatagramMetadata,
   DatagramSocketApi,
-  Endpoint,
+  IpAndPort,
 } from "../common/host-network.ts"
 import { encodeSocketAddress, formatIpAddressBytes } from "./ip-address.ts"
 import {
@@ -13,7 +13,7 @@ import {
   ipv6SocketOption,
   socketLevel,
   socketMessageFlag,
-  socketOption,
+  socketOptionNumbers,
   socketType,
 } from "./linux.ts"
 import {
@@ -56,7 +56,7 @@ export class UdpSocket {
   readonly #incoming: ReceiveBuffer
   readonly #out = new Uint8Array(maxDatagramBytes)
   /** Caches the sockaddr of the last destination. */
-  #target: { readonly to: Endpoint; readonly address: Uint8Array } | undefined
+  #target: { readonly to: IpAndPort; readonly address: Uint8Array } | undefined
   #isOpen = true
 
   /** Do not call this directly. Use `createDatagramSocketApi`. */
@@ -69,7 +69,7 @@ export class UdpSocket {
     this.#unwatch = loop.add(fd, () => this.#read())
   }
 
-  send(bytes: Uint8Array, to: Endpoint, scopeId = 0): SyscallResult<void> {
+  send(bytes: Uint8Array, to: IpAndPort, scopeId = 0): SyscallResult<void> {
     if (!this.#isOpen) return toSyscallFailure("cannot send a datagram", errno.badDescriptor)
     if (bytes.length > maxDatagramBytes) return toSyscallFailure("cannot send a datagram", errno.messageSize)
     const address = this.#encodeTarget(to)
@@ -88,7 +88,7 @@ export class UdpSocket {
     this.#loop.descriptors.close(this.#fd)
   }
 
-  #encodeTarget(to: Endpoint): Uint8Array | undefined {
+  #encodeTarget(to: IpAndPort): Uint8Array | undefined {
     const before = this.#target
     if (before?.to.address === to.address && before.to.port === to.port) return before.address
     const address = encodeSocketAddress(to.address, to.port)
@@ -139,7 +139,7 @@ function openUdpSocket(
 const getIpVersion = (address: string): Version => (address.includes(":") ? 6 : 4)
 
 function setOptions(fd: number, version: Version, ttl: number): SyscallFailure | undefined {
-  const common = [[socketLevel.socket, socketOption.priority, highPriority]] as const
+  const common = [[socketLevel.socket, socketOptionNumbers.priority, highPriority]] as const
   const own =
     version === 4
       ? ([
@@ -167,18 +167,18 @@ function setOptions(fd: number, version: Version, ttl: number): SyscallFailure |
 function sharePort(fd: number, shared: true | undefined): SyscallFailure | undefined {
   if (shared === undefined) return undefined
   const bytes = new Uint8Array(Int32Array.of(1).buffer)
-  const result = setsockopt(fd, socketLevel.socket, socketOption.reuseAddress, bytes, bytes.length)
+  const result = setsockopt(fd, socketLevel.socket, socketOptionNumbers.reuseAddress, bytes, bytes.length)
   return result < 0 ? toSyscallFailure("cannot set SO_REUSEADDR on a UDP socket", result) : undefined
 }
 
 function bindToDevice(fd: number, name: string | undefined): SyscallFailure | undefined {
   if (name === undefined) return undefined
   const bytes = new TextEncoder().encode(`${name}\0`)
-  const result = setsockopt(fd, socketLevel.socket, socketOption.bindToDevice, bytes, bytes.length)
+  const result = setsockopt(fd, socketLevel.socket, socketOptionNumbers.bindToDevice, bytes, bytes.length)
   return result < 0 ? toSyscallFailure(`cannot bind to interface ${name}`, result) : undefined
 }
 
-function bindTo(fd: number, { address, port }: Endpoint, bytes: Uint8Array): SyscallFailure | undefined {
+function bindTo(fd: number, { address, port }: IpAndPort, bytes: Uint8Array): SyscallFailure | undefined {
   const result = bind(fd, bytes, bytes.length)
   return result < 0 ? toSyscallFailure(`cannot bind to ${address} port ${port}`, result) : undefined
 }
@@ -219,7 +219,7 @@ class ReceiveBuffer {
     return this.#memory.subarray(dataAt, dataAt + length)
   }
 
-  getSource(): Endpoint {
+  getSource(): IpAndPort {
     return { address: this.#readAddress(this.#version === 4 ? 4 : 8), port: this.#memory.readUInt16BE(2) }
   }
 

@@ -1,35 +1,36 @@
 import type { SpeakerStatus } from "../actors/announcer/messages.ts"
 import { fetchSpeakerStatus } from "../admin/connect/debug-client.ts"
-import { type LabClient, createNetnsLabClient } from "./client.ts"
-import type { Lab } from "./lab.ts"
-import { getLabDebugSocketPath } from "../admin/connect/local-labs.ts"
-import { buildLabConfiguration, buildLabServiceManifest } from "./objects.ts"
+import { type TestLabHttpClient, createNetnsTestLabClient } from "./client.ts"
+import type { TestLab } from "./lab.ts"
+import { getTestLabDebugSocketPath } from "../admin/connect/local-labs.ts"
+import { buildDemoPoolsAndBgpPeer, buildTestLabServiceManifest } from "./objects.ts"
 import { getServiceIps } from "./observe.ts"
-import { readKernelNextHops, readLabRouterBgpRoutes } from "./router.ts"
+import { readKernelNextHops, readTestLabRouterBgpRoutes } from "./router.ts"
 import { pollUntil } from "./wait.ts"
 
 // This file has the lab operations that the demo, the keyboard shortcuts and the tests use. The `waitFor…` functions throw a
 // UserError on timeout.
 
 /** The network of a lab or a development cluster. */
-export type LabOrDevCluster = Pick<Lab, "layout" | "macs"> & Partial<Pick<Lab, "network">>
+export type TestLabOrDevCluster = Pick<TestLab, "layout" | "macs"> & Partial<Pick<TestLab, "network">>
 
-const getClient = ({ network, layout }: LabOrDevCluster): LabClient => network?.client ?? createNetnsLabClient(layout)
+const getClient = ({ network, layout }: TestLabOrDevCluster): TestLabHttpClient =>
+  network?.client ?? createNetnsTestLabClient(layout)
 
 /** Applies the lab's pools, advertisements and BGP peer. */
-export async function applyLabMetalLbResources(lab: Lab): Promise<void> {
-  for (const object of buildLabConfiguration(lab.layout, lab.hasRouter)) await lab.kube.apply(object)
+export async function applyTestLabMetalLbResources(lab: TestLab): Promise<void> {
+  for (const object of buildDemoPoolsAndBgpPeer(lab.layout, lab.hasRouter)) await lab.kube.apply(object)
 }
 
 /**
  * Waits until every running speaker has all other speakers in its gossip member list. Until then, speakers may disagree about
  * which node announces an address.
  */
-export function waitForGossipConvergence(lab: Lab): Promise<string> {
+export function waitForGossipConvergence(lab: TestLab): Promise<string> {
   const names = lab.layout.nodes.map(({ name }) => name).filter((name) => lab.processes.isRunning(name))
   return pollUntil("waiting for gossip to converge", 30_000, async () => {
     for (const name of names) {
-      const status = await fetchSpeakerStatus(getLabDebugSocketPath(lab.layout, name)).catch(() => undefined)
+      const status = await fetchSpeakerStatus(getTestLabDebugSocketPath(lab.layout, name)).catch(() => undefined)
       if (!status || typeof status.gossip === "string" || !status.gossip.settled) return undefined
       if (!names.every((other) => hasMember(status, other))) return undefined
     }
@@ -41,14 +42,18 @@ const hasMember = ({ gossip }: SpeakerStatus, name: string): boolean =>
   typeof gossip !== "string" && gossip.speakers.includes(name)
 
 /** Creates a Service and waits for its address. */
-export async function createLabService(lab: Lab, name: string, pool?: string): Promise<string> {
-  await lab.kube.apply(buildLabServiceManifest(name, pool))
+export async function createTestLabService(lab: TestLab, name: string, pool?: string): Promise<string> {
+  await lab.kube.apply(buildTestLabServiceManifest(name, pool))
   return pollUntil(`waiting for an address for Service ${name}`, 30_000, () => readServiceAddress(lab, name))
 }
 
 /** Creates a dual-stack Service and waits for both addresses. */
-export async function createDualStackLabService(lab: Lab, name: string, pool?: string): Promise<DualStackAddresses> {
-  await lab.kube.apply(buildLabServiceManifest(name, pool, true))
+export async function createDualStackTestLabService(
+  lab: TestLab,
+  name: string,
+  pool?: string,
+): Promise<DualStackAddresses> {
+  await lab.kube.apply(buildTestLabServiceManifest(name, pool, true))
   return pollUntil(`waiting for an IPv4 and an IPv6 address for Service ${name}`, 30_000, async () => {
     const [ipv4, ipv6] = await readServiceAddresses(lab, name)
     return ipv4 !== undefined && ipv6 !== undefined && { ipv4, ipv6 }
@@ -62,17 +67,17 @@ export interface DualStackAddresses {
 }
 
 /** Returns the first address of a Service in the default namespace, or undefined if it has none. */
-export const readServiceAddress = async (lab: Lab, name: string): Promise<string | undefined> =>
+export const readServiceAddress = async (lab: TestLab, name: string): Promise<string | undefined> =>
   (await readServiceAddresses(lab, name))[0]
 
-async function readServiceAddresses(lab: Lab, name: string): Promise<readonly string[]> {
+async function readServiceAddresses(lab: TestLab, name: string): Promise<readonly string[]> {
   const services = await lab.kube.list("/api/v1/namespaces/default/services")
   const found = services.find((candidate) => candidate.metadata.name === name)
   return found === undefined ? [] : getServiceIps(found)
 }
 
 /** Waits until an HTTP request from the lab's client to `ip` succeeds, and returns the response body. */
-export function waitForHttpResponse(lab: LabOrDevCluster, ip: string, limitMs = 30_000): Promise<string> {
+export function waitForHttpResponse(lab: TestLabOrDevCluster, ip: string, limitMs = 30_000): Promise<string> {
   return pollUntil(`waiting for an answer from ${ip}`, limitMs, async () => {
     const fetched = await getClient(lab).request(ip, 0.5)
     return fetched.ok ? fetched.text : undefined
@@ -81,7 +86,7 @@ export function waitForHttpResponse(lab: LabOrDevCluster, ip: string, limitMs = 
 
 /** Resolves the address by ARP or NDP until a node other than `not` replies, and returns that node. */
 export function waitForArpReply(
-  lab: LabOrDevCluster,
+  lab: TestLabOrDevCluster,
   ip: string,
   options: { readonly not?: string; readonly limitMs?: number } = {},
 ): Promise<string> {
@@ -101,7 +106,7 @@ export function waitForArpReply(
 }
 
 /** Waits until `node` answers the ARP or NDP requests for `ip`. */
-export function waitForArpReplyFromNode(lab: LabOrDevCluster, ip: string, node: string): Promise<string> {
+export function waitForArpReplyFromNode(lab: TestLabOrDevCluster, ip: string, node: string): Promise<string> {
   return pollUntil(`waiting for ${node} to answer for ${ip}`, 15_000, async () =>
     (await waitForArpReply(lab, ip, { limitMs: 10_000 })) === node ? node : undefined,
   )
@@ -109,7 +114,7 @@ export function waitForArpReplyFromNode(lab: LabOrDevCluster, ip: string, node: 
 
 /** Waits until BIRD has exactly these nodes as next hops for the prefix. */
 export function waitForBgpRoute(
-  lab: LabOrDevCluster,
+  lab: TestLabOrDevCluster,
   prefix: string,
   nodes: readonly string[],
   limitMs = 30_000,
@@ -119,14 +124,14 @@ export function waitForBgpRoute(
     `waiting for the router to learn a route to ${prefix} via ${nodes.join(", ")}`,
     limitMs,
     async () => {
-      const route = (await readLabRouterBgpRoutes(lab.layout)).find((candidate) => candidate.prefix === prefix)
+      const route = (await readTestLabRouterBgpRoutes(lab.layout)).find((candidate) => candidate.prefix === prefix)
       return route?.nextHops.join(" ") === wanted ? nodes.join(", ") : undefined
     },
   )
 }
 
 /** Waits until the router's kernel has an ECMP route over exactly these nodes. */
-export function waitForEcmpRoute(lab: LabOrDevCluster, prefix: string, nodes: readonly string[]): Promise<string> {
+export function waitForEcmpRoute(lab: TestLabOrDevCluster, prefix: string, nodes: readonly string[]): Promise<string> {
   const wanted = formatNextHops(lab, prefix, nodes)
   return pollUntil(
     `waiting for the router's kernel to have an ECMP route to ${prefix} via ${nodes.join(", ")}`,
@@ -135,7 +140,7 @@ export function waitForEcmpRoute(lab: LabOrDevCluster, prefix: string, nodes: re
   )
 }
 
-function formatNextHops(lab: LabOrDevCluster, prefix: string, nodes: readonly string[]): string {
+function formatNextHops(lab: TestLabOrDevCluster, prefix: string, nodes: readonly string[]): string {
   const hosts = lab.layout.nodes.filter(({ name }) => nodes.includes(name))
   return hosts
     .map(({ address, address6 }) => (prefix.includes(":") ? address6 : address))

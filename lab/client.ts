@@ -1,7 +1,7 @@
-import type { LabLayout } from "./layout.ts"
+import type { TestLabLayout } from "./layout.ts"
 import { runProgram } from "./run.ts"
 
-export interface LabHttpRequestResult {
+export interface TestLabHttpRequestResult {
   readonly ok: boolean
   /** The response body if the request succeeded. Otherwise the error message. */
   readonly text: string
@@ -9,8 +9,8 @@ export interface LabHttpRequestResult {
 }
 
 /** The lab's client machine, which sends HTTP requests to Service addresses. */
-export interface LabClient {
-  request(ip: string, timeoutSeconds: number): Promise<LabHttpRequestResult>
+export interface TestLabHttpClient {
+  request(ip: string, timeoutSeconds: number): Promise<TestLabHttpRequestResult>
   /** Returns the MAC address in the neighbor cache, or undefined if there is no entry. */
   getLearnedMac(ip: string): Promise<string | undefined>
   /** Deletes `ip` from the client's neighbor cache, so that the next HTTP request must resolve it by ARP or NDP. */
@@ -18,8 +18,8 @@ export interface LabClient {
 }
 
 /** Returns a lab client that sends its HTTP requests with curl, from the client host's network namespace. */
-export const createNetnsLabClient = (lab: LabLayout): LabClient => ({
-  request: (ip, timeoutSeconds) => curlFromLabClient(lab, ip, timeoutSeconds),
+export const createNetnsTestLabClient = (lab: TestLabLayout): TestLabHttpClient => ({
+  request: (ip, timeoutSeconds) => curlFromTestLabClient(lab, ip, timeoutSeconds),
   async getLearnedMac(ip) {
     const { out } = await runProgram("ip", ["-n", lab.client.namespace, "neigh", "show", ip, "dev", "eth0"])
     return /lladdr ([0-9a-f:]{17}) (?!FAILED|INCOMPLETE)/.exec(out)?.[1]
@@ -30,7 +30,11 @@ export const createNetnsLabClient = (lab: LabLayout): LabClient => ({
 })
 
 /** Sends an HTTP request to `ip` with curl, from the network namespace of the lab's client. */
-export async function curlFromLabClient(lab: LabLayout, ip: string, timeoutSeconds = 2): Promise<LabHttpRequestResult> {
+export async function curlFromTestLabClient(
+  lab: TestLabLayout,
+  ip: string,
+  timeoutSeconds = 2,
+): Promise<TestLabHttpRequestResult> {
   const startMs = performance.now()
   const result = await runProgram("ip", [
     "netns",

@@ -1,21 +1,21 @@
 import { setTimeout } from "node:timers/promises"
 import { UserError } from "../common/user-error.ts"
-import { detectNetworkNamespaceAccess, restartInUserNamespace } from "./privileges.ts"
-import { runLabDemo } from "./demo.ts"
+import { detectNetworkNamespaceAccess, restartThisProcessInUserNamespace } from "./privileges.ts"
+import { runTestLabDemo } from "./demo.ts"
 import { runDashboard } from "../ui/web/run.ts"
 import { createFaultInjector } from "./experiments.ts"
 import { isFrrInstalled } from "./frr.ts"
-import { runInteractiveLab } from "./interact.ts"
-import { type Lab, startLab } from "./lab.ts"
-import { isLabName } from "../admin/connect/local-labs.ts"
-import { createLabLayout } from "./layout.ts"
-import { labInstallNamespace } from "./objects.ts"
+import { runInteractiveTestLab } from "./interact.ts"
+import { type TestLab, startTestLab } from "./lab.ts"
+import { isTestLabName } from "../admin/connect/local-labs.ts"
+import { createTestLabLayout } from "./layout.ts"
+import { testLabInstallNamespace } from "./objects.ts"
 import { runProgram } from "./run.ts"
 import { awaitUnlessAborted } from "./wait.ts"
 
 type Reporter = (line: string) => void
 
-export interface LabOptions {
+export interface TestLabOptions {
   readonly name: string
   readonly nodes: number
   readonly bgp: string
@@ -28,8 +28,8 @@ export interface LabOptions {
  * Runs `troupe lab`, cleans up, and returns the exit code.
  * @throws {UserError} if an option is invalid or a prerequisite is missing.
  */
-export async function runLabCommand(options: LabOptions): Promise<number> {
-  if (!isLabName(options.name))
+export async function runTestLabCommand(options: TestLabOptions): Promise<number> {
+  if (!isTestLabName(options.name))
     throw new UserError(`--name "${options.name}" is invalid. Use lowercase letters, digits and dashes.`)
   if (!(options.nodes >= 1 && options.nodes <= 9)) throw new UserError("--nodes must be a number from 1 to 9.")
   if (options.script !== undefined && options.script !== "demo") {
@@ -44,13 +44,13 @@ export async function runLabCommand(options: LabOptions): Promise<number> {
   // Debian installs BIRD outside the PATH of ordinary users.
   if (process.getuid?.() !== 0) process.env["PATH"] += ":/usr/sbin:/sbin"
   const advice = await prepareNetwork(options)
-  const plan = createLabLayout(options.name, options.nodes)
+  const plan = createTestLabLayout(options.name, options.nodes)
   const stopped = new AbortController()
   const signals = ["SIGINT", "SIGTERM", "SIGHUP"] as const
   for (const signal of signals) process.on(signal, () => stopped.abort())
   let reporter: Reporter = console.log
   const report: Reporter = (line) => reporter(line)
-  const lab = await startLab(plan, { report }, { bgp, isSimulated: advice !== undefined })
+  const lab = await startTestLab(plan, { report }, { bgp, isSimulated: advice !== undefined })
   const notices =
     advice !== undefined
       ? ["This is a simulated network, without BGP and HTTP.", `For real packets, ${advice}.`]
@@ -60,13 +60,18 @@ export async function runLabCommand(options: LabOptions): Promise<number> {
   try {
     for (const notice of notices) report(notice)
     if (options.script === "demo")
-      return await runScriptedLabScenario(() => runLabDemo(lab, report), report, lab.layout.directory, stopped.signal)
+      return await runScriptedTestLabScenario(
+        () => runTestLabDemo(lab, report),
+        report,
+        lab.layout.directory,
+        stopped.signal,
+      )
     return await runWithPage(lab, (page) => {
       report(page)
       const listen = (listener: Reporter) => {
         reporter = listener
       }
-      return runInteractiveLab(lab, { banner: [...notices, page], listen }, stopped.signal)
+      return runInteractiveTestLab(lab, { banner: [...notices, page], listen }, stopped.signal)
     })
   } finally {
     reporter = console.log
@@ -78,14 +83,14 @@ export async function runLabCommand(options: LabOptions): Promise<number> {
  * Tries to give this process the permission to create network namespaces. Returns undefined on success. If the lab has to use a
  * simulated network instead, returns advice on how to get a real one.
  */
-async function prepareNetwork({ network, bgp }: LabOptions): Promise<string | undefined> {
+async function prepareNetwork({ network, bgp }: TestLabOptions): Promise<string | undefined> {
   const access =
     network === "simulated"
       ? ({ kind: "unavailable", advice: "omit --network simulated" } as const)
       : await detectNetworkNamespaceAccess()
   if (bgp === "frr" && access.kind !== "direct")
     throw new UserError("--bgp frr needs root privileges and cannot use a simulated network.")
-  if (access.kind === "user-namespace") restartInUserNamespace()
+  if (access.kind === "user-namespace") restartThisProcessInUserNamespace()
   if (access.kind !== "unavailable") return undefined
   if (network === "real")
     throw new UserError(`Cannot create network namespaces. To use a real network, ${access.advice}.`)
@@ -93,11 +98,11 @@ async function prepareNetwork({ network, bgp }: LabOptions): Promise<string | un
 }
 
 /** Serves the dashboard while the callback `use` runs. The callback receives a message with the dashboard's URL or an error. */
-async function runWithPage<T>(lab: Lab, use: (page: string) => Promise<T>): Promise<T> {
+async function runWithPage<T>(lab: TestLab, use: (page: string) => Promise<T>): Promise<T> {
   const closed = new AbortController()
   const options = {
     lab: lab.layout.name,
-    troupeNamespace: labInstallNamespace,
+    troupeNamespace: testLabInstallNamespace,
     port: 0,
     experiments: createFaultInjector(lab),
   }
@@ -116,7 +121,7 @@ async function runWithPage<T>(lab: Lab, use: (page: string) => Promise<T>): Prom
 }
 
 /** Runs a scenario and returns the exit code. On failure, prints the end of each log in `directory`. */
-export async function runScriptedLabScenario(
+export async function runScriptedTestLabScenario(
   scenario: () => Promise<void>,
   report: (line: string) => void,
   directory: string,

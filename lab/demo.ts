@@ -1,9 +1,9 @@
 import { UserError } from "../common/user-error.ts"
 import { killActor } from "../admin/connect/debug-client.ts"
 import * as actions from "./actions.ts"
-import type { Lab } from "./lab.ts"
-import { getLabDebugSocketPath } from "../admin/connect/local-labs.ts"
-import { buildLabServiceManifest } from "./objects.ts"
+import type { TestLab } from "./lab.ts"
+import { getTestLabDebugSocketPath } from "../admin/connect/local-labs.ts"
+import { buildTestLabServiceManifest } from "./objects.ts"
 import { watchRouterLog } from "./router-log.ts"
 import { pollUntil } from "./wait.ts"
 
@@ -29,19 +29,19 @@ export function createDemoStepRunner(report: (line: string) => void): DemoStepRu
  * failover.
  * @throws {UserError} at the first step that fails.
  */
-export async function runLabDemo(lab: Lab, report: (line: string) => void): Promise<void> {
+export async function runTestLabDemo(lab: TestLab, report: (line: string) => void): Promise<void> {
   const step = createDemoStepRunner(report)
   await step(lab.hasRouter ? "create the layer 2 and BGP pools" : "create a layer 2 pool", async () => {
-    await actions.applyLabMetalLbResources(lab)
+    await actions.applyTestLabMetalLbResources(lab)
     return "applied"
   })
   await step("gossip has converged", () => actions.waitForGossipConvergence(lab))
-  const web = await runCreateServiceDemoStep(step, lab, actions.createDualStackLabService, "web")
+  const web = await runCreateServiceDemoStep(step, lab, actions.createDualStackTestLabService, "web")
   await runRequestSteps(lab, step, web, "")
   const leader = await step(`ARP responder for ${web.ipv4}`, () => actions.waitForArpReply(lab, web.ipv4))
   await step(`NDP responder for ${web.ipv6}`, () => actions.waitForArpReply(lab, web.ipv6))
   await step("crash the leader's layer 2 thread", async () => {
-    await killActor(getLabDebugSocketPath(lab.layout, leader), "/speaker/layer2")
+    await killActor(getTestLabDebugSocketPath(lab.layout, leader), "/speaker/layer2")
     return `${await actions.waitForArpReplyFromNode(lab, web.ipv4, leader)} answers again`
   })
   const router = lab.hasRouter ? await runBgpSteps(lab, step, leader) : undefined
@@ -85,7 +85,7 @@ export async function runCreateServiceDemoStep<Target>(
 }
 
 async function runRequestSteps(
-  lab: Lab,
+  lab: TestLab,
   step: DemoStepRunner,
   { ipv4, ipv6 }: actions.DualStackAddresses,
   description: string,
@@ -96,9 +96,9 @@ async function runRequestSteps(
 }
 
 /** Runs the BGP part of the demo. The router's log must show that graceful restart keeps the routes through each crash. */
-async function runBgpSteps(lab: Lab, step: DemoStepRunner, victim: string) {
+async function runBgpSteps(lab: TestLab, step: DemoStepRunner, victim: string) {
   const names = lab.layout.nodes.map(({ name }) => name)
-  const shop = await runCreateServiceDemoStep(step, lab, actions.createDualStackLabService, "shop", "routed")
+  const shop = await runCreateServiceDemoStep(step, lab, actions.createDualStackTestLabService, "shop", "routed")
   const prefixes = [`${shop.ipv4}/32`, `${shop.ipv6}/128`]
   for (const prefix of prefixes)
     await step(`the router has ${prefix}`, () => actions.waitForBgpRoute(lab, prefix, names))
@@ -127,7 +127,7 @@ async function runBgpSteps(lab: Lab, step: DemoStepRunner, victim: string) {
   ] as const
   for (const [at, [description, path]] of victims.slice(1 - restartsPerCrash).entries()) {
     await step(`BGP routes survive a crash of ${description} on ${victim}`, async () => {
-      await killActor(getLabDebugSocketPath(lab.layout, victim), path)
+      await killActor(getTestLabDebugSocketPath(lab.layout, victim), path)
       return waitForGracefulRestarts((at + 1) * restartsPerCrash)
     })
   }
@@ -144,7 +144,7 @@ async function runBgpSteps(lab: Lab, step: DemoStepRunner, victim: string) {
       for (const prefix of prefixes)
         await step(`the router still routes ${prefix} to the nodes`, () => actions.waitForBgpRoute(lab, prefix, names))
       await step("routes are withdrawn when Service shop is deleted", async () => {
-        await lab.kube.remove(buildLabServiceManifest("shop"))
+        await lab.kube.remove(buildTestLabServiceManifest("shop"))
         return pollUntil("waiting for the router to drop the routes", 30_000, async () => {
           const removed = readEvents().changes.filter((change) => change.includes("> removed "))
           return removed.length === names.length * prefixes.length && `${removed.length} routes removed`

@@ -1,9 +1,13 @@
-import type { KubeClient, LabKubernetesObject } from "./kube.ts"
-import type { LabHost } from "./layout.ts"
+import type { KubeClient, KubernetesManifestJson } from "./kube.ts"
+import type { TestLabHost } from "./layout.ts"
 import { buildEndpointSlice } from "./objects.ts"
 
 /** Runs a minimal EndpointSlice controller: each Service with a selector gets an endpoint on every node. */
-export function startEndpointSliceController(kube: KubeClient, nodes: readonly LabHost[], signal: AbortSignal): void {
+export function startEndpointSliceController(
+  kube: KubeClient,
+  nodes: readonly TestLabHost[],
+  signal: AbortSignal,
+): void {
   const written = new Set<string>()
   kube.watch(
     "/api/v1/services",
@@ -22,10 +26,10 @@ export function startEndpointSliceController(kube: KubeClient, nodes: readonly L
   )
 }
 
-const getIpFamilies = (service: LabKubernetesObject): readonly ("IPv4" | "IPv6")[] =>
+const getIpFamilies = (service: KubernetesManifestJson): readonly ("IPv4" | "IPv6")[] =>
   (service["spec"] as { ipFamilies?: ("IPv4" | "IPv6")[] }).ipFamilies ?? ["IPv4"]
 
-function hasSelector(service: LabKubernetesObject): boolean {
+function hasSelector(service: KubernetesManifestJson): boolean {
   const { selector } = service["spec"] as { selector?: Record<string, string> }
   return selector !== undefined && Object.keys(selector).length > 0
 }

@@ -1,33 +1,33 @@
 import { setTimeout } from "node:timers/promises"
 import { fetchActorTree, killActor } from "../admin/connect/debug-client.ts"
 import type { ActorTreeNode } from "../supervision/introspection.ts"
-import { type KeyboardShortcut, type LabAdditionsToTerminalUi, runTerminalUi } from "../ui/terminal/run.ts"
+import { type KeyboardShortcut, type ExtraTerminalUiContentAndKeys, runTerminalUi } from "../ui/terminal/run.ts"
 import * as actions from "./actions.ts"
-import type { Lab } from "./lab.ts"
-import { getLabDebugSocketPath } from "../admin/connect/local-labs.ts"
-import { buildLabServiceManifest, labInstallNamespace } from "./objects.ts"
-import { type LabServiceReachabilityAndRoutes, readLabServiceReachabilityAndRoutes } from "./observe.ts"
-import { listSuggestedLabCommands } from "./view.ts"
+import type { TestLab } from "./lab.ts"
+import { getTestLabDebugSocketPath } from "../admin/connect/local-labs.ts"
+import { buildTestLabServiceManifest, testLabInstallNamespace } from "./objects.ts"
+import { type ObservedTestLabState, observeTestLabState } from "./observe.ts"
+import { listSuggestedTestLabCommands } from "./view.ts"
 
 /**
  * Shows the `troupe top` screen with the lab's keyboard shortcuts. Without a terminal, prints changes as text instead. Returns
  * the exit code.
  */
-export async function runInteractiveLab(
-  lab: Lab,
-  screen: Pick<LabAdditionsToTerminalUi, "banner" | "listen">,
+export async function runInteractiveTestLab(
+  lab: TestLab,
+  screen: Pick<ExtraTerminalUiContentAndKeys, "banner" | "listen">,
   stopped: AbortSignal,
 ): Promise<number> {
-  await actions.applyLabMetalLbResources(lab)
-  await lab.kube.apply(buildLabServiceManifest("web", undefined, true))
-  if (lab.hasRouter) await lab.kube.apply(buildLabServiceManifest("shop", "routed", true))
+  await actions.applyTestLabMetalLbResources(lab)
+  await lab.kube.apply(buildTestLabServiceManifest("web", undefined, true))
+  if (lab.hasRouter) await lab.kube.apply(buildTestLabServiceManifest("shop", "routed", true))
   if (process.stdout.isTTY && process.stdin.isTTY) {
-    const options = { lab: lab.layout.name, troupeNamespace: labInstallNamespace }
-    const observeLab = async () => toScreenContent(lab, await readLabServiceReachabilityAndRoutes(lab))
+    const options = { lab: lab.layout.name, troupeNamespace: testLabInstallNamespace }
+    const observeLab = async () => toScreenContent(lab, await observeTestLabState(lab))
     await runTerminalUi(options, stopped, {
       observe: observeLab,
       keys: defineKeys(lab, []),
-      hints: [...keyHelp, "", ...listSuggestedLabCommands(lab)],
+      hints: [...keyHelp, "", ...listSuggestedTestLabCommands(lab)],
       ...screen,
     })
   } else await printChanges(lab, stopped)
@@ -36,7 +36,7 @@ export async function runInteractiveLab(
 }
 
 /** Converts the lab client's HTTP results and the router's BGP routes to the form that the terminal UI shows. */
-function toScreenContent(lab: Lab, { services, routes }: LabServiceReachabilityAndRoutes) {
+function toScreenContent(lab: TestLab, { services, routes }: ObservedTestLabState) {
   const answers = services.flatMap(({ ip, answer = "no answer", ok }) =>
     ip === undefined ? [] : [[ip, { text: answer, ok }] as const],
   )
@@ -46,14 +46,14 @@ function toScreenContent(lab: Lab, { services, routes }: LabServiceReachabilityA
   return { client: new Map(answers), routes: table }
 }
 
-const getNodeName = (lab: Lab, address: string): string =>
+const getNodeName = (lab: TestLab, address: string): string =>
   lab.layout.nodes.find((node) => node.address === address || node.address6 === address)?.name ?? address
 
-async function printChanges(lab: Lab, stopped: AbortSignal): Promise<void> {
-  for (const line of listSuggestedLabCommands(lab)) console.log(line)
+async function printChanges(lab: TestLab, stopped: AbortSignal): Promise<void> {
+  for (const line of listSuggestedTestLabCommands(lab)) console.log(line)
   let previous = ""
   while (!stopped.aborted) {
-    const observed = await readLabServiceReachabilityAndRoutes(lab).catch(() => undefined)
+    const observed = await observeTestLabState(lab).catch(() => undefined)
     if (observed !== undefined) {
       const services = observed.services.map(
         ({ name, ip, arp, answer, ok }) => `${name} ${ip ?? "pending"} ${arp ?? ""} ${ok ? answer : "no answer"}`,
@@ -73,7 +73,7 @@ const keyHelp = [
   "s    Add a Service. Press d to delete the last added Service.",
 ]
 
-function defineKeys(lab: Lab, added: string[]): Readonly<Record<string, KeyboardShortcut>> {
+function defineKeys(lab: TestLab, added: string[]): Readonly<Record<string, KeyboardShortcut>> {
   return {
     k: {
       label: "kill leader",
@@ -106,7 +106,7 @@ function defineKeys(lab: Lab, added: string[]): Readonly<Record<string, Keyboard
         const nodes = lab.layout.nodes.filter(({ name }) => lab.processes.isRunning(name))
         const node = pick(nodes)
         if (!node) return "no speaker is running"
-        const socket = getLabDebugSocketPath(lab.layout, node.name)
+        const socket = getTestLabDebugSocketPath(lab.layout, node.name)
         const path = pick(listActorPaths((await fetchActorTree(socket)).tree)) ?? "/speaker"
         await killActor(socket, path)
         return `Crashed the actor ${path} on ${node.name}. It restarts automatically.`
@@ -117,7 +117,7 @@ function defineKeys(lab: Lab, added: string[]): Readonly<Record<string, Keyboard
       async act() {
         const name = `extra-${added.length + 1}`
         added.push(name)
-        return `Service ${name} got the address ${await actions.createLabService(lab, name)}`
+        return `Service ${name} got the address ${await actions.createTestLabService(lab, name)}`
       },
     },
     d: {
@@ -126,7 +126,7 @@ function defineKeys(lab: Lab, added: string[]): Readonly<Record<string, Keyboard
         const name = added.pop()
         if (name === undefined)
           return "Only Services that you added can be deleted, and there are none. Press s to add one."
-        await lab.kube.remove(buildLabServiceManifest(name))
+        await lab.kube.remove(buildTestLabServiceManifest(name))
         return `deleted Service ${name}`
       },
     },

@@ -3,7 +3,7 @@ import { UserError } from "../common/user-error.ts"
 import { setTimeout } from "node:timers/promises"
 
 /** A Kubernetes object as JSON. */
-export interface LabKubernetesObject {
+export interface KubernetesManifestJson {
   readonly apiVersion: string
   readonly kind: string
   readonly metadata: {
@@ -20,15 +20,15 @@ export interface LabKubernetesObject {
 export interface KubeClient {
   readonly url: string
   /** Creates the object, or merges it into the existing one. */
-  apply(object: LabKubernetesObject): Promise<void>
+  apply(object: KubernetesManifestJson): Promise<void>
   /** Writes the status subresource of an object that exists. */
-  status(object: LabKubernetesObject): Promise<void>
-  remove(object: LabKubernetesObject): Promise<void>
-  list(path: string): Promise<readonly LabKubernetesObject[]>
+  status(object: KubernetesManifestJson): Promise<void>
+  remove(object: KubernetesManifestJson): Promise<void>
+  list(path: string): Promise<readonly KubernetesManifestJson[]>
   /** Watches a collection until `signal` aborts, and reconnects after errors. */
   watch(
     path: string,
-    on: (type: "ADDED" | "MODIFIED" | "DELETED", object: LabKubernetesObject) => void,
+    on: (type: "ADDED" | "MODIFIED" | "DELETED", object: KubernetesManifestJson) => void,
     signal: AbortSignal,
   ): void
 }
@@ -47,7 +47,7 @@ const plurals: Readonly<Record<string, string>> = {
 
 /** Returns the API path of the collection that contains the object. */
 export function getApiCollectionPath(
-  object: Pick<LabKubernetesObject, "apiVersion" | "kind"> & { namespace?: string | undefined },
+  object: Pick<KubernetesManifestJson, "apiVersion" | "kind"> & { namespace?: string | undefined },
 ): string {
   const root = object.apiVersion.includes("/") ? `/apis/${object.apiVersion}` : `/api/${object.apiVersion}`
   const scope = object.namespace === undefined ? "" : `/namespaces/${object.namespace}`
@@ -65,14 +65,17 @@ export function createKubeClient(url: string): KubeClient {
         body: body === undefined ? undefined : JSON.stringify(body),
       }),
     )
-    const answer = (await response.json()) as LabKubernetesObject & { message?: string; items?: LabKubernetesObject[] }
+    const answer = (await response.json()) as KubernetesManifestJson & {
+      message?: string
+      items?: KubernetesManifestJson[]
+    }
     return { status: response.status, answer }
   }
   const check = (description: string, { status, answer }: Awaited<ReturnType<typeof call>>) => {
     if (status >= 300) throw new UserError(`${description}: ${answer.message ?? `HTTP ${status}`}`)
     return answer
   }
-  const getObjectPath = (object: LabKubernetesObject) => {
+  const getObjectPath = (object: KubernetesManifestJson) => {
     const { namespace, name } = object.metadata
     return `${getApiCollectionPath({ ...object, namespace })}/${name}`
   }
@@ -99,7 +102,7 @@ export function createKubeClient(url: string): KubeClient {
           try {
             const response = await fetch(`${url}${path}?watch=true`, { signal })
             for await (const line of readLines(response)) {
-              const { type, object } = JSON.parse(line) as { type: string; object: LabKubernetesObject }
+              const { type, object } = JSON.parse(line) as { type: string; object: KubernetesManifestJson }
               if (type === "ADDED" || type === "MODIFIED" || type === "DELETED") on(type, object)
             }
           } catch {

@@ -3,28 +3,28 @@ import { fileURLToPath } from "node:url"
 import { startEmbeddedApiServer } from "../api-server/index.ts"
 import { convertersByCrdName } from "../kubernetes/resources/convert.ts"
 import { customResourceDefinitions } from "../kubernetes/resources/definitions.ts"
-import { acquireLabNameLock, cleanUpLabAndReleaseNameLock } from "./lock.ts"
+import { acquireTestLabLock, tearDownTestLab } from "./lock.ts"
 import { enableFrrModeForSpeaker, prepareFrrDaemonCommands } from "./frr.ts"
 import { startEndpointSliceController } from "./endpoints.ts"
 import { type KubeClient, createKubeClient } from "./kube.ts"
-import { getLabApiSocketPath, getLabDebugSocketPath } from "../admin/connect/local-labs.ts"
-import { type LabHost, getKubeconfigPath, type LabLayout, apiServerRelayPort } from "./layout.ts"
-import { type LabNetwork, startNetnsLabNetwork } from "./network.ts"
+import { getTestLabApiSocketPath, getTestLabDebugSocketPath } from "../admin/connect/local-labs.ts"
+import { type TestLabHost, getKubeconfigPath, type TestLabLayout, apiServerRelayPort } from "./layout.ts"
+import { type TestLabNetwork, startNetnsTestLabNetwork } from "./network.ts"
 import * as objects from "./objects.ts"
 import {
   type SupervisedProgram,
   type ProcessSupervisor,
   createProcessSupervisor,
-  buildTroupeCommand,
+  buildCommandLineToRunCli,
 } from "./processes.ts"
 import { isBirdInstalled, prepareBirdRouterCommand } from "./router.ts"
 import { createCleanupFunction } from "./run.ts"
 
 /** A running lab: a local test cluster with an API server, a controller, speakers, a client and optionally a BGP router. */
-export interface Lab {
-  readonly layout: LabLayout
+export interface TestLab {
+  readonly layout: TestLabLayout
   readonly kube: KubeClient
-  readonly network: LabNetwork
+  readonly network: TestLabNetwork
   readonly processes: ProcessSupervisor
   /** True if BIRD is running. */
   readonly hasRouter: boolean
@@ -37,7 +37,7 @@ export interface Lab {
   stop(): Promise<void>
 }
 
-export interface LabProgressReporter {
+export interface TestLabProgressReporter {
   /** Receives a progress message for the user. */
   report(line: string): void
 }
@@ -55,21 +55,21 @@ interface StartOptions {
  * Starts the network, the API server and the daemons.
  * @throws {UserError} if a step fails, after cleaning up.
  */
-export async function startLab(
-  layout: LabLayout,
-  progress: LabProgressReporter,
+export async function startTestLab(
+  layout: TestLabLayout,
+  progress: TestLabProgressReporter,
   { speakerFlags = [], bgp = "native", isSimulated = false }: StartOptions = {},
-): Promise<Lab> {
-  await acquireLabNameLock(layout)
-  const undo: (() => Promise<void> | void)[] = [() => cleanUpLabAndReleaseNameLock(layout)]
+): Promise<TestLab> {
+  await acquireTestLabLock(layout)
+  const undo: (() => Promise<void> | void)[] = [() => tearDownTestLab(layout)]
   const stop = createCleanupFunction(undo)
   try {
     progress.report(`Starting a lab with ${layout.nodes.length} node${layout.nodes.length === 1 ? "" : "s"} …`)
     const simulation = isSimulated ? await startSimulation(layout) : undefined
     undo.push(() => simulation?.network.stop())
-    const network = simulation?.network ?? (await startNetnsLabNetwork(layout))
+    const network = simulation?.network ?? (await startNetnsTestLabNetwork(layout))
     const api = await startEmbeddedApiServer({
-      listen: [{ host: "127.0.0.1", port: 0 }, { socket: getLabApiSocketPath(layout) }],
+      listen: [{ host: "127.0.0.1", port: 0 }, { socket: getTestLabApiSocketPath(layout) }],
       definitions: customResourceDefinitions,
       conversions: convertersByCrdName,
       serviceCidrs: ["10.96.0.0/16", "fd00:10:96::/112"],
@@ -107,10 +107,10 @@ export async function startLab(
       for (const node of layout.nodes)
         for (const program of await prepareFrrDaemonCommands(layout, node)) processes.start(program)
     const startSpeaker = (node: string) => {
-      const host = getLabNode(layout, node)
+      const host = getTestLabNode(layout, node)
       const args = getSpeakerArguments(layout, host, speakerFlags)
       if (simulation !== undefined) return processes.start(simulation.speaker(host, args))
-      const program = { name: node, namespace: host.namespace, ...buildTroupeCommand("speaker", ...args) }
+      const program = { name: node, namespace: host.namespace, ...buildCommandLineToRunCli("speaker", ...args) }
       processes.start(bgp === "frr" ? enableFrrModeForSpeaker(layout, program) : program)
     }
     for (const node of layout.nodes) startSpeaker(node.name)
@@ -122,19 +122,19 @@ export async function startLab(
 }
 
 /** Creates the lab's simulated network. The speaker's code is imported here, because only a simulation needs it. */
-async function startSimulation(layout: LabLayout) {
+async function startSimulation(layout: TestLabLayout) {
   const { SimulatedNetwork } = await import("./simulated/network.ts")
   const { startSimulatedSpeaker } = await import("./simulated/speaker.ts")
   const network = new SimulatedNetwork(layout)
-  const speaker = (host: LabHost, args: readonly string[]) => ({
+  const speaker = (host: TestLabHost, args: readonly string[]) => ({
     name: host.name,
     start: (logFile: string) => startSimulatedSpeaker(network, host, args, logFile),
   })
   return { network, speaker }
 }
 
-async function seed(cluster: KubeClient, layout: LabLayout): Promise<void> {
-  for (const name of ["default", "kube-system", objects.labInstallNamespace])
+async function seed(cluster: KubeClient, layout: TestLabLayout): Promise<void> {
+  for (const name of ["default", "kube-system", objects.testLabInstallNamespace])
     await cluster.apply(objects.buildNamespaceManifest(name))
   for (const host of layout.nodes) {
     const node = objects.buildNodeManifest(host)
@@ -146,13 +146,13 @@ async function seed(cluster: KubeClient, layout: LabLayout): Promise<void> {
   }
 }
 
-function defineController(layout: LabLayout): SupervisedProgram {
+function defineController(layout: TestLabLayout): SupervisedProgram {
   return {
     name: "controller",
-    ...buildTroupeCommand(
+    ...buildCommandLineToRunCli(
       "controller",
       `--kubeconfig=${getKubeconfigPath(layout)}`,
-      `--namespace=${objects.labInstallNamespace}`,
+      `--namespace=${objects.testLabInstallNamespace}`,
       // Disable the metrics and health ports. The controller runs in the machine's network namespace, where they may be in use.
       "--port=0",
       "--health-probe-port=0",
@@ -166,10 +166,10 @@ function defineController(layout: LabLayout): SupervisedProgram {
 }
 
 /** Returns the flags that a cluster's DaemonSet would give the speaker. */
-function getSpeakerArguments(layout: LabLayout, host: LabHost, flags: readonly string[]): readonly string[] {
+function getSpeakerArguments(layout: TestLabLayout, host: TestLabHost, flags: readonly string[]): readonly string[] {
   return [
     `--kubeconfig=${layout.directory}/node.kubeconfig`,
-    `--namespace=${objects.labInstallNamespace}`,
+    `--namespace=${objects.testLabInstallNamespace}`,
     `--node-name=${host.name}`,
     `--pod-name=${objects.buildSpeakerPod(host, true, 0).metadata.name}`,
     `--ml-bindaddr=${host.address}`,
@@ -179,25 +179,25 @@ function getSpeakerArguments(layout: LabLayout, host: LabHost, flags: readonly s
   ]
 }
 
-const getCommonArguments = (layout: LabLayout, name: string): string[] => [
-  `--debug-socket=${getLabDebugSocketPath(layout, name)}`,
+const getCommonArguments = (layout: TestLabLayout, name: string): string[] => [
+  `--debug-socket=${getTestLabDebugSocketPath(layout, name)}`,
   "--debug-kill=true",
   `--history-dir=${layout.directory}/${name}.history`,
   "--exit-with-stdin=true",
 ]
 
-function defineNodeAgent(layout: LabLayout, node: string): SupervisedProgram {
+function defineNodeAgent(layout: TestLabLayout, node: string): SupervisedProgram {
   const script = fileURLToPath(new URL("./node-agent.ts", import.meta.url))
   return {
     name: `${node}-agent`,
-    namespace: getLabNode(layout, node).namespace,
+    namespace: getTestLabNode(layout, node).namespace,
     command: process.execPath,
     args: [
       script,
       "--name",
       node,
       "--api-socket",
-      getLabApiSocketPath(layout),
+      getTestLabApiSocketPath(layout),
       "--api-port",
       String(apiServerRelayPort),
     ],
@@ -208,7 +208,7 @@ function defineNodeAgent(layout: LabLayout, node: string): SupervisedProgram {
  * Returns the node with this name.
  * @throws {Error} if there is none.
  */
-export function getLabNode(layout: LabLayout, node: string): LabLayout["nodes"][number] {
+export function getTestLabNode(layout: TestLabLayout, node: string): TestLabLayout["nodes"][number] {
   const host = layout.nodes.find(({ name }) => name === node)
   if (!host) throw new Error(`no node named ${node} in the lab`)
   return host

@@ -1,4 +1,4 @@
-import { getLabDirectory } from "../admin/connect/local-labs.ts"
+import { getTestLabDirectory } from "../admin/connect/local-labs.ts"
 
 /**
  * The names, addresses and files of a lab. All addresses are documentation ranges (RFC 5737, RFC 3849), and
@@ -9,19 +9,19 @@ import { getLabDirectory } from "../admin/connect/local-labs.ts"
  *       └──────┼───── router ────────┘
  *        a second link, for the addresses announced by BGP
  */
-export interface LabLayout {
+export interface TestLabLayout {
   readonly name: string
   /** The directory for sockets, kubeconfig and logs. It is removed when the lab stops. */
   readonly directory: string
-  readonly switch: LabHost
-  readonly client: LabHost
-  readonly router: LabHost
-  readonly nodes: readonly LabHost[]
+  readonly switch: TestLabHost
+  readonly client: TestLabHost
+  readonly router: TestLabHost
+  readonly nodes: readonly TestLabHost[]
   readonly subnets: typeof subnets
 }
 
 /** A virtual host in the lab, such as a node or the router, with its network namespace and its IP addresses. */
-export interface LabHost {
+export interface TestLabHost {
   /** The host name, such as `node-1`. */
   readonly name: string
   readonly namespace: string
@@ -46,16 +46,16 @@ const subnets = {
 /** memberlist's default port, for TCP and UDP. */
 export const gossipPort = 7946
 /** The AS number of the nodes. */
-export const labNodeAsn = 64512
+export const testLabNodeAsn = 64512
 /** The AS number of the router. */
-export const labRouterAsn = 64513
+export const testLabRouterAsn = 64513
 /** The port on each lab node that forwards connections to the lab's API server. */
 export const apiServerRelayPort = 6443
 
 /** Computes the names and addresses of a lab with this many nodes. */
-export function createLabLayout(name: string, nodes: number): LabLayout {
+export function createTestLabLayout(name: string, nodes: number): TestLabLayout {
   /** Creates a lab host. `last` is the last part of its IP addresses: 11 gives `192.0.2.11` and `2001:db8:1::11`. */
-  const host = (short: string, last: number): LabHost => ({
+  const host = (short: string, last: number): TestLabHost => ({
     name: short,
     namespace: `troupe-${name}-${short}`,
     address: `192.0.2.${last}`,
@@ -63,8 +63,8 @@ export function createLabLayout(name: string, nodes: number): LabLayout {
   })
   return {
     name,
-    directory: getLabDirectory(name),
-    // The switch's address is a placeholder that the type `LabHost` requires. It is never assigned to an interface.
+    directory: getTestLabDirectory(name),
+    // The switch's address is a placeholder that the type `TestLabHost` requires. It is never assigned to an interface.
     switch: host("switch", 254),
     client: host("client", 100),
     router: host("router", 1),
@@ -74,7 +74,12 @@ export function createLabLayout(name: string, nodes: number): LabLayout {
 }
 
 /** Returns all hosts of the lab: the switch, the client, the router and the nodes. */
-export const listLabHosts = (lab: LabLayout): readonly LabHost[] => [lab.switch, lab.client, lab.router, ...lab.nodes]
+export const listTestLabHosts = (lab: TestLabLayout): readonly TestLabHost[] => [
+  lab.switch,
+  lab.client,
+  lab.router,
+  ...lab.nodes,
+]
 
 /** Returns the path of the kubeconfig file for a lab's API server. */
-export const getKubeconfigPath = (lab: LabLayout): string => `${lab.directory}/kubeconfig`
+export const getKubeconfigPath = (lab: TestLabLayout): string => `${lab.directory}/kubeconfig`

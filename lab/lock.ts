@@ -1,14 +1,14 @@
 import fs from "node:fs"
 import { UserError } from "../common/user-error.ts"
 import {
-  isLabRootDirectoryTrusted,
-  getLabRootDirectory,
-  labRootDirectoryEnvVar,
-  readLabProcessId,
-  readProcessStartTicks,
+  isTestLabRootOwnedByCurrentUser,
+  getTestLabRootDirectory,
+  testLabRootDirectoryEnvVar,
+  readTestLabProcessId,
+  readProcessStartTimeTicks,
 } from "../admin/connect/local-labs.ts"
-import type { LabLayout } from "./layout.ts"
-import { removeLabNetwork } from "./network.ts"
+import type { TestLabLayout } from "./layout.ts"
+import { removeTestLabNetwork } from "./network.ts"
 import { isProgramInstalled, killProcess } from "./run.ts"
 import { describeSystemError } from "../common/output.ts"
 
@@ -16,17 +16,17 @@ import { describeSystemError } from "../common/output.ts"
  * Checks that this process can create network namespaces directly.
  * @throws {UserError} naming the missing program or capability.
  */
-export async function checkLabPrerequisites(): Promise<void> {
+export async function checkTestLabPrerequisites(): Promise<void> {
   if (process.platform !== "linux") throw new UserError("The lab needs Linux, because it uses network namespaces.")
   for (const [program, debianPackage] of Object.entries({ ip: "iproute2", curl: "curl" }))
     if (!(await isProgramInstalled(program)))
       throw new UserError(`The lab needs the program ${program}. Install the package ${debianPackage}.`)
-  const missing = listMissingCapabilities()
+  const missing = listMissingLinuxCapabilities()
   if (missing.length > 0) throw new UserError(`The lab needs ${missing.join(", ")}. Run it as root.`)
 }
 
 /** Lists the capabilities that network namespaces need and this process lacks. Linux only. */
-export function listMissingCapabilities(): readonly string[] {
+export function listMissingLinuxCapabilities(): readonly string[] {
   const effective = /^CapEff:\s*([0-9a-f]+)/m.exec(fs.readFileSync("/proc/self/status", "utf8"))?.[1] ?? "0"
   const bits = { CAP_NET_ADMIN: 12n, CAP_NET_RAW: 13n, CAP_SYS_ADMIN: 21n }
   return Object.entries(bits).flatMap(([name, bit]) => ((BigInt(`0x${effective}`) >> bit) & 1n ? [] : name))
@@ -36,26 +36,28 @@ export function listMissingCapabilities(): readonly string[] {
  * Reserves the lab's name and directory, after cleaning up a killed lab of that name.
  * @throws {UserError} if the name is in use.
  */
-export async function acquireLabNameLock(lab: LabLayout): Promise<void> {
+export async function acquireTestLabLock(lab: TestLabLayout): Promise<void> {
   try {
-    fs.mkdirSync(getLabRootDirectory(), { recursive: true, mode: 0o700 })
+    fs.mkdirSync(getTestLabRootDirectory(), { recursive: true, mode: 0o700 })
   } catch (error) {
     throw new UserError(
-      `Cannot create ${getLabRootDirectory()}: ${describeSystemError(error)}. Set ${labRootDirectoryEnvVar} to another directory.`,
+      `Cannot create ${getTestLabRootDirectory()}: ${describeSystemError(error)}. Set ${testLabRootDirectoryEnvVar} to another directory.`,
     )
   }
-  if (!isLabRootDirectoryTrusted())
+  if (!isTestLabRootOwnedByCurrentUser())
     throw new UserError(
-      `${getLabRootDirectory()} belongs to another user. Set ${labRootDirectoryEnvVar} to a directory of your own.`,
+      `${getTestLabRootDirectory()} belongs to another user. Set ${testLabRootDirectoryEnvVar} to a directory of your own.`,
     )
-  const owner = readLabProcessId(lab.name)
+  const owner = readTestLabProcessId(lab.name)
   if (owner !== undefined) {
     throw new UserError(`The lab ${lab.name} is already running (process ${owner}). Stop it, or choose another --name.`)
   }
-  await cleanUpLabAndReleaseNameLock(lab)
+  await tearDownTestLab(lab)
   try {
     fs.mkdirSync(lab.directory, { recursive: true, mode: 0o700 })
-    fs.writeFileSync(`${lab.directory}/pid`, `${process.pid} ${readProcessStartTicks(process.pid)}\n`, { flag: "wx" })
+    fs.writeFileSync(`${lab.directory}/pid`, `${process.pid} ${readProcessStartTimeTicks(process.pid)}\n`, {
+      flag: "wx",
+    })
   } catch (error) {
     const code = (error as NodeJS.ErrnoException).code
     if (code === "EEXIST") throw new UserError(`The lab ${lab.name} is already starting.`)
@@ -64,14 +66,14 @@ export async function acquireLabNameLock(lab: LabLayout): Promise<void> {
 }
 
 /** Kills the lab's remaining processes, and removes its namespaces and files. */
-export async function cleanUpLabAndReleaseNameLock(lab: LabLayout): Promise<void> {
+export async function tearDownTestLab(lab: TestLabLayout): Promise<void> {
   for (const pid of findOrphanedProcesses(lab)) killProcess(pid)
-  await removeLabNetwork(lab)
+  await removeTestLabNetwork(lab)
   fs.rmSync(lab.directory, { recursive: true, force: true })
 }
 
 /** Lists the surviving processes of a killed lab. Checks their command lines, since process IDs are reused. */
-function findOrphanedProcesses(lab: LabLayout): number[] {
+function findOrphanedProcesses(lab: TestLabLayout): number[] {
   const files = fs.existsSync(lab.directory) ? fs.readdirSync(lab.directory) : []
   return files
     .filter((file) => file.endsWith(".pid"))

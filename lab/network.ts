@@ -1,15 +1,15 @@
 import fs from "node:fs"
 import { UserError } from "../common/user-error.ts"
-import { type LabClient, createNetnsLabClient } from "./client.ts"
-import { gossipPort, type LabHost, listLabHosts, type LabLayout } from "./layout.ts"
+import { type TestLabHttpClient, createNetnsTestLabClient } from "./client.ts"
+import { gossipPort, type TestLabHost, listTestLabHosts, type TestLabLayout } from "./layout.ts"
 import { getFirstLine, runIpCommandsInNamespace, runProgram, killProcess } from "./run.ts"
 
 /**
  * Builds all namespaces, links, addresses and routes, without changing the machine's own network. If it fails, the caller must
  * clean up.
  */
-export async function buildLabNetwork(lab: LabLayout): Promise<void> {
-  await connectLabHosts(lab, listLabHosts(lab))
+export async function buildTestLabNetwork(lab: TestLabLayout): Promise<void> {
+  await connectTestLabHosts(lab, listTestLabHosts(lab))
   const { wan, wan6, bgp, bgp6, layer2, layer2v6 } = lab.subnets
   for (const node of lab.nodes) {
     await runIpCommandsInNamespace(node.namespace, [
@@ -31,7 +31,7 @@ export async function buildLabNetwork(lab: LabLayout): Promise<void> {
  * between the client and the router.
  * @throws {UserError} if a namespace or link cannot be created.
  */
-export async function connectLabHosts(lab: LabLayout, hosts: readonly LabHost[]): Promise<void> {
+export async function connectTestLabHosts(lab: TestLabLayout, hosts: readonly TestLabHost[]): Promise<void> {
   for (const host of hosts) {
     // Run `ip netns add` in a temporary network namespace. The command ends by reentering the namespace in which it started, and
     // a process in a user namespace is not allowed to enter the machine's network namespace.
@@ -81,7 +81,7 @@ export async function connectLabHosts(lab: LabLayout, hosts: readonly LabHost[])
 }
 
 /** Connects a host's `eth0` to the bridge. */
-async function plugIn(lab: LabLayout, host: LabHost): Promise<void> {
+async function plugIn(lab: TestLabLayout, host: TestLabHost): Promise<void> {
   // Skip duplicate address detection, so that link-local addresses are usable at once.
   await setSysctls(host, { "net.ipv6.conf.default.accept_dad": 0 })
   await runIpCommandsInNamespace(lab.switch.namespace, [
@@ -100,14 +100,14 @@ async function plugIn(lab: LabLayout, host: LabHost): Promise<void> {
  * Sets kernel parameters in a host's network namespace.
  * @throws {UserError} if one cannot be set.
  */
-export async function setSysctls(host: LabHost, values: Readonly<Record<string, number>>): Promise<void> {
+export async function setSysctls(host: TestLabHost, values: Readonly<Record<string, number>>): Promise<void> {
   const script = Object.entries(values).map(([key, value]) => `echo ${value} > /proc/sys/${key.replaceAll(".", "/")}`)
   const result = await runProgram("ip", ["netns", "exec", host.namespace, "sh", "-ec", script.join("\n")])
   if (result.code !== 0) throw new UserError(`cannot set the sysctls of ${host.name}: ${getFirstLine(result.error)}`)
 }
 
 /** Kills the processes in the lab's namespaces, and removes the namespaces. Idempotent. */
-export async function removeLabNetwork(lab: LabLayout): Promise<void> {
+export async function removeTestLabNetwork(lab: TestLabLayout): Promise<void> {
   // Find the network namespaces by name pattern, because an earlier lab with the same name may have had more nodes.
   const own = new RegExp(`^troupe-${lab.name}-(switch|client|router|control-plane|node-\\d+)$`)
   const existing = fs.existsSync("/run/netns") ? fs.readdirSync("/run/netns") : []
@@ -119,7 +119,7 @@ export async function removeLabNetwork(lab: LabLayout): Promise<void> {
 }
 
 /** Returns the node names by MAC address. */
-export async function readNodeMacs(lab: LabLayout): Promise<ReadonlyMap<string, string>> {
+export async function readNodeMacs(lab: TestLabLayout): Promise<ReadonlyMap<string, string>> {
   const macs = new Map<string, string>()
   for (const node of lab.nodes) {
     const { out } = await runProgram("ip", ["-n", node.namespace, "-j", "link", "show", "eth0"])
@@ -130,24 +130,24 @@ export async function readNodeMacs(lab: LabLayout): Promise<ReadonlyMap<string, 
 }
 
 /** The lab's network, real or simulated. */
-export interface LabNetwork {
+export interface TestLabNetwork {
   readonly kind: "real" | "simulated"
   /** Node names by MAC address. */
   readonly macs: ReadonlyMap<string, string>
-  readonly client: LabClient
+  readonly client: TestLabHttpClient
   /** Takes the node's link down, or brings it up again. */
-  cutLink(node: LabHost, isCut: boolean): Promise<void>
+  cutLink(node: TestLabHost, isCut: boolean): Promise<void>
   /** Drops gossip from and to the node, or lets it pass again. Other traffic is not affected. */
-  cutGossip(node: LabHost, isCut: boolean): Promise<void>
+  cutGossip(node: TestLabHost, isCut: boolean): Promise<void>
 }
 
-/** Builds the lab's network from namespaces. `removeLabNetwork` removes it. */
-export async function startNetnsLabNetwork(lab: LabLayout): Promise<LabNetwork> {
-  await buildLabNetwork(lab)
+/** Builds the lab's network from namespaces. `removeTestLabNetwork` removes it. */
+export async function startNetnsTestLabNetwork(lab: TestLabLayout): Promise<TestLabNetwork> {
+  await buildTestLabNetwork(lab)
   return {
     kind: "real",
     macs: await readNodeMacs(lab),
-    client: createNetnsLabClient(lab),
+    client: createNetnsTestLabClient(lab),
     cutLink: ({ name }, isCut) =>
       runIpCommandsInNamespace(lab.switch.namespace, [`link set ${name} ${isCut ? "down" : "up"}`]),
     async cutGossip(node, isCut) {

@@ -1,9 +1,9 @@
 import { omitUndefined } from "../common/omit-undefined.ts"
-import type { LabKubernetesObject } from "./kube.ts"
-import { type LabHost, type LabLayout, labNodeAsn, labRouterAsn } from "./layout.ts"
+import type { KubernetesManifestJson } from "./kube.ts"
+import { type TestLabHost, type TestLabLayout, testLabNodeAsn, testLabRouterAsn } from "./layout.ts"
 
 /** The namespace in which the lab runs Troupe. */
-export const labInstallNamespace = "metallb-system"
+export const testLabInstallNamespace = "metallb-system"
 const speakerLabels = { app: "metallb", component: "speaker" }
 /** The label selector of the speaker Pods. */
 export const speakerPodLabelSelector = Object.entries(speakerLabels)
@@ -16,10 +16,10 @@ const buildObject = (apiVersion: string, kind: string, name: string, namespace?:
   metadata: namespace === undefined ? { name } : { name, namespace },
 })
 
-export const buildNamespaceManifest = (name: string): LabKubernetesObject => buildObject("v1", "Namespace", name)
+export const buildNamespaceManifest = (name: string): KubernetesManifestJson => buildObject("v1", "Namespace", name)
 
 /** Returns a Ready Node with the host's addresses. */
-export function buildNodeManifest(host: LabHost): LabKubernetesObject {
+export function buildNodeManifest(host: TestLabHost): KubernetesManifestJson {
   return {
     apiVersion: "v1",
     kind: "Node",
@@ -35,15 +35,15 @@ export function buildNodeManifest(host: LabHost): LabKubernetesObject {
   }
 }
 
-const listIps = (host: LabHost) => [{ ip: host.address }, { ip: host.address6 }]
+const listIps = (host: TestLabHost) => [{ ip: host.address }, { ip: host.address6 }]
 
 /** Returns the speaker Pod of a node, which is Ready if `isRunning`. */
-export function buildSpeakerPod(host: LabHost, isRunning: boolean, restartCount: number): LabKubernetesObject {
+export function buildSpeakerPod(host: TestLabHost, isRunning: boolean, restartCount: number): KubernetesManifestJson {
   const status = isRunning ? "True" : "False"
   return {
     apiVersion: "v1",
     kind: "Pod",
-    metadata: { name: `speaker-${host.name}`, namespace: labInstallNamespace, labels: speakerLabels },
+    metadata: { name: `speaker-${host.name}`, namespace: testLabInstallNamespace, labels: speakerLabels },
     spec: { nodeName: host.name, hostNetwork: true, containers: [{ name: "speaker", image: "troupe" }] },
     status: {
       phase: "Running",
@@ -62,19 +62,19 @@ export function buildSpeakerPod(host: LabHost, isRunning: boolean, restartCount:
   }
 }
 
-const buildCustomResource = (version: string, kind: string, name: string, spec: unknown): LabKubernetesObject => ({
-  ...buildObject(`metallb.io/${version}`, kind, name, labInstallNamespace),
+const buildCustomResource = (version: string, kind: string, name: string, spec: unknown): KubernetesManifestJson => ({
+  ...buildObject(`metallb.io/${version}`, kind, name, testLabInstallNamespace),
   spec,
 })
 
 /** Builds an IPAddressPool with these addresses, and an L2Advertisement that lets any node announce them. */
-export const buildPoolWithL2Advertisement = (name: string, addresses: readonly string[]): LabKubernetesObject[] => [
+export const buildPoolWithL2Advertisement = (name: string, addresses: readonly string[]): KubernetesManifestJson[] => [
   buildCustomResource("v1beta1", "IPAddressPool", name, { addresses }),
   buildCustomResource("v1beta1", "L2Advertisement", name, { ipAddressPools: [name] }),
 ]
 
 /** Returns the lab's MetalLB resources: a layer 2 pool and, if the lab has a router, a BGP pool and a BGPPeer. */
-export function buildLabConfiguration(lab: LabLayout, hasRouter = true): LabKubernetesObject[] {
+export function buildDemoPoolsAndBgpPeer(lab: TestLabLayout, hasRouter = true): KubernetesManifestJson[] {
   const layer2 = buildPoolWithL2Advertisement("segment", ["192.0.2.200-192.0.2.219", "2001:db8:1::200-2001:db8:1::21f"])
   if (!hasRouter) return layer2
   return [
@@ -86,8 +86,8 @@ export function buildLabConfiguration(lab: LabLayout, hasRouter = true): LabKube
     }),
     buildCustomResource("v1beta1", "BGPAdvertisement", "routed", { ipAddressPools: ["routed"] }),
     buildCustomResource("v1beta2", "BGPPeer", "router", {
-      myASN: labNodeAsn,
-      peerASN: labRouterAsn,
+      myASN: testLabNodeAsn,
+      peerASN: testLabRouterAsn,
       peerAddress: lab.router.address,
       dualStackAddressFamily: true,
       enableGracefulRestart: true,
@@ -96,7 +96,7 @@ export function buildLabConfiguration(lab: LabLayout, hasRouter = true): LabKube
 }
 
 /** Returns a LoadBalancer Service with port 80, IPv4 or dual-stack. */
-export function buildLabServiceManifest(name: string, pool?: string, isDualStack = false): LabKubernetesObject {
+export function buildTestLabServiceManifest(name: string, pool?: string, isDualStack = false): KubernetesManifestJson {
   return {
     apiVersion: "v1",
     kind: "Service",
@@ -119,8 +119,8 @@ export function buildLabServiceManifest(name: string, pool?: string, isDualStack
 export function buildEndpointSlice(
   service: { namespace: string; name: string },
   family: "IPv4" | "IPv6",
-  ready: readonly LabHost[],
-): LabKubernetesObject {
+  ready: readonly TestLabHost[],
+): KubernetesManifestJson {
   return {
     apiVersion: "discovery.k8s.io/v1",
     kind: "EndpointSlice",

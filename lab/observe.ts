@@ -1,11 +1,11 @@
-import type { LabKubernetesObject } from "./kube.ts"
-import type { Lab } from "./lab.ts"
-import { type LabRouterBgpRoute, readLabRouterBgpRoutes } from "./router.ts"
+import type { KubernetesManifestJson } from "./kube.ts"
+import type { TestLab } from "./lab.ts"
+import { type TestLabRouterBgpRoute, readTestLabRouterBgpRoutes } from "./router.ts"
 
 /** The observed state of a lab: the result of an HTTP request to each Service address, and the routes of the lab's router. */
-export interface LabServiceReachabilityAndRoutes {
+export interface ObservedTestLabState {
   readonly services: readonly ServiceReachability[]
-  readonly routes: readonly LabRouterBgpRoute[]
+  readonly routes: readonly TestLabRouterBgpRoute[]
 }
 
 interface ServiceReachability {
@@ -20,10 +20,10 @@ interface ServiceReachability {
 }
 
 /** Sends an HTTP request from the lab's client to every Service address, and reads the BGP routes of the lab's router. */
-export async function readLabServiceReachabilityAndRoutes(lab: Lab): Promise<LabServiceReachabilityAndRoutes> {
+export async function observeTestLabState(lab: TestLab): Promise<ObservedTestLabState> {
   const [services, routes] = await Promise.all([
     lab.kube.list("/api/v1/services"),
-    lab.hasRouter ? readLabRouterBgpRoutes(lab.layout) : [],
+    lab.hasRouter ? readTestLabRouterBgpRoutes(lab.layout) : [],
   ])
   const balanced = services.filter((service) => (service["spec"] as { type?: string }).type === "LoadBalancer")
   return {
@@ -38,13 +38,13 @@ export async function readLabServiceReachabilityAndRoutes(lab: Lab): Promise<Lab
 }
 
 async function observeService(
-  lab: Lab,
-  service: LabKubernetesObject,
+  lab: TestLab,
+  service: KubernetesManifestJson,
   ip: string | undefined,
 ): Promise<ServiceReachability> {
   const { name, namespace } = service.metadata
   const fetched = ip === undefined ? undefined : await lab.network.client.request(ip, 1)
-  const mac = isInLabNodeSubnet(ip) ? await lab.network.client.getLearnedMac(ip) : undefined
+  const mac = isInTestLabNodeSubnet(ip) ? await lab.network.client.getLearnedMac(ip) : undefined
   return {
     name: namespace === "default" ? name : `${namespace}/${name}`,
     ip,
@@ -55,11 +55,11 @@ async function observeService(
 }
 
 /** Returns true if `ip` is in the IPv4 or IPv6 subnet that the lab's nodes share. */
-export const isInLabNodeSubnet = (ip: string | undefined): ip is string =>
+export const isInTestLabNodeSubnet = (ip: string | undefined): ip is string =>
   ip?.startsWith("192.0.2.") === true || ip?.startsWith("2001:db8:1::") === true
 
 /** Returns the ingress addresses in a Service's status. */
-export function getServiceIps(service: LabKubernetesObject): string[] {
+export function getServiceIps(service: KubernetesManifestJson): string[] {
   const status = service["status"] as { loadBalancer?: { ingress?: { ip?: string }[] } } | undefined
   return (status?.loadBalancer?.ingress ?? []).flatMap(({ ip }) => ip ?? [])
 }

@@ -1,6 +1,6 @@
-import { getLabRootDirectory, labRootDirectoryEnvVar } from "../admin/connect/local-labs.ts"
+import { getTestLabRootDirectory, testLabRootDirectoryEnvVar } from "../admin/connect/local-labs.ts"
 import { UserError } from "../common/user-error.ts"
-import { listMissingCapabilities } from "./lock.ts"
+import { listMissingLinuxCapabilities } from "./lock.ts"
 import { isProgramInstalled, runProgram } from "./run.ts"
 
 /**
@@ -23,7 +23,7 @@ const trial = `${mountNetnsDirectory}
 unshare --net ip netns add trial
 ip netns exec trial sh -ec 'ip link add type bridge; ip link add type veth; echo 1 > /proc/sys/net/ipv6/conf/all/forwarding'`
 
-/** Returns true if `restartInUserNamespace` has started this process in a Linux user namespace. */
+/** Returns true if `restartThisProcessInUserNamespace` has started this process in a Linux user namespace. */
 export const isInUserNamespace = (): boolean => process.env[userNamespaceVariable] !== undefined
 
 /**
@@ -39,7 +39,7 @@ export async function detectNetworkNamespaceAccess(): Promise<NetworkNamespaceAc
   if (missing.length > 0) return { kind: "unavailable", advice: `install ${missing.join(", ")}` }
   const succeeds = async (flags: readonly string[]) =>
     (await runProgram("unshare", [...flags, "sh", "-ec", trial])).code === 0
-  if (listMissingCapabilities().length === 0 && (await succeeds(["--mount"]))) return { kind: "direct" }
+  if (listMissingLinuxCapabilities().length === 0 && (await succeeds(["--mount"]))) return { kind: "direct" }
   if (await succeeds(userNamespaceFlags)) return { kind: "user-namespace" }
   const advice =
     process.getuid?.() === 0
@@ -53,10 +53,14 @@ export async function detectNetworkNamespaceAccess(): Promise<NetworkNamespaceAc
  * that a browser and kubectl reach the web page and the API server.
  * @throws {UserError} if the process cannot be replaced.
  */
-export function restartInUserNamespace(): never {
+export function restartThisProcessInUserNamespace(): never {
   const command = [process.execPath, ...process.execArgv, ...process.argv.slice(1)]
   const unshare = ["unshare", ...userNamespaceFlags, "sh", "-ec", `${mountNetnsDirectory}; exec "$@"`, "-", ...command]
-  const env = { ...process.env, [userNamespaceVariable]: "true", [labRootDirectoryEnvVar]: getLabRootDirectory() }
+  const env = {
+    ...process.env,
+    [userNamespaceVariable]: "true",
+    [testLabRootDirectoryEnvVar]: getTestLabRootDirectory(),
+  }
   process.execve?.("/usr/bin/env", ["env", ...unshare], env)
   throw new UserError("Cannot enter a user namespace. Use --network simulated.")
 }

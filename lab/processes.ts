@@ -17,11 +17,11 @@ export interface SupervisedProgram {
 /** A program that runs inside the lab's own process. */
 interface InlineProgram {
   readonly name: string
-  readonly start: (logFile: string) => LabProgramHandle
+  readonly start: (logFile: string) => ChildProcessHandle
 }
 
 /** A handle to a program that the lab has started. A restart of the program creates a new handle. */
-export interface LabProgramHandle {
+export interface ChildProcessHandle {
   readonly pid?: number | undefined
   /** Resolves when the program has ended, with its exit code or the name of the signal that killed it. */
   readonly ended: Promise<string>
@@ -29,7 +29,7 @@ export interface LabProgramHandle {
 }
 
 /** Returns the command that runs `troupe` with the Node.js binary of this process. */
-export const buildTroupeCommand = (...args: readonly string[]): Pick<SupervisedProgram, "command" | "args"> => ({
+export const buildCommandLineToRunCli = (...args: readonly string[]): Pick<SupervisedProgram, "command" | "args"> => ({
   command: process.execPath,
   args: [main, ...args],
 })
@@ -49,7 +49,7 @@ export interface ProcessSupervisor {
 
 interface Entry {
   readonly program: SupervisedProgram | InlineProgram
-  child: LabProgramHandle | undefined
+  child: ChildProcessHandle | undefined
   shouldRun: boolean
   restarts: number
   startedMs: number
@@ -129,7 +129,7 @@ export function createProcessSupervisor(
   }
 }
 
-function spawnProgram({ namespace, command, args }: SupervisedProgram, logFile: string): LabProgramHandle {
+function spawnProgram({ namespace, command, args }: SupervisedProgram, logFile: string): ChildProcessHandle {
   const log = fs.openSync(logFile, "a")
   const [file, words] =
     namespace === undefined ? [command, args] : ["ip", ["netns", "exec", namespace, command, ...args]]

@@ -1,21 +1,21 @@
 import fs from "node:fs"
-import { type LabLayout, labNodeAsn, labRouterAsn } from "./layout.ts"
+import { type TestLabLayout, testLabNodeAsn, testLabRouterAsn } from "./layout.ts"
 import type { SupervisedProgram } from "./processes.ts"
 import { isProgramInstalled, runProgram } from "./run.ts"
 
-export interface LabRouterBgpRoute {
+export interface TestLabRouterBgpRoute {
   readonly prefix: string
   readonly nextHops: readonly string[]
 }
 
 export const isBirdInstalled = (): Promise<boolean> => isProgramInstalled("bird")
 
-const getControlSocketPath = (lab: LabLayout): string => `${lab.directory}/bird.ctl`
+const getControlSocketPath = (lab: TestLabLayout): string => `${lab.directory}/bird.ctl`
 
-export const getRouterLogPath = (lab: LabLayout): string => `${lab.directory}/bird.log`
+export const getRouterLogPath = (lab: TestLabLayout): string => `${lab.directory}/bird.log`
 
 /** Configures BIRD as a top-of-rack router with ECMP and one eBGP neighbor per node. `bfdMs`, if set, is the BFD interval. */
-export function prepareBirdRouterCommand(lab: LabLayout, bfdMs?: number): SupervisedProgram {
+export function prepareBirdRouterCommand(lab: TestLabLayout, bfdMs?: number): SupervisedProgram {
   const file = `${lab.directory}/bird.conf`
   fs.writeFileSync(file, renderBirdConfig(lab, bfdMs))
   return {
@@ -26,12 +26,12 @@ export function prepareBirdRouterCommand(lab: LabLayout, bfdMs?: number): Superv
   }
 }
 
-function renderBirdConfig(lab: LabLayout, bfdMs: number | undefined): string {
+function renderBirdConfig(lab: TestLabLayout, bfdMs: number | undefined): string {
   const bfd = bfdMs === undefined ? [] : [`protocol bfd { interface "*" { interval ${bfdMs} ms; multiplier 3; }; }`]
   const neighbors = lab.nodes.map(
     (node) => `protocol bgp ${node.name.replace("-", "")} {
-  local ${lab.router.address} as ${labRouterAsn};
-  neighbor ${node.address} as ${labNodeAsn};
+  local ${lab.router.address} as ${testLabRouterAsn};
+  neighbor ${node.address} as ${testLabNodeAsn};
   passive on;
   bfd ${bfdMs === undefined ? "off" : "on"};
   graceful restart aware;
@@ -51,13 +51,13 @@ ${[...bfd, ...neighbors].join("\n")}
 }
 
 /** Returns the router's BGP table, or an empty list if BIRD does not respond. */
-export async function readLabRouterBgpRoutes(lab: LabLayout): Promise<readonly LabRouterBgpRoute[]> {
+export async function readTestLabRouterBgpRoutes(lab: TestLabLayout): Promise<readonly TestLabRouterBgpRoute[]> {
   const { out } = await runProgram("birdc", ["-s", getControlSocketPath(lab), "show", "route"])
   return parseBirdRoutes(out)
 }
 
 /** Returns the next hops of the prefix in the router's kernel. */
-export async function readKernelNextHops(lab: LabLayout, prefix: string): Promise<readonly string[]> {
+export async function readKernelNextHops(lab: TestLabLayout, prefix: string): Promise<readonly string[]> {
   const family = prefix.includes(":") ? "-6" : "-4"
   const { out } = await runProgram("ip", ["-n", lab.router.namespace, family, "-j", "route", "show", prefix])
   const routes = JSON.parse(out || "[]") as { gateway?: string; nexthops?: { gateway: string }[] }[]
@@ -65,7 +65,7 @@ export async function readKernelNextHops(lab: LabLayout, prefix: string): Promis
 }
 
 /** Parses `birdc show route`. A prefix starts a group, to which the indented `via` lines belong. Further paths omit the prefix. */
-export function parseBirdRoutes(birdcOutput: string): readonly LabRouterBgpRoute[] {
+export function parseBirdRoutes(birdcOutput: string): readonly TestLabRouterBgpRoute[] {
   const routes = new Map<string, string[]>()
   let prefix: string | undefined
   for (const line of birdcOutput.split("\n")) {

@@ -1,11 +1,11 @@
 import fs from "node:fs"
 import { fileURLToPath } from "node:url"
-import type { Lab } from "./lab.ts"
+import type { TestLab } from "./lab.ts"
 import { getKubeconfigPath } from "./layout.ts"
 import { isInUserNamespace } from "./privileges.ts"
 
 /** Returns commands that the user can try in another terminal. */
-export function listSuggestedLabCommands(lab: Lab): readonly string[] {
+export function listSuggestedTestLabCommands(lab: TestLab): readonly string[] {
   return [
     "Inspect the lab from another terminal:",
     `  export KUBECONFIG=${getKubeconfigPath(lab.layout)}`,
@@ -15,7 +15,7 @@ export function listSuggestedLabCommands(lab: Lab): readonly string[] {
   ]
 }
 
-const listClientHints = ({ layout }: Lab): readonly string[] => [
+const listClientHints = ({ layout }: TestLab): readonly string[] => [
   "Send a request as the client:",
   ...(isInUserNamespace() ? [`  nsenter --target ${process.pid} --user --mount --preserve-credentials \\`] : []),
   `  ip netns exec ${layout.client.namespace} curl http://192.0.2.200/`,

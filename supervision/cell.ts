@@ -9,7 +9,7 @@ import type { ActorTreeNode } from "./introspection.ts"
 import type { ActorRuntime } from "./kernel.ts"
 import { type ActorTimerOrLifecycleNotification, Mailbox, cancelledActorMessageMarker } from "./mailbox.ts"
 import type { ActorRef } from "./reference.ts"
-import type { RunnableTask } from "./run-queue.ts"
+import type { ActorRunQueueEntry } from "./run-queue.ts"
 import { snapshotActor } from "./tree-node.ts"
 
 type AnyActor = Actor<unknown, unknown, unknown>
@@ -37,7 +37,7 @@ const maxMessagesPerRun = 32
  * One run of an actor, from start to exit. Its phases are waiting → starting → running → stopping → dead. When it stops or
  * crashes, it waits for the current message handler, stops its children, and then calls the actor's `stop` function.
  */
-export class ActorInstance extends NactActor implements RunnableTask {
+export class ActorInstance extends NactActor implements ActorRunQueueEntry {
   readonly kernel: ActorRuntime
   readonly spec: ChildActorSpecWithDefaults
   readonly parentCell: ActorInstance | undefined

@@ -6,7 +6,7 @@ export interface PerThreadActorCounters {
   readonly deadLetters: Readonly<Partial<Record<UndeliveredMessageReason, number>>>
 }
 
-export const zeroPerThreadActorCounters: PerThreadActorCounters = {
+export const initialPerThreadActorCounters: PerThreadActorCounters = {
   counters: { deadLetters: 0, restarts: 0, actors: 0, messages: 0 },
   deadLetters: {},
 }

@@ -5,7 +5,7 @@ import type { ActorContext } from "./actor.ts"
 import type { ActorRef } from "./reference.ts"
 
 /*
- * Desired state by key. The owner keeps a `VersionedDesiredState` and sends its updates; each recipient applies them to a `DesiredStateReplica`.
+ * Desired state by key. The owner keeps a `ReplicatedDesiredStateMap` and sends its updates; each recipient applies them to a `DesiredStateMapReplica`.
  * An update carries only the keys that changed. The full state is sent first, after a restart, and after a gap.
  *
  *   owner ── full v1 ── v1→v2 ── (v2→v3 is lost) ── v3→v4 ──►  replica
@@ -14,9 +14,9 @@ import type { ActorRef } from "./reference.ts"
  */
 
 /** A full or incremental update of an actor's desired state, for other actors that keep a copy. It can cross threads. */
-export interface DesiredStateUpdate<Header, Key, Value> {
+export interface DesiredStateMapUpdate<Header, Key, Value> {
   /** The actor that owns the desired state. When it restarts, it gets a new `uid` and its version numbers start over. */
-  readonly owner: ActorRef<DesiredStateResyncRequest>
+  readonly owner: ActorRef<FullStateResendRequest>
   /** The name of the data set that this update belongs to, such as `routes`. One actor can publish several data sets. */
   readonly topic: string
   /** The version of the desired state that this incremental update applies to. Absent if the update is a full copy. */
@@ -29,7 +29,7 @@ export interface DesiredStateUpdate<Header, Key, Value> {
 }
 
 /** Asks the actor that owns a desired state to send all of it again, because an update was missed. */
-export interface DesiredStateResyncRequest {
+export interface FullStateResendRequest {
   readonly kind: "resync"
   readonly topic: string
 }
@@ -41,20 +41,20 @@ export interface DesiredStateSavedForActorRestart<Header, Key, Value> {
 }
 
 /** How often an actor sends the version number of its desired state to the replicas, so that they notice a lost update. */
-export const desiredStateVersionSendIntervalMs = 10_000
+export const replicaVersionCheckIntervalMs = 10_000
 
 /**
  * A versioned key-value map that one actor owns and replicates to other actors with incremental updates. The `header` holds
  * settings that belong to no single key. Do not mutate the header or a value after setting it.
  */
-export class VersionedDesiredState<Header, Key, Value> {
-  readonly #origin: Pick<DesiredStateUpdate<Header, Key, Value>, "owner" | "topic">
+export class ReplicatedDesiredStateMap<Header, Key, Value> {
+  readonly #origin: Pick<DesiredStateMapUpdate<Header, Key, Value>, "owner" | "topic">
   #entries = new Map<Key, Value>()
   #changes = new Map<Key, Value | undefined>()
   #header: Header | undefined
   #version = 0
 
-  constructor(owner: ActorRef<DesiredStateResyncRequest>, topic: string) {
+  constructor(owner: ActorRef<FullStateResendRequest>, topic: string) {
     this.#origin = { owner, topic }
   }
 
@@ -86,7 +86,7 @@ export class VersionedDesiredState<Header, Key, Value> {
    * Creates the next version of the desired state, and returns an update with the changes since the previous version. Returns
    * undefined if nothing has changed. The first update contains the whole state.
    */
-  commit(header: Header): DesiredStateUpdate<Header, Key, Value> | undefined {
+  commit(header: Header): DesiredStateMapUpdate<Header, Key, Value> | undefined {
     const entries = this.#changes
     const hasNewHeader = !isDeepStrictEqual(header, this.#header)
     if (this.isPublished && !hasNewHeader && entries.size === 0) return undefined
@@ -104,7 +104,7 @@ export class VersionedDesiredState<Header, Key, Value> {
   }
 
   /** Returns an update with a full copy of the desired state, or undefined if no desired state has been set yet. */
-  fullUpdate(): DesiredStateUpdate<Header, Key, Value> | undefined {
+  fullUpdate(): DesiredStateMapUpdate<Header, Key, Value> | undefined {
     if (this.#header === undefined) return undefined
     return { ...this.#origin, version: this.#version, header: this.#header, entries: new Map(this.#entries) }
   }
@@ -113,7 +113,7 @@ export class VersionedDesiredState<Header, Key, Value> {
    * Returns an empty update that carries only the current version number, so that an actor with a copy of the desired state can
    * detect a missed update. Returns undefined before the first `commit`.
    */
-  versionCheck(): DesiredStateUpdate<Header, Key, Value> | undefined {
+  versionCheck(): DesiredStateMapUpdate<Header, Key, Value> | undefined {
     if (!this.isPublished) return undefined
     return { ...this.#origin, baseVersion: this.#version, version: this.#version, entries: new Map() }
   }
@@ -126,7 +126,7 @@ export class VersionedDesiredState<Header, Key, Value> {
 }
 
 /** A copy of the desired state that another actor publishes. Applying that actor's updates keeps the copy current. */
-export class DesiredStateReplica<Header, Key, Value> {
+export class DesiredStateMapReplica<Header, Key, Value> {
   readonly #entries = new Map<Key, Value>()
   #header: Header | undefined
   #ownerUid: number | undefined
@@ -148,7 +148,7 @@ export class DesiredStateReplica<Header, Key, Value> {
    * from the owning actor, and returns undefined.
    */
   apply(
-    update: DesiredStateUpdate<Header, Key, Value>,
+    update: DesiredStateMapUpdate<Header, Key, Value>,
     context: Pick<ActorContext<never>, "send">,
   ): ReadonlyMap<Key, Value | undefined> | undefined {
     const { owner, topic, baseVersion, version, header, entries } = update

@@ -1,7 +1,7 @@
 import type {
   CancelFunction,
   DatagramSocketApi,
-  Endpoint,
+  IpAndPort,
   HostNetworkReader,
   KernelRoutingApi,
   NetworkError,
@@ -59,7 +59,7 @@ export interface RandomNumberSource {
 
 /** UDP and TCP sockets. */
 export interface SocketApi {
-  openUdp(at: Endpoint, on: UdpHandlers): Promise<NetworkResult<BoundUdpSocket>>
+  openUdp(at: IpAndPort, on: UdpHandlers): Promise<NetworkResult<BoundUdpSocket>>
   listenTcp(at: TcpListenOptions, on: TcpListenerHandlers): Promise<NetworkResult<TcpListener>>
   /** Starts to connect and returns immediately. `on.opened` reports success. `on.closed` is always called exactly once. */
   connectTcp(to: TcpConnectOptions, on: TcpHandlers): TcpConnection
@@ -83,19 +83,19 @@ export interface SocketApi {
 /** Callbacks for a `BoundUdpSocket`. */
 export interface UdpHandlers {
   /** Called for each datagram. The handler may keep `bytes`. */
-  datagram(bytes: Uint8Array, from: Endpoint): void
+  datagram(bytes: Uint8Array, from: IpAndPort): void
   error(error: NetworkError): void
 }
 /** A bound UDP socket. */
 export interface BoundUdpSocket {
-  readonly local: Endpoint
+  readonly local: IpAndPort
   /** Sends a datagram. Never throws; failures go to `on.error`. */
-  send(bytes: Uint8Array, to: Endpoint): void
+  send(bytes: Uint8Array, to: IpAndPort): void
   close(): void
 }
 
 /** The address and socket options of a TCP listener. */
-export interface TcpListenOptions extends Endpoint {
+export interface TcpListenOptions extends IpAndPort {
   /** If set, the listener has IPV6_V6ONLY, so that another listener can use the port for IPv4. */
   readonly onlyIpv6?: true
   /** Binds the listener to this interface or VRF. */
@@ -110,7 +110,7 @@ export interface TcpListenerHandlers {
 }
 /** A listening TCP socket. */
 export interface TcpListener {
-  readonly local: Endpoint
+  readonly local: IpAndPort
   /** Sets the TCP MD5 or TCP-AO key for new connections from `peer`. `{}` removes the key. Absent if keys are unsupported. */
   readonly setKey?: (peer: string, key: TcpAuthenticationKey) => NetworkResult<void>
   /** Stops listening. Established connections stay open. */
@@ -123,7 +123,7 @@ export interface TcpAuthenticationKey {
 }
 
 /** The destination and socket options of an outgoing TCP connection. */
-export interface TcpConnectOptions extends Endpoint {
+export interface TcpConnectOptions extends IpAndPort {
   readonly timeoutMs: number
   readonly sourceAddress?: string
   /** The TCP MD5 password (RFC 2385). It requires `SocketApi.supportsTcpMd5`, and must not appear in logs or errors. */
@@ -165,11 +165,11 @@ export interface TcpHandlers {
 /** A TCP connection, as seen from the local host. */
 export interface TcpConnection {
   /** The local address and port. Undefined until the connection is established. */
-  readonly local: Endpoint | undefined
+  readonly local: IpAndPort | undefined
   /** All IP addresses of the interface that has this TCP connection's local address. Available once it is established. */
   readonly interfaceAddresses?: readonly string[]
   /** The peer's address and port. For an unnumbered BGP peer, the address is that of the router discovered on the interface. */
-  readonly remote: Endpoint
+  readonly remote: IpAndPort
   /** Queues the bytes. Returns false if the caller should wait for `drained`. */
   send(bytes: Uint8Array): boolean
   /** Sends the queued bytes, and then closes the sending side of the TCP connection (FIN). */

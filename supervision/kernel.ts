@@ -6,12 +6,12 @@ import type { ChildActorSpec, ActorExit, Log, WorkerThreadActorSpec, ActorReques
 import { ActorInstance, type ChildActorSpecWithDefaults } from "./cell.ts"
 import {
   type UndeliveredMessageReason,
-  zeroPerThreadActorCounters,
+  initialPerThreadActorCounters,
   sumPerThreadActorCounters,
   type PerThreadActorCounters,
 } from "./counters.ts"
 import { ChildSupervisor } from "./family.ts"
-import { NactLibraryAdapter } from "./nact-adapter.ts"
+import { ActorLibraryAdapter } from "./nact-adapter.ts"
 import type { ActorRef } from "./reference.ts"
 import { ActorRunQueue } from "./run-queue.ts"
 import { defaultThreadLivenessCheck, createWorkerThreadActorSpec } from "./thread-host.ts"
@@ -56,7 +56,7 @@ export class ActorRuntime {
   readonly log: Log
   readonly queue: ActorRunQueue
   readonly tree: NactSystem
-  readonly nact: NactLibraryAdapter
+  readonly nact: ActorLibraryAdapter
   /** The root supervisor, which is the parent of all top-level actors. If it crashes, the actor system stops. */
   readonly guardian: ActorInstance
   readonly deadLetters = new Map<UndeliveredMessageReason, number>()
@@ -68,7 +68,7 @@ export class ActorRuntime {
   uplink: { readonly link: InterThreadChannel; readonly rootPath: string } | undefined
   /** The latest counters from each child thread, keyed by the `uid` of the actor that runs in that thread. */
   readonly threadCounters = new Map<number, PerThreadActorCounters>()
-  #retired: PerThreadActorCounters = zeroPerThreadActorCounters
+  #retired: PerThreadActorCounters = initialPerThreadActorCounters
   readonly crashed: ActorRuntimeOptions["crashed"]
   readonly #sink: ((letter: UndeliveredActorMessage) => void) | undefined
   readonly #cells = new Map<string, ActorInstance>()
@@ -93,7 +93,7 @@ export class ActorRuntime {
         `internal error: the actor library nact cannot find the actor system ${name} that it just started`,
       )
     this.tree = tree
-    this.nact = new NactLibraryAdapter(this)
+    this.nact = new ActorLibraryAdapter(this)
     const guardian: ChildActorSpecWithDefaults = {
       id: "root",
       actor: { kind: "system", start: () => undefined, receive: (state) => state },
@@ -231,7 +231,7 @@ export class ActorRuntime {
     const threads = [...this.threadCounters.values(), this.#retired]
     const counters = { deadLetters: 0, restarts: this.restarts, actors: this.#actors, messages: this.messages }
     const own = { counters, deadLetters: Object.fromEntries(this.deadLetters) }
-    return [...threads, own].reduce(sumPerThreadActorCounters, zeroPerThreadActorCounters)
+    return [...threads, own].reduce(sumPerThreadActorCounters, initialPerThreadActorCounters)
   }
 
   /** Adds the counters of a thread that has exited to the totals. Its actor count is left out, because those actors are gone. */

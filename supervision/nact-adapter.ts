@@ -16,7 +16,7 @@ declare module "nact" {
 const idle = Symbol("idle")
 
 /** Makes nact's `dispatch`, `query`, `stop` and `spawn` work on our actors. */
-export class NactLibraryAdapter {
+export class ActorLibraryAdapter {
   readonly #kernel: ActorRuntime
 
   constructor(kernel: ActorRuntime) {

@@ -1,7 +1,7 @@
 import net from "node:net"
 import { networkInterfaces } from "node:os"
-import type { Endpoint, NetworkError } from "../common/host-network.ts"
-import { toEndpoint, toNetworkError, validateEndpoint } from "./real-udp.ts"
+import type { IpAndPort, NetworkError } from "../common/host-network.ts"
+import { toIpAndPort, toNetworkError, validateEndpoint } from "./real-udp.ts"
 import type {
   TcpListenerHandlers,
   SocketApi,
@@ -64,7 +64,7 @@ function startConnection(
   to: TcpConnectOptions,
   callbacks: TcpHandlers,
   connect: () => void,
-  remote: Endpoint = { address: to.address, port: to.port },
+  remote: IpAndPort = { address: to.address, port: to.port },
 ): TcpConnection {
   socket.setNoDelay(true)
   const connection = wrapSocket(socket, remote)
@@ -116,7 +116,7 @@ function acceptConnection(
   callbacks: TcpListenerHandlers,
   setMinimumTtl?: NonNullable<TcpConnection["setMinimumTtl"]>,
 ): void {
-  const remote = toEndpoint(socket.remoteAddress?.split("%")[0], socket.remotePort)
+  const remote = toIpAndPort(socket.remoteAddress?.split("%")[0], socket.remotePort)
   // The peer has already disconnected.
   if (remote === undefined) return void socket.destroy()
   const connection = wrapSocket(socket, remote)
@@ -164,8 +164,8 @@ export const listenTcp: SocketApi["listenTcp"] = (options, callbacks) =>
     }
   })
 
-function wrapSocket(socket: net.Socket, remote: Endpoint): TcpConnection {
-  let local: Endpoint | undefined
+function wrapSocket(socket: net.Socket, remote: IpAndPort): TcpConnection {
+  let local: IpAndPort | undefined
   let zone: string | undefined
   return {
     // Cache the local address and port. Node clears them when the socket closes, but a closed BGP session still reports them.
@@ -174,7 +174,7 @@ function wrapSocket(socket: net.Socket, remote: Endpoint): TcpConnection {
       // Strip the zone from a link-local address.
       const [address, device] = socket.localAddress?.split("%") ?? []
       zone = device
-      return (local = toEndpoint(address, socket.localPort))
+      return (local = toIpAndPort(address, socket.localPort))
     },
     get interfaceAddresses() {
       return local === undefined ? [] : listAddressesOnSameInterface(local.address, zone)

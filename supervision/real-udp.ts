@@ -1,6 +1,6 @@
 import dgram from "node:dgram"
 import { isIPv4, isIPv6 } from "node:net"
-import type { Endpoint, NetworkError } from "../common/host-network.ts"
+import type { IpAndPort, NetworkError } from "../common/host-network.ts"
 import type { SocketApi, BoundUdpSocket } from "./environment.ts"
 import { err, ok } from "../common/result.ts"
 
@@ -73,7 +73,7 @@ function lookUpLiteral(
  * Returns an error if the IP address or port is invalid. Without this check, Node would look up a host name in DNS, and would
  * silently change some out-of-range ports.
  */
-export function validateEndpoint({ address, port }: Endpoint): NetworkError | undefined {
+export function validateEndpoint({ address, port }: IpAndPort): NetworkError | undefined {
   if (!isIPv4(address) && !isIPv6(address)) return { code: "EINVAL", message: `${address} is not an IP address` }
   if (Number.isInteger(port) && port >= 0 && port <= 65_535) return undefined
   return { code: "EINVAL", message: `${port} is not a port` }
@@ -89,6 +89,6 @@ export function toNetworkError(error: unknown): NetworkError {
   return { code: code ?? "EIO", message: error.message }
 }
 
-export function toEndpoint(address: string | undefined, port: number | undefined): Endpoint | undefined {
+export function toIpAndPort(address: string | undefined, port: number | undefined): IpAndPort | undefined {
   return address === undefined || port === undefined ? undefined : { address: unmapIpv4(address), port }
 }

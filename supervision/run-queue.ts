@@ -1,7 +1,7 @@
 import { Fifo } from "./fifo.ts"
 import type { ActorEnvironment } from "./environment.ts"
 
-export interface RunnableTask {
+export interface ActorRunQueueEntry {
   run(): void
 }
 
@@ -14,9 +14,9 @@ const slowMs = 0.1
 /** Schedules all actors of a thread in time slices, so that a flood of messages does not delay timers and sockets. */
 export class ActorRunQueue {
   readonly #environment: ActorEnvironment
-  readonly #ready = new Fifo<RunnableTask>()
+  readonly #ready = new Fifo<ActorRunQueueEntry>()
   /** The queued tasks that start or stop actors. They run before messages are handled, so that shutdown is fast under load. */
-  readonly #lifecycle = new Fifo<RunnableTask>()
+  readonly #lifecycle = new Fifo<ActorRunQueueEntry>()
   #afterSlice: (() => void)[] = []
   #isArmed = false
   #sliceEndsMs = 0
@@ -28,7 +28,7 @@ export class ActorRunQueue {
     this.#environment = environment
   }
 
-  push(actor: RunnableTask): void {
+  push(actor: ActorRunQueueEntry): void {
     this.#add(actor, this.#ready)
   }
 
@@ -36,7 +36,7 @@ export class ActorRunQueue {
     this.#add({ run }, this.#lifecycle)
   }
 
-  #add(runnable: RunnableTask, lane: Fifo<RunnableTask>): void {
+  #add(runnable: ActorRunQueueEntry, lane: Fifo<ActorRunQueueEntry>): void {
     if (this.#environment.shouldInterleave === true) {
       this.#environment.immediate(() => {
         runnable.run()

@@ -5,16 +5,16 @@ import {
   encodeNodeAddressConflictProbeResult,
   addressConflictProbeConfigMapName,
 } from "../../config/address-probes.ts"
-import type { ClusterApi } from "../../config/cluster-api.ts"
+import type { KubernetesWatchAndWriteApi } from "../../config/cluster-api.ts"
 import type { ConfigMapData, ConfigMapStore } from "../../config/config-map-store.ts"
-import { isProbeBeforeAssignEnabled } from "../../config/pools.ts"
+import { shouldProbeIpBeforeAssigning } from "../../config/pools.ts"
 import type { Actor, ActorContext, ThreadEntryPoint } from "../../supervision/actor.ts"
 import type { ActorRef } from "../../supervision/reference.ts"
 import type { DetectAddressConflictRequest } from "./conflict-detector.ts"
 
 export interface AddressConflictProbeConfig {
   readonly nodeName: string
-  readonly api: Pick<ClusterApi, "watch">
+  readonly api: Pick<KubernetesWatchAndWriteApi, "watch">
   readonly store: ConfigMapStore
   readonly detector: ThreadEntryPoint<DetectAddressConflictRequest>
 }
@@ -57,7 +57,7 @@ export const addressConflictProbeActor: Actor<AddressConflictProbeConfig, Addres
       { configuration: true },
       {
         configuration: ({ pools }) =>
-          context.send(context.self, { kind: "configuration", isEnabled: pools.some(isProbeBeforeAssignEnabled) }),
+          context.send(context.self, { kind: "configuration", isEnabled: pools.some(shouldProbeIpBeforeAssigning) }),
         synced: () => undefined,
       },
     )

@@ -1,14 +1,14 @@
 import type { ConfigurationCondition } from "../../config/cluster-api.ts"
 import type { ValidationError } from "../../config/validation-error.ts"
-import type { ServiceFacts, ServiceKey } from "../../config/facts.ts"
+import type { ParsedService, ServiceKey } from "../../config/facts.ts"
 import type { ValidatedAddressPool } from "../../config/snapshot.ts"
 import { type WorkQueueMetricsRecorder, createWorkQueueMetricsRecorder } from "../../common/work-meter.ts"
 import type { ActorRef } from "../../supervision/reference.ts"
-import type { HistoryActorCommand } from "../history/messages.ts"
+import type { EventHistoryActorCommand } from "../history/messages.ts"
 import { getIngressIps } from "../../decisions/allocation/pending-write.ts"
 import type {
-  AddressPoolsAndActors,
-  PoolActorMessage,
+  ActiveAddressPools,
+  PoolAllocatorActorMessage,
   ServiceReconcileRequest,
   ServiceReconcileResult,
   ServiceStatusWriterMessage,
@@ -19,13 +19,13 @@ import type { ConfigMapStore } from "../../config/config-map-store.ts"
 import { ServiceReconcileQueue } from "../../decisions/allocation/reconcile-queue.ts"
 import { AddressReservationTracker } from "../../decisions/allocation/reservations.ts"
 import { AddressConflictProbeCoordinator } from "./probe-coordinator.ts"
-import type { AddressRetentionConfigMapSyncer } from "./retention-sync.ts"
+import type { RetainedServiceIpsConfigMapSyncer } from "./retention-sync.ts"
 
 /** The settings of the address allocator, and references to the actors that it sends messages to. */
 export interface AllocatorConfig {
   readonly writer: ActorRef<ServiceStatusWriterMessage>
   /** The actor that records decisions for `troupe history`. Absent if the history is off. */
-  readonly history?: ActorRef<HistoryActorCommand>
+  readonly history?: ActorRef<EventHistoryActorCommand>
   /** The `loadBalancerClass` of the Services to manage. Empty selects Services without a class. */
   readonly loadBalancerClass: string
   readonly namespace: string
@@ -40,15 +40,15 @@ export interface AllocatorConfig {
 
 interface PoolActorEntry {
   readonly pool: ValidatedAddressPool
-  readonly ref: ActorRef<PoolActorMessage>
+  readonly ref: ActorRef<PoolAllocatorActorMessage>
   /** The running instance of the pool actor. Undefined until its first start. */
-  incarnation: ActorRef<PoolActorMessage> | undefined
+  incarnation: ActorRef<PoolAllocatorActorMessage> | undefined
   counters: PoolAddressCounts | undefined
 }
 
 /** The allocator's state for one Service. `ref` is the Service's actor, and `last` is the result of the latest reconcile. */
 export interface AllocatorServiceRecord {
-  facts: ServiceFacts
+  facts: ParsedService
   readonly ref: ActorRef<ServiceReconcileRequest>
   last: ServiceReconcileResult | undefined
   /** True once the Service's first reconcile has started. */
@@ -70,7 +70,7 @@ interface RunningReconcile {
 export interface AllocatorState {
   readonly config: AllocatorConfig
   readonly pools: Map<string, PoolActorEntry>
-  directory: AddressPoolsAndActors
+  directory: ActiveAddressPools
   /** True once the actor of every IPAddressPool has started. */
   arePoolsUp: boolean
   /** Names of pools whose status must be updated. */
@@ -99,7 +99,7 @@ export interface AllocatorState {
    * Persists retained addresses, which stay reserved for their former Services, in a ConfigMap. Undefined until the watches
    * have synced, or if address retention is off.
    */
-  retentionSync: AddressRetentionConfigMapSyncer | undefined
+  retentionSync: RetainedServiceIpsConfigMapSyncer | undefined
   readonly probes: AddressConflictProbeCoordinator | undefined
   /**
    * The Services whose allocation is postponed because no pool contains their previous address. After a pool is created, they
@@ -173,7 +173,7 @@ export const sortServicesByAddressCount = (
     .map(({ key }) => key)
 
 interface ServiceWithLastAssignment {
-  readonly facts: ServiceFacts
+  readonly facts: ParsedService
   readonly last: Pick<ServiceReconcileResult, "assignment"> | undefined
 }
 

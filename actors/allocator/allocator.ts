@@ -1,5 +1,5 @@
 import { omitUndefined } from "../../common/omit-undefined.ts"
-import type { ServiceFacts, ServiceKey } from "../../config/facts.ts"
+import type { ParsedService, ServiceKey } from "../../config/facts.ts"
 import type { Actor } from "../../supervision/actor.ts"
 import {
   type AllocatorConfig,
@@ -21,7 +21,7 @@ import {
   onServiceReconciled,
   exemptAddressesFromConflictProbe,
 } from "./reconcile.ts"
-import { AddressRetentionConfigMapSyncer } from "./retention-sync.ts"
+import { RetainedServiceIpsConfigMapSyncer } from "./retention-sync.ts"
 import { findServiceAddressesNotFromPools } from "../../decisions/allocation/addresses-in-use.ts"
 import type { ConfigMapData } from "../../config/config-map-store.ts"
 
@@ -144,7 +144,7 @@ function onSynced(state: AllocatorState, existing: ReadonlySet<ServiceKey>, cont
     .some(({ facts }) => facts.conditions?.[addressAssignedConditionType] !== undefined)
   state.retentionSync =
     config.retention &&
-    new AddressRetentionConfigMapSyncer(reservations.retention, config.retention.store, hasRunBefore, context)
+    new RetainedServiceIpsConfigMapSyncer(reservations.retention, config.retention.store, hasRunBefore, context)
   startAllocatorResync(state, "everything")
 }
 
@@ -179,7 +179,7 @@ function writePoolStatuses(state: AllocatorState, context: AllocatorContext): vo
 function onServiceUpdated(
   state: AllocatorState,
   key: ServiceKey,
-  service: ServiceFacts | undefined,
+  service: ParsedService | undefined,
   context: AllocatorContext,
 ): void {
   const entry = state.services.get(key)
@@ -211,7 +211,7 @@ function onServiceUpdated(
 }
 
 /** Returns true for a LoadBalancer Service, and for a former one whose status or annotation must be cleared. */
-export const needsAllocationReconcile = ({ type, ingress, annotations, conditions }: ServiceFacts): boolean =>
+export const needsAllocationReconcile = ({ type, ingress, annotations, conditions }: ParsedService): boolean =>
   type === "LoadBalancer" ||
   ingress.length > 0 ||
   annotations[allocatedFromPoolAnnotation] !== undefined ||

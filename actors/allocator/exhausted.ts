@@ -38,7 +38,7 @@ export function invalidateExhaustedPoolCache(state: State, pool?: string): void 
 }
 
 /** Returns a "pool exhausted" response if the pool is known to be full. Undefined means that the pool's actor must decide. */
-export function findCachedPoolExhaustedResponse(
+export function rejectIfPoolIsKnownToBeExhausted(
   exhausted: ReadonlySet<string>,
   request: PoolAllocationRequest,
 ): PoolAllocationResponse | undefined {

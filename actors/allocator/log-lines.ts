@@ -4,7 +4,7 @@ import {
   describeAddressAllocationError,
   describeAllocationReason,
 } from "../../decisions/allocation/reasons.ts"
-import type { PendingServiceEvent } from "../../decisions/allocation/outcome.ts"
+import type { UnsentServiceEvent } from "../../decisions/allocation/outcome.ts"
 
 interface LogLine {
   readonly level: LogSeverity
@@ -17,7 +17,7 @@ interface LogLine {
  */
 export function buildAllocationLogLines(
   reasons: readonly AllocationReason[],
-  events: readonly PendingServiceEvent[],
+  events: readonly UnsentServiceEvent[],
 ): readonly LogLine[] {
   return [...reasons.flatMap(toLogLines), ...events.flatMap(toDeprecationLines)]
 }
@@ -107,7 +107,7 @@ const buildAllocatedLine = (message: string, fields: LogLine["fields"]): LogLine
 })
 
 /** Returns the log line for a `deprecatedAnnotation` Event. */
-function toDeprecationLines({ reason, message }: PendingServiceEvent): readonly LogLine[] {
+function toDeprecationLines({ reason, message }: UnsentServiceEvent): readonly LogLine[] {
   if (reason !== "deprecatedAnnotation") return []
   const fields = { event: reason, annotation: message.split(" ").at(-1) }
   const text = "The used annotation is deprecated. Support might get removed in future versions"

@@ -3,7 +3,7 @@ import type {
   IpAddressPoolStatusCounters,
   KubernetesServiceEvent,
 } from "../../config/cluster-api.ts"
-import type { ServiceFacts, ServiceKey } from "../../config/facts.ts"
+import type { ParsedService, ServiceKey } from "../../config/facts.ts"
 import type { ValidationError } from "../../config/validation-error.ts"
 import type { ValidatedAddressPool } from "../../config/snapshot.ts"
 import type { WorkQueueCounts } from "../../common/work-meter.ts"
@@ -17,7 +17,7 @@ import type {
   MultiPoolAddressAssignment,
 } from "../../decisions/allocation/allocation-table.ts"
 import type { PendingServiceStatusWrite, DesiredServiceStatus } from "../../decisions/allocation/pending-write.ts"
-import type { AllocationVerdict, AllocationDecision } from "../../decisions/allocation/outcome.ts"
+import type { AllocationDecisionWithReasons, AllocationDecision } from "../../decisions/allocation/outcome.ts"
 import type {
   AddressAssignment,
   PoolAddressCounts,
@@ -38,7 +38,7 @@ import type { ActorContext } from "../../supervision/actor.ts"
  */
 
 /** Messages to a pool actor, the only place where the pool's addresses are assigned. */
-export type PoolActorMessage =
+export type PoolAllocatorActorMessage =
   /** Allows the pool to assign free addresses. Sent once the addresses that Services already have are registered. */
   | { readonly kind: "serve" }
   /** Tells the pool actor about address reservations: retained addresses, known address conflicts and conflict probe results. */
@@ -64,8 +64,8 @@ export interface ServiceReconcileRequest {
   readonly kind: "reconcile"
   /** `adopt` only registers the Service's existing addresses with the pools. `converge` may also assign or release addresses. */
   readonly mode: "adopt" | "converge"
-  readonly service: ServiceFacts
-  readonly pools: AddressPoolsAndActors
+  readonly service: ParsedService
+  readonly pools: ActiveAddressPools
   readonly hints: AddressAllocationHints
   /** True for the Service's first reconcile, when no pool has allocated an address to it yet. */
   readonly isFirst: boolean
@@ -73,9 +73,9 @@ export interface ServiceReconcileRequest {
 }
 
 /** A snapshot of the active address pools and their actors. It is replaced when a pool changes or runs out of addresses. */
-export interface AddressPoolsAndActors {
+export interface ActiveAddressPools {
   readonly definitions: ReadonlyMap<string, ValidatedAddressPool>
-  readonly refs: ReadonlyMap<string, ActorRef<PoolActorMessage>>
+  readonly refs: ReadonlyMap<string, ActorRef<PoolAllocatorActorMessage>>
   /** Pools that were full at the last request and have released no address since. */
   readonly exhausted: ReadonlySet<string>
 }
@@ -89,13 +89,13 @@ export interface ServiceReconcileResult {
   readonly isCertain: boolean
   /** True if the Service released an address, a port or a sharing key that other Services may be waiting for. */
   readonly hasReleasedAddress: boolean
-  readonly verdict: AllocationVerdict | undefined
+  readonly verdict: AllocationDecisionWithReasons | undefined
 }
 
 /** The messages of the actor that writes statuses and Events to the API server. */
 export type ServiceStatusWriterMessage =
   /** Sets the desired status of a Service, replacing any earlier one. */
-  | { readonly kind: "desire"; readonly service: ServiceFacts; readonly desired: DesiredServiceStatus }
+  | { readonly kind: "desire"; readonly service: ParsedService; readonly desired: DesiredServiceStatus }
   /** Forgets a Service's pending status write, because the watch already shows that status or a newer one. */
   | { readonly kind: "settled"; readonly key: ServiceKey }
   | {
@@ -127,7 +127,7 @@ export type AllocatorMessage =
 
 /** Messages from the allocator's children and timers. */
 export type AllocatorInternalMessage =
-  | { readonly kind: "pool-up"; readonly pool: string; readonly incarnation: ActorRef<PoolActorMessage> }
+  | { readonly kind: "pool-up"; readonly pool: string; readonly incarnation: ActorRef<PoolAllocatorActorMessage> }
   | { readonly kind: "pool-counters"; readonly pool: string; readonly counters: PoolAddressCounts }
   | { readonly kind: "service-up"; readonly key: ServiceKey }
   | {
@@ -183,7 +183,7 @@ export interface AllocatorMetrics {
 
 /** The result of the latest address allocation for a Service. The reasons why pools were skipped are not kept. */
 export interface LatestServiceAllocation {
-  readonly service: ServiceFacts
+  readonly service: ParsedService
   readonly assignment: AddressAssignment | undefined
-  readonly verdict: AllocationVerdict | undefined
+  readonly verdict: AllocationDecisionWithReasons | undefined
 }

@@ -1,14 +1,14 @@
 import { isDeepStrictEqual } from "node:util"
 import type { ConfigurationCondition } from "../../config/cluster-api.ts"
 import { compileConfiguration, omitSpeakerOnlyConfiguration } from "../../config/compile.ts"
-import type { ConfigurationFacts } from "../../config/facts.ts"
+import type { MetallbConfigResources } from "../../config/facts.ts"
 import type { ValidatedAddressPool } from "../../config/snapshot.ts"
 import type { AllocatorState } from "./allocator-state.ts"
 import type { AllocatorContext } from "./messages.ts"
-import { poolActor } from "./pool.ts"
+import { poolAllocatorActor } from "./pool.ts"
 import { startAllocatorResync } from "./reconcile.ts"
 import { findNodeAndPeerAddressesInUse } from "../../decisions/allocation/addresses-in-use.ts"
-import { isProbeBeforeAssignEnabled } from "../../config/pools.ts"
+import { shouldProbeIpBeforeAssigning } from "../../config/pools.ts"
 
 /**
  * After a pool is created, how long a Service waits for the pool that contains its previous address to appear too. Restoring a
@@ -19,11 +19,11 @@ const poolWaitMs = 5_000
 /** Activates the pools of a valid configuration. An invalid one is reported, and the previous pools stay active. */
 export function applyPoolConfiguration(
   state: AllocatorState,
-  facts: ConfigurationFacts,
+  facts: MetallbConfigResources,
   context: AllocatorContext,
 ): void {
   state.reservations.setKnownUses("configuration", findNodeAndPeerAddressesInUse(facts))
-  if (facts.pools.some(isProbeBeforeAssignEnabled)) state.probes?.configure(facts)
+  if (facts.pools.some(shouldProbeIpBeforeAssigning)) state.probes?.configure(facts)
   // Errors in advertisements and peers affect only the speakers. They must not block allocation.
   const compiled = compileConfiguration(omitSpeakerOnlyConfiguration(facts), { namespace: state.config.namespace })
   if (!compiled.ok) {
@@ -93,7 +93,7 @@ function updatePoolActors(
   for (const [name, pool] of wanted) {
     if (state.pools.has(name)) continue
     const config = { pool, allocator: context.self }
-    const ref = context.spawn({ id: `pools/${name}`, actor: poolActor, config, mailbox: poolMailbox })
+    const ref = context.spawn({ id: `pools/${name}`, actor: poolAllocatorActor, config, mailbox: poolMailbox })
     state.pools.set(name, { pool, ref, incarnation: undefined, counters: undefined })
     changed.add(name)
   }

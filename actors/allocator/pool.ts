@@ -3,10 +3,10 @@ import type { ValidatedAddressPool } from "../../config/snapshot.ts"
 import type { Actor, ActorContext } from "../../supervision/actor.ts"
 import type { ActorRef } from "../../supervision/reference.ts"
 import { handlePoolAllocationRequest } from "../../decisions/allocation/allocation-table.ts"
-import type { AllocatorInternalMessage, PoolActorMessage } from "./messages.ts"
+import type { AllocatorInternalMessage, PoolAllocatorActorMessage } from "./messages.ts"
 import { PoolAllocator, type PoolAddressCounts } from "../../decisions/allocation/pool-allocator.ts"
 
-export interface PoolActorConfig {
+export interface PoolAllocatorActorConfig {
   readonly pool: ValidatedAddressPool
   readonly allocator: ActorRef<AllocatorInternalMessage>
 }
@@ -21,7 +21,7 @@ interface PoolState {
 }
 
 /** Owns the addresses of one IPAddressPool. */
-export const poolActor: Actor<PoolActorConfig, PoolState, PoolActorMessage> = {
+export const poolAllocatorActor: Actor<PoolAllocatorActorConfig, PoolState, PoolAllocatorActorMessage> = {
   kind: "pool",
   start({ pool, allocator }, context) {
     const addresses = new PoolAllocator(pool)
@@ -60,12 +60,12 @@ export const poolActor: Actor<PoolActorConfig, PoolState, PoolActorMessage> = {
   },
 }
 
-function sendCountersIfChanged(state: PoolState, context: ActorContext<PoolActorMessage>): PoolState {
+function sendCountersIfChanged(state: PoolState, context: ActorContext<PoolAllocatorActorMessage>): PoolState {
   const counters = state.addresses.getCounters()
   return isDeepStrictEqual(counters, state.lastSent) ? state : sendCounters({ ...state, lastSent: counters }, context)
 }
 
-function sendCounters(state: PoolState, context: ActorContext<PoolActorMessage>): PoolState {
+function sendCounters(state: PoolState, context: ActorContext<PoolAllocatorActorMessage>): PoolState {
   const pool = state.addresses.pool.name
   context.send(state.allocator, { kind: "pool-counters", pool, counters: state.lastSent })
   return state

@@ -2,12 +2,12 @@ import { setOrDelete } from "../../common/collections.ts"
 import {
   type AddressConflictProbeRequest,
   decodeNodeAddressConflictProbeResult,
-  encodeAddressConflictProbeRequest,
+  buildAddressConflictConfigMapData,
   addressConflictProbeConfigMapName,
 } from "../../config/address-probes.ts"
 import { compileConfiguration, omitSpeakerOnlyConfiguration } from "../../config/compile.ts"
 import type { ConfigMapData, ConfigMapStore } from "../../config/config-map-store.ts"
-import type { ConfigurationFacts, NodeFacts, ServiceKey } from "../../config/facts.ts"
+import type { MetallbConfigResources, ParsedNode, ServiceKey } from "../../config/facts.ts"
 import type { AddressConflictProbeResult } from "../../decisions/allocation/address-candidate.ts"
 import { findPoolContainingAddresses } from "../../decisions/allocation/pool-index.ts"
 import type { AddressReservationTracker } from "../../decisions/allocation/reservations.ts"
@@ -25,7 +25,7 @@ const maxResults = 4_096
  * The result of an ARP or NDP probe that checked whether an address is in use, and the Services that waited for the result. If
  * a device on the network answered, `mac` is its MAC address.
  */
-export interface FinishedConflictProbe {
+export interface FinishedAddressConflictProbe {
   readonly address: Ip
   readonly services: readonly ServiceKey[]
   readonly mac?: string
@@ -48,7 +48,7 @@ export class AddressConflictProbeCoordinator {
    * the next probe.
    */
   readonly #inconclusiveAtMs = new Map<string, number>()
-  #configuration: ConfigurationFacts | undefined
+  #configuration: MetallbConfigResources | undefined
   #watch: { stop(): Promise<void> } | undefined
   #request: AddressConflictProbeRequest | undefined
   #data: ConfigMapData = {}
@@ -65,7 +65,7 @@ export class AddressConflictProbeCoordinator {
    * Stores the MetalLB configuration, and watches the ConfigMap that carries the requests and results of address conflict probes.
    * Call this method only if a pool enables those probes.
    */
-  configure(configuration: ConfigurationFacts): void {
+  configure(configuration: MetallbConfigResources): void {
     this.#configuration = configuration
     for (const node of this.#inconclusiveAtMs.keys())
       if (!configuration.nodes.some(({ name }) => name === node)) this.#inconclusiveAtMs.delete(node)
@@ -109,7 +109,7 @@ export class AddressConflictProbeCoordinator {
     this.#hasChanges = false
     const conflicts = new Map<Ip, string>()
     for (const [ip, { status }] of this.#results) if (status.kind === "conflict") conflicts.set(ip, status.mac)
-    this.#writing = this.#store.apply(encodeAddressConflictProbeRequest(this.#request, conflicts)).then((result) => {
+    this.#writing = this.#store.apply(buildAddressConflictConfigMapData(this.#request, conflicts)).then((result) => {
       if (!result.ok)
         context.log.warn("cannot write the ConfigMap that asks speakers to probe for address conflicts", {
           configMap: addressConflictProbeConfigMapName,
@@ -124,7 +124,7 @@ export class AddressConflictProbeCoordinator {
    * Evaluates the results that speakers have written to the ConfigMap for the running address conflict probe. Pass "timeout" to
    * end the probe with the results so far. Returns undefined if the probe continues, or if no probe is running.
    */
-  evaluate(data: ConfigMapData | "timeout"): FinishedConflictProbe | undefined {
+  evaluate(data: ConfigMapData | "timeout"): FinishedAddressConflictProbe | undefined {
     if (data !== "timeout") this.#data = data
     const request = this.#request
     if (request === undefined) return undefined
@@ -162,7 +162,7 @@ export class AddressConflictProbeCoordinator {
   #finish(
     { address }: AddressConflictProbeRequest,
     status: AddressConflictProbeResult | undefined,
-  ): FinishedConflictProbe {
+  ): FinishedAddressConflictProbe {
     this.#request = undefined
     this.#context.timers.cancel("probe")
     this.counts[status?.kind ?? "timeout"]++
@@ -199,7 +199,7 @@ export class AddressConflictProbeCoordinator {
     })
     const pool = compiled.ok ? findPoolContainingAddresses(compiled.value.pools, [address]) : undefined
     const covered = facts.nodes.filter(({ name }) => pool?.l2Advertisements.some(({ nodes }) => nodes.has(name)))
-    const getLastFailureMs = ({ name }: NodeFacts) => this.#inconclusiveAtMs.get(name) ?? -1
+    const getLastFailureMs = ({ name }: ParsedNode) => this.#inconclusiveAtMs.get(name) ?? -1
     return (covered.length > 0 ? covered : facts.nodes)
       .toSorted(
         (a, b) =>
@@ -214,7 +214,7 @@ export class AddressConflictProbeCoordinator {
  * Measures how far `address` is from the node's nearest internal IP, as the number of bits after their common prefix. A small
  * number suggests that the node is in the same subnet.
  */
-function countDistanceBits({ internalIPs }: NodeFacts, address: Ip): number {
+function countDistanceBits({ internalIPs }: ParsedNode, address: Ip): number {
   const own = internalIPs.filter((ip) => getIpFamily(ip) === getIpFamily(address))
   return Math.min(128, ...own.map((ip) => (ipToNumber(ip) ^ ipToNumber(address)).toString(2).length))
 }

@@ -13,7 +13,7 @@ import type {
   ServiceReconcileResult,
   AllocatorContext,
 } from "./messages.ts"
-import type { AllocationVerdict } from "../../decisions/allocation/outcome.ts"
+import type { AllocationDecisionWithReasons } from "../../decisions/allocation/outcome.ts"
 import type { AddressAllocationHints } from "../../decisions/allocation/reservations.ts"
 import { findAddressAwaitingConflictProbe } from "../../decisions/allocation/reasons.ts"
 import { parseIp } from "../../protocols/ip.ts"
@@ -198,7 +198,7 @@ export function onServiceReconciled(
 function recordVerdict(
   state: AllocatorState,
   entry: AllocatorServiceRecord,
-  { decision, reasons }: AllocationVerdict,
+  { decision, reasons }: AllocationDecisionWithReasons,
   context: AllocatorContext,
 ): void {
   const addresses = decision.ingress.flatMap((ip) => parseIp(ip) ?? [])
@@ -212,7 +212,9 @@ function recordVerdict(
 }
 
 /** Removes the reasons why the allocator skipped pools. Storing them would take memory for every pair of pool and Service. */
-function withoutSkippedPools(verdict: AllocationVerdict | undefined): AllocationVerdict | undefined {
+function withoutSkippedPools(
+  verdict: AllocationDecisionWithReasons | undefined,
+): AllocationDecisionWithReasons | undefined {
   return verdict && { ...verdict, reasons: verdict.reasons.filter(({ kind }) => kind !== "pool-skipped") }
 }
 

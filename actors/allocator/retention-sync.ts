@@ -1,11 +1,11 @@
 import { formatDuration } from "../../common/duration.ts"
 import {
-  formatAddressRetentionRecords,
-  parseAddressRetentionRecords,
-  addressRetentionConfigMapName,
+  formatRetainedIpsByService,
+  parseRetainedIpsByService,
+  retainedServiceIpsConfigMapName,
 } from "../../config/address-records.ts"
 import type { ConfigMapStore, ConfigMapDataWithResourceVersion } from "../../config/config-map-store.ts"
-import type { ServiceAddressRetentionTable } from "../../decisions/allocation/retention-table.ts"
+import type { TableOfIpsRetainedForServices } from "../../decisions/allocation/retention-table.ts"
 import type { AllocatorContext } from "./messages.ts"
 
 /**
@@ -18,19 +18,19 @@ const bytesPerMs = 30
 const idleMs = 30_000
 /** After this many failed reads of the address retention ConfigMap, allocation starts without Services' former addresses. */
 const maxInitialReads = 3
-const fields = { op: "addressRetention", configMap: addressRetentionConfigMapName }
+const fields = { op: "addressRetention", configMap: retainedServiceIpsConfigMapName }
 
 /**
  * Saves retained addresses (those reserved for their former Services) in a ConfigMap, and loads them from it. Writes are
  * batched and conditional on the resource version. Changes by other writers are merged. Allocation continues if a request
  * fails.
  */
-export class AddressRetentionConfigMapSyncer {
+export class RetainedServiceIpsConfigMapSyncer {
   /** True once the ConfigMap with each Service's last addresses has been read, or reading it has failed repeatedly. */
   isLoaded = false
   /** Counts errors with the ConfigMap that stores each Service's last addresses: failed requests, and missing or damaged data. */
   errors = 0
-  readonly #table: ServiceAddressRetentionTable
+  readonly #table: TableOfIpsRetainedForServices
   readonly #store: ConfigMapStore
   readonly #context: AllocatorContext
   readonly #watch: { stop(): Promise<void> }
@@ -53,7 +53,7 @@ export class AddressRetentionConfigMapSyncer {
    * case, a missing ConfigMap means that data was lost.
    */
   constructor(
-    table: ServiceAddressRetentionTable,
+    table: TableOfIpsRetainedForServices,
     store: ConfigMapStore,
     isExpected: boolean,
     context: AllocatorContext,
@@ -127,11 +127,11 @@ export class AddressRetentionConfigMapSyncer {
 
   #merge(stored: ConfigMapDataWithResourceVersion | undefined, nowMs: number): void {
     const text = stored?.data["assignments"]
-    const { records, invalidLines } = parseAddressRetentionRecords(text ?? "")
+    const { records, invalidLines } = parseRetainedIpsByService(text ?? "")
     const isIntact = text !== undefined && invalidLines.length === 0
     // The merge deletes records that were in the previous ConfigMap (`base`) and are now missing. A damaged ConfigMap may have
     // lost records by accident. In that case, leave the missing records out of `base`, so that they stay in memory.
-    const base = [...parseAddressRetentionRecords(this.#storedText).records].filter(
+    const base = [...parseRetainedIpsByService(this.#storedText).records].filter(
       ([key]) => isIntact || records.has(key),
     )
     this.#table.merge(new Map(base), records, nowMs)
@@ -153,7 +153,7 @@ export class AddressRetentionConfigMapSyncer {
     table.prune(this.#context.environment.clock.wallMs())
     const { revision, retentionMs } = table
     if (!this.#canWrite || revision === this.#savedRevision) return
-    const data = { retention: formatDuration(retentionMs), assignments: formatAddressRetentionRecords(table.records) }
+    const data = { retention: formatDuration(retentionMs), assignments: formatRetainedIpsByService(table.records) }
     const { retention, assignments } = this.#stored?.data ?? { retention: "0s", assignments: "" }
     if (retention !== data.retention || assignments !== data.assignments) {
       const result = await this.#store.apply(data, this.#stored?.resourceVersion)

@@ -1,10 +1,14 @@
 import { omitUndefined } from "../../common/omit-undefined.ts"
 import { quoteUntrustedText } from "../../common/plain-text.ts"
-import type { ServiceFacts, ServiceKey } from "../../config/facts.ts"
+import type { ParsedService, ServiceKey } from "../../config/facts.ts"
 import { parseIp, type Ip } from "../../protocols/ip.ts"
 import type { Actor, ActorContext } from "../../supervision/actor.ts"
 import type { ActorRef } from "../../supervision/reference.ts"
-import type { AllocationInputs, RecordedPoolRequestAndResponse, HistoryActorCommand } from "../history/messages.ts"
+import type {
+  AllocationInputs,
+  AllocationRequestAndPoolResponse,
+  EventHistoryActorCommand,
+} from "../history/messages.ts"
 import {
   type AllocationRequest,
   type PoolAllocationResponse,
@@ -12,7 +16,7 @@ import {
   type MultiPoolAddressAssignment,
 } from "../../decisions/allocation/allocation-table.ts"
 import { reconcileServiceAddressAllocation, hasReleasedAddressOrPort } from "../../decisions/allocation/decide.ts"
-import { findCachedPoolExhaustedResponse } from "./exhausted.ts"
+import { rejectIfPoolIsKnownToBeExhausted } from "./exhausted.ts"
 import { getIpFamilyOrDualStack } from "../../decisions/allocation/families.ts"
 import { buildAllocationLogLines } from "./log-lines.ts"
 import {
@@ -25,17 +29,17 @@ import {
 } from "../../decisions/allocation/pending-write.ts"
 import type {
   AllocatorInternalMessage,
-  AddressPoolsAndActors,
-  PoolActorMessage,
+  ActiveAddressPools,
+  PoolAllocatorActorMessage,
   PoolActorReply,
   ServiceReconcileRequest,
   ServiceReconcileResult,
   ServiceStatusWriterMessage,
 } from "./messages.ts"
-import type { AllocationVerdict } from "../../decisions/allocation/outcome.ts"
+import type { AllocationDecisionWithReasons } from "../../decisions/allocation/outcome.ts"
 import type { AddressAssignment } from "../../decisions/allocation/pool-allocator.ts"
 import { getAddressSharingConstraints } from "../../decisions/allocation/request.ts"
-import { groupByPermittedPool } from "../../decisions/allocation/assign.ts"
+import { groupAddressesByPermittedPool } from "../../decisions/allocation/assign.ts"
 
 /** The timeout for requests to a pool actor or the status writer actor. Both reply without I/O, so a timeout means a failure. */
 const requestTimeoutMs = 10_000
@@ -45,7 +49,7 @@ export interface ServiceAllocationConfig {
   readonly allocator: ActorRef<AllocatorInternalMessage>
   readonly writer: ActorRef<ServiceStatusWriterMessage>
   /** The actor that records decisions for `troupe history`. Absent if the history is off. */
-  readonly history?: ActorRef<HistoryActorCommand>
+  readonly history?: ActorRef<EventHistoryActorCommand>
 }
 
 interface ServiceState extends ServiceAllocationConfig {
@@ -87,7 +91,7 @@ export const serviceAllocationActor: Actor<ServiceAllocationConfig, ServiceState
 /** Asks the status writer actor for a pending update of the Service's status, which the Kubernetes watch does not show yet. */
 async function fetchPendingWrite(
   state: ServiceState,
-  facts: ServiceFacts,
+  facts: ParsedService,
   context: Self,
 ): Promise<PendingServiceStatusWrite | undefined> {
   const { key, writer } = state
@@ -108,17 +112,17 @@ async function fetchPendingWrite(
 }
 
 interface ObservedService {
-  readonly facts: ServiceFacts
+  readonly facts: ParsedService
   readonly pendingWrite: PendingServiceStatusWrite | undefined
   /** The Service as it will be once the pending status update, if any, has been applied. */
-  readonly effective: ServiceFacts
+  readonly effective: ParsedService
 }
 type Reconciled = readonly [ServiceState, ServiceReconcileResult]
 
 const toResult = (
   kind: ServiceReconcileResult["kind"],
   state: ServiceState,
-  verdict?: AllocationVerdict,
+  verdict?: AllocationDecisionWithReasons,
   hasReleasedAddress = false,
 ): ServiceReconcileResult => ({
   kind,
@@ -136,7 +140,7 @@ async function adopt(
   context: Self,
 ): Promise<Reconciled> {
   const wanted = state.assignment ?? readAddressAssignment(observed.effective)
-  const byPool = wanted && groupByPermittedPool(observed.effective, pools.definitions, wanted.addresses)
+  const byPool = wanted && groupAddressesByPermittedPool(observed.effective, pools.definitions, wanted.addresses)
   if (wanted === undefined || !byPool?.ok) {
     // The Service has no addresses to keep. It can get new ones once the pools know the existing addresses of all Services.
     const isCertain = state.isCertain && state.assignment === undefined
@@ -146,7 +150,7 @@ async function adopt(
   const { terms } = wanted
   const adopted = new Map<string, readonly Ip[]>()
   for (const [{ name }, addresses] of byPool.value) {
-    const reply = await context.ask<PoolActorMessage, PoolActorReply>(
+    const reply = await context.ask<PoolAllocatorActorMessage, PoolActorReply>(
       getPoolRef(pools, name),
       (replyTo) => ({ kind: "adopt", terms, addresses, replyTo }),
       requestTimeoutMs,
@@ -162,7 +166,7 @@ async function adopt(
 }
 
 /** Reads the assigned addresses from a Service's status. Returns undefined if the status has no valid assignment. */
-export function readAddressAssignment(service: ServiceFacts): AddressAssignment | undefined {
+export function readAddressAssignment(service: ParsedService): AddressAssignment | undefined {
   const ingress = getIngressIps(service)
   if (service.type !== "LoadBalancer" || !getIpFamilyOrDualStack(ingress).ok) return undefined
   return { terms: getAddressSharingConstraints(service), addresses: ingress.flatMap((ip) => parseIp(ip) ?? []) }
@@ -176,7 +180,7 @@ async function decideAndApply(
   context: Self,
 ): Promise<Reconciled> {
   const steps = reconcileServiceAddressAllocation(observed.effective, pools.definitions, hints)
-  const exchanges: RecordedPoolRequestAndResponse[] = []
+  const exchanges: AllocationRequestAndPoolResponse[] = []
   let current = state
   let step = steps.next()
   while (step.done !== true) {
@@ -204,10 +208,10 @@ async function decideAndApply(
 const findCachedResponse = (
   { isCertain, assignment }: ServiceState,
   request: AllocationRequest,
-  { exhausted }: AddressPoolsAndActors,
+  { exhausted }: ActiveAddressPools,
 ) =>
   request.kind !== "release" && isCertain && !assignment?.byPool.has(request.pool)
-    ? findCachedPoolExhaustedResponse(exhausted, request)
+    ? rejectIfPoolIsKnownToBeExhausted(exhausted, request)
     : undefined
 
 /** Returns true if a reconcile freed an address or port of the Service, or if the Service's previous addresses are uncertain. */
@@ -218,12 +222,12 @@ const mayHaveReleased = (before: ServiceState, current: ServiceState): boolean =
 async function sendRequest(
   state: ServiceState,
   request: AllocationRequest,
-  pools: AddressPoolsAndActors,
+  pools: ActiveAddressPools,
   context: Self,
 ): Promise<{ readonly state: ServiceState; readonly response: PoolAllocationResponse } | undefined> {
   if (request.kind === "release")
     return { state: replaceAssignment(state, undefined, pools, context), response: { ok: true, value: [] } }
-  const reply = await context.ask<PoolActorMessage, PoolActorReply>(
+  const reply = await context.ask<PoolAllocatorActorMessage, PoolActorReply>(
     getPoolRef(pools, request.pool),
     (replyTo) => ({ kind: "request", request, replyTo }),
     requestTimeoutMs,
@@ -239,7 +243,7 @@ async function sendRequest(
 function replaceAssignment(
   state: ServiceState,
   next: MultiPoolAddressAssignment | undefined,
-  pools: AddressPoolsAndActors,
+  pools: ActiveAddressPools,
   context: Self,
 ): ServiceState {
   const { key, assignment, isCertain } = state
@@ -267,7 +271,7 @@ function findOverwriter({ assignment }: ServiceState, { facts, pendingWrite }: O
 function applyVerdict(
   state: ServiceState,
   observed: ObservedService,
-  { decision, reasons }: AllocationVerdict,
+  { decision, reasons }: AllocationDecisionWithReasons,
   inputs: AllocationInputs,
   overwrittenBy: string | undefined,
   context: Self,
@@ -288,7 +292,7 @@ function applyVerdict(
     if (history !== undefined) {
       const atMs = context.environment.clock.wallMs()
       const decided = { atMs, service: key, before, decision, reasons, overwrittenBy, inputs }
-      context.send(history, omitUndefined<HistoryActorCommand>({ kind: "addresses-decided", ...decided }))
+      context.send(history, omitUndefined<EventHistoryActorCommand>({ kind: "addresses-decided", ...decided }))
     }
   }
   const desired = buildDesiredServiceStatus(
@@ -309,7 +313,7 @@ const buildOverwrittenEvent = (manager: string) =>
     message: `Another program (field manager ${quoteUntrustedText(manager)}) overwrote status.loadBalancer. Disable it, or give each load balancer its own spec.loadBalancerClass.`,
   }) as const
 
-function getPoolRef({ refs }: AddressPoolsAndActors, name: string) {
+function getPoolRef({ refs }: ActiveAddressPools, name: string) {
   const found = refs.get(name)
   if (found === undefined)
     throw new Error(`cannot allocate an address because the actor that manages pool ${name} does not exist`)

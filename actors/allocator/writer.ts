@@ -1,6 +1,6 @@
 import { isDeepStrictEqual } from "node:util"
-import type { ClusterApi, ServiceStatusWriteResult } from "../../config/cluster-api.ts"
-import type { ServiceFacts, ServiceKey } from "../../config/facts.ts"
+import type { KubernetesWatchAndWriteApi, ServiceStatusWriteResult } from "../../config/cluster-api.ts"
+import type { ParsedService, ServiceKey } from "../../config/facts.ts"
 import { type WorkQueueMetricsRecorder, createWorkQueueMetricsRecorder } from "../../common/work-meter.ts"
 import type { Actor, ActorContext } from "../../supervision/actor.ts"
 import {
@@ -20,7 +20,7 @@ const backoffMs = { min: 200, max: 30_000 }
 const maxBaseIngresses = 4
 
 export interface ServiceStatusWriterConfig {
-  readonly api: ClusterApi
+  readonly api: KubernetesWatchAndWriteApi
 }
 
 type Message =
@@ -37,14 +37,14 @@ interface Entry extends PendingServiceStatusWrite {
   /** The phase of the Service's status write. After a failure it is `delayed` until the back-off ends or the Service changes. */
   readonly phase: "ready" | "in-flight" | "delayed" | "written"
   /** The newest desired status that arrived while a write was running. It is written next. */
-  readonly next?: { readonly service: ServiceFacts; readonly desired: DesiredServiceStatus }
+  readonly next?: { readonly service: ParsedService; readonly desired: DesiredServiceStatus }
   /** True if the Service's status no longer needs to be written. The writer forgets the Service when the write in flight ends. */
   readonly isSettled: boolean
   readonly failures: number
 }
 
 interface WriterState {
-  readonly api: ClusterApi
+  readonly api: KubernetesWatchAndWriteApi
   readonly entries: Map<ServiceKey, Entry>
   /** The Services whose status is ready to be written, in order. */
   readonly ready: Set<ServiceKey>
@@ -114,7 +114,7 @@ export const serviceStatusWriterActor: Actor<ServiceStatusWriterConfig, WriterSt
   },
 }
 
-function setDesired(state: WriterState, service: ServiceFacts, desired: DesiredServiceStatus): void {
+function setDesired(state: WriterState, service: ParsedService, desired: DesiredServiceStatus): void {
   const { entries } = state
   const entry = entries.get(service.key)
   if (entry === undefined || entry.uid !== service.uid) {
@@ -131,7 +131,7 @@ function setDesired(state: WriterState, service: ServiceFacts, desired: DesiredS
   else makeReady(state, service.key, updateEntry(current, service, desired))
 }
 
-const createEntry = (service: ServiceFacts, desired: DesiredServiceStatus): Entry => ({
+const createEntry = (service: ParsedService, desired: DesiredServiceStatus): Entry => ({
   uid: service.uid,
   desired,
   resourceVersion: service.resourceVersion,
@@ -147,7 +147,7 @@ const createEntry = (service: ServiceFacts, desired: DesiredServiceStatus): Entr
  * Sets the next status to write for a Service. If the watch has not delivered the previous status write yet, `service` has a
  * stale `resourceVersion`, so the entry keeps the version that the previous write returned.
  */
-function updateEntry(entry: Entry, service: ServiceFacts, desired: DesiredServiceStatus): Entry {
+function updateEntry(entry: Entry, service: ParsedService, desired: DesiredServiceStatus): Entry {
   if (!entry.basedOn.includes(service.resourceVersion)) return createEntry(service, desired)
   const basedOn = [...new Set([...entry.basedOn, entry.resourceVersion])]
   const baseIngresses = listPossibleIngresses(entry)
@@ -195,7 +195,12 @@ function startWrites(state: WriterState, context: ActorContext<Message>): void {
   }
 }
 
-async function write(api: ClusterApi, key: ServiceKey, entry: Entry, context: ActorContext<Message>): Promise<void> {
+async function write(
+  api: KubernetesWatchAndWriteApi,
+  key: ServiceKey,
+  entry: Entry,
+  context: ActorContext<Message>,
+): Promise<void> {
   const { uid, resourceVersion, desired } = entry
   const outcome = await api
     .writeServiceStatus({ key, uid, resourceVersion, ...desired })

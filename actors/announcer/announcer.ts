@@ -1,7 +1,7 @@
 import { isDeepStrictEqual } from "node:util"
-import type { EndpointFacts, ServiceKey, SpeakerPodFacts } from "../../config/facts.ts"
+import type { ServiceEndpoints, ServiceKey, SpeakerPodNameAndIp } from "../../config/facts.ts"
 import type { Actor, ActorContext } from "../../supervision/actor.ts"
-import { desiredStateVersionSendIntervalMs } from "../../supervision/desired-state.ts"
+import { replicaVersionCheckIntervalMs } from "../../supervision/desired-state.ts"
 import { setOrDelete } from "../../common/collections.ts"
 import { hasLocalTrafficPolicy } from "../../decisions/announcement/endpoints.ts"
 import { parseIp } from "../../protocols/ip.ts"
@@ -13,13 +13,13 @@ import {
   tryActivateSpeakerConfiguration,
   storeConfigurationWithoutActivating,
 } from "./configuration.ts"
-import { computeDrainStatus } from "./drain-status.ts"
-import { listServicesToReevaluateForDrain, markServiceReevaluatedForDrain, recordAddressHandOverEnd } from "./drain.ts"
+import { computeNodeDrainStatus } from "./drain-status.ts"
+import { listServicesBlockingNodeDrain, unblockNodeDrainForService, recordAddressHandOverEnd } from "./drain.ts"
 import {
   queueAllAnnouncementDecisions,
   storeAnnouncementDecision,
   queueAnnouncementDecision,
-  requestQueuedAnnouncementDecisions,
+  startEvaluatingQueuedServices,
   rebuildSpeakerClusterView,
   storeAndQueueServiceForEvaluation,
   onServiceAnnouncementActorStarted,
@@ -35,28 +35,28 @@ import { recordAddressTakenOverOrGivenUp, applyLayer2StatusReport } from "./laye
 import {
   storeGossipMemberList,
   type GossipMembersForLayer2Election,
-  adoptLatestGossipMembers,
+  useLatestGossipMembersForElections,
   planGossipSyncOnAddressConflict,
   updateKnownGossipMembers,
 } from "./members.ts"
 import { type AnnouncerActorState, createAnnouncerActorState } from "./state.ts"
 import { collectSpeakerMetrics, buildSpeakerStatus } from "./status.ts"
-import { delayToBatchStickyClaimsMs } from "./sticky-claims.ts"
+import { leadershipClaimBatchDelayMs } from "./sticky-claims.ts"
 import {
-  updateOwnStickyElectionClaims,
+  updateClaimsToKeepLeadership,
   publishLayer2AddressesAndBgpRoutes,
-  schedulePublishingToLayer2AndBgp,
+  schedulePublishingAddressesAndRoutes,
   publishNodeDrainState,
   publishGossipMetadata,
   subscribeToLayer2ThreadReports,
   sendLayer2StateToStatusReporter,
   publishServicesToStatusReporter,
-  resendAnnouncerDesiredState,
-  getAddressTableAndBgpRouteInputs,
+  resendAddressesRoutesOrServices,
+  getStateAffectingAllAnnouncements,
   resendAllServiceIpsToLayer2Thread,
-  sendAnnouncedIpsToSplitBrainWitness,
-  subscribeToThreadAndSendState,
-  announcerDesiredStateTopics,
+  sendAnnouncedIpsToSplitBrainDetector,
+  initializeStartedWorkerThread,
+  publishedDataSetNames,
 } from "./publish.ts"
 import type { AnnouncerConfig, AnnouncerMessage } from "./wiring.ts"
 import { updateIpsWithdrawnForSplitBrain, logSplitBrainWithdrawals } from "./witness.ts"
@@ -90,7 +90,7 @@ export const announcerActor: Actor<AnnouncerConfig, AnnouncerActorState, Announc
     }
     subscribeToLayer2ThreadReports(config, context)
     if (config.witness !== undefined) context.send(config.witness.ref, { kind: "subscribe", subscriber: context.self })
-    context.timers.every("check-versions", desiredStateVersionSendIntervalMs, { kind: "check-versions" })
+    context.timers.every("check-versions", replicaVersionCheckIntervalMs, { kind: "check-versions" })
     return createAnnouncerActorState(config, context)
   },
   receive(state, message, context) {
@@ -111,11 +111,11 @@ function propagateChanges(
   if (hasChanged) {
     rebuildSpeakerClusterView(state, context)
     joinWhenReady(state, context)
-    if (!isSame(getAddressTableAndBgpRouteInputs(before), getAddressTableAndBgpRouteInputs(state))) {
+    if (!isSame(getStateAffectingAllAnnouncements(before), getStateAffectingAllAnnouncements(state))) {
       state.pending.isDirty = true
       // Schedule an update of the layer 2 table and the BGP routes. If the cluster view changed, re-evaluating the Services
       // already schedules that update.
-      if (state.view === before.view) schedulePublishingToLayer2AndBgp(state, context)
+      if (state.view === before.view) schedulePublishingAddressesAndRoutes(state, context)
     }
   }
   if (state.drain.waitingFor?.size === 0) publishNodeDrainState(state, context)
@@ -134,7 +134,7 @@ const isSame = <Parts extends object>(a: Parts, b: Parts): boolean =>
 function onEndpoints(
   state: AnnouncerActorState,
   key: ServiceKey,
-  allEndpoints: EndpointFacts,
+  allEndpoints: ServiceEndpoints,
   context: ActorContext<AnnouncerMessage>,
 ): void {
   const { facts, view } = state
@@ -194,7 +194,7 @@ function handle(state: AnnouncerActorState, message: AnnouncerMessage, context: 
       return onMembership(state, storeGossipMemberList(membership, message.members, speakerAddresses), context)
     }
     case "settle":
-      return onMembership(state, adoptLatestGossipMembers(state.members.membership), context)
+      return onMembership(state, useLatestGossipMembersForElections(state.members.membership), context)
     case "joining-due":
       return logJoinBlocker(state, message.lastLogged, context)
     case "layer2-report":
@@ -210,20 +210,19 @@ function handle(state: AnnouncerActorState, message: AnnouncerMessage, context: 
       state.pending.reportDeadlineMs = undefined
       return publishServicesToStatusReporter(state, context)
     case "claims-due":
-      return updateOwnStickyElectionClaims(state, context)
+      return updateClaimsToKeepLeadership(state, context)
     case "thread-started":
-      return subscribeToThreadAndSendState(state, message.thread, context)
+      return initializeStartedWorkerThread(state, message.thread, context)
     case "peers-started":
-      return resendAnnouncerDesiredState(state, "routes", "fullUpdate", context)
+      return resendAddressesRoutesOrServices(state, "routes", "fullUpdate", context)
     case "resync":
-      return resendAnnouncerDesiredState(state, message.topic, "fullUpdate", context)
+      return resendAddressesRoutesOrServices(state, message.topic, "fullUpdate", context)
     case "check-versions":
-      for (const topic of announcerDesiredStateTopics)
-        resendAnnouncerDesiredState(state, topic, "versionCheck", context)
+      for (const topic of publishedDataSetNames) resendAddressesRoutesOrServices(state, topic, "versionCheck", context)
       return
     case "reports-started":
       if (state.networkState !== undefined) context.send(config.reports, state.networkState)
-      return resendAnnouncerDesiredState(state, "services", "fullUpdate", context)
+      return resendAddressesRoutesOrServices(state, "services", "fullUpdate", context)
     case "last-valid": {
       const { configuration } = state
       if (configuration.snapshot === undefined) state.configuration = { ...configuration, snapshot: message.snapshot }
@@ -235,16 +234,16 @@ function handle(state: AnnouncerActorState, message: AnnouncerMessage, context: 
       return
     case "service-started":
       if (onServiceAnnouncementActorStarted(state, message.key, context))
-        schedulePublishingToLayer2AndBgp(state, context)
+        schedulePublishingAddressesAndRoutes(state, context)
       return
     case "evaluate-due":
       // A Service actor's reply schedules publishing to layer 2 and BGP. If no request was sent, schedule the publishing now.
-      if (!requestQueuedAnnouncementDecisions(state, context)) schedulePublishingToLayer2AndBgp(state, context)
+      if (!startEvaluatingQueuedServices(state, context)) schedulePublishingAddressesAndRoutes(state, context)
       return
     case "decided":
       storeAnnouncementDecision(state, message, context)
-      markServiceReevaluatedForDrain(drain, message)
-      return schedulePublishingToLayer2AndBgp(state, context)
+      unblockNodeDrainForService(drain, message)
+      return schedulePublishingAddressesAndRoutes(state, context)
     case "flush":
       publishLayer2AddressesAndBgpRoutes(state, context)
       if (state.configuration.refusedFor !== undefined) configure(state, context)
@@ -258,18 +257,18 @@ function handle(state: AnnouncerActorState, message: AnnouncerMessage, context: 
       state.drain = {
         ...drain,
         isDrained: message.isDrained,
-        waitingFor: listServicesToReevaluateForDrain(facts.records, canDecide(state)),
+        waitingFor: listServicesBlockingNodeDrain(facts.records, canDecide(state)),
       }
       return
     case "drain-status": {
       const nowMs = context.environment.clock.monotonicMs()
-      return context.send(message.replyTo, computeDrainStatus(state, message.bgp, nowMs))
+      return context.send(message.replyTo, computeNodeDrainStatus(state, message.bgp, nowMs))
     }
     case "leave": {
       const { replyTo } = message
       const waitingFor = drain.isLeaving
         ? drain.waitingFor
-        : listServicesToReevaluateForDrain(facts.records, canDecide(state))
+        : listServicesBlockingNodeDrain(facts.records, canDecide(state))
       state.drain = { ...drain, isLeaving: true, replyTo, waitingFor: waitingFor ?? new Set() }
       return
     }
@@ -318,7 +317,7 @@ function configure(state: AnnouncerActorState, context: ActorContext<AnnouncerMe
 
 function onSpeakerPods(
   state: AnnouncerActorState,
-  pods: readonly SpeakerPodFacts[],
+  pods: readonly SpeakerPodNameAndIp[],
   context: ActorContext<AnnouncerMessage>,
 ): void {
   const addresses = [...new Set(pods.map(({ podIP }) => podIP))].filter((address) => address !== "").sort()
@@ -408,8 +407,8 @@ function onLayer2Report(
 ): void {
   const known = state.layer2.report
   state.layer2 = applyLayer2StatusReport(state.layer2, report, context.environment.clock.monotonicMs())
-  if (!isDeepStrictEqual(known?.liveness, report.liveness)) updateOwnStickyElectionClaims(state, context)
-  sendAnnouncedIpsToSplitBrainWitness(state, context)
+  if (!isDeepStrictEqual(known?.liveness, report.liveness)) updateClaimsToKeepLeadership(state, context)
+  sendAnnouncedIpsToSplitBrainDetector(state, context)
 }
 
 function onLayer2Event(
@@ -425,7 +424,7 @@ function onLayer2Event(
   recordAddressTakenOverOrGivenUp(layer2, message, nowMs)
   const { kind } = message.event
   if (kind === "taken-over" || kind === "yielded") {
-    context.timers.set("claims", delayToBatchStickyClaimsMs, { kind: "claims-due" })
+    context.timers.set("claims", leadershipClaimBatchDelayMs, { kind: "claims-due" })
   }
   if (config.gossip === undefined) return
   const { next, syncWith } = planGossipSyncOnAddressConflict(members, message, nowMs)

@@ -1,4 +1,4 @@
-import type { EndpointFacts, NodeFacts, ServiceFacts } from "../../config/facts.ts"
+import type { ServiceEndpoints, ParsedNode, ParsedService } from "../../config/facts.ts"
 import { hasNoSelectorsOrMatchesAny } from "../../config/selector.ts"
 import type { BGPAdvertisement } from "../../config/snapshot.ts"
 import type { SpeakerClusterView } from "../../decisions/announcement/cluster-view.ts"
@@ -12,8 +12,8 @@ import { findNodeIneligibleReason } from "../../decisions/announcement/node-elig
 
 /** Counts the nodes that advertise a Service by BGP, including this node. */
 export type AdvertisingNodeCounter = (
-  service: ServiceFacts,
-  endpoints: EndpointFacts | undefined,
+  service: ParsedService,
+  endpoints: ServiceEndpoints | undefined,
   poolName: string,
 ) => number
 
@@ -27,7 +27,7 @@ export function createAdvertisingNodeCounter({ snapshot, ...view }: SpeakerClust
     ({ name }) =>
       (typeof speakers === "string" || speakers.has(name)) && findNodeIneligibleReason(view, name) === undefined,
   )
-  const advertisesToPeer = ({ name, labels }: NodeFacts, advertisement: BGPAdvertisement) =>
+  const advertisesToPeer = ({ name, labels }: ParsedNode, advertisement: BGPAdvertisement) =>
     advertisement.nodes.has(name) &&
     snapshot.peers.some(
       (peer) =>

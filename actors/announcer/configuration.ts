@@ -2,7 +2,7 @@ import { isDeepStrictEqual } from "node:util"
 import type { ConfigurationCondition } from "../../config/cluster-api.ts"
 import { compileConfiguration } from "../../config/compile.ts"
 import { type BgpMode, findBgpModeWarnings } from "../../config/modes.ts"
-import type { ConfigurationFacts, ServiceKey } from "../../config/facts.ts"
+import type { MetallbConfigResources, ServiceKey } from "../../config/facts.ts"
 import type { ValidationError } from "../../config/validation-error.ts"
 import type { ConfigurationSnapshot } from "../../config/snapshot.ts"
 import { type WorkQueueMetricsRecorder, createWorkQueueMetricsRecorder } from "../../common/work-meter.ts"
@@ -13,7 +13,7 @@ import { findPoolForServiceAddresses } from "../../decisions/announcement/servic
 /** The speaker's active configuration, and the newest custom resources, which may have been rejected. */
 export interface SpeakerConfigurationState {
   /** The newest configuration resources from the API server, valid or not. */
-  readonly facts: ConfigurationFacts | undefined
+  readonly facts: MetallbConfigResources | undefined
   /** The names of all BGPPeers in the newest resources, valid or not. */
   readonly peerNames: ReadonlySet<string>
   /** The active configuration. */
@@ -57,7 +57,7 @@ export type ConfigurationActivationResult =
 
 /** Decides whether the given custom resources replace the active configuration on this node. */
 function decideConfiguration(
-  facts: ConfigurationFacts,
+  facts: MetallbConfigResources,
   { nodeName, mode = "native" }: { readonly nodeName: string; readonly mode?: BgpMode },
   active: ConfigurationSnapshot | undefined,
   announcements: ServiceAnnouncements,
@@ -92,7 +92,7 @@ const formatConfigurationError = ({ object, field, text }: ValidationError): str
 /** Stores the newest configuration resources without activating them. */
 export function storeConfigurationWithoutActivating(
   configuration: SpeakerConfigurationState,
-  facts: ConfigurationFacts,
+  facts: MetallbConfigResources,
 ): SpeakerConfigurationState {
   const names = new Set(facts.peers.map(({ name }) => name))
   const isSame = names.symmetricDifference(configuration.peerNames).size === 0
@@ -105,7 +105,7 @@ export function storeConfigurationWithoutActivating(
  */
 export function tryActivateSpeakerConfiguration(
   configuration: SpeakerConfigurationState,
-  facts: ConfigurationFacts,
+  facts: MetallbConfigResources,
   options: { readonly nodeName: string; readonly mode?: BgpMode },
   announcements: ServiceAnnouncements,
 ): { readonly next: SpeakerConfigurationState; readonly verdict: ConfigurationActivationResult } {

@@ -1,5 +1,5 @@
 import type { ServiceKey } from "../../config/facts.ts"
-import type { NodeIneligibleReason } from "../../decisions/announcement/node-eligibility.ts"
+import type { ReasonNodeCannotAnnounce } from "../../decisions/announcement/node-eligibility.ts"
 
 /** Which Services other nodes take over when this speaker shuts down. Sent once the layer 2 hand-over has been requested. */
 export interface ShutdownHandOverPlan {
@@ -11,12 +11,12 @@ export interface ShutdownHandOverPlan {
 }
 
 /** The progress of a drain on this node. */
-export interface DrainStatus {
+export interface NodeDrainStatus {
   readonly node: string
   /** True if `troupe drain` drained this node. */
   readonly command: boolean
   /** The reason why this node may not announce. Absent if it is eligible. */
-  readonly ineligibleReason?: NodeIneligibleReason
+  readonly ineligibleReason?: ReasonNodeCannotAnnounce
   readonly services: readonly NodeDrainProgressForService[]
   /** The number of prefixes that this node currently advertises, by BGP peer. */
   readonly routes: Readonly<Record<string, number>>

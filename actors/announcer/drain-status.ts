@@ -1,28 +1,25 @@
 import { omitUndefined } from "../../common/omit-undefined.ts"
-import type { ServiceFacts } from "../../config/facts.ts"
+import type { ParsedService } from "../../config/facts.ts"
 import type { ServiceAnnouncement } from "../../decisions/announcement/transition.ts"
 import type { Ip } from "../../protocols/ip.ts"
 import type { BgpPeeringStatus } from "../peers/messages.ts"
 import { decideBgpAnnouncement } from "../../decisions/announcement/bgp.ts"
 import type { SpeakerClusterView } from "../../decisions/announcement/cluster-view.ts"
 import { isExcludedOnlyByDrain, findLayer2Leader } from "../../decisions/announcement/layer2.ts"
-import {
-  isIneligibleReasonIgnoredByMetallb,
-  findNodeIneligibleReason,
-} from "../../decisions/announcement/node-eligibility.ts"
+import { wouldMetallbStillElectNode, findNodeIneligibleReason } from "../../decisions/announcement/node-eligibility.ts"
 import { decideServiceAnnouncement, type AnnouncementDecision } from "../../decisions/announcement/service.ts"
-import type { NodeDrainProgressForService, DrainStatus } from "./drain-messages.ts"
+import type { NodeDrainProgressForService, NodeDrainStatus } from "./drain-messages.ts"
 import { findDrainedNodes, isHandingOverAddress } from "./drain.ts"
-import type { SpeakerServiceAndNodeCache, AnnouncerPerServiceState } from "./facts.ts"
+import type { CacheOfServicesAndNodes, CachedServiceWithAnnouncement } from "./facts.ts"
 import type { AnnouncerActorState } from "./state.ts"
 import { findPoolForServiceAddresses } from "../../decisions/announcement/service-pool.ts"
 
 /** Computes the progress of a drain. On a node that is not drained, it predicts the effect of a drain. */
-export function computeDrainStatus(
+export function computeNodeDrainStatus(
   state: AnnouncerActorState,
   { sessions }: BgpPeeringStatus,
   nowMs: number,
-): DrainStatus {
+): NodeDrainStatus {
   const { config, drain, view, facts } = state
   const node = config.nodeName
   // To predict where the Services would move, compute the cluster's drain state as if this node were already drained.
@@ -49,7 +46,7 @@ export function computeDrainStatus(
 
 function listDrainedServices(
   state: AnnouncerActorState,
-  record: AnnouncerPerServiceState,
+  record: CachedServiceWithAnnouncement,
   view: SpeakerClusterView,
   drainedView: SpeakerClusterView,
   nowMs: number,
@@ -74,7 +71,7 @@ function listDrainedServices(
 type Considered = Extract<AnnouncementDecision, { kind: "considered" }>
 
 interface CurrentDecision {
-  readonly service: ServiceFacts
+  readonly service: ParsedService
   readonly announcement: ServiceAnnouncement | undefined
   readonly now: Considered
 }
@@ -109,13 +106,13 @@ function buildLayer2Status(
 }
 
 function buildBgpStatus(
-  { endpoints }: SpeakerServiceAndNodeCache,
+  { endpoints }: CacheOfServicesAndNodes,
   { service, announcement, now }: CurrentDecision,
   view: SpeakerClusterView,
 ): NodeDrainProgressForService | undefined {
   const isAnnouncedLocally = announcement?.bgp !== undefined
   const isWithdrawnByDrain = now.bgp.reasons.some(
-    (reason) => reason.rule === "node-ineligible" && isIneligibleReasonIgnoredByMetallb(reason.reason),
+    (reason) => reason.rule === "node-ineligible" && wouldMetallbStillElectNode(reason.reason),
   )
   if (!isAnnouncedLocally && !isWithdrawnByDrain) return undefined
   const pool = findPoolForServiceAddresses(now.ips, view.snapshot, service.labels)

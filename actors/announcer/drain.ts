@@ -1,11 +1,11 @@
-import { minGossipNodeMetaVersionForDrain } from "../../cluster/node-meta.ts"
+import { firstMetaVersionWithNodeDrain } from "../../cluster/node-meta.ts"
 import type { ServiceKey } from "../../config/facts.ts"
 import { omitUndefined } from "../../common/omit-undefined.ts"
 import type { ActorRef } from "../../supervision/reference.ts"
-import type { LocalNodeRoleForLayer2Address, ServiceIpOwnershipEventMessage } from "../layer2/messages.ts"
+import type { ArpNdpResponderEntry, ServiceIpOwnershipEventMessage } from "../layer2/messages.ts"
 import type { SpeakerClusterView } from "../../decisions/announcement/cluster-view.ts"
 import type { ShutdownHandOverPlan } from "./drain-messages.ts"
-import type { AnnouncerPerServiceStates } from "./facts.ts"
+import type { CachedServicesByKey } from "./facts.ts"
 import type { Layer2AddressTableState } from "./layer2-table.ts"
 import { type KnownGossipMembers, isLiveGossipMember } from "./members.ts"
 import type { AnnouncementDecisionResult } from "./service.ts"
@@ -50,16 +50,14 @@ export const createNodeDrainState = (): NodeDrainState => ({
  * Returns the Services that this node must re-evaluate before it tells other speakers that it is drained. Omits Services whose
  * actors have not started. Returns an empty set if `canDecide` is false, because the speaker cannot evaluate Services yet.
  */
-export const listServicesToReevaluateForDrain = (
-  records: AnnouncerPerServiceStates,
-  canDecide: boolean,
-): Set<ServiceKey> => new Set(canDecide ? [...records].flatMap(([key, { starts }]) => (starts > 0 ? [key] : [])) : [])
+export const listServicesBlockingNodeDrain = (records: CachedServicesByKey, canDecide: boolean): Set<ServiceKey> =>
+  new Set(canDecide ? [...records].flatMap(([key, { starts }]) => (starts > 0 ? [key] : [])) : [])
 
 /**
  * Records that a Service has been re-evaluated, so that this node's drain or shutdown no longer waits for it. Does nothing if the
  * drain or shutdown state has changed since the evaluation started.
  */
-export function markServiceReevaluatedForDrain(
+export function unblockNodeDrainForService(
   { waitingFor, isLeaving, isDrained }: NodeDrainState,
   { key, input: { view } }: AnnouncementDecisionResult,
 ): void {
@@ -70,7 +68,7 @@ export function markServiceReevaluatedForDrain(
 
 /** Summarizes which Services other nodes take over at shutdown. */
 export function planShutdownHandOver(
-  records: AnnouncerPerServiceStates,
+  records: CachedServicesByKey,
   { table }: Layer2AddressTableState,
 ): ShutdownHandOverPlan {
   let handOverCount = 0
@@ -93,8 +91,8 @@ const handOverWithinMs = 3000
 export function recordAddressHandOverStart(
   { handingOver }: NodeDrainState,
   ip: string,
-  oldRole: LocalNodeRoleForLayer2Address | undefined,
-  newRole: LocalNodeRoleForLayer2Address | undefined,
+  oldRole: ArpNdpResponderEntry | undefined,
+  newRole: ArpNdpResponderEntry | undefined,
   nowMs: number,
 ): void {
   if (newRole === undefined || newRole.role === "own") handingOver.delete(ip)
@@ -133,7 +131,7 @@ export function findDrainedNodes(
   for (const { name, nodeMeta } of byName.values().filter(isLiveGossipMember)) {
     if (name === nodeName) continue
     if (nodeMeta?.drained === true) drained.add(name)
-    if (nodeMeta === undefined || nodeMeta.version < minGossipNodeMetaVersionForDrain) withoutDrainSupport.add(name)
+    if (nodeMeta === undefined || nodeMeta.version < firstMetaVersionWithNodeDrain) withoutDrainSupport.add(name)
   }
   return omitUndefined({
     drained: drained.size > 0 ? drained : undefined,

@@ -1,6 +1,6 @@
 import { isDeepStrictEqual } from "node:util"
-import { minGossipNodeMetaVersionForPolicies, type NodeMeta } from "../../cluster/node-meta.ts"
-import type { EndpointFacts, ServiceFacts } from "../../config/facts.ts"
+import { firstMetaVersionWithElectionPolicies, type GossipNodeMeta } from "../../cluster/node-meta.ts"
+import type { ServiceEndpoints, ParsedService } from "../../config/facts.ts"
 import type { ConfigurationSnapshot } from "../../config/snapshot.ts"
 import {
   selectL2AdvertisementsForService,
@@ -8,8 +8,8 @@ import {
   buildLayer2ElectionContext,
   type SharedAddressElectionInput,
   computeNodePreferenceScore,
-  findElectionExclusion,
-  findExclusionReasonByMetallbRules,
+  findReasonNodeCannotBeLayer2Leader,
+  findReasonMetallbWouldNotElectNode,
 } from "../../decisions/announcement/candidates.ts"
 import type { SpeakerClusterView } from "../../decisions/announcement/cluster-view.ts"
 import {
@@ -18,24 +18,24 @@ import {
 } from "../../decisions/announcement/policies.ts"
 import { findLayer2AddressesAndPool } from "../../decisions/announcement/service.ts"
 import {
-  emptyNodeAssignmentBySpreadPolicy,
-  type NodeAssignmentBySpreadPolicy,
+  emptyAddressSpreadOverNodes,
+  type AddressSpreadOverNodes,
   type AddressWithEligibleNodes,
   spreadAddressesOverNodes,
 } from "../../decisions/announcement/spread.ts"
-import type { SpeakerServiceAndNodeCache } from "./facts.ts"
+import type { CacheOfServicesAndNodes } from "./facts.ts"
 import { type KnownGossipMembers, decideFastFailoverState, isLiveGossipMember } from "./members.ts"
 import type { AnnouncerConfig } from "./wiring.ts"
 
 /** The last input and result of the election policy `spread`, which distributes addresses evenly over the nodes. */
-export interface SpreadElectionPolicyState {
+export interface AddressSpreadOverNodesState {
   readonly entries: readonly AddressWithEligibleNodes[]
-  readonly spread: NodeAssignmentBySpreadPolicy
+  readonly spread: AddressSpreadOverNodes
 }
 
-export const initialSpreadElectionPolicyState: SpreadElectionPolicyState = {
+export const initialAddressSpreadOverNodesState: AddressSpreadOverNodesState = {
   entries: [],
-  spread: emptyNodeAssignmentBySpreadPolicy,
+  spread: emptyAddressSpreadOverNodes,
 }
 
 /**
@@ -47,16 +47,16 @@ export function collectLayer2ElectionPolicyInputs(
   config: AnnouncerConfig,
   snapshot: ConfigurationSnapshot,
   members: KnownGossipMembers,
-  { spread }: SpreadElectionPolicyState,
+  { spread }: AddressSpreadOverNodesState,
 ): Layer2ElectionPolicyInputs | undefined {
   if (!usesPolicy(snapshot, () => true)) return undefined
-  const metas = new Map<string, NodeMeta>()
+  const metas = new Map<string, GossipNodeMeta>()
   for (const member of members.byName.values()) {
     const { name, nodeMeta } = member
     if (nodeMeta !== undefined) metas.set(name, nodeMeta)
     if (
       !isLiveGossipMember(member) ||
-      (nodeMeta !== undefined && nodeMeta.version >= minGossipNodeMetaVersionForPolicies)
+      (nodeMeta !== undefined && nodeMeta.version >= firstMetaVersionWithElectionPolicies)
     )
       continue
     if (nodeMeta === undefined) return { kind: "off", reason: `node ${name} does not run a Troupe speaker` }
@@ -76,11 +76,11 @@ const usesPolicy = ({ pools }: ConfigurationSnapshot, matches: (policy: string) 
  * Reassigns addresses to nodes under the election policy `spread`, if the addresses or their candidate nodes have changed. If the
  * new assignment equals the previous one, the previous object is reused.
  */
-export function updateSpreadElectionPolicyState(
-  before: SpreadElectionPolicyState,
-  facts: SpeakerServiceAndNodeCache,
+export function updateAddressSpreadOverNodes(
+  before: AddressSpreadOverNodesState,
+  facts: CacheOfServicesAndNodes,
   view: SpeakerClusterView,
-): SpreadElectionPolicyState {
+): AddressSpreadOverNodesState {
   if (view.election?.kind !== "on") return before
   const entries = usesPolicy(view.snapshot, (policy) => policy === "spread") ? listSpreadEntries(facts, view) : []
   if (isDeepStrictEqual(entries, before.entries)) return before
@@ -93,7 +93,7 @@ export function updateSpreadElectionPolicyState(
  * share an address, the candidates come from the Service whose `namespace/name` sorts first.
  */
 function listSpreadEntries(
-  { records, endpoints }: SpeakerServiceAndNodeCache,
+  { records, endpoints }: CacheOfServicesAndNodes,
   view: SpeakerClusterView,
 ): readonly AddressWithEligibleNodes[] {
   const byIp = new Map<string, AddressWithEligibleNodes>()
@@ -106,8 +106,8 @@ function listSpreadEntries(
 
 /** Returns a Service's address and candidate nodes, or undefined if it does not use the election policy `spread`. */
 function buildSpreadEntry(
-  service: ServiceFacts,
-  endpoints: EndpointFacts | undefined,
+  service: ParsedService,
+  endpoints: ServiceEndpoints | undefined,
   view: SpeakerClusterView,
   shared: SharedAddressElectionInput | undefined,
 ): AddressWithEligibleNodes | undefined {
@@ -127,7 +127,9 @@ function buildSpreadEntry(
   }
   return {
     ip: context.ips[0],
-    allowed: selectPreferred(nodes.filter((node) => findExclusionReasonByMetallbRules(node, context) === undefined)),
-    candidates: selectPreferred(nodes.filter((node) => findElectionExclusion(node, context, speakers) === undefined)),
+    allowed: selectPreferred(nodes.filter((node) => findReasonMetallbWouldNotElectNode(node, context) === undefined)),
+    candidates: selectPreferred(
+      nodes.filter((node) => findReasonNodeCannotBeLayer2Leader(node, context, speakers) === undefined),
+    ),
   }
 }

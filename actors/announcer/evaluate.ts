@@ -1,10 +1,10 @@
 import { isDeepStrictEqual } from "node:util"
 import { parseServiceStatusAddresses } from "../../decisions/allocation/request.ts"
 import type { GossipMember } from "../../cluster/messages.ts"
-import type { ServiceFacts, ServiceKey } from "../../config/facts.ts"
+import type { ParsedService, ServiceKey } from "../../config/facts.ts"
 import { hasNoSelectorsOrMatchesAny } from "../../config/selector.ts"
 import type { ConfigurationSnapshot } from "../../config/snapshot.ts"
-import { takeAllFromSet } from "../../common/collections.ts"
+import { drainSetToArray } from "../../common/collections.ts"
 import { omitUndefined } from "../../common/omit-undefined.ts"
 import type { ActorContext } from "../../supervision/actor.ts"
 import type { SpeakerClusterView } from "../../decisions/announcement/cluster-view.ts"
@@ -20,7 +20,7 @@ import {
 } from "../../decisions/announcement/view-change.ts"
 import type { Ip } from "../../protocols/ip.ts"
 import { findDrainedNodes } from "./drain.ts"
-import { collectLayer2ElectionPolicyInputs, updateSpreadElectionPolicyState } from "./election-facts.ts"
+import { collectLayer2ElectionPolicyInputs, updateAddressSpreadOverNodes } from "./election-facts.ts"
 import {
   buildAnnouncementDecisionInput,
   isManagedService,
@@ -202,7 +202,7 @@ function scheduleEvaluation(
 }
 
 /** For each queued Service, asks that Service's actor whether this node should announce it. Returns true if any was asked. */
-export function requestQueuedAnnouncementDecisions(
+export function startEvaluatingQueuedServices(
   state: AnnouncerActorState,
   context: ActorContext<AnnouncerMessage>,
 ): boolean {
@@ -211,7 +211,7 @@ export function requestQueuedAnnouncementDecisions(
   renewSharing(state)
   renewSpread(state)
   let requestCount = 0
-  for (const key of takeAllFromSet(pending.due)) if (requestDecision(state, key, context)) requestCount++
+  for (const key of drainSetToArray(pending.due)) if (requestDecision(state, key, context)) requestCount++
   return requestCount > 0
 }
 
@@ -221,7 +221,7 @@ function renewSharing(state: AnnouncerActorState): void {
   if (view === undefined) return
   const getAddresses = (key: ServiceKey) => facts.records.get(key)?.ips ?? []
   const getServices = (ip: Ip) => facts.byAddress.get(ip).filter((key) => getAddresses(key).includes(ip))
-  for (const ip of takeAllFromSet(pending.sharing)) {
+  for (const ip of drainSetToArray(pending.sharing)) {
     const group = [...findServicesSharingAddresses([ip], getServices, getAddresses)].flatMap((key) => {
       const record = facts.records.get(key)
       return record?.service === undefined
@@ -240,7 +240,7 @@ function renewSharing(state: AnnouncerActorState): void {
 function renewSpread(state: AnnouncerActorState): void {
   const { view, spreadPolicy, facts } = state
   if (view?.election?.kind !== "on") return
-  state.spreadPolicy = updateSpreadElectionPolicyState(spreadPolicy, facts, view)
+  state.spreadPolicy = updateAddressSpreadOverNodes(spreadPolicy, facts, view)
   const { spread } = state.spreadPolicy
   if (spread === spreadPolicy.spread) return
   state.view = { ...view, election: { ...view.election, spread } }
@@ -268,7 +268,7 @@ function requestDecision(
 export function storeAndQueueServiceForEvaluation(
   state: AnnouncerActorState,
   key: ServiceKey,
-  service: ServiceFacts | undefined,
+  service: ParsedService | undefined,
   context: ActorContext<AnnouncerMessage>,
 ): void {
   const { facts, config, pending } = state

@@ -1,8 +1,8 @@
 import { isDeepStrictEqual } from "node:util"
-import { ObjectNamesByKeyIndex, setOrDelete } from "../../common/collections.ts"
+import { SecondaryIndex, setOrDelete } from "../../common/collections.ts"
 import type { SharedAddressElectionInput } from "../../decisions/announcement/candidates.ts"
 import type { Ip } from "../../protocols/ip.ts"
-import type { EndpointFacts, NodeFacts, ServiceFacts, ServiceKey } from "../../config/facts.ts"
+import type { ServiceEndpoints, ParsedNode, ParsedService, ServiceKey } from "../../config/facts.ts"
 import type { ActorRef } from "../../supervision/reference.ts"
 import type { KubernetesWatchMessage } from "../api.ts"
 import type { SpeakerClusterView } from "../../decisions/announcement/cluster-view.ts"
@@ -16,20 +16,20 @@ import type {
 import type { EndpointHoldDownState } from "./stabilizing-endpoints.ts"
 
 /** The announcer actor's cache of Services, endpoints and Nodes, with this node's announcement decision for each Service. */
-export interface SpeakerServiceAndNodeCache {
+export interface CacheOfServicesAndNodes {
   /** Each Service that this speaker may announce, or still announces. Mutated in place, because it may have 10,000 entries. */
-  readonly records: AnnouncerPerServiceStates
+  readonly records: CachedServicesByKey
   /** Finds Services by IP address. A Service is indexed by the addresses in its status and in its last announcement decision. */
-  readonly byAddress: ObjectNamesByKeyIndex<Ip>
+  readonly byAddress: SecondaryIndex<Ip>
   /** Finds the Services in `records` by a BGP prefix that they advertise. */
-  readonly byPrefix: ObjectNamesByKeyIndex<string>
+  readonly byPrefix: SecondaryIndex<string>
   /** The endpoints of each Service that announcement decisions are currently based on. Mutated in place. */
-  readonly endpoints: Map<ServiceKey, EndpointFacts>
+  readonly endpoints: Map<ServiceKey, ServiceEndpoints>
   /** The Services whose new endpoints are kept out of layer 2 elections until a hold-down time ends. Mutated in place. */
   readonly stabilizing: Map<ServiceKey, EndpointHoldDownState>
   /** The Services whose endpoints the current watch has listed. When the watch has synced, all other endpoints are evicted. */
   readonly listedEndpoints: Set<ServiceKey>
-  readonly nodes: ReadonlyMap<string, NodeFacts>
+  readonly nodes: ReadonlyMap<string, ParsedNode>
   /** True once the Kubernetes watches have delivered their initial list of objects. */
   readonly isSynced: boolean
   /** The last reported state of the connection to the API server. */
@@ -38,11 +38,11 @@ export interface SpeakerServiceAndNodeCache {
   updates: number
 }
 
-export type AnnouncerPerServiceStates = Map<ServiceKey, AnnouncerPerServiceState>
+export type CachedServicesByKey = Map<ServiceKey, CachedServiceWithAnnouncement>
 
 /** The announcer actor's record of one Service: its addresses, its child actor and its latest announcement decision. */
-export interface AnnouncerPerServiceState {
-  service: ServiceFacts | undefined
+export interface CachedServiceWithAnnouncement {
+  service: ParsedService | undefined
   readonly actor: ActorRef<AnnouncementDecisionRequest>
   /** The number of times that the actor for this Service has started. */
   starts: number
@@ -55,10 +55,10 @@ export interface AnnouncerPerServiceState {
   shared: SharedAddressElectionInput | undefined
 }
 
-export const createSpeakerServiceAndNodeCache = (): SpeakerServiceAndNodeCache => ({
+export const createSpeakerServiceAndNodeCache = (): CacheOfServicesAndNodes => ({
   records: new Map(),
-  byAddress: new ObjectNamesByKeyIndex(),
-  byPrefix: new ObjectNamesByKeyIndex(),
+  byAddress: new SecondaryIndex(),
+  byPrefix: new SecondaryIndex(),
   endpoints: new Map(),
   stabilizing: new Map(),
   listedEndpoints: new Set(),
@@ -69,14 +69,14 @@ export const createSpeakerServiceAndNodeCache = (): SpeakerServiceAndNodeCache =
 })
 
 /** Returns true for a LoadBalancer Service of this speaker's class. */
-export const isManagedService = (service: ServiceFacts | undefined, loadBalancerClass: string | undefined): boolean =>
+export const isManagedService = (service: ParsedService | undefined, loadBalancerClass: string | undefined): boolean =>
   service !== undefined && service.type === "LoadBalancer" && matchesLoadBalancerClass(service, loadBalancerClass)
 
 /** Stores the endpoints of a Service. */
 export function cacheServiceEndpoints(
-  { endpoints, listedEndpoints }: SpeakerServiceAndNodeCache,
+  { endpoints, listedEndpoints }: CacheOfServicesAndNodes,
   key: ServiceKey,
-  serviceEndpoints: EndpointFacts,
+  serviceEndpoints: ServiceEndpoints,
 ): void {
   listedEndpoints.add(key)
   if (serviceEndpoints.endpoints.length === 0) endpoints.delete(key)
@@ -85,10 +85,10 @@ export function cacheServiceEndpoints(
 
 /** Returns a copy of the cache with the Node stored, or removed if `node` is undefined. Returns `cache` if nothing changes. */
 export function updateNodeInSpeakerCache(
-  cache: SpeakerServiceAndNodeCache,
+  cache: CacheOfServicesAndNodes,
   name: string,
-  node: NodeFacts | undefined,
-): SpeakerServiceAndNodeCache {
+  node: ParsedNode | undefined,
+): CacheOfServicesAndNodes {
   if (isDeepStrictEqual(cache.nodes.get(name), node)) return cache
   const nodes = new Map(cache.nodes)
   setOrDelete(nodes, name, node)
@@ -97,9 +97,9 @@ export function updateNodeInSpeakerCache(
 
 /** Removes cached Nodes and endpoints that were missing when the watch listed all objects, and marks the cache as synced. */
 export function pruneDeletedNodesAndEndpoints(
-  cache: SpeakerServiceAndNodeCache,
+  cache: CacheOfServicesAndNodes,
   syncedMessage: KubernetesWatchMessage & { kind: "synced" },
-): SpeakerServiceAndNodeCache {
+): CacheOfServicesAndNodes {
   const { endpoints, stabilizing, listedEndpoints } = cache
   for (const known of [endpoints, stabilizing])
     for (const key of known.keys()) if (!listedEndpoints.has(key)) known.delete(key)
@@ -109,10 +109,10 @@ export function pruneDeletedNodesAndEndpoints(
 
 /** Updates a Service's record, and the indexes that find Services by address and by prefix. */
 export function updateServiceRecordAndIndexes(
-  { byAddress, byPrefix }: SpeakerServiceAndNodeCache,
+  { byAddress, byPrefix }: CacheOfServicesAndNodes,
   key: ServiceKey,
-  record: AnnouncerPerServiceState,
-  change: Partial<Pick<AnnouncerPerServiceState, "service" | "ips" | "decided">>,
+  record: CachedServiceWithAnnouncement,
+  change: Partial<Pick<CachedServiceWithAnnouncement, "service" | "ips" | "decided">>,
 ): void {
   const listAddresses = () => [...record.ips, ...(record.decided?.ips ?? [])]
   const [oldAddresses, oldPrefixes] = [listAddresses(), listAdvertisedPrefixes(record.decided)]
@@ -127,9 +127,9 @@ export const listAdvertisedPrefixes = (outcome: LocalServiceAnnouncementState | 
 
 /** Collects the inputs for deciding whether this node announces a Service. */
 export const buildAnnouncementDecisionInput = (
-  { endpoints }: SpeakerServiceAndNodeCache,
+  { endpoints }: CacheOfServicesAndNodes,
   key: ServiceKey,
-  { service, shared }: AnnouncerPerServiceState,
+  { service, shared }: CachedServiceWithAnnouncement,
   view: SpeakerClusterView,
 ): AnnouncementDecisionInput => ({
   service,
@@ -141,7 +141,7 @@ export const buildAnnouncementDecisionInput = (
 export type ServiceAnnouncements = Iterable<readonly [ServiceKey, ServiceAnnouncement]>
 
 /** Yields the Services that this node announces, in key order. Does no work until it is iterated. */
-export function* iterateAnnouncedServices(records: AnnouncerPerServiceStates): ServiceAnnouncements {
+export function* iterateAnnouncedServices(records: CachedServicesByKey): ServiceAnnouncements {
   const announcements: [ServiceKey, ServiceAnnouncement][] = []
   for (const [key, { decided }] of records) {
     if (decided?.announcement !== undefined) announcements.push([key, decided.announcement])

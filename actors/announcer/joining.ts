@@ -1,12 +1,12 @@
 import type { SpeakerConfigurationState } from "./configuration.ts"
-import type { SpeakerServiceAndNodeCache } from "./facts.ts"
+import type { CacheOfServicesAndNodes } from "./facts.ts"
 import type { KnownGossipMembers } from "./members.ts"
 import type { AnnouncerConfig } from "./wiring.ts"
 
 /** The state that determines whether this node has joined the gossip ring. */
 interface JoinState {
   readonly config: Pick<AnnouncerConfig, "gossip">
-  readonly facts: Pick<SpeakerServiceAndNodeCache, "isSynced" | "connection">
+  readonly facts: Pick<CacheOfServicesAndNodes, "isSynced" | "connection">
   readonly configuration: Pick<SpeakerConfigurationState, "snapshot">
   readonly members: Pick<KnownGossipMembers, "speakerAddresses" | "membership">
 }

@@ -4,15 +4,15 @@ import { type Ip, parseIp } from "../../protocols/ip.ts"
 import { omitUndefined } from "../../common/omit-undefined.ts"
 import type { SpeakerClusterView } from "../../decisions/announcement/cluster-view.ts"
 import { mergeAdvertisementInterfaces } from "../../decisions/announcement/interfaces.ts"
-import type { VersionedDesiredState } from "../../supervision/desired-state.ts"
+import type { ReplicatedDesiredStateMap } from "../../supervision/desired-state.ts"
 import { mergeLayer2StatusReports } from "../layer2/counts.ts"
 import type {
-  LocalNodeRoleForLayer2Address,
+  ArpNdpResponderEntry,
   ServiceIpOwnershipEventMessage,
   GlobalLayer2Settings,
   Layer2StatusReport,
 } from "../layer2/messages.ts"
-import type { SpeakerServiceAndNodeCache } from "./facts.ts"
+import type { CacheOfServicesAndNodes } from "./facts.ts"
 import { type KnownGossipMembers, decideFastFailoverState, classifyMemberAsAliveLeftOrDead } from "./members.ts"
 import type { AnnouncerConfig } from "./wiring.ts"
 
@@ -22,7 +22,7 @@ export interface Layer2AddressTableState {
    * The addresses for which the layer 2 thread should answer ARP and NDP. After the announcer actor restarts, this is the table
    * from before the restart, until the actor publishes a new one.
    */
-  readonly table: VersionedDesiredState<GlobalLayer2Settings, Ip, LocalNodeRoleForLayer2Address>
+  readonly table: ReplicatedDesiredStateMap<GlobalLayer2Settings, Ip, ArpNdpResponderEntry>
   /** True if the layer 2 thread has started and still waits for its first address table. */
   readonly isWaiting: boolean
   readonly report: Layer2StatusReport | undefined
@@ -94,7 +94,7 @@ export function recordAddressTakenOverOrGivenUp(
  * Returns two predicates. `isJustTaken` is true for an address that this node has just taken over from a failed node. `isYielded`
  * is true for one that it stopped announcing because another device answers for it.
  */
-export function createIpTakeoverAndYieldPredicates({ report, taken, yielded }: Layer2AddressTableState, nowMs: number) {
+export function createIpOwnershipChangeLookup({ report, taken, yielded }: Layer2AddressTableState, nowMs: number) {
   const reported = new Set<string>(report?.liveness?.yielded)
   return {
     isJustTaken: (ip: Ip): boolean => isRecent(taken.get(ip), nowMs),
@@ -103,9 +103,9 @@ export function createIpTakeoverAndYieldPredicates({ report, taken, yielded }: L
 }
 
 /** The inputs for computing an entry of the layer 2 address table. */
-export interface Layer2AddressRoleInputs {
+export interface ArpNdpResponderEntryInputs {
   readonly config: Pick<AnnouncerConfig, "livenessConfig">
-  readonly facts: Pick<SpeakerServiceAndNodeCache, "records" | "byAddress">
+  readonly facts: Pick<CacheOfServicesAndNodes, "records" | "byAddress">
   /** The addresses that this node withdrew because an external store (the witness) shows a newer claim by another node. */
   readonly yieldedToWitness: ReadonlySet<string>
   /** The addresses that this node took over from failed nodes. */
@@ -119,11 +119,11 @@ export interface Layer2AddressRoleInputs {
  * standby for it, or is handing it over to another node. Otherwise the result is undefined. A shared address is announced on
  * the interfaces of all its Services.
  */
-export function computeLayer2AddressRole(
+export function buildArpNdpResponderEntry(
   ip: Ip,
-  previousEntry: LocalNodeRoleForLayer2Address | undefined,
-  { config, facts, yieldedToWitness, taken, handingOver }: Layer2AddressRoleInputs,
-): LocalNodeRoleForLayer2Address | undefined {
+  previousEntry: ArpNdpResponderEntry | undefined,
+  { config, facts, yieldedToWitness, taken, handingOver }: ArpNdpResponderEntryInputs,
+): ArpNdpResponderEntry | undefined {
   const outcomes = facts.byAddress
     .get(ip)
     .flatMap((key) => facts.records.get(key)?.decided ?? [])

@@ -2,8 +2,8 @@ import { isDeepStrictEqual } from "node:util"
 import { omitUndefined } from "../../common/omit-undefined.ts"
 import type { RemoteSpeakerGossipMember as WireMember } from "../../cluster/liveness/state.ts"
 import type { GossipMember } from "../../cluster/messages.ts"
-import type { DownInterfacesAndUnreachableSubnets, NodeMeta } from "../../cluster/node-meta.ts"
-import type { NodeFacts } from "../../config/facts.ts"
+import type { DownInterfacesAndUnreachableSubnets, GossipNodeMeta } from "../../cluster/node-meta.ts"
+import type { ParsedNode } from "../../config/facts.ts"
 import type { ServiceIpOwnershipEventMessage } from "../layer2/messages.ts"
 import type { AnnouncerConfig } from "./wiring.ts"
 
@@ -62,11 +62,11 @@ export function storeGossipMemberList(
 ): GossipMembersForLayer2Election {
   if (!membership.isSettled && !listsAllSpeakers(received, membership.speakers, speakerAddresses))
     return { ...membership, received }
-  return adoptLatestGossipMembers({ ...membership, received })
+  return useLatestGossipMembersForElections({ ...membership, received })
 }
 
 /** Makes layer 2 leader elections use the latest gossip member list, even if some speakers are still missing from it. */
-export function adoptLatestGossipMembers({
+export function useLatestGossipMembersForElections({
   speakers,
   received,
 }: GossipMembersForLayer2Election): GossipMembersForLayer2Election {
@@ -153,7 +153,7 @@ export function decideFastFailoverState(
 export function updateKnownGossipMembers(
   members: KnownGossipMembers,
   membership: GossipMembersForLayer2Election,
-  nodes: ReadonlyMap<string, NodeFacts>,
+  nodes: ReadonlyMap<string, ParsedNode>,
   nodeName: string,
 ): KnownGossipMembers {
   const { received, isSettled } = membership
@@ -181,7 +181,7 @@ export function updateKnownGossipMembers(
  * announcements from a speaker that never joined gossip are not mistaken for address conflicts.
  */
 function buildMembersFromPods(
-  nodes: ReadonlyMap<string, NodeFacts>,
+  nodes: ReadonlyMap<string, ParsedNode>,
   speakerAddresses: readonly string[] | undefined,
   port: number | undefined,
 ): readonly GossipMember[] {
@@ -194,7 +194,7 @@ function buildMembersFromPods(
 }
 
 /** Returns a member's gossip metadata. If it omits the subnets or `sticky` address claims, the previous ones are kept. */
-function mergeNodeMeta(member: GossipMember, before: NodeMeta | undefined): NodeMeta | undefined {
+function mergeNodeMeta(member: GossipMember, before: GossipNodeMeta | undefined): GossipNodeMeta | undefined {
   const { nodeMeta } = member
   if (nodeMeta === undefined) return isLiveGossipMember(member) ? undefined : before
   const subnets = nodeMeta.subnets ?? before?.subnets

@@ -1,5 +1,5 @@
 import type { GossipMember, GossipMemberList } from "../../cluster/messages.ts"
-import type { SplitBrainWitnessStatusReport } from "../../cluster/witness/messages.ts"
+import type { SplitBrainDetectorStatusReport } from "../../cluster/witness/messages.ts"
 import type { ConfigurationSnapshot } from "../../config/snapshot.ts"
 import type { WorkQueueCounts } from "../../common/work-meter.ts"
 import type { ServiceKey } from "../../config/facts.ts"
@@ -9,9 +9,9 @@ import type { ActorRef } from "../../supervision/reference.ts"
 import type { KubernetesWatchMessage } from "../api.ts"
 import type { BgpPeeringStatus } from "../peers/messages.ts"
 import type { ServiceDiagnosisDetails } from "./service-details.ts"
-import type { DrainStatus, ShutdownHandOverPlan } from "./drain-messages.ts"
+import type { NodeDrainStatus, ShutdownHandOverPlan } from "./drain-messages.ts"
 import type {
-  LocalNodeRoleForLayer2Address,
+  ArpNdpResponderEntry,
   ServiceIpOwnershipEventMessage,
   GlobalLayer2Settings,
   Layer2StatusReport,
@@ -19,7 +19,7 @@ import type {
 } from "../layer2/messages.ts"
 import type { ReactionToSplitBrain } from "./yield-to-witness.ts"
 import type { ServiceAnnouncementVerdict } from "../../decisions/announcement/service.ts"
-import type { NodeIneligibleReason } from "../../decisions/announcement/node-eligibility.ts"
+import type { ReasonNodeCannotAnnounce } from "../../decisions/announcement/node-eligibility.ts"
 import type { AnnouncementProtocol } from "../../decisions/announcement/transition.ts"
 import type { WithdrawalReason } from "../../decisions/announcement/withdrawal.ts"
 
@@ -31,7 +31,7 @@ export type AnnouncerCommand =
   | GossipMemberList
   | Layer2StatusReport
   | ServiceIpOwnershipEventMessage
-  | SplitBrainWitnessStatusReport
+  | SplitBrainDetectorStatusReport
   /** The named thread has started or restarted, and needs its full state. */
   | { readonly kind: "thread-started"; readonly thread: "gossip" | "layer2" | "witness" }
   /** The BGP peer manager (`peers`) or the status reporter (`reports`) has started or restarted, and needs its full state. */
@@ -44,14 +44,12 @@ export type AnnouncerCommand =
    */
   | {
       readonly kind: "restore"
-      readonly saved:
-        | DesiredStateSavedForActorRestart<GlobalLayer2Settings, Ip, LocalNodeRoleForLayer2Address>
-        | undefined
+      readonly saved: DesiredStateSavedForActorRestart<GlobalLayer2Settings, Ip, ArpNdpResponderEntry> | undefined
     }
   /** Drains or undrains this node for `troupe drain`. The message is resent if the announcer restarts during a drain. */
   | { readonly kind: "drain"; readonly isDrained: boolean }
   /** Requests this node's drain status. `bgp` is the state of the BGP sessions, which is needed to compute that status. */
-  | { readonly kind: "drain-status"; readonly replyTo: ActorRef<DrainStatus>; readonly bgp: BgpPeeringStatus }
+  | { readonly kind: "drain-status"; readonly replyTo: ActorRef<NodeDrainStatus>; readonly bgp: BgpPeeringStatus }
   /** Moves all layer 2 addresses to other nodes before a shutdown. BGP sessions are closed separately. */
   | { readonly kind: "leave"; readonly replyTo: ActorRef<ShutdownHandOverPlan> }
   | {
@@ -86,7 +84,7 @@ export interface SpeakerStatus extends BgpPeeringStatus {
   /** True once the Kubernetes watches have delivered their initial list of objects. */
   readonly synced: boolean
   /** The reason why this node may not announce, such as a drain. Absent if it is eligible. */
-  readonly ineligibleReason?: NodeIneligibleReason
+  readonly ineligibleReason?: ReasonNodeCannotAnnounce
   /** The last reported state of the connection to the API server. */
   readonly connection?: { readonly connected: boolean; readonly reason: string }
   readonly configuration: ConfigurationStatus
@@ -100,7 +98,7 @@ export interface SpeakerStatus extends BgpPeeringStatus {
   /** The state of the layer 2 election policies, such as `sticky` and `spread`. Absent if no L2Advertisement sets one. */
   readonly policies?: Layer2ElectionPoliciesStatus
   /** The state of split-brain detection through an external store (the witness). Absent if none is configured. */
-  readonly witness?: SplitBrainWitnessStatus
+  readonly witness?: SplitBrainDetectionStatus
   /** How many Services this speaker knows, and how many it announces by each protocol. */
   readonly counts: Readonly<Record<"services" | AnnouncementProtocol, number>>
   /** One page of the Services that the query selects, in key order. */
@@ -125,7 +123,7 @@ export interface Layer2ElectionPoliciesStatus {
  * The status of the split-brain witness (the external store in which nodes record the addresses that they announce), and this
  * node's reaction to a split brain.
  */
-export interface SplitBrainWitnessStatus extends Omit<SplitBrainWitnessStatusReport, "kind"> {
+export interface SplitBrainDetectionStatus extends Omit<SplitBrainDetectorStatusReport, "kind"> {
   readonly onSplit: ReactionToSplitBrain
   /** The addresses that this node withdrew because the split-brain witness shows that another node claimed them more recently. */
   readonly yielded: readonly string[]
@@ -188,7 +186,7 @@ export interface SpeakerMetrics extends BgpPeeringStatus {
     readonly ip: string
   }[]
   /** The reason why this node may not announce. Absent if it is eligible. */
-  readonly ineligibleReason?: NodeIneligibleReason
+  readonly ineligibleReason?: ReasonNodeCannotAnnounce
   /** The number of layer 2 address hand-overs that the new announcing node confirmed, and the number that timed out. */
   readonly handOvers: { readonly confirmed: number; readonly timeout: number }
   readonly layer2: Pick<
@@ -196,7 +194,7 @@ export interface SpeakerMetrics extends BgpPeeringStatus {
     "requestsReceived" | "responsesSent" | "gratuitousSent" | "dropped" | "liveness"
   >
   readonly policies?: Layer2ElectionPoliciesStatus
-  readonly witness?: SplitBrainWitnessStatus
+  readonly witness?: SplitBrainDetectionStatus
   /** How many updates of Services, endpoints, nodes and the configuration this speaker has processed. */
   readonly updates: number
   readonly updateErrors: number

@@ -1,31 +1,28 @@
 import { isDeepStrictEqual } from "node:util"
 import { omitUndefined } from "../../common/omit-undefined.ts"
 import type { ActorContext } from "../../supervision/actor.ts"
-import { takeAllFromSet } from "../../common/collections.ts"
+import { drainSetToArray } from "../../common/collections.ts"
 import type { SpeakerClusterView } from "../../decisions/announcement/cluster-view.ts"
 import type { Layer2AddressTableUpdate } from "../layer2/messages.ts"
 import type { AdvertisedRoutesForPrefix } from "../session/messages.ts"
-import {
-  isIneligibleNodeStillOperational,
-  findNodeIneligibleReason,
-} from "../../decisions/announcement/node-eligibility.ts"
+import { canNodeAnswerUntilReplaced, findNodeIneligibleReason } from "../../decisions/announcement/node-eligibility.ts"
 import { recordAddressHandOverStart, planShutdownHandOver } from "./drain.ts"
-import type { SpeakerServiceAndNodeCache } from "./facts.ts"
+import type { CacheOfServicesAndNodes } from "./facts.ts"
 import {
-  computeLayer2AddressRole,
+  buildArpNdpResponderEntry,
   buildGlobalLayer2Settings,
   listAddressesTakenFromFailedNodes,
 } from "./layer2-table.ts"
 import { markGossipMemberListIncomplete } from "./members.ts"
-import type { AnnouncerWorkQueues } from "./pending.ts"
-import { listAnnounceableServices, collectGossipAndArpNdpState } from "./report.ts"
+import type { PendingAnnouncementWork } from "./pending.ts"
+import { listAnnounceableServices, collectNetworkHealthObservations } from "./report.ts"
 import type { AnnouncerActorState } from "./state.ts"
-import { computeOwnStickyElectionClaims, buildOwnGossipMetadata } from "./sticky-claims.ts"
+import { computeClaimsToKeepLeadership, buildOwnGossipMetadata } from "./sticky-claims.ts"
 import type { AnnouncerConfig, AnnouncerMessage } from "./wiring.ts"
-import { buildAnnouncedIpsMessageForWitness } from "./witness.ts"
+import { buildAnnouncedIpsMessage } from "./witness.ts"
 
 /** Schedules sending changed addresses to the layer 2 thread and changed routes to BGP, after the announcer's queued messages. */
-export function schedulePublishingToLayer2AndBgp(
+export function schedulePublishingAddressesAndRoutes(
   { pending }: AnnouncerActorState,
   context: ActorContext<AnnouncerMessage>,
 ): void {
@@ -45,13 +42,16 @@ export function publishLayer2AddressesAndBgpRoutes(
   publishTable(state, view, context)
   publishRoutes(state, view, context)
   pending.isDirty = !state.layer2.table.isPublished || !state.routes.isPublished
-  updateOwnStickyElectionClaims(state, context)
-  sendAnnouncedIpsToSplitBrainWitness(state, context)
+  updateClaimsToKeepLeadership(state, context)
+  sendAnnouncedIpsToSplitBrainDetector(state, context)
   scheduleReports(pending, context)
 }
 
 /** Schedules sending the changed Services to the `reports` actor. Each call postpones the sending, but not past a deadline. */
-function scheduleReports(pending: AnnouncerWorkQueues, { timers, environment }: ActorContext<AnnouncerMessage>): void {
+function scheduleReports(
+  pending: PendingAnnouncementWork,
+  { timers, environment }: ActorContext<AnnouncerMessage>,
+): void {
   const nowMs = environment.clock.monotonicMs()
   pending.reportDeadlineMs ??= nowMs + reportAtLatestMs
   // Debounce the status reports, but do not postpone them beyond `reportDeadlineMs`.
@@ -65,7 +65,7 @@ const reportAtLatestMs = 2_000
  * Returns the cluster-wide state that determines this node's layer 2 addresses and BGP routes. When any part of it changes, the
  * addresses and routes are published to the other actors again.
  */
-export const getAddressTableAndBgpRouteInputs = ({ view, members, witness, configuration }: AnnouncerActorState) => ({
+export const getStateAffectingAllAnnouncements = ({ view, members, witness, configuration }: AnnouncerActorState) => ({
   view,
   byName: members.byName,
   yieldedToWitness: witness.yielded,
@@ -94,9 +94,9 @@ function publishTable(
     taken: listAddressesTakenFromFailedNodes(layer2),
     handingOver: drain.handingOver,
   }
-  for (const ip of takeAllFromSet(pending.addresses)) {
+  for (const ip of drainSetToArray(pending.addresses)) {
     const before = table.entries.get(ip)
-    const after = computeLayer2AddressRole(ip, before, tableFacts)
+    const after = buildArpNdpResponderEntry(ip, before, tableFacts)
     recordAddressHandOverStart(drain, ip, before, after, nowMs)
     table.set(ip, after)
   }
@@ -121,20 +121,20 @@ function publishRoutes(
   const { config, configuration, facts, routes, pending } = state
   // During a shutdown, leave the BGP routes unchanged. The BGP thread closes its sessions itself.
   if (view.leaving === true) return
-  for (const prefix of takeAllFromSet(pending.prefixes)) routes.set(prefix, collectRoutes(prefix, facts))
+  for (const prefix of drainSetToArray(pending.prefixes)) routes.set(prefix, collectRoutes(prefix, facts))
   const ineligibleReason = findNodeIneligibleReason(view, view.nodeName)
   const update = routes.commit({
     peers: view.snapshot.peers,
     configured: configuration.peerNames,
     labels: view.nodes.get(view.nodeName)?.labels ?? {},
-    isDrained: ineligibleReason !== undefined && isIneligibleNodeStillOperational(ineligibleReason),
+    isDrained: ineligibleReason !== undefined && canNodeAnswerUntilReplaced(ineligibleReason),
   })
   if (update !== undefined) context.send(config.peers, { kind: "advertise", update })
 }
 
 function collectRoutes(
   prefix: string,
-  { byPrefix, records }: SpeakerServiceAndNodeCache,
+  { byPrefix, records }: CacheOfServicesAndNodes,
 ): AdvertisedRoutesForPrefix | undefined {
   const routes = byPrefix.get(prefix).flatMap((key) => records.get(key)?.decided?.announcement?.bgp?.routes ?? [])
   const distinct = new Map(
@@ -144,13 +144,13 @@ function collectRoutes(
 }
 
 /** The names of the data sets that the announcer publishes: the layer 2 address table, the BGP routes and the Service list. */
-export const announcerDesiredStateTopics = ["table", "routes", "services"] as const
+export const publishedDataSetNames = ["table", "routes", "services"] as const
 
 /**
  * Resends the layer 2 address table, the BGP routes or the Service list, as `topic` selects. With `versionCheck`, sends only that
  * data's version number, so that recipients can detect a missed update.
  */
-export function resendAnnouncerDesiredState(
+export function resendAddressesRoutesOrServices(
   state: AnnouncerActorState,
   topic: string,
   operation: "fullUpdate" | "versionCheck",
@@ -168,7 +168,7 @@ export function resendAnnouncerDesiredState(
 }
 
 /** Recomputes which addresses this node claims under the election policy `sticky`, and schedules the next recomputation. */
-export function updateOwnStickyElectionClaims(
+export function updateClaimsToKeepLeadership(
   state: AnnouncerActorState,
   context: ActorContext<AnnouncerMessage>,
 ): void {
@@ -177,9 +177,9 @@ export function updateOwnStickyElectionClaims(
   // addresses it claims under the election policy `sticky`.
   if (!layer2.table.isPublished || pending.undecided.size > 0) return
   const nowMs = context.environment.clock.monotonicMs()
-  const records: SpeakerServiceAndNodeCache["records"] = state.view?.election?.kind === "on" ? facts.records : new Map()
+  const records: CacheOfServicesAndNodes["records"] = state.view?.election?.kind === "on" ? facts.records : new Map()
   const held = { nodeName: config.nodeName, records, members, layer2, yieldedToWitness: witness.yielded }
-  const claiming = computeOwnStickyElectionClaims(sticky.claiming, held, nowMs)
+  const claiming = computeClaimsToKeepLeadership(sticky.claiming, held, nowMs)
   state.sticky = { ...sticky, claiming }
   if (claiming.dueMs === Number.POSITIVE_INFINITY) context.timers.cancel("claims")
   else context.timers.set("claims", Math.max(1, claiming.dueMs - nowMs), { kind: "claims-due" })
@@ -195,12 +195,12 @@ export function publishGossipMetadata(state: AnnouncerActorState, context: Actor
 }
 
 /** Sends the addresses that this node announces to the split-brain witness, if they changed. */
-export function sendAnnouncedIpsToSplitBrainWitness(
+export function sendAnnouncedIpsToSplitBrainDetector(
   state: AnnouncerActorState,
   context: ActorContext<AnnouncerMessage>,
 ): void {
   const { config, witness, layer2 } = state
-  const command = config.witness && buildAnnouncedIpsMessageForWitness(witness, layer2)
+  const command = config.witness && buildAnnouncedIpsMessage(witness, layer2)
   if (config.witness === undefined || command === undefined || isDeepStrictEqual(command, witness.lastSent)) return
   state.witness = { ...witness, lastSent: command }
   context.send(config.witness.ref, command)
@@ -213,7 +213,7 @@ export function publishServicesToStatusReporter(
 ): void {
   const { config, facts, view, pending, routes, services, layer2 } = state
   if (!routes.isPublished || view === undefined) return
-  for (const [key, service] of listAnnounceableServices(takeAllFromSet(pending.reports), facts, view))
+  for (const [key, service] of listAnnounceableServices(drainSetToArray(pending.reports), facts, view))
     services.set(key, service)
   const update = services.commit({ hasLayer2Table: layer2.table.isPublished })
   if (update !== undefined) context.send(config.reports, { kind: "services", update })
@@ -224,7 +224,7 @@ export function sendLayer2StateToStatusReporter(
   state: AnnouncerActorState,
   context: ActorContext<AnnouncerMessage>,
 ): void {
-  const next = collectGossipAndArpNdpState(state.members, state.layer2, state.witness, state.view)
+  const next = collectNetworkHealthObservations(state.members, state.layer2, state.witness, state.view)
   if (isDeepStrictEqual(next, state.networkState)) return
   state.networkState = next
   context.send(state.config.reports, next)
@@ -270,7 +270,7 @@ export function resendAllServiceIpsToLayer2Thread(
 }
 
 /** Subscribes to a newly started gossip, layer 2 or split-brain witness thread, and sends the thread the state that it needs. */
-export function subscribeToThreadAndSendState(
+export function initializeStartedWorkerThread(
   state: AnnouncerActorState,
   thread: "gossip" | "layer2" | "witness",
   context: ActorContext<AnnouncerMessage>,
@@ -291,6 +291,6 @@ export function subscribeToThreadAndSendState(
       if (config.witness === undefined) return
       state.witness = { ...state.witness, lastSent: undefined }
       context.send(config.witness.ref, subscribe)
-      return sendAnnouncedIpsToSplitBrainWitness(state, context)
+      return sendAnnouncedIpsToSplitBrainDetector(state, context)
   }
 }

@@ -1,16 +1,16 @@
 import { omitUndefined } from "../../common/omit-undefined.ts"
 import type { ServiceKey } from "../../config/facts.ts"
-import type { AnnounceableService, GossipAndArpNdpState } from "../reports/messages.ts"
+import type { AnnounceableService, NetworkHealthObservations } from "../reports/messages.ts"
 import { createAdvertisingNodeCounter, type AdvertisingNodeCounter } from "./bgp-nodes.ts"
 import type { SpeakerClusterView } from "../../decisions/announcement/cluster-view.ts"
 import {
   describeNodeIneligibleReason,
   findNodeIneligibleReason,
 } from "../../decisions/announcement/node-eligibility.ts"
-import type { SpeakerServiceAndNodeCache } from "./facts.ts"
+import type { CacheOfServicesAndNodes } from "./facts.ts"
 import type { Layer2AddressTableState } from "./layer2-table.ts"
 import type { KnownGossipMembers } from "./members.ts"
-import type { SplitBrainWitnessClientState } from "./witness.ts"
+import type { SplitBrainTrackingState } from "./witness.ts"
 
 /**
  * Yields each Service key with a description of how this node announces that Service, for the actor that writes status objects.
@@ -18,7 +18,7 @@ import type { SplitBrainWitnessClientState } from "./witness.ts"
  */
 export function* listAnnounceableServices(
   keys: readonly ServiceKey[],
-  { records, endpoints }: SpeakerServiceAndNodeCache,
+  { records, endpoints }: CacheOfServicesAndNodes,
   view: SpeakerClusterView,
 ): Iterable<readonly [ServiceKey, AnnounceableService | undefined]> {
   let countNodes: AdvertisingNodeCounter | undefined
@@ -42,12 +42,12 @@ export function* listAnnounceableServices(
 }
 
 /** Collects the live gossip members, the ARP and NDP state and any split-brain conflicts, for the speaker's problem detection. */
-export function collectGossipAndArpNdpState(
+export function collectNetworkHealthObservations(
   { byName }: KnownGossipMembers,
   { report }: Layer2AddressTableState,
-  witness: SplitBrainWitnessClientState,
+  witness: SplitBrainTrackingState,
   view: SpeakerClusterView | undefined,
-): GossipAndArpNdpState {
+): NetworkHealthObservations {
   const ineligibleReason = view && findNodeIneligibleReason(view, view.nodeName)
   return omitUndefined({
     kind: "network-state",

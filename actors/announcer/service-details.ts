@@ -1,23 +1,23 @@
 import { getIngressIps } from "../../decisions/allocation/pending-write.ts"
 import type { GossipMember } from "../../cluster/messages.ts"
-import type { EndpointSliceEntry, NodeFacts, ServiceFacts, ServiceKey } from "../../config/facts.ts"
+import type { EndpointSliceEntry, ParsedNode, ParsedService, ServiceKey } from "../../config/facts.ts"
 import { omitUndefined } from "../../common/omit-undefined.ts"
-import type { SpeakerServiceAndNodeCache } from "./facts.ts"
+import type { CacheOfServicesAndNodes } from "./facts.ts"
 
 /** This speaker's view of one Service, the gossip members and the Nodes, for `troupe diagnose`. */
 export interface ServiceDiagnosisDetails {
   readonly kind: "get-service-details"
   /** The Service's details. Absent if it does not exist or belongs to another load balancer. */
-  readonly known?: DiagnosedServiceFacts
+  readonly known?: ServiceIpsPortsAndEndpoints
   /** Gossip members by name. Empty if gossip is off or has not reported yet. */
   readonly members: ReadonlyMap<string, GossipMember>
-  readonly nodes: ReadonlyMap<string, NodeFacts>
+  readonly nodes: ReadonlyMap<string, ParsedNode>
 }
 
 /** The addresses, ports and endpoints of a Service that `troupe diagnose` probes. */
-export interface DiagnosedServiceFacts {
+export interface ServiceIpsPortsAndEndpoints {
   readonly addresses: readonly string[]
-  readonly ports: ServiceFacts["ports"]
+  readonly ports: ParsedService["ports"]
   readonly endpoints: readonly EndpointSliceEntry[]
   /** The node that should answer ARP and NDP for the Service. Absent if there is none. */
   readonly leader?: string
@@ -25,13 +25,13 @@ export interface DiagnosedServiceFacts {
 
 /** Collects a Service's addresses, ports, endpoints and announcing node for `troupe diagnose`. */
 export function collectServiceDiagnosisDetails(
-  { records, endpoints, nodes }: SpeakerServiceAndNodeCache,
+  { records, endpoints, nodes }: CacheOfServicesAndNodes,
   members: ServiceDiagnosisDetails["members"],
   key: ServiceKey,
 ): ServiceDiagnosisDetails {
   const { service, decided } = records.get(key) ?? {}
   if (service === undefined) return { kind: "get-service-details", members, nodes }
-  const known: DiagnosedServiceFacts = omitUndefined({
+  const known: ServiceIpsPortsAndEndpoints = omitUndefined({
     addresses: decided !== undefined && decided.ips.length > 0 ? decided.ips : getIngressIps(service),
     ports: service.ports,
     endpoints: endpoints.get(key)?.endpoints ?? [],

@@ -1,5 +1,5 @@
 import { omitUndefined } from "../../common/omit-undefined.ts"
-import type { ClusterApi } from "../../config/cluster-api.ts"
+import type { KubernetesWatchAndWriteApi } from "../../config/cluster-api.ts"
 import type { ServiceKey } from "../../config/facts.ts"
 import type { Ip } from "../../protocols/ip.ts"
 import type { Actor, ActorContext } from "../../supervision/actor.ts"
@@ -70,7 +70,7 @@ export interface LocalServiceAnnouncementState {
 
 interface ServiceConfig {
   readonly key: ServiceKey
-  readonly api: Pick<ClusterApi, "recordEvent">
+  readonly api: Pick<KubernetesWatchAndWriteApi, "recordEvent">
   readonly announcer: ActorRef<AnnouncementDecisionResult>
 }
 

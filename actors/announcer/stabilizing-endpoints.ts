@@ -1,4 +1,4 @@
-import type { EndpointFacts } from "../../config/facts.ts"
+import type { ServiceEndpoints } from "../../config/facts.ts"
 import { isEndpointReady, listEndpointNodes, listServingEndpoints } from "../../decisions/announcement/endpoints.ts"
 
 /**
@@ -16,7 +16,7 @@ const shortDelayMs = 1_000
 
 /** Tracks a Service's new endpoints, which layer 2 elections ignore until a hold-down time has passed. */
 export interface EndpointHoldDownState {
-  readonly all: EndpointFacts
+  readonly all: ServiceEndpoints
   /**
    * When each node got its first endpoint for the Service, on the monotonic clock. Layer 2 elections ignore new endpoints for a
    * hold-down time, and only the nodes that are still within that time are listed.
@@ -31,13 +31,13 @@ export interface EndpointHoldDownState {
  * (`counted`) and, if any endpoint is still held down, the hold-down state (`stabilizing`).
  */
 export function holdDownNewEndpoints(
-  allEndpoints: EndpointFacts,
+  allEndpoints: ServiceEndpoints,
   before: {
-    readonly counted: EndpointFacts | undefined
+    readonly counted: ServiceEndpoints | undefined
     readonly stabilizing: EndpointHoldDownState | undefined
   },
   nowMs: number,
-): { readonly counted: EndpointFacts; readonly stabilizing?: EndpointHoldDownState } {
+): { readonly counted: ServiceEndpoints; readonly stabilizing?: EndpointHoldDownState } {
   const known = listEndpointNodes(listServingEndpoints(before.counted))
   const established = listServingEndpoints(allEndpoints).filter(({ nodeName = "" }) => known.has(nodeName))
   if (established.length === 0) return { counted: allEndpoints }

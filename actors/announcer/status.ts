@@ -4,7 +4,10 @@ import type { BgpPeeringStatus } from "../peers/messages.ts"
 import { type BgpAnnouncementDecision, describeBgpAnnouncementReason } from "../../decisions/announcement/bgp.ts"
 import { describeLayer2AnnouncementReason } from "../../decisions/announcement/layer2-reasons.ts"
 import { type Layer2AnnouncementDecision, findLayer2Leader } from "../../decisions/announcement/layer2.ts"
-import { type NodeIneligibleReason, findNodeIneligibleReason } from "../../decisions/announcement/node-eligibility.ts"
+import {
+  type ReasonNodeCannotAnnounce,
+  findNodeIneligibleReason,
+} from "../../decisions/announcement/node-eligibility.ts"
 import {
   decideServiceAnnouncement,
   describeBgpAndLayer2DecisionReason,
@@ -25,7 +28,7 @@ import type {
   SpeakerMetrics,
   SpeakerStatus,
   SpeakerStatusQuery,
-  SplitBrainWitnessStatus,
+  SplitBrainDetectionStatus,
 } from "./messages.ts"
 import { iterateAnnouncedServices } from "./facts.ts"
 import type { AnnouncerActorState } from "./state.ts"
@@ -96,7 +99,7 @@ function buildServicePage(
   return { services }
 }
 
-const findOwnIneligibleReason = ({ view, config }: AnnouncerActorState): NodeIneligibleReason | undefined =>
+const findOwnIneligibleReason = ({ view, config }: AnnouncerActorState): ReasonNodeCannotAnnounce | undefined =>
   view && findNodeIneligibleReason(view, config.nodeName)
 
 function buildLivenessStatus({ config, members, layer2 }: AnnouncerActorState): FastFailoverStatus | undefined {
@@ -113,7 +116,7 @@ function buildPoliciesStatus({ view, sticky }: AnnouncerActorState): Layer2Elect
   return omitUndefined({ state: election.kind, reason, claims: sticky.claiming?.claims.length ?? 0 })
 }
 
-function buildWitnessStatus({ config, witness }: AnnouncerActorState): SplitBrainWitnessStatus | undefined {
+function buildWitnessStatus({ config, witness }: AnnouncerActorState): SplitBrainDetectionStatus | undefined {
   if (config.witness === undefined || witness.report === undefined) return undefined
   const { kind: _, ...report } = witness.report
   return { ...report, onSplit: config.witness.onSplit, yielded: [...witness.yielded] }

@@ -1,16 +1,16 @@
 import {
   hashIpAddress,
-  type StickyAddressClaim,
+  type NodeClaimToKeepAnnouncingIp,
   gossipNodeMetaVersion,
-  type NodeMeta,
+  type GossipNodeMeta,
 } from "../../cluster/node-meta.ts"
 import { omitUndefined } from "../../common/omit-undefined.ts"
 import type { SpeakerClusterView } from "../../decisions/announcement/cluster-view.ts"
 import { selectDownLinksAffectingLayer2 } from "../../decisions/announcement/down-links.ts"
 import type { Ip } from "../../protocols/ip.ts"
 import type { Layer2StatusReport } from "../layer2/messages.ts"
-import type { AnnouncerPerServiceStates } from "./facts.ts"
-import { createIpTakeoverAndYieldPredicates, type Layer2AddressTableState } from "./layer2-table.ts"
+import type { CachedServicesByKey } from "./facts.ts"
+import { createIpOwnershipChangeLookup, type Layer2AddressTableState } from "./layer2-table.ts"
 import type { KnownGossipMembers } from "./members.ts"
 import type { AnnouncerConfig } from "./wiring.ts"
 
@@ -18,19 +18,19 @@ import type { AnnouncerConfig } from "./wiring.ts"
  * The state of the election policy `sticky`, which keeps an address on the node that answers for it. Each node publishes a
  * claim for such addresses in its gossip metadata, and the newest claim wins. `nodeMeta` is the metadata last sent.
  */
-export interface StickyElectionPolicyState {
+export interface LeaderStickinessState {
   /**
    * The addresses that this node claims under the election policy `sticky`. Undefined until addresses are first sent to the layer
    * 2 thread.
    */
-  readonly claiming: OwnStickyElectionClaims | undefined
-  readonly nodeMeta: NodeMeta | undefined
+  readonly claiming: ClaimsToKeepLeadership | undefined
+  readonly nodeMeta: GossipNodeMeta | undefined
 }
 
-export const initialStickyElectionPolicyState: StickyElectionPolicyState = { claiming: undefined, nodeMeta: undefined }
+export const initialLeaderStickinessState: LeaderStickinessState = { claiming: undefined, nodeMeta: undefined }
 
 /** An address that this node announces, and may keep even if a higher-ranked node returns (the election policy `sticky`). */
-export interface OwnAddressUnderStickyPolicy {
+export interface AnnouncedIpWithStickyLeader {
   /** True if this node would win the election for the address if all nodes were alive and the policy `sticky` were off. */
   readonly isDefaultLeader: boolean
   /** True if this node has just taken the address over from a failed node. It then need not wait `claimAfterMs` to claim it. */
@@ -38,9 +38,9 @@ export interface OwnAddressUnderStickyPolicy {
 }
 
 /** This node's claims to keep announcing addresses under the election policy `sticky`, and the time of its next claim. */
-export interface OwnStickyElectionClaims {
+export interface ClaimsToKeepLeadership {
   /** The claims by which this node keeps its addresses, most important first. Gossip sends only those that fit into NodeMeta. */
-  readonly claims: readonly StickyAddressClaim[]
+  readonly claims: readonly NodeClaimToKeepAnnouncingIp[]
   /** For each address, the time since which this node has announced it without interruption. */
   readonly sinceMs: ReadonlyMap<Ip, number>
   /** When this node will next claim an address under the election policy `sticky`. Infinity if no address awaits a claim. */
@@ -59,12 +59,12 @@ const maxEpoch = 65_535
  * claim gets a higher sequence number (epoch) than all known claims to the address. So when a network partition ends, the node
  * that took the address over keeps it.
  */
-export function computeStickyClaimsToAnnouncedIps(
-  before: Pick<OwnStickyElectionClaims, "claims" | "sinceMs">,
-  announcedAddresses: ReadonlyMap<Ip, OwnAddressUnderStickyPolicy>,
+export function claimLeadershipOfAnnouncedIps(
+  before: Pick<ClaimsToKeepLeadership, "claims" | "sinceMs">,
+  announcedAddresses: ReadonlyMap<Ip, AnnouncedIpWithStickyLeader>,
   getOthersEpoch: (address: number) => number | undefined,
   nowMs: number,
-): OwnStickyElectionClaims {
+): ClaimsToKeepLeadership {
   const claimed = new Map(before.claims.map(({ address, epoch }) => [address, epoch]))
   const sinceMs = new Map<Ip, number>()
   const claims = new Map<number, { readonly epoch: number; readonly isDefaultLeader: boolean }>()
@@ -99,12 +99,12 @@ export function computeStickyClaimsToAnnouncedIps(
  * How long a node waits after a takeover before it claims the address under the election policy `sticky`. The delay lets one
  * gossip update carry the claims to many addresses.
  */
-export const delayToBatchStickyClaimsMs = 10
+export const leadershipClaimBatchDelayMs = 10
 
 /** The inputs from which this node computes which addresses it claims under the election policy `sticky`. */
-export interface StickyElectionClaimInput {
+export interface LeaderStickinessInput {
   readonly nodeName: string
-  readonly records: AnnouncerPerServiceStates
+  readonly records: CachedServicesByKey
   readonly members: Pick<KnownGossipMembers, "byName" | "membership">
   readonly layer2: Layer2AddressTableState
   /** The addresses that this node withdrew because the split-brain witness shows that another node announced them later. */
@@ -115,11 +115,11 @@ export interface StickyElectionClaimInput {
  * Computes the addresses that this node claims under the election policy `sticky`, which keeps an address on its current node.
  * All speakers must elect the same node, so even this node ignores its own claim until the claim is published through gossip.
  */
-export function computeOwnStickyElectionClaims(
-  before: OwnStickyElectionClaims | undefined,
-  facts: StickyElectionClaimInput,
+export function computeClaimsToKeepLeadership(
+  before: ClaimsToKeepLeadership | undefined,
+  facts: LeaderStickinessInput,
   nowMs: number,
-): OwnStickyElectionClaims {
+): ClaimsToKeepLeadership {
   const { nodeName, members } = facts
   const epochs = new Map<number, number>()
   for (const { name, nodeMeta } of members.byName.values()) {
@@ -130,27 +130,27 @@ export function computeOwnStickyElectionClaims(
   const claims = getOwnClaims(before, nodeName, members) ?? []
   const sinceMs = before?.sinceMs ?? new Map<Ip, number>()
   const held = findHeldAddresses(facts, nowMs)
-  return computeStickyClaimsToAnnouncedIps({ claims, sinceMs }, held, (address) => epochs.get(address), nowMs)
+  return claimLeadershipOfAnnouncedIps({ claims, sinceMs }, held, (address) => epochs.get(address), nowMs)
 }
 
 /** Returns this node's address claims for the election policy `sticky`. After a restart, recovers them from gossip's NodeMeta. */
 const getOwnClaims = (
-  claiming: OwnStickyElectionClaims | undefined,
+  claiming: ClaimsToKeepLeadership | undefined,
   nodeName: string,
-  { byName, membership }: StickyElectionClaimInput["members"],
-): NodeMeta["claims"] =>
+  { byName, membership }: LeaderStickinessInput["members"],
+): GossipNodeMeta["claims"] =>
   claiming?.claims ??
   byName.get(nodeName)?.nodeMeta?.claims ??
   membership.received?.find(({ name }) => name === nodeName)?.nodeMeta?.claims
 
 /** Returns the addresses with the election policy `sticky` that this node announces, or none if it has no usable interface. */
 function findHeldAddresses(
-  { records, layer2, yieldedToWitness }: StickyElectionClaimInput,
+  { records, layer2, yieldedToWitness }: LeaderStickinessInput,
   nowMs: number,
-): ReadonlyMap<Ip, OwnAddressUnderStickyPolicy> {
-  const held = new Map<Ip, OwnAddressUnderStickyPolicy>()
+): ReadonlyMap<Ip, AnnouncedIpWithStickyLeader> {
+  const held = new Map<Ip, AnnouncedIpWithStickyLeader>()
   if (layer2.report?.macs?.length === 0) return held
-  const { isJustTaken, isYielded } = createIpTakeoverAndYieldPredicates(layer2, nowMs)
+  const { isJustTaken, isYielded } = createIpOwnershipChangeLookup(layer2, nowMs)
   for (const { decided } of records.values()) {
     const { failoverRank, announcement } = decided ?? {}
     const [ip] = failoverRank?.ips ?? []
@@ -167,13 +167,13 @@ function findHeldAddresses(
 
 /** Builds this node's gossip metadata. Returns undefined if it publishes none, or if the inputs are not known yet. */
 export function buildOwnGossipMetadata(
-  { claiming }: StickyElectionPolicyState,
+  { claiming }: LeaderStickinessState,
   config: Pick<AnnouncerConfig, "nodeName" | "gossip" | "livenessConfig">,
-  members: StickyElectionClaimInput["members"],
+  members: LeaderStickinessInput["members"],
   report: Layer2StatusReport | undefined,
   isDrained: boolean,
   view: SpeakerClusterView | undefined,
-): NodeMeta | undefined {
+): GossipNodeMeta | undefined {
   if (config.gossip === undefined || config.livenessConfig === undefined || report?.macs === undefined) return undefined
   // Under the election policy `sticky`, this node's NodeMeta holds its claims to addresses. After a restart, wait to learn the
   // old claims from gossip, because publishing new NodeMeta would overwrite them.

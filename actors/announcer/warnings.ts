@@ -6,8 +6,8 @@ import {
 } from "../../decisions/announcement/service.ts"
 import {
   describeNodeIneligibleReason,
-  isIneligibleReasonIgnoredByMetallb,
-  type NodeIneligibleReason,
+  wouldMetallbStillElectNode,
+  type ReasonNodeCannotAnnounce,
 } from "../../decisions/announcement/node-eligibility.ts"
 
 /** A warning or error to log about a Service's announcement decision. Where MetalLB logs the same problem, its text is used. */
@@ -41,7 +41,7 @@ export function findAnnouncementWarnings({
   for (const reason of decision.bgp.reasons) {
     if (reason.rule === "conflicting-local-pref") {
       addWarning("error", describeBgpAnnouncementReason(reason), { event: "skipping should announce bgp" })
-    } else if (reason.rule === "node-ineligible" && !isIneligibleReasonIgnoredByMetallb(reason.reason)) {
+    } else if (reason.rule === "node-ineligible" && !wouldMetallbStillElectNode(reason.reason)) {
       // Warn only if MetalLB would also exclude this node. A drain is intentional, and its route withdrawal is logged elsewhere.
       const message = `this node may not announce Services because ${describeNodeIneligibleReason(reason.reason)}`
       addWarning("warn", message, {
@@ -63,7 +63,7 @@ export function findAnnouncementWarnings({
   return warnings
 }
 
-const metallbReasons: Readonly<Partial<Record<NodeIneligibleReason, string>>> = {
+const metallbReasons: Readonly<Partial<Record<ReasonNodeCannotAnnounce, string>>> = {
   "network-unavailable": "speaker's node has NodeNetworkUnavailable condition",
   "exclude-label": "speaker's node has labeled 'node.kubernetes.io/exclude-from-external-load-balancers'",
 }

@@ -1,10 +1,10 @@
 import type { GossipCommand } from "../../cluster/messages.ts"
-import type { ClusterApi } from "../../config/cluster-api.ts"
+import type { KubernetesWatchAndWriteApi } from "../../config/cluster-api.ts"
 import type { ServiceKey } from "../../config/facts.ts"
 import type { ConfigurationSnapshot } from "../../config/snapshot.ts"
-import type { DesiredStateResyncRequest } from "../../supervision/desired-state.ts"
+import type { FullStateResendRequest } from "../../supervision/desired-state.ts"
 import type { ActorRef } from "../../supervision/reference.ts"
-import type { HistoryActorCommand } from "../history/messages.ts"
+import type { EventHistoryActorCommand } from "../history/messages.ts"
 import type { Layer2Command, Layer2AddressTableUpdate } from "../layer2/messages.ts"
 import type { BgpPeerManagerCommand } from "../peers/messages.ts"
 import type { SpeakerStatusReporterCommand } from "../reports/messages.ts"
@@ -15,14 +15,14 @@ import type { AnnouncementDecisionResult } from "./service.ts"
 /** The announcer actor's settings and its references to other actors. The announcer decides what this node announces. */
 export interface AnnouncerConfig {
   readonly nodeName: string
-  readonly api: Pick<ClusterApi, "recordEvent" | "reportConfiguration">
+  readonly api: Pick<KubernetesWatchAndWriteApi, "recordEvent" | "reportConfiguration">
   /** The gossip actor. Absent if gossip is off; every node of the cluster is then a candidate. */
   readonly gossip?: ActorRef<GossipCommand>
   readonly layer2: ActorRef<Layer2Command>
   readonly peers: ActorRef<BgpPeerManagerCommand>
   readonly reports: ActorRef<SpeakerStatusReporterCommand>
   /** The actor that records decisions for `troupe history`. Absent if the history is off. */
-  readonly history?: ActorRef<HistoryActorCommand>
+  readonly history?: ActorRef<EventHistoryActorCommand>
   /** The actor that keeps the accepted configuration and the layer 2 election results while the announcer actor restarts. */
   readonly stateHolder: ActorRef<
     { readonly kind: "accepted"; readonly snapshot: ConfigurationSnapshot } | Layer2AddressTableUpdate
@@ -41,11 +41,7 @@ export interface AnnouncerConfig {
 }
 
 /** All messages of the announcer, including those from its children and timers. */
-export type AnnouncerMessage =
-  | AnnouncerCommand
-  | AnnouncementDecisionResult
-  | DesiredStateResyncRequest
-  | InternalMessage
+export type AnnouncerMessage = AnnouncerCommand | AnnouncementDecisionResult | FullStateResendRequest | InternalMessage
 type InternalMessage =
   | { readonly kind: "service-started"; readonly key: ServiceKey }
   /** A timer message: the hold-down time of a Service's new endpoints has ended, so layer 2 elections now count them. */

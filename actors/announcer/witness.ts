@@ -1,5 +1,5 @@
 import type { GossipMember } from "../../cluster/messages.ts"
-import type { SplitBrainWitnessCommand, SplitBrainWitnessStatusReport } from "../../cluster/witness/messages.ts"
+import type { SplitBrainDetectorCommand, SplitBrainDetectorStatusReport } from "../../cluster/witness/messages.ts"
 import type { Log } from "../../supervision/actor.ts"
 import {
   selectIpsToWithdrawForSplitBrain,
@@ -12,16 +12,16 @@ import type { Layer2AddressTableState } from "./layer2-table.ts"
  * The last messages exchanged with the witness, the external store that detects split brains. Also holds the addresses that this
  * node stopped announcing to end a split brain.
  */
-export interface SplitBrainWitnessClientState {
-  readonly report: SplitBrainWitnessStatusReport | undefined
-  readonly lastSent: SplitBrainWitnessCommand | undefined
+export interface SplitBrainTrackingState {
+  readonly report: SplitBrainDetectorStatusReport | undefined
+  readonly lastSent: SplitBrainDetectorCommand | undefined
   /** The addresses that this node withdrew because the split-brain witness shows that another node announced them later. */
   readonly yielded: ReadonlySet<string>
   /** For each split-brain conflict, the time since which gossip has reported the other node as alive. The key is `IP NODE`. */
   readonly aliveSinceMs: ReadonlyMap<string, number>
 }
 
-export const initialSplitBrainWitnessClientState: SplitBrainWitnessClientState = {
+export const initialSplitBrainTrackingState: SplitBrainTrackingState = {
   report: undefined,
   lastSent: undefined,
   yielded: new Set(),
@@ -34,14 +34,14 @@ export const initialSplitBrainWitnessClientState: SplitBrainWitnessClientState =
  * infinity.
  */
 export function updateIpsWithdrawnForSplitBrain(
-  witness: SplitBrainWitnessClientState,
+  witness: SplitBrainTrackingState,
   inputs: {
     readonly self: string
     readonly onSplit: ReactionToSplitBrain
     readonly members: ReadonlyMap<string, GossipMember>
   },
   nowMs: number,
-): { readonly next: SplitBrainWitnessClientState; readonly dueMs: number } {
+): { readonly next: SplitBrainTrackingState; readonly dueMs: number } {
   const conflicts = witness.report?.conflicts ?? []
   const since = new Map<string, number>()
   for (const { ip, node } of conflicts) {
@@ -69,8 +69,8 @@ export function updateIpsWithdrawnForSplitBrain(
 
 /** Logs when this node stops announcing an address because the witness store shows a split brain, and when it may resume. */
 export function logSplitBrainWithdrawals(
-  before: SplitBrainWitnessClientState,
-  { yielded, report }: SplitBrainWitnessClientState,
+  before: SplitBrainTrackingState,
+  { yielded, report }: SplitBrainTrackingState,
   log: Log,
 ): void {
   for (const ip of yielded.difference(before.yielded)) {
@@ -97,10 +97,10 @@ export function logSplitBrainWithdrawals(
  * Builds the message that lists this node's announced addresses, for the actor that records them in the split-brain witness.
  * Returns undefined until the layer 2 thread has been told which addresses to answer for.
  */
-export function buildAnnouncedIpsMessageForWitness(
-  witness: SplitBrainWitnessClientState,
+export function buildAnnouncedIpsMessage(
+  witness: SplitBrainTrackingState,
   { table, report }: Layer2AddressTableState,
-): SplitBrainWitnessCommand | undefined {
+): SplitBrainDetectorCommand | undefined {
   if (!table.isPublished) return undefined
   const macs = report?.macs ?? []
   const yielded = new Set(report?.liveness?.yielded)

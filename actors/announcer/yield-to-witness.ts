@@ -1,5 +1,5 @@
-import { doesAddressClaimTakePrecedence } from "../../cluster/witness/claims.ts"
-import type { SplitBrainWitnessCommand, SplitBrainAddressConflict } from "../../cluster/witness/messages.ts"
+import { isNewerAddressOwnershipClaim } from "../../cluster/witness/claims.ts"
+import type { SplitBrainDetectorCommand, SplitBrainAddressConflict } from "../../cluster/witness/messages.ts"
 import type { ActorRef } from "../../supervision/reference.ts"
 
 /**
@@ -14,7 +14,7 @@ export const validReactionsToSplitBrain: readonly ReactionToSplitBrain[] = ["rep
 
 /** The settings for handling a split brain: which actor communicates with the witness, and how this node reacts. */
 export interface SplitBrainHandlingConfig {
-  readonly ref: ActorRef<SplitBrainWitnessCommand>
+  readonly ref: ActorRef<SplitBrainDetectorCommand>
   readonly onSplit: ReactionToSplitBrain
 }
 
@@ -46,7 +46,7 @@ export function selectIpsToWithdrawForSplitBrain(
     const { ownEpoch } = conflict
     if (ownEpoch === undefined) return alreadyWithdrawn.has(conflict.ip)
     const isDue = onSplit === "fence" || (aliveMs ?? 0) >= splitBrainAddressWithdrawalDelayMs
-    return isDue && doesAddressClaimTakePrecedence(conflict, { node: self, epoch: ownEpoch })
+    return isDue && isNewerAddressOwnershipClaim(conflict, { node: self, epoch: ownEpoch })
   })
   return new Set(yielded.map(({ ip }) => ip).sort())
 }

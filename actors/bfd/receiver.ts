@@ -1,6 +1,6 @@
-import type { DatagramBindOptions, DatagramMetadata, DatagramSocket, Endpoint } from "../../common/host-network.ts"
+import type { DatagramBindOptions, DatagramMetadata, DatagramSocket, IpAndPort } from "../../common/host-network.ts"
 import { bfdPorts } from "../../protocols/bfd/iana.ts"
-import { decode, type BfdPacket } from "../../protocols/bfd/packet.ts"
+import { decodeBfdPacket, type BfdPacket } from "../../protocols/bfd/packet.ts"
 import { omitUndefined } from "../../common/omit-undefined.ts"
 import type { IpFamily } from "../../protocols/ip.ts"
 import type { Log } from "../../supervision/actor.ts"
@@ -123,7 +123,7 @@ export class BfdReceiver {
     this.#openErrors.set(key, message)
   }
 
-  #receive(bytes: Uint8Array, from: Endpoint, arrival: DatagramMetadata, spec: BfdReceiveSocketSpec): void {
+  #receive(bytes: Uint8Array, from: IpAndPort, arrival: DatagramMetadata, spec: BfdReceiveSocketSpec): void {
     const { multihop, vrf } = spec
     const { to, ttl, interfaceIndex } = arrival
     const envelope = { from: from.address, to, ttl, multihop, vrf, interface: this.interfaces.get(interfaceIndex) }
@@ -134,7 +134,7 @@ export class BfdReceiver {
       if (reason !== undefined) return this.#drop(reason)
       return void this.#sockets.get(toSocketKey(spec))?.socket.send(bytes, from, interfaceIndex)
     }
-    const packet = decode(bytes)
+    const packet = decodeBfdPacket(bytes)
     if (!packet.ok) return this.#drop(packet.error.kind)
     const found = findSessionForBfdPacket(this.#directory, packet.value, envelope)
     if (typeof found === "string") return this.#drop(found)

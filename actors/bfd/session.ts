@@ -1,12 +1,12 @@
 import type { DatagramBindOptions, DatagramSocket } from "../../common/host-network.ts"
 import { bfdPorts } from "../../protocols/bfd/iana.ts"
-import { encode, type BfdPacket } from "../../protocols/bfd/packet.ts"
+import { encodeBfdPacket, type BfdPacket } from "../../protocols/bfd/packet.ts"
 import {
   type BfdFsmEffect,
   type BfdFsmEvent,
   computeBfdAdminDownDurationMs,
   createBfdSession,
-  step,
+  stepBfdStateMachine,
   type BfdTimerName,
 } from "../../protocols/bfd/session.ts"
 import type { BfdSession } from "../../protocols/bfd/state.ts"
@@ -258,7 +258,7 @@ function closeUnusedEchoLink(state: BfdSessionActorState): BfdSessionActorState 
 
 function advance(state: BfdSessionActorState, event: BfdFsmEvent, context: Self): BfdSessionActorState {
   if (state.session === undefined) return state
-  const [session, effects] = step(state.session, event, context.environment.random.u32())
+  const [session, effects] = stepBfdStateMachine(state.session, event, context.environment.random.u32())
   return effects.reduce<BfdSessionActorState>((next, effect) => perform(next, effect, context), { ...state, session })
 }
 
@@ -287,7 +287,7 @@ function send(state: BfdSessionActorState, packet: BfdPacket, context: Self): Bf
   const { sender, plan, desired } = state
   if (sender === undefined || plan === undefined) return state
   const to = { address: plan.peer, port: desired?.multihop === true ? bfdPorts.multihop : bfdPorts.singleHop }
-  const sent = sender.socket.send(encode(packet), to)
+  const sent = sender.socket.send(encodeBfdPacket(packet), to)
   const { sendError, ...rest } = state
   if (sent.ok) return { ...rest, counters: incrementBfdCounters(state.counters, "controlPacketOutput") }
   if (sendError === undefined) {

@@ -1,6 +1,6 @@
 import { setOrDelete } from "../../common/collections.ts"
-import type { ClusterApi, ReceivedSilentNodeReport } from "../../config/cluster-api.ts"
-import type { NodeFacts } from "../../config/facts.ts"
+import type { KubernetesWatchAndWriteApi, ReceivedUnresponsiveNodesReport } from "../../config/cluster-api.ts"
+import type { ParsedNode } from "../../config/facts.ts"
 import { isNodeCordoned, hasNotReadyTaint } from "../../config/node-taints.ts"
 import type { Actor, ActorContext } from "../../supervision/actor.ts"
 import { type KubernetesWatchMessage, kubernetesWatchActor } from "../api.ts"
@@ -10,17 +10,17 @@ import {
   decideWhetherNodeIsDead,
   type KubernetesNodeStatus,
   type DeadNodeEvidence,
-  type DeadNodeDeclarationLimits,
+  type LimitsOnDeclaringNodesDead,
   type DeadNodeVerdict,
-  describeDeadNodeVerdictReason,
+  describeEvidenceWhetherNodeIsDead,
 } from "../../decisions/dead-node.ts"
 
 /** The settings of the actor that declares nodes dead. */
 export interface DeadNodeDetectorConfig {
-  readonly api: ClusterApi
+  readonly api: KubernetesWatchAndWriteApi
   /** If true, the Pods of a dead node are marked not ready. Otherwise the node is only reported. */
   readonly shouldFence: boolean
-  readonly limits: DeadNodeDeclarationLimits
+  readonly limits: LimitsOnDeclaringNodesDead
   /** Returns true if this controller is the leader. Only the leader records Events. */
   readonly isLeader: () => boolean
 }
@@ -34,7 +34,7 @@ type Message =
   | { readonly kind: "probe-result"; readonly node: string; readonly answers: "yes" | "no" }
 
 interface StoredReport {
-  readonly report: ReceivedSilentNodeReport
+  readonly report: ReceivedUnresponsiveNodesReport
   readonly atMs: number
   /**
    * The unresponsive nodes that the speaker must confirm in another report, each with the time at which that wait began. A node
@@ -45,7 +45,7 @@ interface StoredReport {
 
 interface DeadNodesState {
   readonly config: DeadNodeDetectorConfig
-  readonly nodes: Map<string, NodeFacts>
+  readonly nodes: Map<string, ParsedNode>
   /**
    * The latest report of unresponsive nodes from each speaker, by the speaker's node. A report that existed before this actor
    * started is ignored until the speaker renews it.
@@ -173,7 +173,7 @@ export const deadNodeDetectorActor: Actor<DeadNodeDetectorConfig, DeadNodesState
   },
 }
 
-function onNodeChanged(state: DeadNodesState, name: string, node: NodeFacts | undefined): void {
+function onNodeChanged(state: DeadNodesState, name: string, node: ParsedNode | undefined): void {
   const { nodes, reports, fenced, config } = state
   const before = nodes.get(name)
   setOrDelete(nodes, name, node)
@@ -188,7 +188,7 @@ function onNodeChanged(state: DeadNodesState, name: string, node: NodeFacts | un
   }
 }
 
-function storeReports(state: DeadNodesState, reports: readonly ReceivedSilentNodeReport[], nowMs: number): void {
+function storeReports(state: DeadNodesState, reports: readonly ReceivedUnresponsiveNodesReport[], nowMs: number): void {
   for (const report of reports) {
     const before = state.reports.get(report.nodeName)
     if (before?.report.renewed === report.renewed) continue
@@ -304,7 +304,7 @@ function decideNode(state: DeadNodesState, node: string, nowMs: number): DeadNod
   })
 }
 
-const toCandidate = (node: NodeFacts): KubernetesNodeStatus => ({
+const toCandidate = (node: ParsedNode): KubernetesNodeStatus => ({
   isNotReady: hasNotReadyTaint(node),
   isCordoned: isNodeCordoned(node),
 })
@@ -338,7 +338,8 @@ function markDead(state: DeadNodesState, node: string, verdict: DeadNodeVerdict,
   config.api.setDesiredPodReadiness(node, "not-ready")
 }
 
-const describeVerdict = ({ reasons }: DeadNodeVerdict): string => reasons.map(describeDeadNodeVerdictReason).join("; ")
+const describeVerdict = ({ reasons }: DeadNodeVerdict): string =>
+  reasons.map(describeEvidenceWhetherNodeIsDead).join("; ")
 
 /**
  * Records one NodeDead Event for each dead node. A newly elected controller records it again, because the previous leader may
@@ -386,7 +387,7 @@ function buildStatus(state: DeadNodesState, requested: string | undefined, nowMs
   if (requested !== undefined && nodes.has(requested)) names.add(requested)
   const statuses = [...names].map((node) => {
     const { decision, reasons } = decideNode(state, node, nowMs)
-    return { node, dead: decision === "dead", reasons: reasons.map(describeDeadNodeVerdictReason) }
+    return { node, dead: decision === "dead", reasons: reasons.map(describeEvidenceWhetherNodeIsDead) }
   })
   return { kind: "dead-nodes", fences: config.shouldFence, nodes: statuses, deaths, returns }
 }

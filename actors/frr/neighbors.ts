@@ -8,7 +8,7 @@ import {
 } from "../../protocols/frr/configuration.ts"
 import { omitUndefined } from "../../common/omit-undefined.ts"
 import { validateFrrNeighbor } from "../../protocols/frr/validate.ts"
-import type { DesiredBgpPeer, BgpRouteGroup } from "../session/messages.ts"
+import type { DesiredBgpPeer, BgpRoutesWithSameAttributes } from "../session/messages.ts"
 
 export interface FrrConfigurationBuildResult {
   readonly configuration: FrrConfiguration
@@ -89,8 +89,8 @@ function buildNeighbor({ session, frr, routes }: DesiredBgpPeer): FrrNeighborCon
  * Puts each prefix into exactly one route group, because frr-k8s rejects two LOCAL_PREF values for one prefix.
  * A prefix in several groups gets the communities of all of them, and the other attributes of the first.
  */
-function mergeGroups(groups: readonly BgpRouteGroup[]): readonly BgpRouteGroup[] {
-  const byPrefix = new Map<string, BgpRouteGroup>()
+function mergeGroups(groups: readonly BgpRoutesWithSameAttributes[]): readonly BgpRoutesWithSameAttributes[] {
+  const byPrefix = new Map<string, BgpRoutesWithSameAttributes>()
   let hasDuplicates = false
   for (const group of groups)
     for (const prefix of group.prefixes) {

@@ -1,5 +1,5 @@
 import { omitUndefined } from "../../common/omit-undefined.ts"
-import type { HistoryEntry } from "./entry.ts"
+import type { EventHistoryEntry } from "./entry.ts"
 import type { AllocationDecidedMessage } from "./messages.ts"
 import { describeAddressReuseAndConflicts } from "../../decisions/allocation/reasons.ts"
 
@@ -11,7 +11,7 @@ export function buildAllocationHistoryEntry({
   decision,
   reasons,
   overwrittenBy,
-}: Omit<AllocationDecidedMessage, "kind" | "inputs">): HistoryEntry | undefined {
+}: Omit<AllocationDecidedMessage, "kind" | "inputs">): EventHistoryEntry | undefined {
   const { state, ingress, condition } = decision
   const text = condition && [condition.message, ...describeAddressReuseAndConflicts(reasons)].join("; ")
   const common = { atMs, service, reason: text, overwrittenBy }

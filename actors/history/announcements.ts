@@ -10,7 +10,7 @@ import {
   type ServiceAnnouncementVerdict,
 } from "../../decisions/announcement/service.ts"
 import { type AnnouncementProtocol, listAnnouncedAddresses } from "../../decisions/announcement/transition.ts"
-import type { HistoryEntry } from "./entry.ts"
+import type { EventHistoryEntry } from "./entry.ts"
 import type { AnnouncementChangedMessage } from "./messages.ts"
 
 /** Returns one entry for each protocol in which this node started or stopped announcing the Service. */
@@ -18,7 +18,7 @@ export const buildAnnouncementHistoryEntries = ({
   before,
   after,
   ...decided
-}: AnnouncementChangedMessage): readonly HistoryEntry[] =>
+}: AnnouncementChangedMessage): readonly EventHistoryEntry[] =>
   protocols.flatMap((protocol) => {
     const change = {
       protocol,
@@ -41,7 +41,7 @@ interface Change {
 export function buildAnnouncementHistoryEntry(
   { protocol, before, after }: Change,
   { atMs, service, verdict, inputs }: Pick<AnnouncementChangedMessage, "atMs" | "service" | "verdict" | "inputs">,
-): HistoryEntry | undefined {
+): EventHistoryEntry | undefined {
   if (before?.join() === after?.join()) return undefined
   const common = { atMs, service, protocol, reason: describeAnnouncementReasons(verdict, protocol) }
   if (after !== undefined) return { ...common, type: "announcement-started", ips: after }

@@ -1,14 +1,14 @@
-import type { HistoryEntry } from "./entry.ts"
-import type { HistoryEntryWithSourceDaemon } from "./merge.ts"
+import type { EventHistoryEntry } from "./entry.ts"
+import type { EventHistoryEntryWithSource } from "./merge.ts"
 
 /** Returns the display name of an entry's source: the node name, or `controller`. */
 export const formatHistoryEntrySource = ({
   component,
   by,
-}: Pick<HistoryEntryWithSourceDaemon, "component" | "by">): string => (component === "controller" ? "controller" : by)
+}: Pick<EventHistoryEntryWithSource, "component" | "by">): string => (component === "controller" ? "controller" : by)
 
 /** Describes a history entry, as in "shuts down". The caller puts the name of the node or controller in front. */
-export function describeHistoryEntry(entry: HistoryEntry): string {
+export function describeEventHistoryEntry(entry: EventHistoryEntry): string {
   // Shorten the reason "<addresses> from pool …" to "pool …", because `describeAction` already names the addresses.
   const reason = entry.reason?.replace(/^[\da-f.:, ]+ from (?=pool )/, "") ?? ""
   if (reason === "") return describeAction(entry)
@@ -16,7 +16,7 @@ export function describeHistoryEntry(entry: HistoryEntry): string {
   return isDetail ? `${describeAction(entry)} (${reason})` : `${describeAction(entry)}: ${reason}`
 }
 
-function describeAction(entry: HistoryEntry): string {
+function describeAction(entry: EventHistoryEntry): string {
   switch (entry.type) {
     case "started":
       return `starts version ${entry.version}`

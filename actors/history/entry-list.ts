@@ -1,16 +1,16 @@
 import { isDeepStrictEqual } from "node:util"
 import { omitUndefined } from "../../common/omit-undefined.ts"
-import { type HistoryEntry, parseHistoryEntry, doesHistoryEntryMentionAny } from "./entry.ts"
+import { type EventHistoryEntry, parseEventHistoryEntry, doesEventMentionAnyName } from "./entry.ts"
 import {
-  createReplayableHistoryStartMarker,
-  type DecisionInputSnapshot,
-  isDecisionInputSnapshot,
-  isSerializedDecisionInputSnapshot,
+  createHistoryTruncationMarker,
+  type ClusterObjectSnapshot,
+  isClusterObjectSnapshot,
+  isSerializedClusterObjectSnapshot,
 } from "./facts.ts"
-import type { EventHistoryMetrics, DaemonHistoryPage, DaemonHistoryQuery } from "./messages.ts"
+import type { EventHistoryMetrics, EventHistoryResultPage, EventHistoryPageQuery } from "./messages.ts"
 
 /** The memory budget for one history entry, in characters. */
-export const historyEntryMemoryBudgetChars = 400
+export const memoryBudgetPerHistoryEntryChars = 400
 
 /**
  * A bounded buffer of JSON lines: a daemon's history entries, and the inputs for `troupe history replay`. When it is full, the
@@ -45,7 +45,7 @@ export class EventHistoryBuffer {
   }
 
   /** Adds a history entry and returns its JSON line, or undefined if it only repeats state that is already recorded. */
-  add(entry: HistoryEntry | DecisionInputSnapshot): string | undefined {
+  add(entry: EventHistoryEntry | ClusterObjectSnapshot): string | undefined {
     const line = JSON.stringify(entry)
     const position = this.#dropped + this.#lines.length
     const subject = getSubject(entry)
@@ -55,7 +55,10 @@ export class EventHistoryBuffer {
     if (subject !== undefined) {
       const known = this.#active.get(subject)
       if (isActive(entry)) {
-        if (known !== undefined && isDuplicate(JSON.parse(known.line) as HistoryEntry | DecisionInputSnapshot, entry))
+        if (
+          known !== undefined &&
+          isDuplicate(JSON.parse(known.line) as EventHistoryEntry | ClusterObjectSnapshot, entry)
+        )
           return undefined
         this.#active.set(subject, { line, atMs: entry.atMs, position })
       } else this.#active.delete(subject)
@@ -67,14 +70,14 @@ export class EventHistoryBuffer {
     else this.#written++
     while (
       this.counts.entries > this.#maxEntries ||
-      this.#characters > this.#maxEntries * historyEntryMemoryBudgetChars
+      this.#characters > this.#maxEntries * memoryBudgetPerHistoryEntryChars
     )
       this.#drop(Math.ceil(this.#lines.length / 10))
     return line
   }
 
   /** Returns the history entries that match a query as JSON lines, oldest first, with the cursor for the next query. */
-  read({ subjects, facts = false, sinceMs = 0, after }: DaemonHistoryQuery): DaemonHistoryPage {
+  read({ subjects, facts = false, sinceMs = 0, after }: EventHistoryPageQuery): EventHistoryResultPage {
     const total = this.#dropped + this.#lines.length
     const [instanceId, position, atMs] = (after ?? "").split(".")
     // A pagination cursor's line number is valid only in the process that issued it. After a restart, use the cursor's time.
@@ -83,7 +86,7 @@ export class EventHistoryBuffer {
       instanceId === this.#instanceId || after === undefined ? sinceMs : Math.max(sinceMs, Number(atMs))
     const isWanted = (line: string, at: number): boolean =>
       at > laterThanMs &&
-      (isSerializedDecisionInputSnapshot(line) ? facts : subjects.length === 0 || lineMentionsAny(line, subjects))
+      (isSerializedClusterObjectSnapshot(line) ? facts : subjects.length === 0 || lineMentionsAny(line, subjects))
     const olderActive = [...this.#active.values()]
       .filter(({ position: at }) => at < this.#dropped && at >= from)
       .toSorted((a, b) => a.position - b.position)
@@ -92,7 +95,7 @@ export class EventHistoryBuffer {
     const lines = this.#lines.slice(first).filter((line, i) => isWanted(line, this.#atMs[first + i] ?? 0))
     const [oldestMs] = this.#atMs
     const between =
-      facts && olderActive.length > 0 ? [JSON.stringify(createReplayableHistoryStartMarker(oldestMs ?? 0))] : []
+      facts && olderActive.length > 0 ? [JSON.stringify(createHistoryTruncationMarker(oldestMs ?? 0))] : []
     return omitUndefined({
       lines: [...olderActive, ...between, ...lines],
       next: `${this.#instanceId}.${total}.${this.#atMs.at(-1) ?? 0}`,
@@ -106,7 +109,7 @@ export class EventHistoryBuffer {
    */
   listActiveLines(): readonly string[] {
     const lines = [...this.#active.values()].toSorted((a, b) => a.position - b.position).map(({ line }) => line)
-    return lines.filter((line) => !isSerializedDecisionInputSnapshot(line))
+    return lines.filter((line) => !isSerializedClusterObjectSnapshot(line))
   }
 
   get counts(): Omit<EventHistoryMetrics, "lost"> {
@@ -120,7 +123,7 @@ export class EventHistoryBuffer {
   #drop(count: number): void {
     for (const line of this.#lines.splice(0, count)) {
       this.#characters -= line.length
-      if (isSerializedDecisionInputSnapshot(line)) this.#facts--
+      if (isSerializedClusterObjectSnapshot(line)) this.#facts--
     }
     this.#atMs.splice(0, count)
     this.#dropped += count
@@ -128,7 +131,7 @@ export class EventHistoryBuffer {
   }
 
   /**
-   * Stops keeping the `DecisionInputSnapshot` of each Service that has no address and is not announced. Deleting such a Service
+   * Stops keeping the `ClusterObjectSnapshot` of each Service that has no address and is not announced. Deleting such a Service
    * writes no history entry, so its snapshot would be kept forever. The Service's next decision writes a new snapshot.
    */
   #dropIdleServices(): void {
@@ -147,10 +150,10 @@ export class EventHistoryBuffer {
 }
 
 /** Parses a line of a history file. Returns undefined for an invalid line, such as one cut off by a killed process. */
-function parseLine(line: string): HistoryEntry | DecisionInputSnapshot | undefined {
+function parseLine(line: string): EventHistoryEntry | ClusterObjectSnapshot | undefined {
   try {
     const value: unknown = JSON.parse(line)
-    return isDecisionInputSnapshot(value) ? value : parseHistoryEntry(value)
+    return isClusterObjectSnapshot(value) ? value : parseEventHistoryEntry(value)
   } catch {
     return undefined
   }
@@ -158,13 +161,13 @@ function parseLine(line: string): HistoryEntry | DecisionInputSnapshot | undefin
 
 /** Returns true if the entry in a JSON line mentions one of the names. The substring test avoids parsing most lines. */
 const lineMentionsAny = (line: string, names: readonly string[]): boolean =>
-  names.some((name) => line.includes(name)) && doesHistoryEntryMentionAny(JSON.parse(line) as HistoryEntry, names)
+  names.some((name) => line.includes(name)) && doesEventMentionAnyName(JSON.parse(line) as EventHistoryEntry, names)
 
 /**
  * Returns a key for the state that a history entry describes, such as `session router-1`. A later entry with the same key
  * supersedes the earlier one. Returns undefined for an entry that describes no lasting state.
  */
-function getSubject(entry: HistoryEntry | DecisionInputSnapshot): string | undefined {
+function getSubject(entry: EventHistoryEntry | ClusterObjectSnapshot): string | undefined {
   switch (entry.type) {
     case "fact":
       return entry.subject === "everything" ? undefined : `fact ${entry.subject}`
@@ -198,7 +201,7 @@ function getSubject(entry: HistoryEntry | DecisionInputSnapshot): string | undef
   }
 }
 
-const endings: ReadonlySet<string> = new Set<HistoryEntry["type"]>([
+const endings: ReadonlySet<string> = new Set<EventHistoryEntry["type"]>([
   "address-released",
   "address-refused",
   "announcement-ended",
@@ -206,12 +209,14 @@ const endings: ReadonlySet<string> = new Set<HistoryEntry["type"]>([
   "path-down",
   "configuration-adopted",
 ])
-const isActive = (entry: HistoryEntry | DecisionInputSnapshot): boolean =>
+const isActive = (entry: EventHistoryEntry | ClusterObjectSnapshot): boolean =>
   entry.type === "fact" ? entry.value !== undefined : !endings.has(entry.type)
 
 /**
  * Returns true if two history entries differ only in their timestamp, as when a restarted actor reports its state again. An entry
  * that records another program overwriting a Service's status never counts as a duplicate.
  */
-const isDuplicate = (a: HistoryEntry | DecisionInputSnapshot, b: HistoryEntry | DecisionInputSnapshot): boolean =>
-  !("overwrittenBy" in b) && isDeepStrictEqual({ ...a, atMs: 0 }, { ...b, atMs: 0 })
+const isDuplicate = (
+  a: EventHistoryEntry | ClusterObjectSnapshot,
+  b: EventHistoryEntry | ClusterObjectSnapshot,
+): boolean => !("overwrittenBy" in b) && isDeepStrictEqual({ ...a, atMs: 0 }, { ...b, atMs: 0 })

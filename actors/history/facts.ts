@@ -1,6 +1,6 @@
 import { hashIpAddress } from "../../cluster/node-meta.ts"
 import { apiGroup } from "../../common/api-group.ts"
-import type { EndpointFacts, NodeFacts, ServiceFacts, ServiceKey } from "../../config/facts.ts"
+import type { ServiceEndpoints, ParsedNode, ParsedService, ServiceKey } from "../../config/facts.ts"
 import type { ValidatedAddressPool } from "../../config/snapshot.ts"
 import { omitUndefined } from "../../common/omit-undefined.ts"
 import { parseIp } from "../../protocols/ip.ts"
@@ -8,17 +8,17 @@ import type { SharedAddressElectionInput } from "../../decisions/announcement/ca
 import type { SpeakerClusterView } from "../../decisions/announcement/cluster-view.ts"
 import { isEndpointReadyOrServing, isEndpointReady } from "../../decisions/announcement/endpoints.ts"
 import type { Layer2ElectionPolicyInputs } from "../../decisions/announcement/policies.ts"
-import { emptyNodeAssignmentBySpreadPolicy } from "../../decisions/announcement/spread.ts"
+import { emptyAddressSpreadOverNodes } from "../../decisions/announcement/spread.ts"
 import type { Layer2ElectionInput } from "../../decisions/announcement/shortlist.ts"
 import { encodeMapsAndSetsForJson } from "./json-value.ts"
-import type { AllocationInputs, RecordedPoolRequestAndResponse } from "./messages.ts"
+import type { AllocationInputs, AllocationRequestAndPoolResponse } from "./messages.ts"
 import type { AddressAllocationHints } from "../../decisions/allocation/reservations.ts"
 
 /**
  * A snapshot of one input of a decision, such as a node or a pool, which `troupe history replay` uses to repeat the decision. It
  * is valid until the next snapshot of the same subject. It contains only the fields that decisions read, and no secrets.
  */
-export interface DecisionInputSnapshot {
+export interface ClusterObjectSnapshot {
   readonly atMs: number
   readonly type: "fact"
   /**
@@ -31,18 +31,18 @@ export interface DecisionInputSnapshot {
 }
 
 /** Creates a history marker. Only decisions after the marker can be replayed, because inputs of earlier ones were dropped. */
-export const createReplayableHistoryStartMarker = (atMs: number): DecisionInputSnapshot => ({
+export const createHistoryTruncationMarker = (atMs: number): ClusterObjectSnapshot => ({
   atMs,
   type: "fact",
   subject: "everything",
   value: "above",
 })
 
-/** Returns true if a JSON line is a `DecisionInputSnapshot`. A substring test is safe, as JSON escapes quotes in strings. */
-export const isSerializedDecisionInputSnapshot = (line: string): boolean => line.includes('"type":"fact"')
+/** Returns true if a JSON line is a `ClusterObjectSnapshot`. A substring test is safe, as JSON escapes quotes in strings. */
+export const isSerializedClusterObjectSnapshot = (line: string): boolean => line.includes('"type":"fact"')
 
-/** Returns true if parsed JSON from a file or another daemon has the form of a `DecisionInputSnapshot`. */
-export const isDecisionInputSnapshot = (value: unknown): value is DecisionInputSnapshot =>
+/** Returns true if parsed JSON from a file or another daemon has the form of a `ClusterObjectSnapshot`. */
+export const isClusterObjectSnapshot = (value: unknown): value is ClusterObjectSnapshot =>
   typeof value === "object" &&
   value !== null &&
   "type" in value &&
@@ -53,12 +53,12 @@ export const isDecisionInputSnapshot = (value: unknown): value is DecisionInputS
   Number.isFinite(value.atMs)
 
 /** A speaker's view of the cluster, as the event history stores it. Nodes and pools have their own history records. */
-export type RecordedSpeakerClusterView = Omit<SpeakerClusterView, "nodes" | "snapshot" | "hasFailoverRanks">
+export type SpeakerClusterViewSnapshot = Omit<SpeakerClusterView, "nodes" | "snapshot" | "hasFailoverRanks">
 
 /** The recorded inputs of the decisions about one Service, from which they can be replayed. */
-export interface RecordedServiceDecisionInputs {
-  readonly service: ServiceFacts
-  readonly endpoints?: EndpointFacts
+export interface RecordedServiceAndElectionInputs {
+  readonly service: ParsedService
+  readonly endpoints?: ServiceEndpoints
   readonly shared?: SharedAddressElectionInput
   /** For the election policy `sticky`: the sequence number of each node's claim to announce the Service's first address. */
   readonly claims?: ReadonlyMap<string, number>
@@ -68,7 +68,7 @@ export interface RecordedServiceDecisionInputs {
    * The requests that the controller sent to the address pools for this allocation, with the responses. Absent in a speaker's
    * history, or if there were more than `maxExchanges` requests.
    */
-  readonly exchanges?: readonly RecordedPoolRequestAndResponse[]
+  readonly exchanges?: readonly AllocationRequestAndPoolResponse[]
   readonly hints?: AddressAllocationHints
 }
 
@@ -84,11 +84,11 @@ export function* serializeAnnouncementInputsForReplay(
   key: ServiceKey,
   { service, endpoints, view, shared }: Layer2ElectionInput,
   before: SpeakerClusterView | undefined,
-): Iterable<DecisionInputSnapshot> {
-  if (before === undefined) yield createObjectDeletionHistoryRecord(atMs, "everything")
+): Iterable<ClusterObjectSnapshot> {
+  if (before === undefined) yield createDeletedObjectSnapshot(atMs, "everything")
   if (view !== before) {
     const { nodes, snapshot, hasFailoverRanks: _, election, ...others } = view
-    const speaker = omitUndefined<RecordedSpeakerClusterView>({
+    const speaker = omitUndefined<SpeakerClusterViewSnapshot>({
       ...others,
       election: election && withoutAddresses(election),
     })
@@ -96,10 +96,10 @@ export function* serializeAnnouncementInputsForReplay(
     yield* recordChanges(atMs, "node", nodes, before?.nodes, trimNode)
     yield* recordChanges(atMs, "pool", snapshot.pools, before?.snapshot.pools, (pool) => pool)
   }
-  if (service === undefined) return yield createObjectDeletionHistoryRecord(atMs, `service ${key}`)
+  if (service === undefined) return yield createDeletedObjectSnapshot(atMs, `service ${key}`)
   const ip = shared?.ips[0] ?? parseIp(service.ingress[0]?.ip ?? "")
   const { claims, spread } = view.election?.kind === "on" ? view.election : {}
-  const known = omitUndefined<RecordedServiceDecisionInputs>({
+  const known = omitUndefined<RecordedServiceAndElectionInputs>({
     service: trimService(service),
     endpoints: endpoints && trimEndpoints(endpoints),
     shared,
@@ -110,16 +110,16 @@ export function* serializeAnnouncementInputsForReplay(
 }
 
 /** Yields history records of an address allocation's inputs. Omits pools that are unchanged since `before` was recorded. */
-export function* serializeAllocationInputsForReplay(
+export function* serializeIpAllocationInputs(
   atMs: number,
   key: ServiceKey,
   { service, pools, hints, exchanges }: AllocationInputs,
   before: ReadonlyMap<string, ValidatedAddressPool> | undefined,
-): Iterable<DecisionInputSnapshot> {
-  if (before === undefined) yield createObjectDeletionHistoryRecord(atMs, "everything")
+): Iterable<ClusterObjectSnapshot> {
+  if (before === undefined) yield createDeletedObjectSnapshot(atMs, "everything")
   if (pools !== before) yield* recordChanges(atMs, "pool", pools, before, (pool) => pool)
   const recorded = exchanges.length > maxExchanges ? undefined : exchanges
-  const state = omitUndefined<RecordedServiceDecisionInputs>({
+  const state = omitUndefined<RecordedServiceAndElectionInputs>({
     service: trimService(service),
     hints,
     exchanges: recorded,
@@ -128,12 +128,12 @@ export function* serializeAllocationInputsForReplay(
 }
 
 /** Creates a history record that marks an object as deleted. `subject` is a name like "node alpha", or "everything" for all. */
-export const createObjectDeletionHistoryRecord = (atMs: number, subject: string): DecisionInputSnapshot => ({
+export const createDeletedObjectSnapshot = (atMs: number, subject: string): ClusterObjectSnapshot => ({
   atMs,
   type: "fact",
   subject,
 })
-const createFact = (atMs: number, subject: string, value: unknown): DecisionInputSnapshot => ({
+const createFact = (atMs: number, subject: string, value: unknown): ClusterObjectSnapshot => ({
   atMs,
   type: "fact",
   subject,
@@ -146,28 +146,28 @@ function* recordChanges<T>(
   now: ReadonlyMap<string, T>,
   before: ReadonlyMap<string, T> | undefined,
   trim: (value: T) => T,
-): Iterable<DecisionInputSnapshot> {
+): Iterable<ClusterObjectSnapshot> {
   for (const [name, value] of now)
     if (before?.get(name) !== value) yield createFact(atMs, `${kind} ${name}`, trim(value))
   for (const name of before?.keys() ?? [])
-    if (!now.has(name)) yield createObjectDeletionHistoryRecord(atMs, `${kind} ${name}`)
+    if (!now.has(name)) yield createDeletedObjectSnapshot(atMs, `${kind} ${name}`)
 }
 
 /** Removes the per-address data of the election policies `sticky` and `spread`, which is stored in each Service's record. */
 const withoutAddresses = (election: Layer2ElectionPolicyInputs): Layer2ElectionPolicyInputs =>
-  election.kind === "off" ? election : { ...election, claims: new Map(), spread: emptyNodeAssignmentBySpreadPolicy }
+  election.kind === "off" ? election : { ...election, claims: new Map(), spread: emptyAddressSpreadOverNodes }
 
 /**
  * Removes all labels except `node.kubernetes.io/*` before a node is written to the history. The other labels matter only to node
  * selectors, and the history already stores the selected nodes with each pool.
  */
-const trimNode = ({ labels, ...node }: NodeFacts): NodeFacts => ({
+const trimNode = ({ labels, ...node }: ParsedNode): ParsedNode => ({
   ...node,
   labels: pickByName(labels, (name) => name.startsWith("node.kubernetes.io/")),
 })
 
 /** Returns a copy of a Service for the history. Third-party annotations are removed, because they may be long or secret. */
-function trimService(whole: ServiceFacts): ServiceFacts {
+function trimService(whole: ParsedService): ParsedService {
   const { conditions: _, annotations, ...service } = whole
   const isOwn = (name: string) =>
     ["metallb.io", "metallb.universe.tf", apiGroup].some((prefix) => name.startsWith(`${prefix}/`))
@@ -175,7 +175,7 @@ function trimService(whole: ServiceFacts): ServiceFacts {
 }
 
 /** Keeps one endpoint per node. Announcement decisions depend only on whether a node has an endpoint and whether one is ready. */
-function trimEndpoints({ key, endpoints }: EndpointFacts): EndpointFacts {
+function trimEndpoints({ key, endpoints }: ServiceEndpoints): ServiceEndpoints {
   const serving = endpoints.filter(isEndpointReadyOrServing)
   const kinds = Map.groupBy(serving, ({ nodeName = "", addresses }) => `${nodeName} ${addresses.length > 0}`)
   const inOrder = [...kinds.keys()]

@@ -8,15 +8,15 @@ import type { BfdSessionReport } from "../bfd/messages.ts"
 import type { BgpSessionReport } from "../session/messages.ts"
 import { buildAllocationHistoryEntry } from "./addresses.ts"
 import { buildAnnouncementHistoryEntries } from "./announcements.ts"
-import type { HistoryEntry } from "./entry.ts"
-import { EventHistoryBuffer, historyEntryMemoryBudgetChars } from "./entry-list.ts"
+import type { EventHistoryEntry } from "./entry.ts"
+import { EventHistoryBuffer, memoryBudgetPerHistoryEntryChars } from "./entry-list.ts"
 import {
-  serializeAllocationInputsForReplay,
+  serializeIpAllocationInputs,
   serializeAnnouncementInputsForReplay,
-  type DecisionInputSnapshot,
-  createObjectDeletionHistoryRecord,
+  type ClusterObjectSnapshot,
+  createDeletedObjectSnapshot,
 } from "./facts.ts"
-import type { HistoryActorCommand, DaemonHistoryPage, HistoryPageRequest } from "./messages.ts"
+import type { EventHistoryActorCommand, EventHistoryResultPage, EventHistoryPageRequest } from "./messages.ts"
 import { buildBfdHistoryEntries, buildBgpSessionHistoryEntries } from "./sessions.ts"
 import { buildLayer2HistoryEntry } from "./layer2.ts"
 
@@ -24,11 +24,11 @@ import { buildLayer2HistoryEntry } from "./layer2.ts"
 export interface EventHistoryConfig {
   readonly maxEntries: number
   /** The files in which the history is stored. If absent, it is kept in memory only. */
-  readonly files?: DaemonHistoryFileStore
+  readonly files?: EventHistoryFileStore
 }
 
 /** Persistent storage for the history. Writes never block; lines that cannot be written are counted in `lost`. */
-export interface DaemonHistoryFileStore {
+export interface EventHistoryFileStore {
   /** Returns the lines stored in the history files, and the length of the current file. */
   read(): Promise<{ readonly lines: readonly string[]; readonly characters: number }>
   append(lines: readonly string[]): void
@@ -40,16 +40,20 @@ export interface DaemonHistoryFileStore {
 }
 
 /** The history actor's mailbox is large, because a starting speaker may announce thousands of Services at once. */
-export const historyActorMailboxLimits = { capacity: 20_000, overflow: "drop-oldest" } as const
+export const eventHistoryMailboxLimits = { capacity: 20_000, overflow: "drop-oldest" } as const
 
 /** The address of the history actor in every daemon. */
-export const historyActorRef: ActorRef<HistoryActorCommand> = createActorRef("/history")
+export const eventHistoryActorRef: ActorRef<EventHistoryActorCommand> = createActorRef("/history")
 
 /**
  * Supervises the child actor that stores the history, and forwards messages to it. The child is restarted without limit, so that
  * a failure in the history never stops the process.
  */
-export const historyActor: Actor<EventHistoryConfig, ActorRef<HistoryActorCommand>, HistoryActorCommand> = {
+export const eventHistoryActor: Actor<
+  EventHistoryConfig,
+  ActorRef<EventHistoryActorCommand>,
+  EventHistoryActorCommand
+> = {
   kind: "history",
   supervision: {
     strategy: "one_for_one",
@@ -57,14 +61,14 @@ export const historyActor: Actor<EventHistoryConfig, ActorRef<HistoryActorComman
     backoff: { minMs: 100, maxMs: 10_000, jitter: 0.2 },
   },
   start: (config, context) =>
-    context.spawn({ id: "entries", actor: entriesActor, config, mailbox: historyActorMailboxLimits }),
+    context.spawn({ id: "entries", actor: entriesActor, config, mailbox: eventHistoryMailboxLimits }),
   receive(entries, message, context) {
     context.send(entries, message)
     return entries
   },
 }
 
-type Message = HistoryActorCommand | { readonly kind: "wait-expired"; readonly id: number }
+type Message = EventHistoryActorCommand | { readonly kind: "wait-expired"; readonly id: number }
 
 interface EntriesState {
   readonly config: EventHistoryConfig
@@ -80,7 +84,7 @@ interface EntriesState {
   /** The length beyond which the history file is rotated. */
   readonly rotateAtCharacters: number
   /** The long-polling queries that are waiting for a new history entry. */
-  readonly waiting: ReadonlyMap<number, HistoryPageRequest>
+  readonly waiting: ReadonlyMap<number, EventHistoryPageRequest>
   readonly lastQueryId: number
 }
 
@@ -104,14 +108,14 @@ const entriesActor: Actor<EventHistoryConfig, EntriesState, Message> = {
         return write(state, [message.entry], context)
       case "addresses-decided": {
         const { atMs, service, inputs } = message
-        const facts = serializeAllocationInputsForReplay(atMs, service, inputs, state.pools)
+        const facts = serializeIpAllocationInputs(atMs, service, inputs, state.pools)
         return write({ ...state, pools: inputs.pools }, [...facts, buildAllocationHistoryEntry(message)], context)
       }
       case "service-deleted": {
         const { atMs, service, ips } = message
         const reason = "the Service was deleted or changed its load-balancer class"
         const entry = { atMs, type: "address-released", service, ips, reason } as const
-        return write(state, [createObjectDeletionHistoryRecord(atMs, `service ${service}`), entry], context)
+        return write(state, [createDeletedObjectSnapshot(atMs, `service ${service}`), entry], context)
       }
       case "configuration-checked": {
         const { atMs, condition } = message
@@ -158,7 +162,7 @@ const entriesActor: Actor<EventHistoryConfig, EntriesState, Message> = {
 
 function write(
   state: EntriesState,
-  entries: readonly (HistoryEntry | DecisionInputSnapshot | undefined)[],
+  entries: readonly (EventHistoryEntry | ClusterObjectSnapshot | undefined)[],
   context: ActorContext<Message>,
 ): EntriesState {
   const lines = entries.flatMap((entry) => (entry && state.entries.add(truncateReason(entry))) ?? [])
@@ -167,7 +171,7 @@ function write(
   return state.waiting.size > 0 ? replyToWaiting(next, [...state.waiting.keys()], context, "if-not-empty") : next
 }
 
-const truncateReason = (entry: HistoryEntry | DecisionInputSnapshot): HistoryEntry | DecisionInputSnapshot =>
+const truncateReason = (entry: EventHistoryEntry | ClusterObjectSnapshot): EventHistoryEntry | ClusterObjectSnapshot =>
   entry.type === "fact" || entry.reason === undefined
     ? entry
     : { ...entry, reason: truncateText(entry.reason, maxReasonLength) }
@@ -199,11 +203,11 @@ function persist(state: EntriesState, lines: readonly string[]): EntriesState {
  * Their total length is `activeCharacters`, and the threshold is at least twice that.
  */
 const computeRotationThreshold = ({ maxEntries }: EventHistoryConfig, activeCharacters: number): number =>
-  Math.max(maxEntries * historyEntryMemoryBudgetChars, 2 * activeCharacters)
+  Math.max(maxEntries * memoryBudgetPerHistoryEntryChars, 2 * activeCharacters)
 
 const countCharacters = (lines: readonly string[]): number => lines.reduce((sum, { length }) => sum + length + 1, 0)
 
-function read(state: EntriesState, request: HistoryPageRequest, context: ActorContext<Message>): EntriesState {
+function read(state: EntriesState, request: EventHistoryPageRequest, context: ActorContext<Message>): EntriesState {
   const page = state.entries.read(request.query)
   if (page.lines.length > 0 || request.waitMs === 0 || state.waiting.size >= maxWaiting) {
     context.send(request.replyTo, page)
@@ -212,7 +216,7 @@ function read(state: EntriesState, request: HistoryPageRequest, context: ActorCo
   const id = state.lastQueryId + 1
   context.timers.set(`waited ${id}`, request.waitMs, { kind: "wait-expired", id })
   // The query now waits for new history entries. Advance its cursor, so that the existing entries are not searched again.
-  const waiting: HistoryPageRequest = { ...request, query: { ...request.query, after: page.next } }
+  const waiting: EventHistoryPageRequest = { ...request, query: { ...request.query, after: page.next } }
   return { ...state, lastQueryId: id, waiting: new Map([...state.waiting, [id, waiting]]) }
 }
 
@@ -226,7 +230,7 @@ function replyToWaiting(
   for (const id of ids) {
     const read = waiting.get(id)
     if (read === undefined) continue
-    const page: DaemonHistoryPage = state.entries.read(read.query)
+    const page: EventHistoryResultPage = state.entries.read(read.query)
     if (when === "if-not-empty" && page.lines.length === 0) continue
     context.send(read.replyTo, page)
     context.timers.cancel(`waited ${id}`)

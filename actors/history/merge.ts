@@ -1,13 +1,13 @@
-import type { HistoryEntry } from "./entry.ts"
-import type { DebugHistoryResponse } from "./messages.ts"
+import type { EventHistoryEntry } from "./entry.ts"
+import type { EventHistoryHttpResponse } from "./messages.ts"
 
 /** A history entry with its source. `by` is the speaker's node or the controller's Pod. */
-export type HistoryEntryWithSourceDaemon = HistoryEntry &
-  Pick<DebugHistoryResponse, "component"> & { readonly by: string }
+export type EventHistoryEntryWithSource = EventHistoryEntry &
+  Pick<EventHistoryHttpResponse, "component"> & { readonly by: string }
 
 /** One daemon's history, with the request times that are needed to estimate its clock offset. */
-export interface DaemonHistoryWithRequestTimes {
-  readonly history: Pick<DebugHistoryResponse, "component" | "name" | "nowMs" | "entries">
+export interface EventHistoryWithFetchTimestamps {
+  readonly history: Pick<EventHistoryHttpResponse, "component" | "name" | "nowMs" | "entries">
   /** When the request was sent and the response received, in Unix milliseconds on the client's clock. */
   readonly requestedAtMs: number
   readonly receivedAtMs: number
@@ -18,13 +18,13 @@ export interface DaemonHistoryWithRequestTimes {
  * takeover of an address is listed before the previous node's hand-over, even if clock skew has reversed the two.
  */
 export function mergeHistories(
-  histories: readonly DaemonHistoryWithRequestTimes[],
-): readonly HistoryEntryWithSourceDaemon[] {
+  histories: readonly EventHistoryWithFetchTimestamps[],
+): readonly EventHistoryEntryWithSource[] {
   const entries = histories.flatMap(({ history, ...timing }) => {
     const aheadMs = estimateClockOffsetMs(history.nowMs, timing)
     const { component, name: by } = history
     return history.entries.map(
-      (entry): HistoryEntryWithSourceDaemon => ({ ...entry, atMs: entry.atMs - aheadMs, component, by }),
+      (entry): EventHistoryEntryWithSource => ({ ...entry, atMs: entry.atMs - aheadMs, component, by }),
     )
   })
   return sortCausesFirst(entries.toSorted((a, b) => a.atMs - b.atMs))
@@ -33,7 +33,7 @@ export function mergeHistories(
 /** Estimates how far a daemon's clock is ahead of the client's. Returns 0 if the offset is within the round-trip time. */
 function estimateClockOffsetMs(
   nowMs: number,
-  { requestedAtMs, receivedAtMs }: Pick<DaemonHistoryWithRequestTimes, "requestedAtMs" | "receivedAtMs">,
+  { requestedAtMs, receivedAtMs }: Pick<EventHistoryWithFetchTimestamps, "requestedAtMs" | "receivedAtMs">,
 ): number {
   if (nowMs >= requestedAtMs && nowMs <= receivedAtMs) return 0
   return Math.round(nowMs - (requestedAtMs + receivedAtMs) / 2)
@@ -46,7 +46,7 @@ const maxSkewMs = 100
  * Reorders history entries so that causes come first: the new node starts announcing an address, and then the old node stops.
  * Clock skew between the nodes can reverse the two entries.
  */
-function sortCausesFirst(entries: readonly HistoryEntryWithSourceDaemon[]): readonly HistoryEntryWithSourceDaemon[] {
+function sortCausesFirst(entries: readonly EventHistoryEntryWithSource[]): readonly EventHistoryEntryWithSource[] {
   const ordered = [...entries]
   for (let i = 0; i < ordered.length; i++) {
     const effect = ordered[i]
@@ -63,8 +63,8 @@ function sortCausesFirst(entries: readonly HistoryEntryWithSourceDaemon[]): read
 }
 
 const isClaim = (
-  entry: HistoryEntryWithSourceDaemon | undefined,
-  { to, ips }: Extract<HistoryEntryWithSourceDaemon, { readonly type: "handed-back" | "handed-over" }>,
+  entry: EventHistoryEntryWithSource | undefined,
+  { to, ips }: Extract<EventHistoryEntryWithSource, { readonly type: "handed-back" | "handed-over" }>,
 ) =>
   entry !== undefined &&
   entry.by === to &&

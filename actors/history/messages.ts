@@ -1,5 +1,5 @@
 import type { ConfigurationCondition } from "../../config/cluster-api.ts"
-import type { ServiceFacts, ServiceKey } from "../../config/facts.ts"
+import type { ParsedService, ServiceKey } from "../../config/facts.ts"
 import type { ValidatedAddressPool } from "../../config/snapshot.ts"
 import type { ActorRef } from "../../supervision/reference.ts"
 import type { AllocationRequest, PoolAllocationResponse } from "../../decisions/allocation/allocation-table.ts"
@@ -10,7 +10,7 @@ import type { Layer2ElectionInput } from "../../decisions/announcement/shortlist
 import type { BfdStatusReport } from "../bfd/messages.ts"
 import type { ServiceIpOwnershipEventMessage } from "../layer2/messages.ts"
 import type { BgpBackendStatusReport } from "../session/messages.ts"
-import type { HistoryEntry } from "./entry.ts"
+import type { EventHistoryEntry } from "./entry.ts"
 import type { AllocationReason } from "../../decisions/allocation/reasons.ts"
 import type { AddressAllocationHints } from "../../decisions/allocation/reservations.ts"
 
@@ -18,7 +18,7 @@ import type { AddressAllocationHints } from "../../decisions/allocation/reservat
  * Messages to the history actor. Senders pass raw data and do not wait for a reply. The history actor formats the data, so a
  * formatting bug cannot crash a sender.
  */
-export type HistoryActorCommand =
+export type EventHistoryActorCommand =
   | AllocationDecidedMessage
   /** A Service released its addresses because it was deleted or its `loadBalancerClass` changed. */
   | {
@@ -33,8 +33,8 @@ export type HistoryActorCommand =
   | BfdStatusReport
   /** A new Troupe configuration was validated, and was either activated or rejected. */
   | { readonly kind: "configuration-checked"; readonly atMs: number; readonly condition: ConfigurationCondition }
-  | { readonly kind: "entry"; readonly entry: HistoryEntry }
-  | HistoryPageRequest
+  | { readonly kind: "entry"; readonly entry: EventHistoryEntry }
+  | EventHistoryPageRequest
   /** Records that the daemon is shutting down. The reply is sent once the history file has been written. */
   | { readonly kind: "stopping"; readonly atMs: number; readonly replyTo: ActorRef<"written"> }
   | { readonly kind: "metrics"; readonly replyTo: ActorRef<EventHistoryMetrics> }
@@ -55,15 +55,15 @@ export interface AllocationDecidedMessage {
 
 /** The inputs of an allocation decision. */
 export interface AllocationInputs {
-  readonly service: ServiceFacts
+  readonly service: ParsedService
   readonly pools: ReadonlyMap<string, ValidatedAddressPool>
   readonly hints: AddressAllocationHints
   /** The requests that the allocator sent to address pools while deciding on this Service, in order, with their responses. */
-  readonly exchanges: readonly RecordedPoolRequestAndResponse[]
+  readonly exchanges: readonly AllocationRequestAndPoolResponse[]
 }
 
 /** An allocation request to an address pool and the pool's response, as recorded in the history. */
-export interface RecordedPoolRequestAndResponse {
+export interface AllocationRequestAndPoolResponse {
   readonly request: AllocationRequest
   readonly response: PoolAllocationResponse
 }
@@ -80,16 +80,16 @@ export interface AnnouncementChangedMessage {
 }
 
 /** A request to the history actor for one page of entries. */
-export interface HistoryPageRequest {
+export interface EventHistoryPageRequest {
   readonly kind: "read"
-  readonly query: DaemonHistoryQuery
+  readonly query: EventHistoryPageQuery
   /** How long to wait for a new history entry if no existing entry matches the query. */
   readonly waitMs: number
-  readonly replyTo: ActorRef<DaemonHistoryPage>
+  readonly replyTo: ActorRef<EventHistoryResultPage>
 }
 
 /** A filter for history entries, and the position from which to continue reading. */
-export interface DaemonHistoryQuery {
+export interface EventHistoryPageQuery {
   /** Selects the history entries that mention any of these addresses, Services, nodes or peers. An empty list selects all. */
   readonly subjects: readonly string[]
   /** If true, also returns the recorded inputs from which `troupe history replay` recomputes allocations and announcements. */
@@ -100,9 +100,9 @@ export interface DaemonHistoryQuery {
   readonly after?: string
 }
 
-/** One page of the result of a `DaemonHistoryQuery`. */
-export interface DaemonHistoryPage {
-  /** JSON lines, oldest first. Each is a `HistoryEntry` or a `DecisionInputSnapshot`. */
+/** One page of the result of a `EventHistoryPageQuery`. */
+export interface EventHistoryResultPage {
+  /** JSON lines, oldest first. Each is a `EventHistoryEntry` or a `ClusterObjectSnapshot`. */
   readonly lines: readonly string[]
   /** The cursor for the next query. */
   readonly next: string
@@ -111,7 +111,7 @@ export interface DaemonHistoryPage {
 }
 
 /** The response of `/debug/history`. */
-export interface DebugHistoryResponse extends Omit<DaemonHistoryPage, "lines"> {
+export interface EventHistoryHttpResponse extends Omit<EventHistoryResultPage, "lines"> {
   readonly component: "controller" | "speaker"
   /** The name of the speaker's node or the controller's Pod. */
   readonly name: string
@@ -120,7 +120,7 @@ export interface DebugHistoryResponse extends Omit<DaemonHistoryPage, "lines"> {
   /** The subnets of the daemon's host, in CIDR notation. Older versions of Troupe omit this field. */
   readonly subnets?: readonly string[]
   /** The entries, oldest first. */
-  readonly entries: readonly HistoryEntry[]
+  readonly entries: readonly EventHistoryEntry[]
 }
 
 /** The current values of the metrics about the daemon's event history. */

@@ -1,13 +1,13 @@
 import { isDeepStrictEqual } from "node:util"
 import { hashIpAddress } from "../../cluster/node-meta.ts"
-import type { NodeFacts, ServiceKey } from "../../config/facts.ts"
+import type { ParsedNode, ServiceKey } from "../../config/facts.ts"
 import type { ValidatedAddressPool } from "../../config/snapshot.ts"
 import { omitUndefined } from "../../common/omit-undefined.ts"
 import { parseIp } from "../../protocols/ip.ts"
 import type { AllocationRequest } from "../../decisions/allocation/allocation-table.ts"
 import { reconcileServiceAddressAllocation } from "../../decisions/allocation/decide.ts"
 import { getIngressIps } from "../../decisions/allocation/pending-write.ts"
-import type { AllocationVerdict } from "../../decisions/allocation/outcome.ts"
+import type { AllocationDecisionWithReasons } from "../../decisions/allocation/outcome.ts"
 import type { SpeakerClusterView } from "../../decisions/announcement/cluster-view.ts"
 import type { Layer2ElectionPolicyInputs } from "../../decisions/announcement/policies.ts"
 import { decideServiceAnnouncement } from "../../decisions/announcement/service.ts"
@@ -19,18 +19,18 @@ import {
 } from "../../decisions/announcement/transition.ts"
 import { buildAllocationHistoryEntry } from "./addresses.ts"
 import { buildAnnouncementHistoryEntry, describeAnnouncementReasons } from "./announcements.ts"
-import type { HistoryEntry } from "./entry.ts"
-import type { DecisionInputSnapshot, RecordedServiceDecisionInputs, RecordedSpeakerClusterView } from "./facts.ts"
+import type { EventHistoryEntry } from "./entry.ts"
+import type { ClusterObjectSnapshot, RecordedServiceAndElectionInputs, SpeakerClusterViewSnapshot } from "./facts.ts"
 import { decodeMapsAndSetsFromJson, encodeMapsAndSetsForJson } from "./json-value.ts"
-import type { RecordedPoolRequestAndResponse } from "./messages.ts"
+import type { AllocationRequestAndPoolResponse } from "./messages.ts"
 
 /** The result of recomputing a daemon's recorded allocation or announcement decisions with this version of Troupe. */
-export interface DecisionReplayResult {
+export interface EventHistoryReplayResult {
   /** The node whose speaker recorded the history. Absent if a controller recorded it, or if no decision inputs were recorded. */
   readonly nodeName?: string
   /** The number of recorded allocation and announcement decisions that had the same result when they were replayed. */
   readonly same: number
-  readonly differences: readonly ReplayedDecisionMismatch[]
+  readonly differences: readonly MismatchWithRecordedOutcome[]
   /** The number of past allocation and announcement decisions that cannot be replayed because the history lacks their inputs. */
   readonly unknown: number
 }
@@ -39,9 +39,9 @@ export interface DecisionReplayResult {
  * An allocation or announcement decision that had a different result when replayed. `was` is the recorded result, and `now` is
  * the new one. If the replay made a request to a pool for which the history has no response, `now` is that request.
  */
-export interface ReplayedDecisionMismatch {
+export interface MismatchWithRecordedOutcome {
   readonly was: Decision
-  readonly now: HistoryEntry | Unchanged | AllocationRequest
+  readonly now: EventHistoryEntry | Unchanged | AllocationRequest
 }
 
 /** The result of a replayed decision that changes neither the Service's addresses nor its announcement. */
@@ -51,20 +51,20 @@ interface Unchanged {
 }
 
 /** A history entry that records an allocation or announcement decision. Only such entries can be replayed. */
-type Decision = Extract<HistoryEntry, { readonly type: `address-${string}` | `announcement-${string}` }>
+type Decision = Extract<EventHistoryEntry, { readonly type: `address-${string}` | `announcement-${string}` }>
 
-const isDecision = (entry: HistoryEntry | DecisionInputSnapshot): entry is Decision =>
+const isDecision = (entry: EventHistoryEntry | ClusterObjectSnapshot): entry is Decision =>
   entry.type.startsWith("address-") || entry.type.startsWith("announcement-")
 
 /**
  * Replays the allocation and announcement decisions in one daemon's history. The history must be sorted oldest first.
  * @throws {TypeError} if a recorded input is malformed.
  */
-export function replayDecisionsFromHistory(
-  recorded: readonly (HistoryEntry | DecisionInputSnapshot)[],
-): DecisionReplayResult {
+export function recomputePastAllocationsAndAnnouncements(
+  recorded: readonly (EventHistoryEntry | ClusterObjectSnapshot)[],
+): EventHistoryReplayResult {
   const facts = new FactStore()
-  const differences: ReplayedDecisionMismatch[] = []
+  const differences: MismatchWithRecordedOutcome[] = []
   let [same, unknown] = [0, 0]
   for (const entry of recorded) {
     if (entry.type === "fact") facts.add(entry)
@@ -79,14 +79,14 @@ export function replayDecisionsFromHistory(
 }
 
 /** Returns true if a replay gave the recorded result. Ignores the reason, whose wording may differ between versions. */
-const isSame = (was: Decision, now: ReplayedDecisionMismatch["now"]): boolean =>
+const isSame = (was: Decision, now: MismatchWithRecordedOutcome["now"]): boolean =>
   "type" in now &&
   isDeepStrictEqual({ ...was, reason: "", overwrittenBy: "" }, { ...now, reason: "", overwrittenBy: "" })
 
 function replayAnnouncement(
   entry: Extract<Decision, { readonly protocol: AnnouncementProtocol }>,
   facts: FactStore,
-): HistoryEntry | Unchanged | undefined {
+): EventHistoryEntry | Unchanged | undefined {
   const { atMs, service: key, protocol, ips } = entry
   const before = entry.type === "announcement-ended" ? ips : undefined
   const inputs = facts.getElectionInput(key)
@@ -107,7 +107,7 @@ function replayAnnouncement(
 function replayAllocation(
   entry: Extract<Decision, { readonly type: `address-${string}` }>,
   facts: FactStore,
-): ReplayedDecisionMismatch["now"] | undefined {
+): MismatchWithRecordedOutcome["now"] | undefined {
   const { atMs, service: key } = entry
   const inputs = facts.getService(key)
   if (inputs === undefined) return undefined
@@ -130,8 +130,8 @@ function replayAllocation(
  */
 function runWithRecordedResponses(
   steps: ReturnType<typeof reconcileServiceAddressAllocation>,
-  exchanges: readonly RecordedPoolRequestAndResponse[],
-): AllocationVerdict | AllocationRequest {
+  exchanges: readonly AllocationRequestAndPoolResponse[],
+): AllocationDecisionWithReasons | AllocationRequest {
   let step = steps.next()
   for (const { request, response } of exchanges) {
     if (
@@ -151,7 +151,7 @@ class FactStore {
   #view: SpeakerClusterView | undefined
   nodeName: string | undefined
 
-  add({ subject, value }: DecisionInputSnapshot): void {
+  add({ subject, value }: ClusterObjectSnapshot): void {
     if (subject === "everything") {
       this.#isComplete = true
       if (value === undefined) this.#facts.clear()
@@ -161,8 +161,8 @@ class FactStore {
   }
 
   /** Returns what the history recorded about a Service for replay, `gone` if it was deleted, or undefined if data is missing. */
-  getService(key: ServiceKey): RecordedServiceDecisionInputs | "gone" | undefined {
-    const fact = this.#facts.get(`service ${key}`) as RecordedServiceDecisionInputs | "gone" | undefined
+  getService(key: ServiceKey): RecordedServiceAndElectionInputs | "gone" | undefined {
+    const fact = this.#facts.get(`service ${key}`) as RecordedServiceAndElectionInputs | "gone" | undefined
     // Report a deleted Service even if the history is incomplete, because replaying its decision needs no other recorded data.
     return this.#isComplete || fact === "gone" ? fact : undefined
   }
@@ -179,7 +179,7 @@ class FactStore {
     this.#view ??= {
       ...speaker,
       snapshot: { pools: this.pools, peers: [] },
-      nodes: new Map(this.#listFacts<NodeFacts>("node")),
+      nodes: new Map(this.#listFacts<ParsedNode>("node")),
     }
     const view = this.#view
     if (facts === "gone") return { service: undefined, endpoints: undefined, view }
@@ -195,8 +195,8 @@ class FactStore {
     return { service, endpoints, shared, view: { ...view, election: own } }
   }
 
-  get #speaker(): RecordedSpeakerClusterView | undefined {
-    return this.#facts.get("speaker") as RecordedSpeakerClusterView | undefined
+  get #speaker(): SpeakerClusterViewSnapshot | undefined {
+    return this.#facts.get("speaker") as SpeakerClusterViewSnapshot | undefined
   }
 
   *#listFacts<T>(kind: "node" | "pool"): Iterable<[string, T]> {

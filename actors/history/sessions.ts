@@ -1,15 +1,15 @@
 import type { BfdSessionReport } from "../bfd/messages.ts"
 import type { BgpSessionReport } from "../session/messages.ts"
-import type { HistoryEntry } from "./entry.ts"
+import type { EventHistoryEntry } from "./entry.ts"
 
 /** Returns entries for the BGP session changes between two reports. Failed connection attempts are omitted. */
 export function buildBgpSessionHistoryEntries(
   before: readonly BgpSessionReport[],
   now: readonly BgpSessionReport[],
   atMs: number,
-): readonly HistoryEntry[] {
+): readonly EventHistoryEntry[] {
   const known = new Map(before.map((session) => [session.name, session]))
-  const entries: HistoryEntry[] = []
+  const entries: EventHistoryEntry[] = []
   for (const { name: peer, address, state, sinceMs, prefixesSent, lastError = "the session is reconnecting" } of now) {
     const earlier = known.get(peer)
     known.delete(peer)
@@ -31,9 +31,9 @@ export function buildBgpSessionHistoryEntries(
 export function buildBfdHistoryEntries(
   before: readonly BfdSessionReport[],
   now: readonly BfdSessionReport[],
-): readonly HistoryEntry[] {
+): readonly EventHistoryEntry[] {
   const wasUp = new Map(before.map(({ key, state }) => [key, state === "up"]))
-  return now.flatMap(({ key, state, peer: address, sinceMs: atMs, diagnostic }): HistoryEntry[] => {
+  return now.flatMap(({ key, state, peer: address, sinceMs: atMs, diagnostic }): EventHistoryEntry[] => {
     const isUp = state === "up"
     if (isUp === (wasUp.get(key) ?? false)) return []
     return [isUp ? { atMs, type: "path-up", address } : { atMs, type: "path-down", address, reason: diagnostic }]

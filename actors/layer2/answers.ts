@@ -1,25 +1,25 @@
-import type { Layer2ElectionOverrides } from "../../cluster/liveness/state.ts"
+import type { AddressesTakenOverOrGivenUp } from "../../cluster/liveness/state.ts"
 import type { Ip } from "../../protocols/ip.ts"
-import type { LocalNodeRoleForLayer2Address } from "./messages.ts"
+import type { ArpNdpResponderEntry } from "./messages.ts"
 
 /**
  * Where this node announces an address, relative to one interface. `here` means on that interface, and `elsewhere` means only
  * on other interfaces. Undefined means that this node does not announce the address.
  */
-export type AnnouncingInterfaceLocation = "here" | "elsewhere" | undefined
+export type AnnouncedOnThisOrOtherInterface = "here" | "elsewhere" | undefined
 
 /** Returns true if `interfaces` includes the interface `name`. */
-export const includesInterface = (interfaces: LocalNodeRoleForLayer2Address["interfaces"], name: string): boolean =>
+export const includesInterface = (interfaces: ArpNdpResponderEntry["interfaces"], name: string): boolean =>
   interfaces === "all" || interfaces.includes(name)
 
 /**
  * Returns `here` if the election makes this node announce an address on the interface `interfaceName`, and `elsewhere` if only on
  * other interfaces. Returns undefined if this node is not elected.
  */
-export function locateAnnouncingInterface(
+export function checkIfAnnouncedOnInterface(
   interfaceName: string,
-  address: LocalNodeRoleForLayer2Address | undefined,
-): AnnouncingInterfaceLocation {
+  address: ArpNdpResponderEntry | undefined,
+): AnnouncedOnThisOrOtherInterface {
   if (address?.role !== "own") return undefined
   return includesInterface(address.interfaces, interfaceName) ? "here" : "elsewhere"
 }
@@ -28,11 +28,11 @@ export function locateAnnouncingInterface(
  * Returns whether this node announces an address on this interface (`here`), on others (`elsewhere`), or not at all. `elected` is
  * the result of the layer 2 election. Failure detection can override it, as after a takeover from a failed node.
  */
-export function applyLayer2ElectionOverrides(
-  elected: AnnouncingInterfaceLocation,
+export function applyFailoverToElectionResult(
+  elected: AnnouncedOnThisOrOtherInterface,
   ip: Ip,
-  { taken, yielded, handingOver }: Layer2ElectionOverrides,
-): AnnouncingInterfaceLocation {
+  { taken, yielded, handingOver }: AddressesTakenOverOrGivenUp,
+): AnnouncedOnThisOrOtherInterface {
   if (yielded.has(ip)) return undefined
   return taken.has(ip) || handingOver?.has(ip) === true ? "here" : elected
 }
@@ -40,9 +40,9 @@ export function applyLayer2ElectionOverrides(
 const none: ReadonlySet<Ip> = new Set()
 
 /** Returns the addresses for which a layer 2 election override, such as a takeover, began or ended since `before`. */
-export const diffLayer2ElectionOverrides = (
-  before: Layer2ElectionOverrides,
-  after: Layer2ElectionOverrides,
+export const diffAddressesTakenOverOrGivenUp = (
+  before: AddressesTakenOverOrGivenUp,
+  after: AddressesTakenOverOrGivenUp,
 ): readonly Ip[] =>
   (["taken", "unannounced", "yielded", "handingOver"] as const).flatMap((kind) => [
     ...(before[kind] ?? none).symmetricDifference(after[kind] ?? none),

@@ -1,4 +1,4 @@
-import { takeAllFromSet } from "../../common/collections.ts"
+import { drainSetToArray } from "../../common/collections.ts"
 import { omitUndefined } from "../../common/omit-undefined.ts"
 import type { Ip } from "../../protocols/ip.ts"
 import {
@@ -154,7 +154,7 @@ export class NodeWideArpNdpFrameCounter {
    */
   report(scope: "all" | "changes"): Pick<Layer2StatusReport, ArpNdpCounterName | "dropped" | "isPartial"> {
     const totals = this.#counts
-    const changed = scope === "changes" ? takeAllFromSet(this.#changed) : []
+    const changed = scope === "changes" ? drainSetToArray(this.#changed) : []
     const isPartial = scope === "changes" && counters.some((counter) => totals[counter].size > maxFullReport)
     const toRecord = (counts: ReadonlyMap<Ip, number>): Record<string, number> =>
       Object.fromEntries(isPartial ? changed.map((ip) => [ip, counts.get(ip) ?? 0] as const) : counts)

@@ -6,7 +6,7 @@ import type { AddressHandOverReply } from "./messages.ts"
  * A hand-over of this node's addresses to other nodes that is still in progress. It lists the interfaces that have not
  * finished, and the actors to notify when they have.
  */
-export interface PendingAddressHandOver {
+export interface AddressHandOverToOtherNodes {
   readonly waiters: readonly ActorRef<AddressHandOverReply>[]
   readonly waitingFor: ReadonlySet<string>
 }
@@ -15,10 +15,10 @@ const maxWaiters = 16
 
 /** Registers the actor `waiter` to be notified when this node has handed its addresses to other nodes on all `interfaces`. */
 export const addActorAwaitingAddressHandOver = (
-  handOver: PendingAddressHandOver | undefined,
+  handOver: AddressHandOverToOtherNodes | undefined,
   waiter: ActorRef<AddressHandOverReply>,
   interfaces: Iterable<string>,
-): PendingAddressHandOver => ({
+): AddressHandOverToOtherNodes => ({
   waiters: [...(handOver?.waiters ?? []), waiter].slice(-maxWaiters),
   waitingFor: new Set(interfaces),
 })
@@ -28,9 +28,9 @@ export const addActorAwaitingAddressHandOver = (
  * the interface was removed or its actor restarted.
  */
 export const markAddressHandOverDoneOnInterface = (
-  handOver: PendingAddressHandOver | undefined,
+  handOver: AddressHandOverToOtherNodes | undefined,
   interfaceName: string,
-): PendingAddressHandOver | undefined =>
+): AddressHandOverToOtherNodes | undefined =>
   handOver && { ...handOver, waitingFor: new Set([...handOver.waitingFor].filter((other) => other !== interfaceName)) }
 
 /**
@@ -38,9 +38,9 @@ export const markAddressHandOverDoneOnInterface = (
  * `handOver` while the hand-over is still in progress, and undefined afterward.
  */
 export function notifyWaitersIfAddressesHandedOver(
-  handOver: PendingAddressHandOver | undefined,
+  handOver: AddressHandOverToOtherNodes | undefined,
   context: ActorContext<never>,
-): PendingAddressHandOver | undefined {
+): AddressHandOverToOtherNodes | undefined {
   if (handOver === undefined || handOver.waitingFor.size > 0) return handOver
   for (const waiter of handOver.waiters) context.send(waiter, { kind: "handed-over" })
   return undefined

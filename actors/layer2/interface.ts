@@ -1,5 +1,5 @@
 import type { NetworkInterface } from "../../common/host-network.ts"
-import type { Layer2ElectionOverrides, OwnElectionRankForAddress } from "../../cluster/liveness/state.ts"
+import type { AddressesTakenOverOrGivenUp, OwnElectionRankForAddress } from "../../cluster/liveness/state.ts"
 import { setOrDelete } from "../../common/collections.ts"
 import { omitUndefined } from "../../common/omit-undefined.ts"
 import { formatMac, areBytesEqual } from "../../protocols/ethernet/mac.ts"
@@ -7,11 +7,11 @@ import { getIpFamily, type Ip } from "../../protocols/ip.ts"
 import type { Actor, ActorContext } from "../../supervision/actor.ts"
 import type { ActorRef } from "../../supervision/reference.ts"
 import {
-  type AnnouncingInterfaceLocation,
-  locateAnnouncingInterface,
-  diffLayer2ElectionOverrides,
+  type AnnouncedOnThisOrOtherInterface,
+  checkIfAnnouncedOnInterface,
+  diffAddressesTakenOverOrGivenUp,
   includesInterface,
-  applyLayer2ElectionOverrides,
+  applyFailoverToElectionResult,
 } from "./answers.ts"
 import {
   queueGratuitousAnnouncements,
@@ -22,9 +22,9 @@ import {
   takeDueAnnouncements,
 } from "./bursts.ts"
 import { type ArpNdpFrameCounts, ArpNdpFrameCounter } from "./counts.ts"
-import type { LocalNodeRoleForLayer2Address, HeartbeatAndAddressConflictConfig } from "./messages.ts"
+import type { ArpNdpResponderEntry, Layer2FailureDetectionConfig } from "./messages.ts"
 import { InboundArpNdpActivityTracker } from "./link-activity.ts"
-import type { HeartbeatKeysAndArpNdpRateLimits } from "./node-resources.ts"
+import type { StateSharedByLayer2Interfaces } from "./node-resources.ts"
 import { type ArpOrNdp, ArpNdpResponder } from "./responder.ts"
 import { getOwnElectionRankForAddress } from "./ranked-address.ts"
 import {
@@ -33,14 +33,14 @@ import {
   type FailureDetectorToRootActorMessage,
   type FailureDetectorToInterfaceMessage,
 } from "./watch.ts"
-import { noLayer2ElectionOverrides } from "./overrides.ts"
+import { noAddressesTakenOverOrGivenUp } from "./overrides.ts"
 
 export interface Layer2InterfaceActorConfig {
   readonly settings: InterfaceArpNdpSettings
-  readonly resources: HeartbeatKeysAndArpNdpRateLimits
+  readonly resources: StateSharedByLayer2Interfaces
   readonly parent: ActorRef<MessageFromLayer2InterfaceActor | FailureDetectorToRootActorMessage>
   /** The layer 2 election results by address. All interface actors share this map, and get a `desired` message on changes. */
-  readonly table: ReadonlyMap<Ip, LocalNodeRoleForLayer2Address>
+  readonly table: ReadonlyMap<Ip, ArpNdpResponderEntry>
   readonly isOwnMac: (mac: string) => boolean
 }
 
@@ -68,7 +68,7 @@ interface InterfaceDesiredState {
    * The settings for detecting failed nodes on this interface. Undefined turns the detection off. `frozen` turns it off for the
    * speaker's shutdown, but the interface still answers for the addresses that it took over from failed nodes.
    */
-  readonly watch: HeartbeatAndAddressConflictConfig | "frozen" | undefined
+  readonly watch: Layer2FailureDetectionConfig | "frozen" | undefined
   /**
    * The Service addresses that this node had taken over from failed nodes on this interface, before the interface's actor
    * restarted. The actor restores these takeovers when it starts failure detection, and ignores the field afterwards.
@@ -95,18 +95,18 @@ export interface Layer2InterfaceActorState {
    * Says for each address whether this node announces it on this actor's interface, or only on other interfaces. It lists the
    * addresses that this node is elected for, but not those taken over from failed nodes.
    */
-  readonly answers: Map<Ip, AnnouncingInterfaceLocation>
+  readonly answers: Map<Ip, AnnouncedOnThisOrOtherInterface>
   /**
    * The layer 2 election results that are not in effect yet, if any. They take effect when the failure detection actor
    * acknowledges them, or after `watchLateMs` at the latest.
    */
-  readonly waiting: Map<Ip, AnnouncingInterfaceLocation> | undefined
+  readonly waiting: Map<Ip, AnnouncedOnThisOrOtherInterface> | undefined
   /** The Service addresses to which fast failover or address conflict detection applies on this interface. */
   readonly watched: Set<Ip>
   readonly isWatchStarted: boolean
   readonly watch: ActorRef<NodeFailureDetectorMessage> | undefined
   readonly generation: number
-  readonly overrides: Layer2ElectionOverrides
+  readonly overrides: AddressesTakenOverOrGivenUp
   readonly responders: Readonly<Partial<Record<ArpOrNdp, ArpNdpResponder>>>
   /** The addresses that this interface announces. An address is listed only while its ARP or NDP socket is open. */
   readonly announced: Set<Ip>
@@ -149,7 +149,7 @@ export const layer2InterfaceActor: Actor<
     isWatchStarted: false,
     watch: undefined,
     generation: 0,
-    overrides: noLayer2ElectionOverrides,
+    overrides: noAddressesTakenOverOrGivenUp,
     responders: {},
     announced: new Set(),
     bursts: new Map(),
@@ -202,10 +202,10 @@ function applyDesired(
   const changed = readsAll
     ? [...new Set([...config.table.keys(), ...answers.keys(), ...watched, ...message.changed])]
     : message.changed
-  const waiting = before.waiting ?? new Map<Ip, AnnouncingInterfaceLocation>()
+  const waiting = before.waiting ?? new Map<Ip, AnnouncedOnThisOrOtherInterface>()
   for (const ip of changed) {
     const address = config.table.get(ip)
-    const answer = locateAnnouncingInterface(link.name, address)
+    const answer = checkIfAnnouncedOnInterface(link.name, address)
     if (answer === answers.get(ip)) waiting.delete(ip)
     else waiting.set(ip, answer)
     if (
@@ -229,7 +229,7 @@ function applyDesired(
   }
   if (!isWatching) {
     if (state.watch !== undefined) context.stop(state.watch)
-    const overrides = message.watch === "frozen" ? state.overrides : noLayer2ElectionOverrides
+    const overrides = message.watch === "frozen" ? state.overrides : noAddressesTakenOverOrGivenUp
     return commit({ ...state, watch: undefined, isWatchStarted: false }, overrides, context)
   }
   const next = { ...state, watch: state.watch ?? spawnWatch(state, context), generation: state.generation + 1 }
@@ -248,7 +248,7 @@ const toSelectionKey = ({ arp, ndp, watch }: InterfaceDesiredState): string =>
 /** Applies the pending election results (`state.waiting`), so that the interface starts or stops answering for addresses. */
 function commit(
   state: Layer2InterfaceActorState,
-  overrides: Layer2ElectionOverrides,
+  overrides: AddressesTakenOverOrGivenUp,
   context: Self,
 ): Layer2InterfaceActorState {
   context.timers.cancel("watch-late")
@@ -300,7 +300,7 @@ function updateWatch(state: Layer2InterfaceActorState, changed: readonly Ip[] | 
 function getInheritedOverrides(
   { overrides, announced }: Layer2InterfaceActorState,
   addresses: readonly OwnElectionRankForAddress[],
-): Layer2ElectionOverrides {
+): AddressesTakenOverOrGivenUp {
   const others = addresses.filter(({ ip, role }) => role !== "own" && announced.has(ip) && !overrides.taken.has(ip))
   if (others.length === 0) return overrides
   return {
@@ -342,7 +342,7 @@ const tryAnnounce = ({ responders }: Layer2InterfaceActorState, ip: Ip): boolean
  */
 function reconcile(
   state: Layer2InterfaceActorState,
-  overrides: Layer2ElectionOverrides,
+  overrides: AddressesTakenOverOrGivenUp,
   changed: Iterable<Ip>,
   context: Self,
 ): Layer2InterfaceActorState {
@@ -351,14 +351,14 @@ function reconcile(
   const arp = ensureResponder("arp", state, desired, context)
   const ndp = ensureResponder("ndp", state, desired, context)
   const responders: Layer2InterfaceActorState["responders"] = omitUndefined({ arp, ndp })
-  const effective = { get: (ip: Ip) => applyLayer2ElectionOverrides(answers.get(ip), ip, overrides) }
+  const effective = { get: (ip: Ip) => applyFailoverToElectionResult(answers.get(ip), ip, overrides) }
   for (const responder of Object.values(responders)) responder.answers = effective
   const hasSameSockets = arp === state.responders.arp && ndp === state.responders.ndp
   const all = hasSameSockets
     ? []
-    : [...answers.keys(), ...diffLayer2ElectionOverrides(noLayer2ElectionOverrides, overrides)]
+    : [...answers.keys(), ...diffAddressesTakenOverOrGivenUp(noAddressesTakenOverOrGivenUp, overrides)]
   const [ended, started] = [new Set<Ip>(), new Set<Ip>()]
-  for (const ip of new Set([...changed, ...diffLayer2ElectionOverrides(state.overrides, overrides), ...all])) {
+  for (const ip of new Set([...changed, ...diffAddressesTakenOverOrGivenUp(state.overrides, overrides), ...all])) {
     const protocol = getProtocol(ip)
     const isAnswered = responders[protocol] !== undefined && effective.get(ip) === "here"
     if (protocol === "ndp") ndp?.setListening(ip, isAnswered)

@@ -1,13 +1,13 @@
 import { isDeepStrictEqual } from "node:util"
 import type { CancelFunction } from "../../common/host-network.ts"
 import { memoize } from "../../common/collections.ts"
-import { zeroHeartbeatAndTakeoverCounters } from "../../cluster/liveness/state.ts"
+import { initialLayer2FailoverCounters } from "../../cluster/liveness/state.ts"
 import type { GossipEncryptionKeysMessage } from "../../cluster/messages.ts"
 import { deriveHeartbeatHmacKeys } from "../../protocols/heartbeat/frame.ts"
 import { areBytesEqual } from "../../protocols/ethernet/mac.ts"
 import type { Ip } from "../../protocols/ip.ts"
 import type { Actor, ActorContext } from "../../supervision/actor.ts"
-import { DesiredStateReplica } from "../../supervision/desired-state.ts"
+import { DesiredStateMapReplica } from "../../supervision/desired-state.ts"
 import type { ActorRef } from "../../supervision/reference.ts"
 import { listArpNdpRequesters } from "./requesters.ts"
 import { emptyArpNdpFrameCounts, NodeWideArpNdpFrameCounter } from "./counts.ts"
@@ -32,7 +32,7 @@ import {
   buildLayer2StatusReport,
   updateHeartbeatResultsByInterface,
 } from "./report.ts"
-import { HeartbeatKeysAndArpNdpRateLimits } from "./node-resources.ts"
+import { StateSharedByLayer2Interfaces } from "./node-resources.ts"
 import {
   compileInterfaceNamePattern,
   type InterfaceNamePatternField,
@@ -94,10 +94,10 @@ export const layer2Actor: Actor<Layer2Config, Layer2RootActorState, Layer2ActorM
   start(config, context) {
     const exclude = compileOrThrow("excludeInterfaces", config.excludeInterfaces)
     context.send(context.self, { kind: "scan" })
-    const table: Layer2RootActorState["table"] = new DesiredStateReplica()
+    const table: Layer2RootActorState["table"] = new DesiredStateMapReplica()
     return {
       useOf: memoize((link) => decideInterfaceArpNdpSupport(link, exclude).decision),
-      resources: new HeartbeatKeysAndArpNdpRateLimits(context.environment.clock, config.maxPacketsPerSecond),
+      resources: new StateSharedByLayer2Interfaces(context.environment.clock, config.maxPacketsPerSecond),
       settingsOf: compileInterfaceSettings(config),
       stopWatching: watchLinks(context),
       table,
@@ -113,7 +113,7 @@ export const layer2Actor: Actor<Layer2Config, Layer2RootActorState, Layer2ActorM
       macs: [],
       scannedMs: Number.NEGATIVE_INFINITY,
       totals: new NodeWideArpNdpFrameCounter(table.entries),
-      livenessTotals: zeroHeartbeatAndTakeoverCounters,
+      livenessTotals: initialLayer2FailoverCounters,
       watchReports: new Map(),
       reportedMs: Number.NEGATIVE_INFINITY,
       subscribers: [],

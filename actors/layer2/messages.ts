@@ -1,7 +1,7 @@
 import type { Layer2HeartbeatStatus } from "../../cluster/liveness/segment.ts"
 import type {
   ServiceIpOwnershipEvent,
-  HeartbeatAndTakeoverCounters,
+  Layer2FailoverCounters,
   RemoteSpeakerGossipMember,
   NodeNamesByHeartbeatState,
 } from "../../cluster/liveness/state.ts"
@@ -9,7 +9,7 @@ import type { NodeInterfaceSubnets } from "../../cluster/node-meta.ts"
 import type { GossipEncryptionKeysSubscription } from "../../cluster/messages.ts"
 import type { ArpNdpCountersForAddress } from "../../diagnosis/observations.ts"
 import type { Ip } from "../../protocols/ip.ts"
-import type { DesiredStateUpdate } from "../../supervision/desired-state.ts"
+import type { DesiredStateMapUpdate } from "../../supervision/desired-state.ts"
 import type { ActorRef } from "../../supervision/reference.ts"
 import type { RecentArpNdpRequester } from "./requesters.ts"
 
@@ -41,14 +41,14 @@ export type Layer2Command =
  */
 export interface Layer2AddressTableUpdate {
   readonly kind: "table"
-  readonly update: DesiredStateUpdate<GlobalLayer2Settings, Ip, LocalNodeRoleForLayer2Address>
+  readonly update: DesiredStateMapUpdate<GlobalLayer2Settings, Ip, ArpNdpResponderEntry>
   /** Set only after a restart of the layer 2 thread: the addresses that this node had taken over from failed nodes. */
   readonly taken?: ReadonlySet<Ip>
 }
 
 /** The layer 2 settings that apply to all announced addresses. */
 export interface GlobalLayer2Settings {
-  readonly livenessConfig?: HeartbeatAndAddressConflictConfig
+  readonly livenessConfig?: Layer2FailureDetectionConfig
 }
 
 /** The numbers of ARP and NDP requests for some addresses, in reply to a `get-request-counts` message. */
@@ -65,7 +65,7 @@ export interface AddressHandOverReply {
 }
 
 /** This node's role in the layer 2 election for one address, and the interfaces on which it answers. */
-export interface LocalNodeRoleForLayer2Address {
+export interface ArpNdpResponderEntry {
   /**
    * This node's role in the election for the address:
    * - `own`: this node is elected and answers ARP or NDP.
@@ -89,7 +89,7 @@ export interface LocalNodeRoleForLayer2Address {
 }
 
 /** The settings of heartbeats and address conflict detection. A speaker without these settings does neither. */
-export interface HeartbeatAndAddressConflictConfig {
+export interface Layer2FailureDetectionConfig {
   /** This node's name. */
   readonly self: string
   /** Enables heartbeats to detect failed nodes. If false, only gossip detects them. Address conflicts are detected either way. */
@@ -142,7 +142,7 @@ export interface Layer2StatusReport {
 
 /** The state of failure detection on all interfaces. */
 export interface HeartbeatAndFailoverReport {
-  readonly counts: HeartbeatAndTakeoverCounters
+  readonly counts: Layer2FailoverCounters
   /** The state of heartbeats on each interface. Interfaces without other speakers are left out. */
   readonly heartbeats?: Readonly<Record<string, Layer2HeartbeatStatus>>
   /** Addresses that this node has taken over because their elected node failed. */

@@ -23,7 +23,7 @@ const unsolicitedShare = 2 / 3
 export const minArpNdpRateLimitPerSecond = 3
 
 /** The keys that authenticate heartbeats, and the ARP and NDP rate limits. All interfaces share this one mutable object. */
-export class HeartbeatKeysAndArpNdpRateLimits {
+export class StateSharedByLayer2Interfaces {
   /** The HMAC keys that authenticate heartbeats. Empty until the gossip actor has sent its keys. */
   keys: HeartbeatHmacKeys = []
   readonly #clock: ActorEnvironment["clock"]

@@ -1,14 +1,14 @@
-import type { Layer2ElectionOverrides, HeartbeatAndTakeoverCounters } from "../../cluster/liveness/state.ts"
+import type { AddressesTakenOverOrGivenUp, Layer2FailoverCounters } from "../../cluster/liveness/state.ts"
 import { nodeFailureCauses } from "../../protocols/heartbeat/message.ts"
 
 /** No exceptions to the election result: this node has neither taken over nor given up any address. */
-export const noLayer2ElectionOverrides: Layer2ElectionOverrides = { taken: new Set(), yielded: new Set() }
+export const noAddressesTakenOverOrGivenUp: AddressesTakenOverOrGivenUp = { taken: new Set(), yielded: new Set() }
 
 /** Adds two sets of layer 2 failover counters, such as takeovers, address conflicts and heartbeat pings. */
 export function sumHeartbeatAndTakeoverCounters(
-  a: HeartbeatAndTakeoverCounters,
-  { takeovers: added, ...b }: HeartbeatAndTakeoverCounters,
-): HeartbeatAndTakeoverCounters {
+  a: Layer2FailoverCounters,
+  { takeovers: added, ...b }: Layer2FailoverCounters,
+): Layer2FailoverCounters {
   const sum = { ...a, takeovers: { ...a.takeovers } }
   for (const cause of nodeFailureCauses)
     if (added[cause] !== undefined) sum.takeovers[cause] = (a.takeovers[cause] ?? 0) + added[cause]

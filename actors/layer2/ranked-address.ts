@@ -3,7 +3,7 @@ import type { OwnElectionRankForAddress } from "../../cluster/liveness/state.ts"
 import { omitUndefined } from "../../common/omit-undefined.ts"
 import { getIpFamily, type Ip } from "../../protocols/ip.ts"
 import { includesInterface } from "./answers.ts"
-import type { LocalNodeRoleForLayer2Address, HeartbeatAndAddressConflictConfig } from "./messages.ts"
+import type { ArpNdpResponderEntry, Layer2FailureDetectionConfig } from "./messages.ts"
 
 /**
  * Returns this node's role for an address, such as elected or standby, and the nodes that outrank it in the layer 2 election.
@@ -11,9 +11,9 @@ import type { LocalNodeRoleForLayer2Address, HeartbeatAndAddressConflictConfig }
  */
 export function getOwnElectionRankForAddress(
   { link, arp, ndp }: { readonly link: NetworkInterface; readonly arp: boolean; readonly ndp: boolean },
-  livenessConfig: HeartbeatAndAddressConflictConfig,
+  livenessConfig: Layer2FailureDetectionConfig,
   ip: Ip,
-  address: LocalNodeRoleForLayer2Address | undefined,
+  address: ArpNdpResponderEntry | undefined,
 ): OwnElectionRankForAddress | undefined {
   if (address === undefined || !includesInterface(address.interfaces, link.name)) return undefined
   if (!(getIpFamily(ip) === "ipv4" ? arp : ndp)) return undefined

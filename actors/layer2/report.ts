@@ -1,12 +1,12 @@
 import type { NetworkInterface } from "../../common/host-network.ts"
-import type { Layer2ElectionOverrides } from "../../cluster/liveness/state.ts"
+import type { AddressesTakenOverOrGivenUp } from "../../cluster/liveness/state.ts"
 import { memoize } from "../../common/collections.ts"
 import { omitUndefined } from "../../common/omit-undefined.ts"
 import { formatMac } from "../../protocols/ethernet/mac.ts"
 import type { NodeHeartbeatReport, Layer2StatusReport } from "./messages.ts"
 import type { Layer2RootActorState } from "./state.ts"
 import { collectInterfaceSubnets, getLinkSubnets } from "./subnets.ts"
-import type { InterfaceHeartbeatPeersReport } from "./watch.ts"
+import type { NodesMonitoredOnInterfaceReport } from "./watch.ts"
 
 /** Returns the formatted MAC of an interface. The result is cached, because every scan of the node's interfaces needs it. */
 export const formatLinkMac = memoize(({ mac }: NetworkInterface) => formatMac(mac))
@@ -49,7 +49,7 @@ function describeDownLinks({ down, answering }: Layer2RootActorState): NonNullab
  */
 export function updateHeartbeatResultsByInterface(
   nodesByInterface: Layer2RootActorState["monitoredNodes"],
-  { name, nodes }: InterfaceHeartbeatPeersReport,
+  { name, nodes }: NodesMonitoredOnInterfaceReport,
 ): Layer2RootActorState["monitoredNodes"] {
   const next = new Map(nodesByInterface)
   if (nodes.responsive.length === 0 && nodes.silent.length === 0) next.delete(name)
@@ -69,7 +69,7 @@ export function mergePerInterfaceHeartbeatResults(
 /** Builds the layer 2 thread's status report. `scope` selects all ARP and NDP frame counters, or only those that changed. */
 export function buildLayer2StatusReport(state: Layer2RootActorState, scope: "all" | "changes"): Layer2StatusReport {
   const { totals, livenessConfig, watchReports, livenessTotals } = state
-  const collect = (kind: keyof Layer2ElectionOverrides) =>
+  const collect = (kind: keyof AddressesTakenOverOrGivenUp) =>
     [...new Set(watchReports.values().flatMap(({ overrides }) => overrides[kind] ?? []))].sort()
   const handingOver = collect("handingOver")
   const silentLeaders = findUnreachableAddresses(watchReports)

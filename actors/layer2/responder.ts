@@ -1,5 +1,5 @@
 import type { NetworkError, NetworkInterface, PacketFilter, PacketSocket } from "../../common/host-network.ts"
-import { ObjectNamesByKeyIndex, takeAllFromSet } from "../../common/collections.ts"
+import { SecondaryIndex, drainSetToArray } from "../../common/collections.ts"
 import { omitUndefined } from "../../common/omit-undefined.ts"
 import { buildGratuitousArpFrames } from "../../protocols/arp/gratuitous.ts"
 import { respondToArp } from "../../protocols/arp/respond.ts"
@@ -14,7 +14,7 @@ import type { Log } from "../../supervision/actor.ts"
 import type { ActorEnvironment } from "../../supervision/environment.ts"
 import type { ArpNdpFrameCounter } from "./counts.ts"
 import type { InboundArpNdpActivityTracker } from "./link-activity.ts"
-import type { HeartbeatKeysAndArpNdpRateLimits } from "./node-resources.ts"
+import type { StateSharedByLayer2Interfaces } from "./node-resources.ts"
 
 /** The frame handlers and log fields for ARP and for NDP. */
 const protocols = {
@@ -46,7 +46,7 @@ export interface ArpNdpResponderOptions {
   readonly log: Log
   readonly frameCounter: ArpNdpFrameCounter
   readonly activity: InboundArpNdpActivityTracker
-  readonly resources: HeartbeatKeysAndArpNdpRateLimits
+  readonly resources: StateSharedByLayer2Interfaces
   readonly receive: PacketFilter["receive"] | undefined
   /** Called if handling a frame throws, so that the actor can crash. */
   readonly failed: (error: Error) => void
@@ -77,7 +77,7 @@ export class ArpNdpResponder {
   readonly #protocol: (typeof protocols)[ArpOrNdp]
   readonly #setup: ArpNdpResponderOptions
   /** The IPv6 addresses that this responder listens for, indexed by their solicited-node multicast group. */
-  readonly #listeners = new ObjectNamesByKeyIndex<Ip>()
+  readonly #listeners = new SecondaryIndex<Ip>()
   readonly #failedGroups = new Set<Ip>()
   #socket: PacketSocket | undefined
   #errorLoggedMs = Number.NEGATIVE_INFINITY
@@ -134,7 +134,7 @@ export class ArpNdpResponder {
 
   /** Tries again to join the multicast groups that could not be joined earlier. */
   retryGroups(): void {
-    for (const group of takeAllFromSet(this.#failedGroups)) this.#join(group)
+    for (const group of drainSetToArray(this.#failedGroups)) this.#join(group)
   }
 
   #join(group: Ip): void {

@@ -2,7 +2,7 @@ import { RE2JS } from "re2js"
 import type { NetworkInterface } from "../../common/host-network.ts"
 import { isIpv6LinkLocal, parseIp } from "../../protocols/ip.ts"
 import { err, ok, type Result } from "../../common/result.ts"
-import type { Verdict } from "../../decisions/verdict.ts"
+import type { DecisionWithReasons } from "../../decisions/verdict.ts"
 
 /** The protocols that this node answers on one interface. */
 export interface InterfaceArpNdpSupport {
@@ -31,7 +31,7 @@ const silent = { isPresent: true, arp: false, ndp: false }
 export function decideInterfaceArpNdpSupport(
   link: NetworkInterface,
   exclude: InterfaceNamePattern | undefined,
-): Verdict<InterfaceArpNdpSupport, InterfaceSkipReason> {
+): DecisionWithReasons<InterfaceArpNdpSupport, InterfaceSkipReason> {
   if (exclude?.test(link.name) === true) {
     return { decision: { ...silent, isPresent: false }, reasons: [{ rule: "excluded", pattern: exclude.source }] }
   }

@@ -1,21 +1,21 @@
 import type { CancelFunction, NetworkInterface } from "../../common/host-network.ts"
-import type { HeartbeatAndTakeoverCounters, NodeNamesByHeartbeatState } from "../../cluster/liveness/state.ts"
+import type { Layer2FailoverCounters, NodeNamesByHeartbeatState } from "../../cluster/liveness/state.ts"
 import type { Ip } from "../../protocols/ip.ts"
-import type { DesiredStateReplica } from "../../supervision/desired-state.ts"
+import type { DesiredStateMapReplica } from "../../supervision/desired-state.ts"
 import type { ActorRef } from "../../supervision/reference.ts"
 import type { NodeWideArpNdpFrameCounter } from "./counts.ts"
-import type { PendingAddressHandOver } from "./handing-over.ts"
+import type { AddressHandOverToOtherNodes } from "./handing-over.ts"
 import type { Layer2InterfaceActorMessage, InterfaceArpNdpSettings } from "./interface.ts"
 import type {
-  LocalNodeRoleForLayer2Address,
+  ArpNdpResponderEntry,
   ServiceIpOwnershipEventMessage,
   GlobalLayer2Settings,
   NodeHeartbeatReport,
   Layer2StatusReport,
-  HeartbeatAndAddressConflictConfig,
+  Layer2FailureDetectionConfig,
 } from "./messages.ts"
 import type { InterfaceArpNdpSupport } from "./selection.ts"
-import type { HeartbeatKeysAndArpNdpRateLimits } from "./node-resources.ts"
+import type { StateSharedByLayer2Interfaces } from "./node-resources.ts"
 import type { NodeFailureDetectorReport } from "./watch.ts"
 
 /** An interface that answers ARP or NDP, and its actor. */
@@ -29,10 +29,10 @@ export interface ArpNdpInterface {
 /** The state of the root actor of the layer 2 thread. */
 export interface Layer2RootActorState {
   readonly useOf: (link: NetworkInterface) => InterfaceArpNdpSupport
-  readonly resources: HeartbeatKeysAndArpNdpRateLimits
+  readonly resources: StateSharedByLayer2Interfaces
   readonly settingsOf: (name: string) => InterfaceArpNdpSettings
   readonly stopWatching: CancelFunction | undefined
-  readonly table: DesiredStateReplica<GlobalLayer2Settings, Ip, LocalNodeRoleForLayer2Address>
+  readonly table: DesiredStateMapReplica<GlobalLayer2Settings, Ip, ArpNdpResponderEntry>
   /**
    * The addresses that this node had taken over from failed nodes before the layer 2 thread restarted. They are kept until
    * the next election results arrive.
@@ -45,7 +45,7 @@ export interface Layer2RootActorState {
    * interface actors share this set.
    */
   readonly ownMacs: Set<string>
-  readonly livenessConfig: HeartbeatAndAddressConflictConfig | undefined
+  readonly livenessConfig: Layer2FailureDetectionConfig | undefined
   readonly isLeaving: boolean
   /** Interfaces that are administratively down or have no carrier. */
   readonly down: readonly NetworkInterface[]
@@ -56,7 +56,7 @@ export interface Layer2RootActorState {
   readonly macs: readonly string[]
   readonly scannedMs: number
   readonly totals: NodeWideArpNdpFrameCounter
-  readonly livenessTotals: HeartbeatAndTakeoverCounters
+  readonly livenessTotals: Layer2FailoverCounters
   /** The latest report from each interface's failure detection actor, keyed by interface name. */
   readonly watchReports: ReadonlyMap<
     string,
@@ -69,5 +69,5 @@ export interface Layer2RootActorState {
   readonly monitoredNodes: ReadonlyMap<string, NodeNamesByHeartbeatState>
   /** The actor that receives reports on which nodes answer this node's heartbeats. */
   readonly nodeWatch: ActorRef<NodeHeartbeatReport> | undefined
-  readonly handingOver: PendingAddressHandOver | undefined
+  readonly handingOver: AddressHandOverToOtherNodes | undefined
 }

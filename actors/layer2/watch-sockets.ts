@@ -8,7 +8,7 @@ import { allNodesMulticast, toMulticastMac } from "../../protocols/ndp/groups.ts
 import { toEnclosingPrefix, prefixContains } from "../../protocols/prefix.ts"
 import type { Log } from "../../supervision/actor.ts"
 
-export interface HeartbeatAndArpNdpHandlers {
+export interface ReceivedLayer2FrameHandlers {
   onClaim(claim: ArpNdpAddressClaim): void
   /** Called for each heartbeat frame. The bytes are valid only during the call. */
   onHeartbeat(frame: Uint8Array): void
@@ -32,7 +32,7 @@ export class NodeFailureDetectionSockets {
     { link, arp, ndp }: { readonly link: NetworkInterface; readonly arp: boolean; readonly ndp: boolean },
     packets: PacketSocketApi,
     log: Log,
-    handlers: HeartbeatAndArpNdpHandlers,
+    handlers: ReceivedLayer2FrameHandlers,
   ) {
     this.link = link
     const open = (frames: PacketFilter["frames"], frame: (bytes: Uint8Array) => void) => {

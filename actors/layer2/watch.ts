@@ -3,31 +3,31 @@ import type { CancelFunction, NetworkInterface } from "../../common/host-network
 import type { ArpNdpReachabilityResult } from "../../cluster/liveness/reachability.ts"
 import { type Layer2HeartbeatStatus, SpeakerLivenessMonitor } from "../../cluster/liveness/segment.ts"
 import type {
-  Layer2ElectionOverrides,
+  AddressesTakenOverOrGivenUp,
   ArpNdpAddressClaim,
   SpeakerLivenessMonitorConfig,
   ServiceIpOwnershipEvent,
-  HeartbeatAndTakeoverCounters,
+  Layer2FailoverCounters,
   RemoteSpeakerGossipMember,
   NodeNamesByHeartbeatState,
   SpeakerLivenessMonitorEnvironment,
 } from "../../cluster/liveness/state.ts"
 import { decodeHeartbeats, encodeHeartbeats } from "../../protocols/heartbeat/frame.ts"
-import type { Heartbeat } from "../../protocols/heartbeat/message.ts"
+import type { SpeakerHeartbeatMessage } from "../../protocols/heartbeat/message.ts"
 import type { Ip } from "../../protocols/ip.ts"
 import type { Actor, ActorContext } from "../../supervision/actor.ts"
 import type { ActorRef } from "../../supervision/reference.ts"
 import { logServiceIpOwnershipEvent } from "./log-event.ts"
 import type { ServiceIpOwnershipEventMessage } from "./messages.ts"
 import type { InboundArpNdpActivityTracker } from "./link-activity.ts"
-import type { HeartbeatKeysAndArpNdpRateLimits } from "./node-resources.ts"
+import type { StateSharedByLayer2Interfaces } from "./node-resources.ts"
 import { NodeFailureDetectionSockets } from "./watch-sockets.ts"
 
 export interface NodeFailureDetectorConfig {
   readonly parent: ActorRef<FailureDetectorToInterfaceMessage>
   readonly reporter: ActorRef<FailureDetectorToRootActorMessage>
   readonly activity: InboundArpNdpActivityTracker
-  readonly resources: HeartbeatKeysAndArpNdpRateLimits
+  readonly resources: StateSharedByLayer2Interfaces
   /** Returns true for the MAC of any interface of this node. */
   readonly isOwnMac: (mac: string) => boolean
 }
@@ -36,7 +36,7 @@ export interface NodeFailureDetectorConfig {
 export type FailureDetectorToRootActorMessage =
   | ServiceIpOwnershipEventMessage
   | NodeFailureDetectorReport
-  | InterfaceHeartbeatPeersReport
+  | NodesMonitoredOnInterfaceReport
 
 /** Messages from a failure detection actor to its interface actor. */
 export type FailureDetectorToInterfaceMessage =
@@ -44,7 +44,7 @@ export type FailureDetectorToInterfaceMessage =
    * Reports the addresses for which this node overrides the layer 2 election, by taking them over or giving them up. Sent when
    * they change, and to acknowledge each desired state update. `generation` is the sequence number of the latest update.
    */
-  | { readonly kind: "overrides"; readonly generation: number; readonly overrides: Layer2ElectionOverrides }
+  | { readonly kind: "overrides"; readonly generation: number; readonly overrides: AddressesTakenOverOrGivenUp }
   | { readonly kind: "announce"; readonly ips: readonly Ip[]; readonly mode: "burst" | "once" }
 
 /** The counters and the state of failure detection on one interface. */
@@ -52,8 +52,8 @@ export interface NodeFailureDetectorReport {
   readonly kind: "liveness-counted"
   readonly name: string
   /** The numbers of address takeovers, conflicts, heartbeat pings and similar events since the previous report. */
-  readonly counts: HeartbeatAndTakeoverCounters
-  readonly overrides: Layer2ElectionOverrides
+  readonly counts: Layer2FailoverCounters
+  readonly overrides: AddressesTakenOverOrGivenUp
   readonly reachability: ArpNdpReachabilityResult
   readonly heartbeats: Layer2HeartbeatStatus
   /** The number of invalid frames since the previous report, by reason. */
@@ -61,7 +61,7 @@ export interface NodeFailureDetectorReport {
 }
 
 /** Lists the nodes that this node monitors with heartbeats on one interface. Each report replaces the previous one. */
-export interface InterfaceHeartbeatPeersReport {
+export interface NodesMonitoredOnInterfaceReport {
   readonly kind: "interface-nodes"
   readonly name: string
   readonly nodes: NodeNamesByHeartbeatState
@@ -81,7 +81,7 @@ interface LivenessDesiredState {
   /** The addresses to remove. If present, `desired.addresses` holds only the addresses that have changed. */
   readonly removed?: readonly Ip[]
   /** The interface's exceptions to the election result, such as takeovers. A newly started failure detection actor keeps them. */
-  readonly adopt: Layer2ElectionOverrides
+  readonly adopt: AddressesTakenOverOrGivenUp
 }
 
 export type NodeFailureDetectorMessage =
@@ -194,7 +194,7 @@ class Watch implements SpeakerLivenessMonitorEnvironment {
     return this.#context.environment.clock.monotonicMs()
   }
 
-  send(messages: readonly Heartbeat[], mac: string | undefined): void {
+  send(messages: readonly SpeakerHeartbeatMessage[], mac: string | undefined): void {
     const { keys } = this.#config.resources
     if (keys.length > 0) this.#sockets?.sendHeartbeat(encodeHeartbeats(messages, mac, keys))
   }

@@ -4,7 +4,7 @@ import {
   type NodeLivenessProbeRoundResult,
   nodeLivenessProbeTimeoutMs,
   applyNodeLivenessProbeResults,
-  applyHeartbeatsToNodeProbeSchedule,
+  scheduleNodeProbesIfHeartbeatsStop,
   planNodeLivenessProbeRound,
   type NodeLivenessProbeSchedule,
   initialNodeLivenessProbeSchedule,
@@ -12,8 +12,8 @@ import {
   setNodesToProbeForLiveness,
 } from "../../cluster/node-watch/watch.ts"
 import type { NodeNamesByHeartbeatState } from "../../cluster/liveness/state.ts"
-import type { ClusterApi } from "../../config/cluster-api.ts"
-import type { NodeFacts } from "../../config/facts.ts"
+import type { KubernetesWatchAndWriteApi } from "../../config/cluster-api.ts"
+import type { ParsedNode } from "../../config/facts.ts"
 import { hasNotReadyTaint } from "../../config/node-taints.ts"
 import type { Actor, ActorContext } from "../../supervision/actor.ts"
 import type { ActorRef } from "../../supervision/reference.ts"
@@ -23,7 +23,7 @@ import { probeNodeByTcp } from "./tcp-probe.ts"
 
 export interface UnreachableNodeReporterConfig {
   readonly nodeName: string
-  readonly api: ClusterApi
+  readonly api: KubernetesWatchAndWriteApi
   readonly gossip: ActorRef<GossipCommand>
   readonly layer2: ActorRef<Layer2Command>
   readonly ports: TcpPortsForNodeLivenessProbes
@@ -57,7 +57,7 @@ type Message =
 
 interface NodeWatchState {
   readonly config: UnreachableNodeReporterConfig
-  readonly nodes: Map<string, NodeFacts>
+  readonly nodes: Map<string, ParsedNode>
   watch: NodeLivenessProbeSchedule
   /** The next round of node liveness probes and its start time. Undefined during a round, and until the Node list has arrived. */
   planned: { readonly probeRound: NodeLivenessProbeRound; readonly atMs: number } | undefined
@@ -143,7 +143,7 @@ export const unreachableNodeReporterActor: Actor<UnreachableNodeReporterConfig, 
 function onNodeChanged(
   state: NodeWatchState,
   name: string,
-  node: NodeFacts | undefined,
+  node: ParsedNode | undefined,
   context: ActorContext<Message>,
 ) {
   const { nodes, config } = state
@@ -164,7 +164,7 @@ function onLinkLiveness(
   nodes: NodeNamesByHeartbeatState,
   context: ActorContext<Message>,
 ): NodeWatchState {
-  const { watch, next } = applyHeartbeatsToNodeProbeSchedule(state.watch, nodes, getNowMs(context))
+  const { watch, next } = scheduleNodeProbesIfHeartbeatsStop(state.watch, nodes, getNowMs(context))
   state.watch = watch
   scheduleEarlier(state, next, context)
   return state

@@ -8,7 +8,7 @@ import type { BfdStatesByBgpPeer, BgpSessionReport } from "../session/messages.t
 export type BfdSessionsByPeer = ReadonlyMap<string, DesiredBfdSession>
 
 /** The discovered link-local address of each unnumbered peer, by peer name. */
-export type UnnumberedPeerAddresses = ReadonlyMap<string, string>
+export type LinkLocalAddressesByPeerName = ReadonlyMap<string, string>
 
 /**
  * Returns the BFD session of each peer that has a BFD profile. An unnumbered peer has none until its address is discovered.
@@ -17,7 +17,7 @@ export type UnnumberedPeerAddresses = ReadonlyMap<string, string>
 export function selectBfdSessions(
   peers: readonly ValidatedBgpPeer[],
   labels: Readonly<Record<string, string>>,
-  routerAddresses: UnnumberedPeerAddresses,
+  routerAddresses: LinkLocalAddressesByPeerName,
 ): BfdSessionsByPeer {
   const bfdSessions = new Map<string, DesiredBfdSession>()
   for (const { name, session, bfd, nodeSelectors, multihop = false } of peers) {
@@ -44,9 +44,9 @@ export function selectBfdSessions(
  * down, so that BFD can detect when the router is back.
  */
 export function addUnnumberedPeerAddresses(
-  known: UnnumberedPeerAddresses,
+  known: LinkLocalAddressesByPeerName,
   sessions: readonly BgpSessionReport[],
-): UnnumberedPeerAddresses {
+): LinkLocalAddressesByPeerName {
   const discovered = sessions.flatMap(({ name, transport: { interface: device, remote } }) =>
     device !== undefined && remote.address !== device && known.get(name) !== remote.address
       ? [[name, remote.address] as const]

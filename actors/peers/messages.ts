@@ -1,8 +1,8 @@
 import type { ValidatedBgpPeer } from "../../config/snapshot.ts"
 import type {
-  DesiredStateResyncRequest,
+  FullStateResendRequest,
   DesiredStateSavedForActorRestart,
-  DesiredStateUpdate,
+  DesiredStateMapUpdate,
 } from "../../supervision/desired-state.ts"
 import type { ActorRef } from "../../supervision/reference.ts"
 import type { BfdStatusReport, BfdSessionReport } from "../bfd/messages.ts"
@@ -23,7 +23,7 @@ import type {
 /** The messages accepted by `/speaker/peers`, the actor that decides which BGP and BFD sessions run. */
 export type BgpPeerManagerCommand =
   | AdvertisedRoutesUpdate
-  | DesiredStateResyncRequest
+  | FullStateResendRequest
   /** The BGP or BFD thread has started or restarted, so the complete desired state must be sent to it. */
   | { readonly kind: "thread-started"; readonly thread: BgpOrBfdThreadName }
   | { readonly kind: "thread-ended"; readonly thread: BgpOrBfdThreadName }
@@ -43,7 +43,7 @@ export type BgpOrBfdThreadName = "bgp" | "bfd"
 /** An update of the routes that this node advertises, by prefix. */
 export interface AdvertisedRoutesUpdate {
   readonly kind: "advertise"
-  readonly update: DesiredStateUpdate<BgpPeerSelectionInputs, string, AdvertisedRoutesForPrefix>
+  readonly update: DesiredStateMapUpdate<BgpPeerSelectionInputs, string, AdvertisedRoutesForPrefix>
 }
 
 /** The inputs from which this node's BGP sessions are derived. */
@@ -59,7 +59,7 @@ export interface BgpPeerSelectionInputs {
 }
 
 /** A message that tells the speaker's root actor whether the BGP and BFD threads have to run. */
-export interface BgpAndBfdThreadsNeededMessage {
+export interface StartOrStopBgpAndBfdThreadsMessage {
   readonly kind: "bgp-needed"
   readonly hasPeers: boolean
   /** True if a peer uses BFD. Absent if that is not known yet. */

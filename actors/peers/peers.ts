@@ -1,15 +1,15 @@
 import { isDeepStrictEqual } from "node:util"
-import type { ClusterApi } from "../../config/cluster-api.ts"
+import type { KubernetesWatchAndWriteApi } from "../../config/cluster-api.ts"
 import { omitUndefined } from "../../common/omit-undefined.ts"
 import type { Actor, ActorContext } from "../../supervision/actor.ts"
 import {
-  VersionedDesiredState,
-  DesiredStateReplica,
-  desiredStateVersionSendIntervalMs,
+  ReplicatedDesiredStateMap,
+  DesiredStateMapReplica,
+  replicaVersionCheckIntervalMs,
 } from "../../supervision/desired-state.ts"
 import type { ActorRef } from "../../supervision/reference.ts"
 import type { BfdCommand, BfdStatusReport } from "../bfd/messages.ts"
-import type { HistoryActorCommand } from "../history/messages.ts"
+import type { EventHistoryActorCommand } from "../history/messages.ts"
 import type { SpeakerStatusReporterCommand } from "../reports/messages.ts"
 import type {
   BgpCommand,
@@ -21,7 +21,7 @@ import type {
 } from "../session/messages.ts"
 import {
   listBfdSessions,
-  type UnnumberedPeerAddresses,
+  type LinkLocalAddressesByPeerName,
   addUnnumberedPeerAddresses,
   getBfdStatesByBgpPeer,
   type BfdSessionsByPeer,
@@ -32,23 +32,23 @@ import type {
   AdvertisedRoutesUpdate,
   BgpPeerSelectionInputs,
   BgpOrBfdThreadName,
-  BgpAndBfdThreadsNeededMessage,
+  StartOrStopBgpAndBfdThreadsMessage,
   BgpPeerManagerCommand,
   BgpPeeringStatus,
 } from "./messages.ts"
 import { selectDesiredBgpPeers, type BgpPasswordSecretReader } from "./sessions.ts"
-import { summarizeBgpAndBfdUpStates, type BgpSessionStatesByPeer, buildBgpSessionStates } from "./session-states.ts"
+import { listWhichSessionsAreUp, type BgpSessionStatesByPeer, buildBgpSessionStates } from "./session-states.ts"
 
 export interface BgpPeerManagerConfig {
   readonly nodeName: string
-  readonly api: Pick<ClusterApi, "setDesiredSessionStates" | "reportConfiguration" | "recordNodeEvent">
+  readonly api: Pick<KubernetesWatchAndWriteApi, "setDesiredSessionStates" | "reportConfiguration" | "recordNodeEvent">
   readonly bgp: ActorRef<BgpCommand>
   readonly bfd: ActorRef<BfdCommand>
   readonly reports: ActorRef<SpeakerStatusReporterCommand>
   /** The actor that records the speaker's decisions for the `troupe history` command. Absent if recording is disabled. */
-  readonly history?: ActorRef<HistoryActorCommand>
+  readonly history?: ActorRef<EventHistoryActorCommand>
   /** The actor that starts and stops the BGP and BFD threads. It also keeps a backup of the desired peers and routes. */
-  readonly stateHolder: ActorRef<BgpAndBfdThreadsNeededMessage | DesiredBgpPeersUpdate>
+  readonly stateHolder: ActorRef<StartOrStopBgpAndBfdThreadsMessage | DesiredBgpPeersUpdate>
   readonly secrets?: BgpPasswordSecretReader
 }
 
@@ -57,15 +57,15 @@ type Message = BgpPeerManagerCommand | { readonly kind: "write-session-states" |
 interface PeersState {
   readonly config: BgpPeerManagerConfig
   readonly running: ReadonlySet<BgpOrBfdThreadName>
-  readonly advertised: DesiredStateReplica<BgpPeerSelectionInputs, string, AdvertisedRoutesForPrefix>
+  readonly advertised: DesiredStateMapReplica<BgpPeerSelectionInputs, string, AdvertisedRoutesForPrefix>
   /** The desired peers and routes, which are replicated to the BGP thread. */
-  readonly desired: VersionedDesiredState<DesiredBgpPeersWithoutRoutes, string, AdvertisedRoutesForPrefix>
+  readonly desired: ReplicatedDesiredStateMap<DesiredBgpPeersWithoutRoutes, string, AdvertisedRoutesForPrefix>
   /**
    * The desired BFD session of each peer. It is undefined until the first BGP settings arrive. Until then, the BFD thread keeps
    * its existing sessions.
    */
   readonly bfdSessions: BfdSessionsByPeer | undefined
-  readonly routerAddresses: UnnumberedPeerAddresses
+  readonly routerAddresses: LinkLocalAddressesByPeerName
   readonly paths: BfdStatesByBgpPeer
   readonly bgp: BgpBackendStatusReport | undefined
   readonly bfd: BfdStatusReport | undefined
@@ -82,12 +82,12 @@ interface PeersState {
 export const bgpPeerManagerActor: Actor<BgpPeerManagerConfig, PeersState, Message> = {
   kind: "peers",
   start(config, context) {
-    context.timers.every("check-versions", desiredStateVersionSendIntervalMs, { kind: "check-versions" })
+    context.timers.every("check-versions", replicaVersionCheckIntervalMs, { kind: "check-versions" })
     return {
       config,
       running: new Set(),
-      advertised: new DesiredStateReplica(),
-      desired: new VersionedDesiredState(context.self, "peers"),
+      advertised: new DesiredStateMapReplica(),
+      desired: new ReplicatedDesiredStateMap(context.self, "peers"),
       bfdSessions: undefined,
       routerAddresses: new Map(),
       paths: {},
@@ -284,7 +284,7 @@ function scheduleWrite(state: PeersState, context: ActorContext<Message>): Peers
   const { written, writeInMs } = state
   if (states === undefined || isDeepStrictEqual(states, written)) return state
   const inMs =
-    written !== undefined && isDeepStrictEqual(summarizeBgpAndBfdUpStates(states), summarizeBgpAndBfdUpStates(written))
+    written !== undefined && isDeepStrictEqual(listWhichSessionsAreUp(states), listWhichSessionsAreUp(written))
       ? longWriteDelayMs
       : shortWriteDelayMs
   if (writeInMs !== undefined && writeInMs <= inMs) return state

@@ -57,5 +57,5 @@ export function buildBgpSessionStates(
  * Summarizes each peer as its name, whether its BGP session is Established, and its BFD status. Callers compare two summaries to
  * detect that a session went up or down.
  */
-export const summarizeBgpAndBfdUpStates = (sessions: BgpSessionStatesByPeer): unknown =>
+export const listWhichSessionsAreUp = (sessions: BgpSessionStatesByPeer): unknown =>
   [...sessions].map(([name, { bgpStatus, bfdStatus }]) => [name, bgpStatus === "Established", bfdStatus])

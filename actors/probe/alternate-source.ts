@@ -21,7 +21,7 @@ const anyLinkLocal = "fe80::1" as Ip
  * Finds source and destination IPs for testing a router's BGP port. The router requires no password from a source that is not its
  * BGP neighbor, so this uses a second address of this node, or else link-local addresses. Returns undefined if neither exists.
  */
-export async function findIpsForUnauthenticatedBgpProbe(
+export async function findIpsToTestBgpPortWithoutPassword(
   { link, peer, gateway }: NextHopToBgpPeer,
   { source, mac }: { readonly source: Ip; readonly mac: Uint8Array },
   context: DiagnosticProbeContext,

@@ -3,11 +3,11 @@ import { omitUndefined } from "../../common/omit-undefined.ts"
 import { parseIp } from "../../protocols/ip.ts"
 import type { ActorContext } from "../../supervision/actor.ts"
 import type { ActorRef } from "../../supervision/reference.ts"
-import type { ServiceDiagnosisDetails, DiagnosedServiceFacts } from "../announcer/service-details.ts"
+import type { ServiceDiagnosisDetails, ServiceIpsPortsAndEndpoints } from "../announcer/service-details.ts"
 import type { RecentArpNdpRequester } from "../layer2/requesters.ts"
 import type { ArpNdpRequestStatisticsMessage, Layer2Command } from "../layer2/messages.ts"
 import { buildFailedDiagnosticProbeResults, sleepOnActorClock, toProbeSuccess } from "./context.ts"
-import type { StatisticsOnlyDiagnosticProbeName } from "./messages.ts"
+import type { ArpNdpStatisticName } from "./messages.ts"
 
 /** How long to wait for the layer 2 thread to count the latest ARP and NDP requests before reading its counters. */
 const countedWithinMs = 300
@@ -16,12 +16,12 @@ const answerWithinMs = 500
 /** Reads the ARP and NDP request counters and the recent clients from the layer 2 thread. */
 export async function readArpNdpRequestStats<Message>(
   layer2: ActorRef<Layer2Command>,
-  probeNames: readonly StatisticsOnlyDiagnosticProbeName[],
+  probeNames: readonly ArpNdpStatisticName[],
   {
     known,
     members,
     nodes,
-  }: Pick<ServiceDiagnosisDetails, "members" | "nodes"> & { readonly known: DiagnosedServiceFacts },
+  }: Pick<ServiceDiagnosisDetails, "members" | "nodes"> & { readonly known: ServiceIpsPortsAndEndpoints },
   context: ActorContext<Message>,
 ): Promise<NodeDiagnosticProbeResults["answers"]> {
   if (probeNames.length === 0) return {}

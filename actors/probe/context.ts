@@ -3,7 +3,7 @@ import type {
   DiagnosticProbeError,
   DiagnosticProbeErrorReason,
   ObservedInterface,
-  ProbeResult,
+  DiagnosticProbeResult,
   NodeDiagnosticProbeResults,
   DiagnosticProbeName,
 } from "../../diagnosis/observations.ts"
@@ -43,7 +43,9 @@ export function markInterfacesThatCanAnnounce(
 }
 
 /** Builds the result of a probe that completed. */
-export const toProbeSuccess = <Observation>(observation: Observation): ProbeResult<Observation> => ({ observation })
+export const toProbeSuccess = <Observation>(observation: Observation): DiagnosticProbeResult<Observation> => ({
+  observation,
+})
 
 /** Builds the result of a probe that could not run. `message` is shown to users. */
 export const toProbeFailure = (
@@ -66,8 +68,8 @@ export const convertErrnoToProbeFailure = ({ code, message }: NetworkError): { r
 
 /** Waits for concurrent probes and concatenates their results. If any of them failed, returns the first error instead. */
 export async function combineDiagnosticProbeResults<Item>(
-  pendingResults: readonly Promise<ProbeResult<readonly Item[]>>[],
-): Promise<ProbeResult<readonly Item[]>> {
+  pendingResults: readonly Promise<DiagnosticProbeResult<readonly Item[]>>[],
+): Promise<DiagnosticProbeResult<readonly Item[]>> {
   const parts = await Promise.all(pendingResults)
   const failure = parts.find((part) => "error" in part)
   return failure ?? toProbeSuccess(parts.flatMap((part) => ("observation" in part ? part.observation : [])))
@@ -78,4 +80,4 @@ export const sleepOnActorClock = (environment: ActorEnvironment, ms: number): Pr
   new Promise((resolve) => void environment.timers.after(ms, resolve))
 
 /** Rounds to a tenth of a millisecond. */
-export const roundMs = (ms: number): number => Math.round(ms * 10) / 10
+export const roundToTenthOfMs = (ms: number): number => Math.round(ms * 10) / 10

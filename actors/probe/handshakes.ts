@@ -1,16 +1,16 @@
 import type { NetworkError, PacketSocket } from "../../common/host-network.ts"
-import type { ConnectionProbeResult, PortProbeResult, ProbeResult } from "../../diagnosis/observations.ts"
+import type { ConnectionProbeResult, PortProbeResult, DiagnosticProbeResult } from "../../diagnosis/observations.ts"
 import { formatMac } from "../../protocols/ethernet/mac.ts"
 import { getIpFamily, type Ip } from "../../protocols/ip.ts"
-import { type PortProbeResponse, decodePortProbeResponse, type TcpFlow } from "../../protocols/tcp/answer.ts"
-import { buildEmptyUdpFrame, type TcpSegment, buildTcpFrame } from "../../protocols/tcp/packet.ts"
+import { type PortProbeResponse, decodeTcpOrIcmpProbeResponse, type TcpFlow } from "../../protocols/tcp/answer.ts"
+import { buildUdpFrameWithoutPayload, type TcpSegment, buildTcpFrame } from "../../protocols/tcp/packet.ts"
 import type { ActorEnvironment } from "../../supervision/environment.ts"
 import {
   type InterfaceWithAnnounceEligibility,
   type DiagnosticProbeContext,
   convertErrnoToProbeFailure,
   toProbeSuccess,
-  roundMs,
+  roundToTenthOfMs,
 } from "./context.ts"
 import type { Result } from "../../common/result.ts"
 
@@ -23,7 +23,7 @@ let probesSent = 0
 const timeoutMs = 500
 
 /** The addresses and port of one TCP SYN or UDP probe that is sent as a raw frame. */
-export interface RawFramePortProbeTarget {
+export interface TcpUdpPortProbeTarget {
   /** The source address of the probe, which is an address of this node. */
   readonly source: Ip
   readonly destination: Ip
@@ -34,7 +34,7 @@ export interface RawFramePortProbeTarget {
   readonly mac: Uint8Array
 }
 
-export interface RawFramePortProbeResult extends Omit<ConnectionProbeResult, "outcome"> {
+export interface TcpUdpPortProbeOutcome extends Omit<ConnectionProbeResult, "outcome"> {
   readonly outcome: ConnectionProbeResult["outcome"] | "looped-back"
   /** The source MAC of the frame that answered the port probe. */
   readonly mac?: string
@@ -43,14 +43,14 @@ export interface RawFramePortProbeResult extends Omit<ConnectionProbeResult, "ou
 interface Waiting {
   readonly segment: TcpSegment
   readonly isUdp: boolean
-  readonly end: (result: Omit<RawFramePortProbeResult, "afterMs">) => void
+  readonly end: (result: Omit<TcpUdpPortProbeOutcome, "afterMs">) => void
 }
 
 /**
  * Sends half-open TCP probes as raw frames on one interface. An ordinary socket cannot be used, because the rules of kube-proxy
  * on this node would intercept packets to a Service address.
  */
-export class RawFramePortProber {
+export class TcpUdpPortProber {
   readonly #link: InterfaceWithAnnounceEligibility
   readonly #environment: ActorEnvironment
   readonly #socket: PacketSocket
@@ -75,7 +75,7 @@ export class RawFramePortProber {
     port,
     mac,
     isUdp = false,
-  }: RawFramePortProbeTarget): Promise<RawFramePortProbeResult> {
+  }: TcpUdpPortProbeTarget): Promise<TcpUdpPortProbeOutcome> {
     const { clock, timers, random } = this.#environment
     const segment: TcpSegment = {
       source,
@@ -88,11 +88,11 @@ export class RawFramePortProber {
       ack: false,
       rst: false,
     }
-    const frame = (isUdp ? buildEmptyUdpFrame : buildTcpFrame)(mac, this.#link.mac, segment)
+    const frame = (isUdp ? buildUdpFrameWithoutPayload : buildTcpFrame)(mac, this.#link.mac, segment)
     const sentMs = clock.monotonicMs()
-    const result = await new Promise<RawFramePortProbeResult>((resolve) => {
-      const end = (outcome: Omit<RawFramePortProbeResult, "afterMs">) => {
-        const afterMs = roundMs(clock.monotonicMs() - sentMs)
+    const result = await new Promise<TcpUdpPortProbeOutcome>((resolve) => {
+      const end = (outcome: Omit<TcpUdpPortProbeOutcome, "afterMs">) => {
+        const afterMs = roundToTenthOfMs(clock.monotonicMs() - sentMs)
         // Resolve the promise in an `immediate` callback, because the poll loop runs no promise callbacks between frames.
         this.#environment.immediate(() => resolve({ ...outcome, afterMs }))
       }
@@ -125,17 +125,17 @@ export class RawFramePortProber {
 }
 
 /** Opens a packet socket on one interface to probe TCP and UDP ports with raw frames. The caller must close the prober. */
-export function openRawFramePortProber(
+export function openTcpUdpPortProber(
   link: InterfaceWithAnnounceEligibility,
   family: "ipv4" | "ipv6",
   environment: ActorEnvironment,
-): Result<RawFramePortProber, NetworkError> {
+): Result<TcpUdpPortProber, NetworkError> {
   const waiting = new Set<Waiting>()
   const opened = environment.packets.open(
     { interfaceIndex: link.index, frames: family === "ipv4" ? "connection" : "connection-ipv6" },
     {
       frame(bytes) {
-        const answer = decodePortProbeResponse(bytes)
+        const answer = decodeTcpOrIcmpProbeResponse(bytes)
         if (!answer.ok) return
         const isUdp = answer.value.kind === "undelivered" && answer.value.isUdp === true
         for (const probe of waiting) {
@@ -149,26 +149,26 @@ export function openRawFramePortProber(
       error: () => undefined,
     },
   )
-  return opened.ok ? { ok: true, value: new RawFramePortProber(link, environment, opened.value, waiting) } : opened
+  return opened.ok ? { ok: true, value: new TcpUdpPortProber(link, environment, opened.value, waiting) } : opened
 }
 
 /**
  * Probes every port of the Service with packets to the MAC address `mac`. If there is no source IP address, nothing is sent, and
  * each port gets the outcome `no-source`.
  */
-export async function probePorts(
+export async function probeServicePortsAtMac(
   link: InterfaceWithAnnounceEligibility,
   {
     source,
     destination,
     mac,
-  }: Pick<RawFramePortProbeTarget, "destination" | "mac"> & { readonly source: Ip | undefined },
+  }: Pick<TcpUdpPortProbeTarget, "destination" | "mac"> & { readonly source: Ip | undefined },
   { environment, subject }: DiagnosticProbeContext,
-): Promise<ProbeResult<readonly Omit<PortProbeResult, "mac">[]>> {
+): Promise<DiagnosticProbeResult<readonly Omit<PortProbeResult, "mac">[]>> {
   const targets = subject.ports.map((port) => ({ ...port, address: destination, interface: link.name }))
   if (source === undefined)
     return toProbeSuccess(targets.map((target) => ({ ...target, outcome: "no-source", afterMs: 0 })))
-  const handshakes = openRawFramePortProber(link, getIpFamily(destination), environment)
+  const handshakes = openTcpUdpPortProber(link, getIpFamily(destination), environment)
   if (!handshakes.ok) return convertErrnoToProbeFailure(handshakes.error)
   const probes = targets.map(async (target) => ({
     ...target,
@@ -188,7 +188,7 @@ export async function probePorts(
 export function classifyPortProbeResponse(
   sent: TcpSegment,
   answer: PortProbeResponse,
-): Omit<RawFramePortProbeResult, "afterMs"> | undefined {
+): Omit<TcpUdpPortProbeOutcome, "afterMs"> | undefined {
   if (answer.kind === "undelivered") {
     const { by, reason, flow } = answer
     return isSameFlow(sent, flow) ? { outcome: "unreachable", unreachable: { by, reason } } : undefined

@@ -29,13 +29,13 @@ export type RunDiagnosticProbesReply =
   | { readonly kind: "unknown-service" }
 
 /** The names of the `troupe diagnose` probes that run in a worker thread: all except those that only read ARP/NDP statistics. */
-export type WorkerThreadDiagnosticProbeName = Exclude<DiagnosticProbeName, StatisticsOnlyDiagnosticProbeName>
-export type StatisticsOnlyDiagnosticProbeName = "receivedRequests" | "clients"
+export type NetworkProbeName = Exclude<DiagnosticProbeName, ArpNdpStatisticName>
+export type ArpNdpStatisticName = "receivedRequests" | "clients"
 
 /** A request to the probe thread to run probes. The thread sends packets only to the addresses in `subject`. */
 export interface DiagnosticProbeThreadRequest {
   readonly kind: "observe"
-  readonly probeNames: readonly WorkerThreadDiagnosticProbeName[]
+  readonly probeNames: readonly NetworkProbeName[]
   readonly subject: ServiceDiagnosticProbeTargets
   readonly replyTo: ActorRef<DiagnosticProbeThreadReply>
 }

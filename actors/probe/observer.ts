@@ -1,6 +1,6 @@
 import type {
-  ObservationsByDiagnosticProbeName,
-  ProbeResult,
+  ResultTypeOfEachDiagnosticProbe,
+  DiagnosticProbeResult,
   NodeDiagnosticProbeResults,
 } from "../../diagnosis/observations.ts"
 import type { Actor, ActorContext } from "../../supervision/actor.ts"
@@ -12,13 +12,13 @@ import {
   markInterfacesThatCanAnnounce,
   type DiagnosticProbeContext,
 } from "./context.ts"
-import type { DiagnosticProbeThreadRequest, WorkerThreadDiagnosticProbeName } from "./messages.ts"
+import type { DiagnosticProbeThreadRequest, NetworkProbeName } from "./messages.ts"
 import { probeAddressResolution } from "./probes/answerers.ts"
-import { probeEndpoints } from "./probes/endpoints.ts"
+import { probeServiceEndpointsByTcp } from "./probes/endpoints.ts"
 import { probeInterfacesAndNeighbors } from "./probes/interfaces.ts"
 import { probeServicePortsViaBgpPeers } from "./probes/routers.ts"
 import { probeBgpSessions } from "./probes/sessions.ts"
-import { probePortsViaLayer2, probeServicePortsViaBgpNextHop } from "./probes/ingress.ts"
+import { probeServicePortsAtResolvedMacs, probeServicePortsViaBgpNextHop } from "./probes/ingress.ts"
 import { probeReversePathFilter } from "./probes/return-path.ts"
 import { ArpNdpProbeRateLimiter } from "./request-budget.ts"
 
@@ -34,20 +34,20 @@ interface DiagnosticProbeThreadState {
 }
 
 const probesByName: {
-  readonly [Name in WorkerThreadDiagnosticProbeName]: (
+  readonly [Name in NetworkProbeName]: (
     context: DiagnosticProbeContext,
   ) =>
-    | ProbeResult<ObservationsByDiagnosticProbeName[Name]>
-    | Promise<ProbeResult<ObservationsByDiagnosticProbeName[Name]>>
+    | DiagnosticProbeResult<ResultTypeOfEachDiagnosticProbe[Name]>
+    | Promise<DiagnosticProbeResult<ResultTypeOfEachDiagnosticProbe[Name]>>
 } = {
   interfaces: probeInterfacesAndNeighbors,
   answerers: probeAddressResolution,
-  ingress: probePortsViaLayer2,
+  ingress: probeServicePortsAtResolvedMacs,
   nextHop: probeServicePortsViaBgpNextHop,
   routers: probeServicePortsViaBgpPeers,
   sessions: probeBgpSessions,
   returnPath: probeReversePathFilter,
-  endpoints: probeEndpoints,
+  endpoints: probeServiceEndpointsByTcp,
 }
 
 /** Runs probes in a thread of its own, so that a slow or crashing probe cannot affect announcements or BGP sessions. */
@@ -90,9 +90,9 @@ async function runProbes(
 }
 
 async function runProbe(
-  name: WorkerThreadDiagnosticProbeName,
+  name: NetworkProbeName,
   context: DiagnosticProbeContext,
-): Promise<ProbeResult<unknown>> {
+): Promise<DiagnosticProbeResult<unknown>> {
   try {
     return await probesByName[name](context)
   } catch (error) {

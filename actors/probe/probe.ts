@@ -6,16 +6,16 @@ import type {
 import type { Actor, ActorContext, ThreadEntryPoint } from "../../supervision/actor.ts"
 import { formatThrownError } from "../../supervision/describe.ts"
 import type { ActorRef } from "../../supervision/reference.ts"
-import type { ServiceDiagnosisDetails, DiagnosedServiceFacts } from "../announcer/service-details.ts"
+import type { ServiceDiagnosisDetails, ServiceIpsPortsAndEndpoints } from "../announcer/service-details.ts"
 import type { AnnouncerCommand } from "../announcer/messages.ts"
 import type { Layer2Command } from "../layer2/messages.ts"
 import type { BgpPeerManagerCommand, BgpPeeringStatus } from "../peers/messages.ts"
 import { readArpNdpRequestStats } from "./arrivals.ts"
 import { buildFailedDiagnosticProbeResults } from "./context.ts"
 import type {
-  StatisticsOnlyDiagnosticProbeName,
+  ArpNdpStatisticName,
   DiagnosticProbeThreadRequest,
-  WorkerThreadDiagnosticProbeName,
+  NetworkProbeName,
   RunDiagnosticProbesCommand,
   DiagnosticProbeThreadReply,
 } from "./messages.ts"
@@ -40,7 +40,7 @@ interface ProbeState {
 }
 
 type KnownServiceDetails = Omit<ServiceDiagnosisDetails, "known"> & {
-  readonly known: DiagnosedServiceFacts
+  readonly known: ServiceIpsPortsAndEndpoints
   readonly targets: DiagnosticProbeRequestOptions
 }
 
@@ -106,7 +106,7 @@ async function handleRequest(
   context.send(replyTo, { kind: "observed", observations: { service, node: nodeName, atMs, durationMs, answers } })
 }
 
-const isArrivalProbe = (name: DiagnosticProbeName): name is StatisticsOnlyDiagnosticProbeName =>
+const isArrivalProbe = (name: DiagnosticProbeName): name is ArpNdpStatisticName =>
   name === "receivedRequests" || name === "clients"
 
 async function runProbes(
@@ -115,7 +115,7 @@ async function runProbes(
   details: KnownServiceDetails,
   context: ActorContext<Message>,
 ): Promise<NodeDiagnosticProbeResults["answers"]> {
-  const others = probeNames.filter((name): name is WorkerThreadDiagnosticProbeName => !isArrivalProbe(name))
+  const others = probeNames.filter((name): name is NetworkProbeName => !isArrivalProbe(name))
   const [observed, arrived] = await Promise.all([
     observer && others.length > 0 ? observe(config, observer, others, details, context) : undefined,
     readArpNdpRequestStats(config.layer2, probeNames.filter(isArrivalProbe), details, context),
@@ -130,7 +130,7 @@ async function runProbes(
 async function observe(
   { peers, nodeName }: DiagnosticProbeActorConfig,
   observer: ActorRef<DiagnosticProbeThreadRequest>,
-  probeNames: readonly WorkerThreadDiagnosticProbeName[],
+  probeNames: readonly NetworkProbeName[],
   details: KnownServiceDetails,
   context: ActorContext<Message>,
 ): Promise<NodeDiagnosticProbeResults["answers"]> {

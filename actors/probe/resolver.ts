@@ -8,7 +8,7 @@ import type { ActorEnvironment } from "../../supervision/environment.ts"
 import { type InterfaceWithAnnounceEligibility, type DiagnosticProbeContext, sleepOnActorClock } from "./context.ts"
 import type { Result } from "../../common/result.ts"
 
-export interface NeighborReply {
+export interface ArpOrNdpReply {
   readonly ip: Ip
   readonly mac: string
   /** The sender address of the request that this reply answers. */
@@ -30,13 +30,13 @@ export class NeighborResolver {
   readonly #environment: ActorEnvironment
   readonly #budget: DiagnosticProbeContext["budget"]
   readonly #socket: PacketSocket
-  readonly replies: NeighborReply[]
+  readonly replies: ArpOrNdpReply[]
 
   constructor(
     link: InterfaceWithAnnounceEligibility,
     { environment, budget }: DiagnosticProbeContext,
     socket: PacketSocket,
-    replies: NeighborReply[],
+    replies: ArpOrNdpReply[],
   ) {
     this.#link = link
     this.#environment = environment
@@ -85,7 +85,7 @@ export function openNeighborResolver(
   context: DiagnosticProbeContext,
 ): Result<NeighborResolver, NetworkError> {
   const { environment } = context
-  const replies: NeighborReply[] = []
+  const replies: ArpOrNdpReply[] = []
   const [frames, decode] =
     family === "ipv4"
       ? (["arp-claim", decodeArpIpMacBinding] as const)

@@ -1,4 +1,4 @@
-import type { ProbeResult } from "../../diagnosis/observations.ts"
+import type { DiagnosticProbeResult } from "../../diagnosis/observations.ts"
 import { parseMac } from "../../protocols/ethernet/mac.ts"
 import { omitUndefined } from "../../common/omit-undefined.ts"
 import { type IpFamily, getIpFamily, type Ip, parseIp, isIpv6LinkLocal } from "../../protocols/ip.ts"
@@ -25,7 +25,7 @@ export interface NextHopToBgpPeer {
 export function findNextHopToBgpPeer(
   { transport, address }: Pick<BgpSessionReport, "transport" | "address">,
   { host, links }: Pick<DiagnosticProbeContext, "host" | "links">,
-): ProbeResult<NextHopToBgpPeer> {
+): DiagnosticProbeResult<NextHopToBgpPeer> {
   const peer = parseIp(transport.remote.address) ?? parseIp(address)
   if (peer === undefined) return toProbeFailure("not-known", "the address of the BGP peer is not known yet")
   // A link-local peer cannot be found by a route lookup.
@@ -44,7 +44,7 @@ export function findNextHopToBgpPeer(
 export async function resolveNextHopMac(
   { link, peer, gateway }: NextHopToBgpPeer,
   context: DiagnosticProbeContext,
-): Promise<ProbeResult<Uint8Array>> {
+): Promise<DiagnosticProbeResult<Uint8Array>> {
   const near = gateway ?? peer
   const neighbors = context.host.neighbors(maxNeighborEntriesToRead)
   const cached = (neighbors.ok ? neighbors.value : []).find(

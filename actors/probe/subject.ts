@@ -1,6 +1,6 @@
 import { omitUndefined } from "../../common/omit-undefined.ts"
 import type { DiagnosticProbeRequestOptions } from "../../diagnosis/observations.ts"
-import type { ServiceDiagnosisDetails, DiagnosedServiceFacts } from "../announcer/service-details.ts"
+import type { ServiceDiagnosisDetails, ServiceIpsPortsAndEndpoints } from "../announcer/service-details.ts"
 import type { BgpSessionReport } from "../session/messages.ts"
 import type { ServiceEndpointToProbe, AnnouncingNode, ServiceDiagnosticProbeTargets } from "./messages.ts"
 
@@ -11,7 +11,7 @@ const maxPorts = 128
 
 /** Collects the addresses, ports, endpoints and peers that may be probed for one Service. */
 export function buildServiceProbeTargets(
-  known: DiagnosedServiceFacts,
+  known: ServiceIpsPortsAndEndpoints,
   { members, nodes }: Pick<ServiceDiagnosisDetails, "members" | "nodes">,
   sessions: readonly BgpSessionReport[],
   nodeName: string,
@@ -37,7 +37,7 @@ export function buildServiceProbeTargets(
 }
 
 function findAnnouncingNode(
-  known: DiagnosedServiceFacts,
+  known: ServiceIpsPortsAndEndpoints,
   { leader: node = known.leader, interfaces }: DiagnosticProbeRequestOptions,
   members: ServiceDiagnosisDetails["members"],
   nodes: ServiceDiagnosisDetails["nodes"],

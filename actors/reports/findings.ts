@@ -1,16 +1,20 @@
 import { isDeepStrictEqual } from "node:util"
-import { type ClusterApi, maxServiceProblemsPerReport, type DetectedServiceProblem } from "../../config/cluster-api.ts"
+import {
+  type KubernetesWatchAndWriteApi,
+  maxServiceProblemsPerReport,
+  type DetectedServiceProblem,
+} from "../../config/cluster-api.ts"
 import type { Log } from "../../supervision/actor.ts"
 
 /** The last ServiceReport that was written. */
-export interface LastWrittenServiceReport {
+export interface LastWrittenServiceProblemsReport {
   readonly findings: readonly DetectedServiceProblem[]
   readonly atMs: number
   /** The number of Service problems that did not fit into the ServiceReport. */
   readonly omittedCount: number
 }
 
-export const initialServiceReport: LastWrittenServiceReport = {
+export const emptyServiceProblemsReport: LastWrittenServiceProblemsReport = {
   findings: [],
   atMs: Number.NEGATIVE_INFINITY,
   omittedCount: 0,
@@ -21,10 +25,10 @@ const repeatReportMs = 15_000
 
 /** Writes the Services' problems to this node's ServiceReport when they change, and every 15 seconds while there are any. */
 export function reportServiceProblemsIfDue(
-  lastReport: LastWrittenServiceReport,
+  lastReport: LastWrittenServiceProblemsReport,
   allProblems: readonly DetectedServiceProblem[],
   { self, nowMs, api, log }: ReportContext,
-): LastWrittenServiceReport {
+): LastWrittenServiceProblemsReport {
   const findings = allProblems.slice(0, maxServiceProblemsPerReport)
   const omittedCount = allProblems.length - findings.length
   if (omittedCount > 0 && lastReport.omittedCount === 0)
@@ -42,6 +46,6 @@ export function reportServiceProblemsIfDue(
 interface ReportContext {
   readonly self: string
   readonly nowMs: number
-  readonly api: Pick<ClusterApi, "reportServices">
+  readonly api: Pick<KubernetesWatchAndWriteApi, "reportServices">
   readonly log: Log
 }

@@ -1,6 +1,6 @@
 import { describeNodeFailureCause } from "../../cluster/liveness/silence.ts"
 import type { ServiceIpOwnershipEventMessage } from "../layer2/messages.ts"
-import { describeSplitBrainWithDeadMember } from "./split-texts.ts"
+import { describeSplitBrainFromGossipPartition } from "./split-texts.ts"
 
 /** A Kubernetes Event for the Services that have `ip`. */
 export interface Layer2KubernetesEvent {
@@ -24,7 +24,13 @@ export function toLayer2KubernetesEvent(
     }
     case "split-brain": {
       const { ip, node: other, mac } = event
-      const message = describeSplitBrainWithDeadMember(node, { ip, node: other, mac, interface: name, ownMac: own })
+      const message = describeSplitBrainFromGossipPartition(node, {
+        ip,
+        node: other,
+        mac,
+        interface: name,
+        ownMac: own,
+      })
       return { ip, type: "Warning", reason: "splitBrain", message }
     }
     case "conflict": {

@@ -8,10 +8,10 @@ import {
   type ServiceFailureSummary,
 } from "../../diagnosis/summary-line.ts"
 import { serviceReachableCondition } from "../../decisions/service-conditions.ts"
-import type { AnnounceableService, GossipAndArpNdpState } from "./messages.ts"
+import type { AnnounceableService, NetworkHealthObservations } from "./messages.ts"
 
 /** This node's ARP and NDP counters for each Service, sampled when the Service was first reported unreachable. */
-export type ArpNdpCountersAtServiceOutageStart = ReadonlyMap<ServiceKey, CounterSample>
+export type BaselineArpNdpCountersByService = ReadonlyMap<ServiceKey, CounterSample>
 
 interface CounterSample {
   readonly atMs: number
@@ -34,12 +34,12 @@ export const isServiceUnreachableFromOtherNodes = (service: AnnounceableService 
  * whether the requests or the replies are lost.
  */
 export function diagnoseUnreachableServices(
-  previousBaselines: ArpNdpCountersAtServiceOutageStart,
+  previousBaselines: BaselineArpNdpCountersByService,
   unreachable: ReadonlyMap<ServiceKey, AnnounceableService>,
-  { counters }: Pick<GossipAndArpNdpState, "counters">,
+  { counters }: Pick<NetworkHealthObservations, "counters">,
   self: string,
   nowMs: number,
-): { readonly baselines: ArpNdpCountersAtServiceOutageStart; readonly findings: readonly DetectedServiceProblem[] } {
+): { readonly baselines: BaselineArpNdpCountersByService; readonly findings: readonly DetectedServiceProblem[] } {
   const sum = (counts: Readonly<Record<string, number>>, ips: readonly string[]) =>
     ips.reduce((total, ip) => total + (counts[ip] ?? 0), 0)
   const baselines = new Map<ServiceKey, CounterSample>()

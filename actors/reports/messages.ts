@@ -1,6 +1,6 @@
 import type { SplitBrainAddressConflict } from "../../cluster/witness/messages.ts"
-import type { ServiceFacts, ServiceKey } from "../../config/facts.ts"
-import type { DesiredStateUpdate } from "../../supervision/desired-state.ts"
+import type { ParsedService, ServiceKey } from "../../config/facts.ts"
+import type { DesiredStateMapUpdate } from "../../supervision/desired-state.ts"
 import type { ServiceIpOwnershipEventMessage } from "../layer2/messages.ts"
 import type { DesiredBgpPeersUpdate, BgpSessionReport } from "../session/messages.ts"
 
@@ -10,18 +10,18 @@ export type SpeakerStatusReporterCommand =
   | DesiredBgpPeersUpdate
   /** The state of this node's BGP sessions. */
   | { readonly kind: "sessions"; readonly sessions: readonly BgpSessionReport[] }
-  | GossipAndArpNdpState
+  | NetworkHealthObservations
   /** An event from the layer 2 thread, such as an address conflict or an address that moved between nodes. */
   | ServiceIpOwnershipEventMessage
 
 /** An update of the Services that this node may announce. */
 export interface AnnounceableServicesUpdate {
   readonly kind: "services"
-  readonly update: DesiredStateUpdate<AnnounceableServicesUpdateHeader, ServiceKey, AnnounceableService>
+  readonly update: DesiredStateMapUpdate<NodeWideAnnouncementState, ServiceKey, AnnounceableService>
 }
 
 /** The node-wide state that the announcer actor sends to the status reporter actor along with the Services. */
-export interface AnnounceableServicesUpdateHeader {
+export interface NodeWideAnnouncementState {
   /**
    * True once the announcer actor has told the layer 2 thread which addresses to answer for. While this is false, ServiceL2Status
    * objects are left unchanged, because the thread may still be using an earlier set of addresses.
@@ -30,7 +30,7 @@ export interface AnnounceableServicesUpdateHeader {
 }
 
 /** A Service, and how this node announces it. */
-export interface AnnounceableService extends Pick<ServiceFacts, "uid" | "conditions"> {
+export interface AnnounceableService extends Pick<ParsedService, "uid" | "conditions"> {
   readonly ips: readonly string[]
   /** The layer 2 announcement of the Service. Absent if this node does not announce it by layer 2. */
   readonly layer2?: {
@@ -46,7 +46,7 @@ export interface AnnounceableService extends Pick<ServiceFacts, "uid" | "conditi
 }
 
 /** This node's view of the other speakers, ARP and NDP traffic, and address conflicts. It is used to detect Service problems. */
-export interface GossipAndArpNdpState {
+export interface NetworkHealthObservations {
   readonly kind: "network-state"
   /** The members that are not dead in gossip. */
   readonly liveMembers: ReadonlySet<string>

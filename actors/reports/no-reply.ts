@@ -1,12 +1,12 @@
 import type { DetectedServiceProblem } from "../../config/cluster-api.ts"
 import type { ServiceKey } from "../../config/facts.ts"
 import { formatServiceFailureSummary, summarizeArpNdpRepliesLostInTransit } from "../../diagnosis/summary-line.ts"
-import type { AnnounceableService, GossipAndArpNdpState } from "./messages.ts"
+import type { AnnounceableService, NetworkHealthObservations } from "./messages.ts"
 
 /** Returns a problem report for each Service whose announcing node does not reply to ARP or NDP probes. */
 export const findServicesWithoutArpOrNdpReply = (
   services: ReadonlyMap<ServiceKey, AnnounceableService>,
-  { silentLeaders }: Pick<GossipAndArpNdpState, "silentLeaders">,
+  { silentLeaders }: Pick<NetworkHealthObservations, "silentLeaders">,
 ): readonly DetectedServiceProblem[] =>
   silentLeaders.size === 0
     ? []

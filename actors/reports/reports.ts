@@ -1,6 +1,6 @@
 import { setOrDelete } from "../../common/collections.ts"
 import type { SplitBrainAddressConflict } from "../../cluster/witness/messages.ts"
-import type { ClusterApi, DetectedServiceProblem } from "../../config/cluster-api.ts"
+import type { KubernetesWatchAndWriteApi, DetectedServiceProblem } from "../../config/cluster-api.ts"
 import type { ServiceKey } from "../../config/facts.ts"
 import type { Actor, ActorContext } from "../../supervision/actor.ts"
 import type { ServiceIpOwnershipEventMessage } from "../layer2/messages.ts"
@@ -11,12 +11,16 @@ import {
   listSplitBrainServiceProblems,
 } from "./split-brains.ts"
 import {
-  type ArpNdpCountersAtServiceOutageStart,
+  type BaselineArpNdpCountersByService,
   isServiceUnreachableFromOtherNodes,
   diagnoseUnreachableServices,
 } from "./leader-findings.ts"
-import { initialServiceReport, type LastWrittenServiceReport, reportServiceProblemsIfDue } from "./findings.ts"
-import type { AnnounceableService, GossipAndArpNdpState, SpeakerStatusReporterCommand } from "./messages.ts"
+import {
+  emptyServiceProblemsReport,
+  type LastWrittenServiceProblemsReport,
+  reportServiceProblemsIfDue,
+} from "./findings.ts"
+import type { AnnounceableService, NetworkHealthObservations, SpeakerStatusReporterCommand } from "./messages.ts"
 import { AnnouncementStatusTracker } from "./service-statuses.ts"
 import {
   initialBgpSessionOutages,
@@ -24,13 +28,13 @@ import {
   findServicesWithoutBgpSession,
   updateBgpSessionOutages,
 } from "./sessions.ts"
-import { describeSplitBrainSeenByWitness } from "./split-texts.ts"
+import { describeSplitBrainDetectedInRedis } from "./split-texts.ts"
 import { findServicesWithoutArpOrNdpReply } from "./no-reply.ts"
 import { toLayer2KubernetesEvent, type Layer2KubernetesEvent } from "./layer2-events.ts"
 
 export interface SpeakerStatusReporterConfig {
   readonly nodeName: string
-  readonly api: Pick<ClusterApi, "setDesiredServiceStatuses" | "recordEvent" | "reportServices">
+  readonly api: Pick<KubernetesWatchAndWriteApi, "setDesiredServiceStatuses" | "recordEvent" | "reportServices">
 }
 
 type Message = SpeakerStatusReporterCommand | { readonly kind: "write-statuses" | "check" | "check-sessions" }
@@ -40,16 +44,16 @@ interface ReportsState {
   readonly statuses: AnnouncementStatusTracker
   /** The deadline for writing the ServiceL2Status and ServiceBGPStatus objects. Undefined if nothing has changed. */
   readonly writeByMs: number | undefined
-  readonly networkState: GossipAndArpNdpState
+  readonly networkState: NetworkHealthObservations
   readonly sessions: BgpSessionOutages
   /** A problem report for each Service that had no established BGP session at the last check (`sessionsCheckedMs`). */
   readonly withoutSession: readonly DetectedServiceProblem[]
   readonly sessionsCheckedMs: number
   readonly splits: DetectedSplitBrains
-  readonly reported: LastWrittenServiceReport
+  readonly reported: LastWrittenServiceProblemsReport
   /** The Services that this node announces and that are reported unreachable. */
   readonly unreachable: Map<ServiceKey, AnnounceableService>
-  readonly baselines: ArpNdpCountersAtServiceOutageStart
+  readonly baselines: BaselineArpNdpCountersByService
   readonly startedMs: number
   /** The time at which this actor last checked the Services for problems. */
   readonly checkedMs: number
@@ -57,7 +61,7 @@ interface ReportsState {
   readonly isCheckScheduled: boolean
 }
 
-const initialNetworkState: GossipAndArpNdpState = {
+const initialNetworkState: NetworkHealthObservations = {
   kind: "network-state",
   liveMembers: new Set(),
   yielded: [],
@@ -97,7 +101,7 @@ export const speakerStatusReporterActor: Actor<SpeakerStatusReporterConfig, Repo
     withoutSession: [],
     sessionsCheckedMs: Number.NEGATIVE_INFINITY,
     splits: new Map(),
-    reported: initialServiceReport,
+    reported: emptyServiceProblemsReport,
     unreachable: new Map(),
     baselines: new Map(),
     startedMs: environment.clock.monotonicMs(),
@@ -188,7 +192,7 @@ function onLayer2Event(
 
 function onNetworkState(
   state: ReportsState,
-  networkState: GossipAndArpNdpState,
+  networkState: NetworkHealthObservations,
   context: ActorContext<Message>,
 ): ReportsState {
   const { config } = state
@@ -197,7 +201,7 @@ function onNetworkState(
     (conflict) => conflict.ownEpoch !== undefined && !known.has(getConflictKey(conflict)),
   )
   for (const conflict of changes) {
-    const message = describeSplitBrainSeenByWitness(config.nodeName, networkState.macs, conflict)
+    const message = describeSplitBrainDetectedInRedis(config.nodeName, networkState.macs, conflict)
     recordEvent(state, { ip: conflict.ip, type: "Warning", reason: "splitBrain", message })
   }
   return scheduleCheck({ ...state, networkState }, context)

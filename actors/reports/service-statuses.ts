@@ -1,25 +1,25 @@
 import { isDeepStrictEqual } from "node:util"
-import { ObjectNamesByKeyIndex, setOrDelete, takeAllFromSet } from "../../common/collections.ts"
-import type { DesiredServiceStatuses } from "../../config/cluster-api.ts"
+import { SecondaryIndex, setOrDelete, drainSetToArray } from "../../common/collections.ts"
+import type { DesiredL2OrBgpStatusObjects } from "../../config/cluster-api.ts"
 import type { ServiceKey } from "../../config/facts.ts"
 import type { ActorContext } from "../../supervision/actor.ts"
-import { DesiredStateReplica } from "../../supervision/desired-state.ts"
+import { DesiredStateMapReplica } from "../../supervision/desired-state.ts"
 import type {
   DesiredBgpPeersWithoutRoutes,
   DesiredBgpPeersUpdate,
   AdvertisedRoutesForPrefix,
 } from "../session/messages.ts"
-import type { AnnounceableService, AnnounceableServicesUpdateHeader, AnnounceableServicesUpdate } from "./messages.ts"
+import type { AnnounceableService, NodeWideAnnouncementState, AnnounceableServicesUpdate } from "./messages.ts"
 
-type Kind = DesiredServiceStatuses["kind"]
+type Kind = DesiredL2OrBgpStatusObjects["kind"]
 type Sender = Pick<ActorContext<never>, "send">
 
 /** Keeps a copy of this node's Services and BGP routes, and derives the ServiceL2Status and ServiceBGPStatus objects from it. */
 export class AnnouncementStatusTracker {
-  readonly #services = new DesiredStateReplica<AnnounceableServicesUpdateHeader, ServiceKey, AnnounceableService>()
-  readonly #routes = new DesiredStateReplica<DesiredBgpPeersWithoutRoutes, string, AdvertisedRoutesForPrefix>()
-  readonly #byAddress = new ObjectNamesByKeyIndex<string>()
-  readonly #byPrefix = new ObjectNamesByKeyIndex<string>()
+  readonly #services = new DesiredStateMapReplica<NodeWideAnnouncementState, ServiceKey, AnnounceableService>()
+  readonly #routes = new DesiredStateMapReplica<DesiredBgpPeersWithoutRoutes, string, AdvertisedRoutesForPrefix>()
+  readonly #byAddress = new SecondaryIndex<string>()
+  readonly #byPrefix = new SecondaryIndex<string>()
   readonly #dirty = new Set<ServiceKey>()
   /** The interfaces of each ServiceL2Status and the peers of each ServiceBGPStatus, as `takeChanges` last returned them. */
   readonly #written: { [K in Kind]?: Map<ServiceKey, readonly string[]> } = {}
@@ -83,11 +83,11 @@ export class AnnouncementStatusTracker {
    * Returns the ServiceL2Status and ServiceBGPStatus changes to write. The first result for each protocol lists all Services,
    * so that stale objects from an earlier speaker process get deleted.
    */
-  takeChanges(): readonly Omit<DesiredServiceStatuses, "nodeName">[] {
+  takeChanges(): readonly Omit<DesiredL2OrBgpStatusObjects, "nodeName">[] {
     const { header, entries } = this.#services
     if (header === undefined) return []
     // ServiceL2Status objects need the layer 2 election results. Until those are known, keep the Services marked as changed.
-    const dirty = header.hasLayer2Table ? takeAllFromSet(this.#dirty) : [...this.#dirty]
+    const dirty = header.hasLayer2Table ? drainSetToArray(this.#dirty) : [...this.#dirty]
     const isKnown = { layer2: header.hasLayer2Table, bgp: this.peers !== undefined }
     return (["layer2", "bgp"] as const).flatMap((kind) => {
       if (!isKnown[kind]) return []

@@ -2,10 +2,10 @@ import type { DetectedServiceProblem } from "../../config/cluster-api.ts"
 import type { ServiceKey } from "../../config/facts.ts"
 import type { ServiceIpOwnershipEventMessage } from "../layer2/messages.ts"
 import { serviceSplitBrainCondition } from "../../decisions/service-conditions.ts"
-import type { AnnounceableService, GossipAndArpNdpState } from "./messages.ts"
+import type { AnnounceableService, NetworkHealthObservations } from "./messages.ts"
 import {
-  describeSplitBrainSeenByWitness,
-  describeSplitBrainWithDeadMember,
+  describeSplitBrainDetectedInRedis,
+  describeSplitBrainFromGossipPartition,
   type SplitBrainRecord,
 } from "./split-texts.ts"
 
@@ -23,13 +23,13 @@ const getSplitKey = ({ reason, ip, node }: Pick<SplitBrainRecord, "reason" | "ip
 export function recordSplitBrain(
   splitBrains: DetectedSplitBrains,
   { event, interface: name, mac: ownMac }: ServiceIpOwnershipEventMessage,
-  { liveMembers }: GossipAndArpNdpState,
+  { liveMembers }: NetworkHealthObservations,
   self: string,
   nowMs: number,
 ): DetectedSplitBrains {
   if (event.kind === "split-brain") {
     const { ip, node, mac } = event
-    const message = describeSplitBrainWithDeadMember(self, { ip, node, mac, interface: name, ownMac })
+    const message = describeSplitBrainFromGossipPartition(self, { ip, node, mac, interface: name, ownMac })
     return addSplits(splitBrains, [{ ip, node, reason: "GossipSplit", message, lastSeenMs: nowMs }])
   }
   if (event.kind !== "contested" && event.kind !== "yielded") return splitBrains
@@ -52,7 +52,7 @@ function addSplits(known: DetectedSplitBrains, more: readonly SplitBrainRecord[]
 /** Refreshes the timestamp of each ongoing split brain, and removes those without recent evidence. */
 export function refreshDetectedSplitBrains(
   before: DetectedSplitBrains,
-  { conflicts, macs, yielded, liveMembers }: GossipAndArpNdpState,
+  { conflicts, macs, yielded, liveMembers }: NetworkHealthObservations,
   self: string,
   nowMs: number,
 ): DetectedSplitBrains {
@@ -64,7 +64,7 @@ export function refreshDetectedSplitBrains(
         ip,
         node,
         reason: "BothAnnounce",
-        message: describeSplitBrainSeenByWitness(self, macs, conflict),
+        message: describeSplitBrainDetectedInRedis(self, macs, conflict),
         lastSeenMs: nowMs,
       },
     ]
@@ -84,7 +84,7 @@ export function refreshDetectedSplitBrains(
 export function listSplitBrainServiceProblems(
   splitBrains: DetectedSplitBrains,
   services: ReadonlyMap<ServiceKey, AnnounceableService>,
-  networkState: GossipAndArpNdpState,
+  networkState: NetworkHealthObservations,
 ): readonly DetectedServiceProblem[] {
   const yielded = new Set(networkState.yielded)
   if (splitBrains.size === 0 && yielded.size === 0) return []

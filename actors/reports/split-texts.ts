@@ -20,14 +20,14 @@ interface ObservedClaim {
 }
 
 /** Builds the Event and condition message for a node that still announces an address although gossip considers it dead. */
-export const describeSplitBrainWithDeadMember = (
+export const describeSplitBrainFromGossipPartition = (
   self: string,
   { ip, node, mac, interface: name, ownMac }: ObservedClaim,
 ): string =>
   `split brain: node "${node}" announces ${ip} on ${name} with MAC ${mac}, although gossip on node "${self}" (${ownMac}) considers "${node}" dead`
 
 /** Builds the Event and condition message for a split brain that the witness (an external store) detected. */
-export const describeSplitBrainSeenByWitness = (
+export const describeSplitBrainDetectedInRedis = (
   self: string,
   ownMacs: readonly string[],
   { ip, node, macs, epoch, ownEpoch }: SplitBrainAddressConflict,

@@ -1,29 +1,29 @@
 import { isDeepStrictEqual } from "node:util"
 import {
-  type ClusterApi,
+  type KubernetesWatchAndWriteApi,
   type DesiredServiceConditions,
-  type ServiceReportWithRenewTime,
+  type ReceivedServiceProblemsReport,
   speakerReportTtlMs,
 } from "../../config/cluster-api.ts"
-import type { ServiceCondition, ServiceFacts, ServiceKey } from "../../config/facts.ts"
+import type { ServiceCondition, ParsedService, ServiceKey } from "../../config/facts.ts"
 import type { Actor, ActorContext } from "../../supervision/actor.ts"
 import { type KubernetesWatchMessage, kubernetesWatchActor } from "../api.ts"
 import {
   serviceSplitBrainCondition,
-  type SpeakerProblemReport,
-  type ServiceProblemToConditionMapping,
+  type ServiceProblemReportedBySpeaker,
+  type ServiceConditionDefinition,
   decideServiceCondition,
   serviceReachableCondition,
 } from "../../decisions/service-conditions.ts"
 
 export interface ServiceConditionsActorConfig {
-  readonly api: ClusterApi
+  readonly api: KubernetesWatchAndWriteApi
 }
 
 type Message = KubernetesWatchMessage | { readonly kind: "reconcile" }
 
 interface ReceivedReport {
-  readonly report: ServiceReportWithRenewTime
+  readonly report: ReceivedServiceProblemsReport
   readonly atMs: number
   readonly isFresh: boolean
 }
@@ -35,7 +35,7 @@ interface KnownService {
 }
 
 interface ServiceConditionsState {
-  readonly api: ClusterApi
+  readonly api: KubernetesWatchAndWriteApi
   /** The Services whose status has a `SplitBrain` or `Reachable` condition. */
   readonly services: Map<ServiceKey, KnownService>
   /**
@@ -87,7 +87,7 @@ export const serviceConditionsActor: Actor<ServiceConditionsActorConfig, Service
 function updateService(
   { services, received }: ServiceConditionsState,
   key: ServiceKey,
-  service: ServiceFacts | undefined,
+  service: ParsedService | undefined,
 ): boolean {
   const present = kinds.flatMap(({ type }) => {
     const condition = service?.conditions?.[type]
@@ -102,7 +102,7 @@ function updateService(
 
 function onReports(
   state: ServiceConditionsState,
-  reports: readonly ServiceReportWithRenewTime[],
+  reports: readonly ReceivedServiceProblemsReport[],
   context: ActorContext<Message>,
 ): void {
   const { received, hasListedReports } = state
@@ -138,7 +138,7 @@ function reconcile(state: ServiceConditionsState, context: ActorContext<Message>
  * condition's definition has no `event`.
  */
 function recordEvents(
-  { type, status, event }: ServiceProblemToConditionMapping,
+  { type, status, event }: ServiceConditionDefinition,
   { services, api }: ServiceConditionsState,
   wanted: DesiredServiceConditions["services"],
   before: DesiredServiceConditions["services"],
@@ -155,7 +155,7 @@ function recordEvents(
 }
 
 function decideConditions(
-  kind: ServiceProblemToConditionMapping,
+  kind: ServiceConditionDefinition,
   { services }: ServiceConditionsState,
   unexpired: readonly ReceivedReport[],
 ): DesiredServiceConditions["services"] {
@@ -168,7 +168,7 @@ function decideConditions(
     const known = services.get(key)
     const reported = claims.get(key) ?? []
     const uid = known?.uid ?? reported[0]?.uid
-    const matching: readonly SpeakerProblemReport[] = reported.filter((claim) => claim.uid === uid)
+    const matching: readonly ServiceProblemReportedBySpeaker[] = reported.filter((claim) => claim.uid === uid)
     const condition = decideServiceCondition(kind, known?.conditions[kind.type], matching)
     if (uid !== undefined && condition !== undefined) wanted.set(key, { uid, condition })
   }

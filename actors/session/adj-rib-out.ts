@@ -13,7 +13,7 @@ import { adjRibOutNeedsResendMarker } from "../../protocols/bgp/rib-view.ts"
 import { buildEndOfRib } from "../../protocols/bgp/update.ts"
 import type { IpFamily } from "../../protocols/ip.ts"
 import type { BgpConnection } from "./connection.ts"
-import type { BgpRouteGroup } from "./messages.ts"
+import type { BgpRoutesWithSameAttributes } from "./messages.ts"
 
 /** Routes sent to this peer, and pending UPDATEs (RFC 4271 §3.2). Exists while the session is established. */
 export interface AdjRibOut {
@@ -67,7 +67,7 @@ export const createAdjRibOut = (context: BgpUpdateEncodingParameters, endOfRibDu
 })
 
 /** Sets the desired routes, and recomputes the pending UPDATEs from the routes already sent. */
-export function setRoutesToAdvertise(ribOut: AdjRibOut, routes: readonly BgpRouteGroup[]): AdjRibOut {
+export function setRoutesToAdvertise(ribOut: AdjRibOut, routes: readonly BgpRoutesWithSameAttributes[]): AdjRibOut {
   const { context, sent } = ribOut
   const diff = diffAdjRibOut(routes, sent, context, ribOut.sentBaseline)
   const { refused, wanted, baseline } = diff

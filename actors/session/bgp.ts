@@ -12,9 +12,9 @@ import type {
   BfdStatesByBgpPeer,
   BgpSessionReport,
 } from "./messages.ts"
-import { type KernelRoutesReportMessage, kernelRoutesActor, type KernelRoutesActorMessage } from "./kernel-routes.ts"
+import { type KernelRouteSyncStatusMessage, kernelRoutesActor, type KernelRoutesActorMessage } from "./kernel-routes.ts"
 import type { RoutesImportedFromBgpPeer } from "./kernel-plan.ts"
-import type { BgpListenerReportMessage } from "./listener.ts"
+import type { BgpListenSocketStatusMessage } from "./listener.ts"
 import { type BgpListenersById, reconcileBgpListeners } from "./listeners.ts"
 import { emptyAdvertisedRoutesReport } from "./routes-report.ts"
 import { bgpPeerActor } from "./peer.ts"
@@ -36,8 +36,8 @@ export interface BgpActorConfig {
 type Message =
   | BgpCommand
   | BgpPeerActorEvent
-  | BgpListenerReportMessage
-  | KernelRoutesReportMessage
+  | BgpListenSocketStatusMessage
+  | KernelRouteSyncStatusMessage
   | { readonly kind: "kernel-started" }
   | { readonly kind: "listener-started"; readonly id: string }
   | { readonly kind: "peer-started"; readonly name: string }

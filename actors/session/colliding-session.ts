@@ -4,7 +4,7 @@ import {
   createBgpSession,
   type BgpSession,
   type BgpSessionConfig,
-  step,
+  stepBgpStateMachine,
 } from "../../protocols/bgp/session.ts"
 import type { ActorContext } from "../../supervision/actor.ts"
 import type { BgpConnection } from "./connection.ts"
@@ -52,7 +52,7 @@ export function stepCollidingBgpSessionFsm(
   connection: BgpConnection | undefined,
   context: ActorContext<BgpCollisionTimerExpiredMessage>,
 ): CollidingBgpSession | undefined {
-  const [session, effects] = step(before, event, context.environment.random.u32())
+  const [session, effects] = stepBgpStateMachine(before, event, context.environment.random.u32())
   let isClosed = false
   for (const effect of effects) isClosed = perform(effect, connection, context) || isClosed
   return isClosed ? undefined : { session, connection: number }

@@ -1,4 +1,4 @@
-import type { Endpoint, NetworkError } from "../../common/host-network.ts"
+import type { IpAndPort, NetworkError } from "../../common/host-network.ts"
 import { BgpMessageSplitter } from "../../protocols/bgp/framing.ts"
 import type { BgpNotification } from "../../protocols/bgp/notification.ts"
 import { supportsFourOctetAs } from "../../protocols/bgp/open.ts"
@@ -16,8 +16,8 @@ export interface BgpConnection {
   /** Local address. Undefined until the connection is open. */
   readonly local: Ip | undefined
   /** The local address and port of the connection. */
-  readonly localEnd: Endpoint | undefined
-  readonly remoteEnd: Endpoint
+  readonly localEnd: IpAndPort | undefined
+  readonly remoteEnd: IpAndPort
   /** All addresses of the interface that has this connection's local address. */
   readonly interfaceAddresses: readonly string[]
   send(message: OutgoingBgpMessage): boolean

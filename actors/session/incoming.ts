@@ -1,11 +1,11 @@
-import type { Endpoint, NetworkError } from "../../common/host-network.ts"
+import type { IpAndPort, NetworkError } from "../../common/host-network.ts"
 import { encode } from "../../protocols/bgp/packet.ts"
 import type { BgpNotification } from "../../protocols/bgp/notification.ts"
 import type { TcpConnection, TcpHandlers, ActorEnvironment } from "../../supervision/environment.ts"
 
 /** An accepted connection. It buffers input until a session adopts it. */
 export interface InboundBgpConnection {
-  readonly remote: Endpoint
+  readonly remote: IpAndPort
   /** Hands the open TCP connection over to a BGP session. Call it only once. `handlers.opened` is not called. */
   take(handlers: TcpHandlers): TcpConnection
   /** Closes the connection, after the NOTIFICATION if there is one. */

@@ -39,7 +39,7 @@ export interface RoutesImportedFromBgpPeer {
  * The prefixes that this node advertises to one peer. Packets with a source address in these prefixes are routed by `table`,
  * which holds the routes imported from that peer.
  */
-export interface SourcePrefixesForRoutingTable {
+export interface SourceBasedRoutingPolicy {
   readonly table: number
   readonly prefixes: readonly string[]
   /**
@@ -73,7 +73,7 @@ export const toRoutingRuleKey = ({ from, table, priority, suppressPrefixLength }
 /** Selects, for each prefix and table, the best route with a reachable next hop (RFC 4271 §9.1.2, §9.1.2.1). */
 export function planKernelRoutes(
   imports: readonly RoutesImportedFromBgpPeer[],
-  announced: readonly SourcePrefixesForRoutingTable[],
+  announced: readonly SourceBasedRoutingPolicy[],
   resolveNextHop: NextHopResolver,
 ): KernelRoutingPlan {
   const candidates = new Map<
@@ -119,9 +119,7 @@ const selectDistinctHops = (hops: readonly NextHop[]): readonly NextHop[] =>
   [...new Map(hops.map((hop) => [toHopKey(hop), hop])).values()].slice(0, maxNextHops)
 
 /** Returns the policy routing rules for the given source prefixes, which are aggregated so that few rules are needed. */
-function planRules(
-  announced: readonly SourcePrefixesForRoutingTable[],
-): Pick<KernelRoutingPlan, "rules" | "omittedRules"> {
+function planRules(announced: readonly SourceBasedRoutingPolicy[]): Pick<KernelRoutingPlan, "rules" | "omittedRules"> {
   const rules = new Map<string, KernelRoutingRule>()
   let omittedRules = 0
   const add = (rule: KernelRoutingRule): void => {

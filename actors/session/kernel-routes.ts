@@ -6,7 +6,7 @@ import { isIpv6LinkLocal } from "../../protocols/ip.ts"
 import type { Actor, ActorContext } from "../../supervision/actor.ts"
 import type { ActorRef } from "../../supervision/reference.ts"
 import {
-  type SourcePrefixesForRoutingTable,
+  type SourceBasedRoutingPolicy,
   diffKernelRoutesAndRules,
   type KernelRoutingPlan,
   maxRoutingRules,
@@ -19,10 +19,10 @@ import {
 import type { KernelRoutesReport } from "./messages.ts"
 
 export interface KernelRoutesActorConfig {
-  readonly parent: ActorRef<KernelRoutesReportMessage>
+  readonly parent: ActorRef<KernelRouteSyncStatusMessage>
 }
 
-export interface KernelRoutesReportMessage {
+export interface KernelRouteSyncStatusMessage {
   readonly kind: "kernel"
   readonly report: KernelRoutesReport
 }
@@ -32,7 +32,7 @@ export type KernelRoutesActorMessage =
   | {
       readonly kind: "desired"
       readonly imports: readonly RoutesImportedFromBgpPeer[]
-      readonly announced: readonly SourcePrefixesForRoutingTable[]
+      readonly announced: readonly SourceBasedRoutingPolicy[]
     }
   | { readonly kind: "reconcile" }
   | { readonly kind: "more" }
@@ -46,7 +46,7 @@ interface KernelRoutesState {
   desired:
     | {
         readonly imports: readonly RoutesImportedFromBgpPeer[]
-        readonly announced: readonly SourcePrefixesForRoutingTable[]
+        readonly announced: readonly SourceBasedRoutingPolicy[]
       }
     | undefined
   plan: KernelRoutingPlan | undefined

@@ -4,7 +4,7 @@ import type { Actor, ActorContext } from "../../supervision/actor.ts"
 import type { ActorRef } from "../../supervision/reference.ts"
 import type { TcpAuthenticationKey, TcpListenOptions, TcpListener } from "../../supervision/environment.ts"
 import { type InboundBgpConnection, createInboundTcpHandlers } from "./incoming.ts"
-import type { BgpListenerReport } from "./messages.ts"
+import type { BgpListenSocketStatus } from "./messages.ts"
 import { describeNetworkError } from "./network-error.ts"
 import type { BgpPeerActorMessage } from "./peer-state.ts"
 
@@ -19,13 +19,13 @@ import type { BgpPeerActorMessage } from "./peer-state.ts"
 export interface BgpListenerConfig {
   readonly id: string
   readonly at: Pick<TcpListenOptions, "address" | "port" | "device">
-  readonly parent: ActorRef<BgpListenerReportMessage>
+  readonly parent: ActorRef<BgpListenSocketStatusMessage>
 }
 
-export interface BgpListenerReportMessage {
+export interface BgpListenSocketStatusMessage {
   readonly kind: "listener"
   readonly id: string
-  readonly report: BgpListenerReport
+  readonly report: BgpListenSocketStatus
 }
 
 /** A peer that may connect, with the key that must sign its connection. */
@@ -227,7 +227,7 @@ function report(state: ListenerState, context: ActorContext<BgpListenerMessage>)
   context.send(config.parent, {
     kind: "listener",
     id: config.id,
-    report: omitUndefined<BgpListenerReport>({
+    report: omitUndefined<BgpListenSocketStatus>({
       address,
       port: listener?.local.port ?? port,
       vrf: device,

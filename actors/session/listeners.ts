@@ -8,14 +8,14 @@ import {
   type BgpListenerMessage,
   getWildcardForListenAddress,
 } from "./listener.ts"
-import type { DesiredBgpPeer, BgpListenerReport } from "./messages.ts"
+import type { DesiredBgpPeer, BgpListenSocketStatus } from "./messages.ts"
 import type { BgpPeerActorMessage } from "./peer-state.ts"
 import { computeMinimumTtlForHops } from "./transport.ts"
 
 interface RunningBgpListener {
   readonly ref: ActorRef<BgpListenerMessage>
   readonly admissions: readonly AllowedInboundBgpPeer[]
-  readonly report?: BgpListenerReport
+  readonly report?: BgpListenSocketStatus
 }
 /** Listener actors by ID: `listener:FAMILY:PORT[:VRF]`. */
 export type BgpListenersById = ReadonlyMap<string, RunningBgpListener>

@@ -2,7 +2,7 @@ import type { FrrPeerSettings, BgpPeerSessionSettings } from "../../config/snaps
 import type { AdvertisedRoute } from "../../decisions/announcement/route.ts"
 import type { RouteRejectionReason } from "../../protocols/bgp/rib-in.ts"
 import type { IpFamily } from "../../protocols/ip.ts"
-import type { DesiredStateUpdate } from "../../supervision/desired-state.ts"
+import type { DesiredStateMapUpdate } from "../../supervision/desired-state.ts"
 import type { ActorRef } from "../../supervision/reference.ts"
 import type { TcpAoMasterKeyTuple } from "../../supervision/environment.ts"
 
@@ -25,7 +25,7 @@ export type BgpCommand =
  */
 export interface DesiredBgpPeersUpdate {
   readonly kind: "peers-update"
-  readonly update: DesiredStateUpdate<DesiredBgpPeersWithoutRoutes, string, AdvertisedRoutesForPrefix>
+  readonly update: DesiredStateMapUpdate<DesiredBgpPeersWithoutRoutes, string, AdvertisedRoutesForPrefix>
 }
 
 /** The desired BGP sessions, without their routes. */
@@ -43,7 +43,7 @@ export interface DesiredBgpPeer {
    * The routes to advertise, grouped by path attributes. A prefix that is in several groups gets the communities of all those
    * groups, and the other attributes of the first one.
    */
-  readonly routes: readonly BgpRouteGroup[]
+  readonly routes: readonly BgpRoutesWithSameAttributes[]
   /**
    * True if the node is drained. Removed routes are then first advertised with GRACEFUL_SHUTDOWN (RFC 8326), and
    * withdrawn later.
@@ -72,7 +72,7 @@ export interface BgpPeerSettings extends Omit<BgpPeerSessionSettings, "password"
 }
 
 /** Prefixes that share their path attributes. Grouping makes messages between threads much cheaper. */
-export interface BgpRouteGroup {
+export interface BgpRoutesWithSameAttributes {
   readonly localPref: number
   /** Sorted communities, such as `65000:1`. */
   readonly communities: readonly string[]
@@ -89,7 +89,7 @@ export interface BgpBackendStatusReport {
   readonly kind: "bgp-report"
   readonly sessions: readonly BgpSessionReport[]
   /** The sockets that listen for inbound BGP connections. Absent if there are none. */
-  readonly listeners?: readonly BgpListenerReport[]
+  readonly listeners?: readonly BgpListenSocketStatus[]
   /** The state of the imported routes in the kernel. Absent if this backend does not manage kernel routes. */
   readonly kernel?: KernelRoutesReport
   /** The reason why FRR has not applied its configuration, if any. */
@@ -118,7 +118,7 @@ export interface KernelRoutesReport {
 }
 
 /** One listening socket for inbound BGP connections. */
-export interface BgpListenerReport {
+export interface BgpListenSocketStatus {
   readonly address: string
   readonly port: number
   readonly vrf?: string
@@ -220,7 +220,7 @@ export interface AdvertisedRoutesReport {
   readonly refused: readonly { readonly prefix: string; readonly reason: string }[]
 }
 
-interface SentRouteGroup extends Omit<BgpRouteGroup, "prefixes"> {
+interface SentRouteGroup extends Omit<BgpRoutesWithSameAttributes, "prefixes"> {
   /** The prefixes that were advertised to the peer. */
   readonly sent: readonly string[]
   /** The prefixes that have not been advertised to the peer yet. */

@@ -1,5 +1,5 @@
 import { omitUndefined } from "../../common/omit-undefined.ts"
-import { type BgpFsmEffect, type BgpFsmEvent, step } from "../../protocols/bgp/session.ts"
+import { type BgpFsmEffect, type BgpFsmEvent, stepBgpStateMachine } from "../../protocols/bgp/session.ts"
 import { describeBgpSessionDownReason, type BgpSessionDownReason } from "../../protocols/bgp/down-reason.ts"
 import type { IpFamily } from "../../protocols/ip.ts"
 import {
@@ -25,7 +25,7 @@ export function stepBgpSession(
   context: BgpPeerActorContext,
 ): BgpPeerActorState {
   if (state.session === undefined) return state
-  const [session, effects] = step(state.session, event, context.environment.random.u32())
+  const [session, effects] = stepBgpStateMachine(state.session, event, context.environment.random.u32())
   const opens = event.kind === "open" ? { ...state.opens, received: listCapabilities(event.open) } : state.opens
   const next = effects.reduce<BgpPeerActorState>(
     (current, effect) => performBgpSessionEffect(current, effect, context),

@@ -15,7 +15,7 @@ import type {
   DesiredBgpPeer,
   LastBgpNotification,
   BgpPeerBfdState,
-  BgpRouteGroup,
+  BgpRoutesWithSameAttributes,
   AdvertisedRoutesReport,
   BgpSessionReport,
 } from "./messages.ts"
@@ -95,7 +95,7 @@ export interface BgpPeerActorState {
   /** The number of received routes that were rejected, by reason, across all sessions with this peer. Mutated in place. */
   readonly rejected: RejectedRouteCounts
   /** Routes that are advertised with GRACEFUL_SHUTDOWN before they are withdrawn (RFC 8326 §4). */
-  readonly gracefulShutdownRoutes?: readonly BgpRouteGroup[]
+  readonly gracefulShutdownRoutes?: readonly BgpRoutesWithSameAttributes[]
   readonly isClosing: boolean
   readonly sinceMs: number
   readonly lostMs?: number

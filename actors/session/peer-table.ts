@@ -1,11 +1,11 @@
 import type { ActorContext } from "../../supervision/actor.ts"
-import { DesiredStateReplica } from "../../supervision/desired-state.ts"
+import { DesiredStateMapReplica } from "../../supervision/desired-state.ts"
 import type {
   DesiredBgpPeer,
   DesiredBgpPeersWithoutRoutes,
   DesiredBgpPeersUpdate,
   AdvertisedRoutesForPrefix,
-  BgpRouteGroup,
+  BgpRoutesWithSameAttributes,
 } from "./messages.ts"
 import { applyPrefixChangesToRouteGroups, groupPeerRoutesByPathAttributes } from "./route-groups.ts"
 
@@ -17,7 +17,7 @@ const maxPatchedPrefixes = 256
 
 /** Receives incremental route updates, which are keyed by prefix, and computes the desired routes of each BGP peer. */
 export class DesiredBgpPeerTable {
-  readonly #replica = new DesiredStateReplica<DesiredBgpPeersWithoutRoutes, string, AdvertisedRoutesForPrefix>()
+  readonly #replica = new DesiredStateMapReplica<DesiredBgpPeersWithoutRoutes, string, AdvertisedRoutesForPrefix>()
   #peers: readonly DesiredBgpPeer[] = []
 
   /**
@@ -57,8 +57,8 @@ const defaultLocalPref = 100
 /** Gives iBGP routes without a LOCAL_PREF the default that FRR uses. Does nothing if the backend is FRR. */
 function withDefaultLocalPref(
   { session, frr }: DesiredBgpPeersWithoutRoutes[number],
-  groups: readonly BgpRouteGroup[],
-): readonly BgpRouteGroup[] {
+  groups: readonly BgpRoutesWithSameAttributes[],
+): readonly BgpRoutesWithSameAttributes[] {
   const isInternal = session.peerASN === "internal" || session.peerASN === session.myASN
   if (!isInternal || frr !== undefined) return groups
   return groups.map((group) => ({ ...group, localPref: group.localPref || defaultLocalPref }))

@@ -1,4 +1,4 @@
-import type { Endpoint } from "../../common/host-network.ts"
+import type { IpAndPort } from "../../common/host-network.ts"
 import { describeNotification } from "../../protocols/bgp/notification.ts"
 import { getCapabilityCode } from "../../protocols/bgp/capability.ts"
 import { describeCapability } from "../../protocols/bgp/capability-text.ts"
@@ -60,8 +60,8 @@ export const listCapabilities = ({ capabilities }: BgpOpenMessage): readonly Bgp
 
 function buildTransportReport(
   settings: BgpPeerSettings,
-  local: Endpoint | undefined,
-  remote: Endpoint = settings,
+  local: IpAndPort | undefined,
+  remote: IpAndPort = settings,
 ): BgpTcpConnectionReport {
   const { password, authentication, ttlSecurityHops, interface: device, vrf } = settings
   return omitUndefined({

@@ -1,8 +1,8 @@
 import { findLowerBoundIndex, setOrDelete } from "../../common/collections.ts"
-import type { BgpRouteGroup } from "./messages.ts"
+import type { BgpRoutesWithSameAttributes } from "./messages.ts"
 import type { AdvertisedRoute } from "../../decisions/announcement/route.ts"
 
-type Attributes = Omit<BgpRouteGroup, "prefixes">
+type Attributes = Omit<BgpRoutesWithSameAttributes, "prefixes">
 
 /**
  * Groups a peer's routes by path attributes, in a deterministic order. Routes for the same prefix are merged into one, which has
@@ -11,7 +11,7 @@ type Attributes = Omit<BgpRouteGroup, "prefixes">
 export function groupPeerRoutesByPathAttributes(
   peer: string,
   advertised: Iterable<AdvertisedRoute>,
-): readonly BgpRouteGroup[] {
+): readonly BgpRoutesWithSameAttributes[] {
   const byPrefix = new Map<string, Attributes>()
   for (const route of advertised) {
     const { prefix, peers } = route
@@ -40,12 +40,15 @@ const toGroupKey = ({ localPref, communities, med, prepend }: Attributes): strin
  * the same objects.
  */
 export function applyPrefixChangesToRouteGroups(
-  groups: readonly BgpRouteGroup[],
-  removed: readonly BgpRouteGroup[],
-  added: readonly BgpRouteGroup[],
-): readonly BgpRouteGroup[] {
+  groups: readonly BgpRoutesWithSameAttributes[],
+  removed: readonly BgpRoutesWithSameAttributes[],
+  added: readonly BgpRoutesWithSameAttributes[],
+): readonly BgpRoutesWithSameAttributes[] {
   const byKey = new Map(groups.map((group) => [toGroupKey(group), group]))
-  const patch = (change: BgpRouteGroup, edit: (prefixes: string[], index: number, prefix: string) => unknown) => {
+  const patch = (
+    change: BgpRoutesWithSameAttributes,
+    edit: (prefixes: string[], index: number, prefix: string) => unknown,
+  ) => {
     const key = toGroupKey(change)
     const prefixes = byKey.get(key)?.prefixes.slice() ?? []
     for (const prefix of change.prefixes) edit(prefixes, findLowerBoundIndex(prefixes, prefix), prefix)

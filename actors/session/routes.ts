@@ -1,8 +1,8 @@
 import type { NegotiatedBgpParameters } from "../../protocols/bgp/negotiation.ts"
-import { maxExtendedMessageLength, maxBgpMessageLength } from "../../protocols/bgp/packet.ts"
+import { maxExtendedBgpMessageBytes, maxBgpMessageLength } from "../../protocols/bgp/packet.ts"
 import type { BgpUpdateEncodingParameters } from "../../protocols/bgp/rib-out.ts"
 import type { Ip } from "../../protocols/ip.ts"
-import type { BgpRouteGroup, BgpPeerSettings } from "./messages.ts"
+import type { BgpRoutesWithSameAttributes, BgpPeerSettings } from "./messages.ts"
 import { selectNextHops } from "./next-hops.ts"
 import { listBgpSessionIpFamilies } from "./offer.ts"
 
@@ -20,7 +20,7 @@ export const buildBgpUpdateEncodingParameters = (
   myASN: settings.myASN,
   peerASN: negotiated.peerASN,
   fourOctet: negotiated.fourOctet,
-  limit: negotiated.extendedMessage ? maxExtendedMessageLength : maxBgpMessageLength,
+  limit: negotiated.extendedMessage ? maxExtendedBgpMessageBytes : maxBgpMessageLength,
   nextHops: selectNextHops({
     local,
     peer: settings.address,
@@ -34,7 +34,7 @@ export const buildBgpUpdateEncodingParameters = (
 const gracefulShutdown = "65535:0"
 
 /** Gives routes the lowest preference: LOCAL_PREF 0 for iBGP, and the GRACEFUL_SHUTDOWN community for eBGP. */
-export const markRoutesForGracefulShutdown = (group: BgpRouteGroup): BgpRouteGroup => ({
+export const markRoutesForGracefulShutdown = (group: BgpRoutesWithSameAttributes): BgpRoutesWithSameAttributes => ({
   ...group,
   localPref: 0,
   communities: [...new Set([...group.communities, gracefulShutdown])],
@@ -42,9 +42,9 @@ export const markRoutesForGracefulShutdown = (group: BgpRouteGroup): BgpRouteGro
 
 /** Returns the advertised routes that are no longer desired, marked with GRACEFUL_SHUTDOWN. */
 export function markRemovedRoutesForGracefulShutdown(
-  before: readonly BgpRouteGroup[],
-  wanted: readonly BgpRouteGroup[],
-): readonly BgpRouteGroup[] {
+  before: readonly BgpRoutesWithSameAttributes[],
+  wanted: readonly BgpRoutesWithSameAttributes[],
+): readonly BgpRoutesWithSameAttributes[] {
   const desiredPrefixes = new Set(wanted.flatMap(({ prefixes }) => prefixes))
   return before.flatMap((group) => {
     const prefixes = group.prefixes.filter((prefix) => !desiredPrefixes.has(prefix))
@@ -53,7 +53,10 @@ export function markRemovedRoutesForGracefulShutdown(
 }
 
 /** Counts the prefixes in `routes` whose address family is enabled for the peer. */
-export function countPrefixesInPeerFamilies(settings: BgpPeerSettings, routes: readonly BgpRouteGroup[]): number {
+export function countPrefixesInPeerFamilies(
+  settings: BgpPeerSettings,
+  routes: readonly BgpRoutesWithSameAttributes[],
+): number {
   const families = listBgpSessionIpFamilies(settings)
   const all = routes.reduce((sum, { prefixes }) => sum + prefixes.length, 0)
   if (families.length === 2) return all

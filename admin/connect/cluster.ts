@@ -1,12 +1,12 @@
 import { existsSync, readFileSync } from "node:fs"
 import { omitUndefined } from "../../common/omit-undefined.ts"
 import {
-  getLabApiSocketPath,
-  isLabName,
-  isLabRootDirectoryTrusted,
-  getLabDirectory,
-  findLabByKubeconfig,
-  listRunningLabs,
+  getTestLabApiSocketPath,
+  isTestLabName,
+  isTestLabRootOwnedByCurrentUser,
+  getTestLabDirectory,
+  findTestLabNameByKubeconfig,
+  listRunningTestLabs,
 } from "./local-labs.ts"
 import type { ApiServerClient } from "../../kubernetes/client/cluster.ts"
 import { findDefaultKubeconfig } from "../../kubernetes/client/default-config.ts"
@@ -43,21 +43,21 @@ export async function selectCluster({
     if (kubeconfig !== undefined || context !== undefined)
       throw new UserError("--lab cannot be combined with --kubeconfig or --context.")
     const selection = selectLab(lab)
-    if (isLabName(lab) && isLabRootDirectoryTrusted() && existsSync(selection.kubeconfig))
+    if (isTestLabName(lab) && isTestLabRootOwnedByCurrentUser() && existsSync(selection.kubeconfig))
       return selection.lab === undefined ? selection : { ...selection, context: labContext }
-    const running = listRunningLabs()
+    const running = listRunningTestLabs()
     const others = running.length === 0 ? "No lab is running." : `Available: ${running.join(", ")}.`
     throw new UserError(`--lab ${lab}: lab not found. ${others}`)
   }
   const defaultFiles = kubeconfig === undefined ? findDefaultKubeconfig() : [kubeconfig]
   if (defaultFiles === undefined && context === undefined) {
-    const running = listRunningLabs()
+    const running = listRunningTestLabs()
     if (running.length > 1)
       throw new UserError(`Several labs are running. Select one with --lab: ${running.join(", ")}`)
     return running[0] === undefined ? {} : selectLab(running[0])
   }
   const [file, ...others] = defaultFiles === "pod" || defaultFiles === undefined ? [] : defaultFiles
-  const owner = file === undefined || others.length > 0 ? undefined : findLabByKubeconfig(file)
+  const owner = file === undefined || others.length > 0 ? undefined : findTestLabNameByKubeconfig(file)
   const isLab = file !== undefined && owner !== undefined && (context ?? readCurrentContext(file)) === labContext
   const selectedLab = isLab ? selectLab(owner) : undefined
   return omitUndefined({ ...selectedLab, kubeconfig: kubeconfig ?? selectedLab?.kubeconfig, context })
@@ -76,9 +76,9 @@ function readCurrentContext(file: string): string | undefined {
 
 /** Returns a local test cluster's kubeconfig path. If `troupe lab` started the cluster, also sets `lab` to the cluster's name. */
 function selectLab(name: string) {
-  const directory = getLabDirectory(name)
+  const directory = getTestLabDirectory(name)
   const kubeconfig = `${directory}/kubeconfig`
-  return existsSync(getLabApiSocketPath({ directory })) ? { lab: name, kubeconfig } : { kubeconfig }
+  return existsSync(getTestLabApiSocketPath({ directory })) ? { lab: name, kubeconfig } : { kubeconfig }
 }
 
 /**

@@ -4,10 +4,10 @@ import { podCollection } from "../../kubernetes/client/collections.ts"
 import { requestSpeakerDebugToken } from "../../kubernetes/client/debug-token.ts"
 import { readServiceAccountToken } from "../../kubernetes/client/service-account.ts"
 import { findDefaultKubeconfig } from "../../kubernetes/client/default-config.ts"
-import { getLabDebugSocketPath, getLabDirectory, formatLabTitle } from "./local-labs.ts"
-import { type DaemonPod, selectDaemonPods } from "./pods.ts"
+import { getTestLabDebugSocketPath, getTestLabDirectory, formatTestLabDisplayName } from "./local-labs.ts"
+import { type ControllerOrSpeakerPod, selectDaemonPods } from "./pods.ts"
 import { UserError } from "../../common/user-error.ts"
-import type { DaemonDebugEndpoint, DebugTokenSource } from "./debug-client.ts"
+import type { DaemonDebugEndpoint, BearerTokenProvider } from "./debug-client.ts"
 import { listApiCollection } from "../manifests/cluster.ts"
 import {
   type ClusterSelectionOptions,
@@ -18,7 +18,7 @@ import {
 import { defaultTroupeNamespace } from "./troupe-namespace.ts"
 
 /** A controller or speaker process, and the endpoint at which it serves debug requests. */
-export interface Daemon {
+export interface ControllerOrSpeakerProcess {
   /** The node name of a speaker, or the Pod name of a controller. It is empty if the daemon was selected by socket or address. */
   readonly name: string
   readonly component?: "controller" | "speaker"
@@ -36,7 +36,7 @@ export interface DaemonSelectionOptions extends ClusterSelectionOptions {
 
 /** The controllers and speakers that the options select. `lab` is set if they run in a `troupe lab`. */
 export interface SelectedControllersAndSpeakers {
-  readonly daemons: readonly Daemon[]
+  readonly daemons: readonly ControllerOrSpeakerProcess[]
   /** One message for each Pod that is not running. */
   readonly missing: readonly string[]
   readonly lab?: string
@@ -58,7 +58,7 @@ export async function withSelectedDaemons<T>(
   }
   const selection = await selectCluster(options)
   if (selection.lab !== undefined) {
-    const daemons = filterByNode(node, listLabDaemons(selection.lab), formatLabTitle(selection.lab))
+    const daemons = filterByNode(node, listLabDaemons(selection.lab), formatTestLabDisplayName(selection.lab))
     return use({ daemons, missing: [], lab: selection.lab })
   }
   if (isLocalSpeaker(options, selection)) {
@@ -112,7 +112,7 @@ async function listClusterDaemons(
   if (all.length === 0)
     throw new UserError(`No controller or speaker found in ${location}. Use --troupe-namespace for another namespace.`)
   const token = createDebugTokenSource(cluster, namespace)
-  const toDaemon = (pod: DaemonPod): Daemon => ({
+  const toDaemon = (pod: ControllerOrSpeakerPod): ControllerOrSpeakerProcess => ({
     name: getDaemonName(pod),
     component: pod.component,
     at: {
@@ -137,12 +137,12 @@ async function listClusterDaemons(
   }
 }
 
-const readTokenFromEnvironment: DebugTokenSource = async () => process.env["TROUPE_TOKEN"]
+const readTokenFromEnvironment: BearerTokenProvider = async () => process.env["TROUPE_TOKEN"]
 
 const tokenReuseMs = 60_000
 
 /** Returns a function that requests a bearer token for the speakers' debug endpoints. The token is cached for a minute. */
-function createDebugTokenSource(cluster: ApiServerClient, namespace: string): DebugTokenSource {
+function createDebugTokenSource(cluster: ApiServerClient, namespace: string): BearerTokenProvider {
   let cached: { readonly atMs: number; readonly token: ReturnType<typeof requestSpeakerDebugToken> } | undefined
   return async () => {
     if (cached === undefined || Date.now() - cached.atMs > tokenReuseMs)
@@ -153,15 +153,16 @@ function createDebugTokenSource(cluster: ApiServerClient, namespace: string): De
   }
 }
 
-const getDaemonName = ({ component, name, node }: DaemonPod): string =>
+const getDaemonName = ({ component, name, node }: ControllerOrSpeakerPod): string =>
   component === "speaker" && node !== "" ? node : name
-const compareByName = (a: Daemon, b: Daemon): number => (a.name < b.name ? -1 : 1)
+const compareByName = (a: ControllerOrSpeakerProcess, b: ControllerOrSpeakerProcess): number =>
+  a.name < b.name ? -1 : 1
 
 /**
  * Returns the speaker on `node`. If `node` is undefined, returns all daemons.
  * @throws {UserError} if the node has no speaker.
  */
-function filterByNode<T extends Pick<Daemon, "name" | "component">>(
+function filterByNode<T extends Pick<ControllerOrSpeakerProcess, "name" | "component">>(
   node: string | undefined,
   all: readonly T[],
   location: string,
@@ -178,16 +179,16 @@ function filterByNode<T extends Pick<Daemon, "name" | "component">>(
 
 const socketEnding = ".debug.sock"
 
-function listLabDaemons(lab: string): readonly Daemon[] {
+function listLabDaemons(lab: string): readonly ControllerOrSpeakerProcess[] {
   return fs
-    .readdirSync(getLabDirectory(lab))
+    .readdirSync(getTestLabDirectory(lab))
     .filter((file) => file.endsWith(socketEnding))
     .sort()
     .map((file) => file.slice(0, -socketEnding.length))
     .map((name) => ({
       name,
       component: name === "controller" ? "controller" : "speaker",
-      at: getLabDebugSocketPath({ directory: getLabDirectory(lab) }, name),
+      at: getTestLabDebugSocketPath({ directory: getTestLabDirectory(lab) }, name),
     }))
 }
 

@@ -1,11 +1,11 @@
 import http from "node:http"
 import type { Duplex } from "node:stream"
-import type { DrainStatus } from "../../actors/announcer/drain-messages.ts"
+import type { NodeDrainStatus } from "../../actors/announcer/drain-messages.ts"
 import type { ServiceAnnouncementStatus, SpeakerStatus, SpeakerStatusQuery } from "../../actors/announcer/messages.ts"
 import type { CapturedFrames } from "../../actors/capture/messages.ts"
 import type { DeadNodeDetectionStatus } from "../../actors/dead-nodes/messages.ts"
-import type { DaemonHistoryWithRequestTimes } from "../../actors/history/merge.ts"
-import type { DebugHistoryResponse } from "../../actors/history/messages.ts"
+import type { EventHistoryWithFetchTimestamps } from "../../actors/history/merge.ts"
+import type { EventHistoryHttpResponse } from "../../actors/history/messages.ts"
 import type { AdvertisedRoutesReport } from "../../actors/session/messages.ts"
 import { omitUndefined } from "../../common/omit-undefined.ts"
 import type {
@@ -23,14 +23,14 @@ import { describeSystemError } from "../../common/output.ts"
  */
 export type DaemonDebugEndpoint =
   | string
-  | { readonly host: string; readonly port: number; readonly token?: DebugTokenSource }
-  | { readonly name: string; readonly connect: () => Promise<Duplex>; readonly token?: DebugTokenSource }
+  | { readonly host: string; readonly port: number; readonly token?: BearerTokenProvider }
+  | { readonly name: string; readonly connect: () => Promise<Duplex>; readonly token?: BearerTokenProvider }
 
 /**
  * Returns the bearer token, if any, that authorizes packet captures and network probes on a speaker. Rejects with a UserError if
  * the user lacks the RBAC permission.
  */
-export type DebugTokenSource = () => Promise<string | undefined>
+export type BearerTokenProvider = () => Promise<string | undefined>
 
 /** The daemon's rate limit has rejected a request (HTTP 429). The request can be retried. */
 export class RateLimitError extends UserError {}
@@ -89,11 +89,11 @@ export async function killActor(endpoint: DaemonDebugEndpoint, path: string): Pr
  * Drains or undrains a speaker, or reads its drain status. Draining and undraining work only over the speaker's Unix socket.
  * @throws {UserError} if the speaker refuses.
  */
-export async function requestDrain(
+export async function sendNodeDrainOperation(
   endpoint: DaemonDebugEndpoint,
   operation: "status" | "drain" | "undo",
   isForced: boolean,
-): Promise<DrainStatus> {
+): Promise<NodeDrainStatus> {
   const method = { status: "GET", drain: "POST", undo: "DELETE" }[operation]
   return requestJson(endpoint, method, `/debug/drain${isForced ? "?force=true" : ""}`)
 }
@@ -144,10 +144,10 @@ export interface DaemonEventHistoryQuery {
 }
 
 /** Reads a daemon's history. */
-export async function fetchHistory(
+export async function fetchDaemonEventHistory(
   endpoint: DaemonDebugEndpoint,
   { subjects, includesFacts = false, sinceMs, after, waitSeconds = 0, signal }: DaemonEventHistoryQuery,
-): Promise<DaemonHistoryWithRequestTimes & { readonly history: DebugHistoryResponse }> {
+): Promise<EventHistoryWithFetchTimestamps & { readonly history: EventHistoryHttpResponse }> {
   const query = new URLSearchParams()
   for (const name of subjects) query.append("subject", name)
   if (includesFacts) query.set("facts", "true")
@@ -157,7 +157,7 @@ export async function fetchHistory(
   const requestedAtMs = Date.now()
   const timeoutMs = defaultTimeoutMs + waitSeconds * 1000
   const body = await sendRequest(endpoint, "GET", `/debug/history?${query.toString()}`, timeoutMs, signal)
-  return { requestedAtMs, receivedAtMs: Date.now(), history: JSON.parse(body) as DebugHistoryResponse }
+  return { requestedAtMs, receivedAtMs: Date.now(), history: JSON.parse(body) as EventHistoryHttpResponse }
 }
 
 const defaultTimeoutMs = 5_000

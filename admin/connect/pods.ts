@@ -11,7 +11,7 @@ import {
 import { readStreamTail, prependTruncationNote } from "./log-text.ts"
 
 /** A controller or speaker Pod. */
-export interface DaemonPod {
+export interface ControllerOrSpeakerPod {
   readonly name: string
   /** The Pod's node. It is empty until the Pod is scheduled. */
   readonly node: string
@@ -26,7 +26,7 @@ export interface DaemonPod {
 const components = ["controller", "speaker"] as const
 
 /** Selects controller and speaker Pods by their component label or container name. */
-export function selectDaemonPods(pods: readonly JsonObject[]): readonly DaemonPod[] {
+export function selectDaemonPods(pods: readonly JsonObject[]): readonly ControllerOrSpeakerPod[] {
   return pods.flatMap((pod) => {
     const metadata = getObjectAt(pod, "metadata")
     const labels = asStringMap(metadata["labels"])

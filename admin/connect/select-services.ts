@@ -22,7 +22,7 @@ export function getServiceKey(service: JsonObject): string {
 }
 
 /** Returns the addresses in a Service's `status.loadBalancer.ingress`. */
-export const getIngressAddresses = (service: JsonObject | undefined): readonly string[] =>
+export const getLoadBalancerIngressIps = (service: JsonObject | undefined): readonly string[] =>
   asArray(getObjectAt(service, "status", "loadBalancer")["ingress"]).flatMap(
     (ingress) => asString(getObjectAt(ingress)["ip"]) || [],
   )
@@ -65,7 +65,7 @@ export function selectServices(
   const namesakes = inScope.filter((service) => getServiceKey(service).endsWith(`/${name}`))
   const found =
     ip !== undefined
-      ? inScope.filter((service) => getIngressAddresses(service).some((address) => parseIp(address) === ip))
+      ? inScope.filter((service) => getLoadBalancerIngressIps(service).some((address) => parseIp(address) === ip))
       : key === undefined
         ? namesakes
         : inScope.filter((service) => getServiceKey(service) === key)

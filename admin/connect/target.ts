@@ -1,7 +1,7 @@
 import { UsageError } from "../../common/user-error.ts"
 
 /** The spellings of each resource type. The first is the one that help and completion show. */
-export const resourceTypeNames = {
+export const cliResourceTypeAliases = {
   service: ["services", "service", "svc"],
   pool: ["pools", "pool", "ipaddresspools", "ipaddresspool"],
   peer: ["peers", "peer", "bgppeers", "bgppeer"],
@@ -9,7 +9,7 @@ export const resourceTypeNames = {
 } as const
 
 /** A resource type that a command can take as an argument. */
-export type CliResourceType = keyof typeof resourceTypeNames
+export type CliResourceType = keyof typeof cliResourceTypeAliases
 
 /** The resource that a command's arguments select. Both fields are absent if there are no arguments. */
 export interface CliResourceArgument {
@@ -20,8 +20,8 @@ export interface CliResourceArgument {
 
 /** Parses a resource type or its abbreviation, such as `svc`. Returns undefined if the word is not a resource type. */
 export const parseResourceType = (word: string): CliResourceType | undefined =>
-  (Object.keys(resourceTypeNames) as CliResourceType[]).find((type) =>
-    resourceTypeNames[type].some((name) => name === word.toLowerCase()),
+  (Object.keys(cliResourceTypeAliases) as CliResourceType[]).find((type) =>
+    cliResourceTypeAliases[type].some((name) => name === word.toLowerCase()),
   )
 
 /**
@@ -46,5 +46,5 @@ export function parseResourceArgument(
 /** Returns the error for a resource type that a command does not take. */
 export const createUnknownResourceTypeError = (word: string, allowed: readonly CliResourceType[]): UsageError =>
   new UsageError(
-    `Unknown resource type "${word}". Available: ${allowed.map((type) => resourceTypeNames[type][0]).join(", ")}.`,
+    `Unknown resource type "${word}". Available: ${allowed.map((type) => cliResourceTypeAliases[type][0]).join(", ")}.`,
   )

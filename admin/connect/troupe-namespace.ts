@@ -17,7 +17,7 @@ const timeoutMs = 10_000
  *
  * @throws {UserError} if there are several installations and the kubeconfig's context selects none of them.
  */
-export async function findTroupeNamespace(
+export async function findInstallNamespace(
   options: ClusterSelectionOptions & { readonly troupeNamespace?: string },
   fallback = defaultTroupeNamespace,
 ): Promise<string> {

@@ -2,15 +2,15 @@ import { setMaxListeners } from "node:events"
 import { UserError } from "../../common/user-error.ts"
 import type { ServiceKey } from "../../config/facts.ts"
 import { combineSuccessiveDiagnoses, isDiagnosisConclusive } from "../../diagnosis/attempts.ts"
-import type { Diagnosis } from "../../diagnosis/diagnosis.ts"
-import { diagnose } from "../../diagnosis/diagnose.ts"
-import type { DiagnosisInput } from "../../diagnosis/input.ts"
+import type { ServiceReachabilityDiagnosis } from "../../diagnosis/diagnosis.ts"
+import { diagnoseServiceReachability } from "../../diagnosis/diagnose.ts"
+import type { ServiceDiagnosisInput } from "../../diagnosis/input.ts"
 import { parseIp } from "../../protocols/ip.ts"
 import { type ClusterSelectionOptions, selectCluster, withClusterClient } from "../connect/cluster.ts"
 import { parseServiceName } from "../connect/service-name.ts"
 import { gatherClusterState } from "./gather.ts"
-import { buildServiceDiagnosisInputs } from "./diagnosis-index.ts"
-import { ServiceProbeRunner } from "./prober.ts"
+import { buildDiagnosisInputsForAllServices } from "./diagnosis-index.ts"
+import { ServiceReachabilityProber } from "./prober.ts"
 
 /** Selects the cluster and the Services to diagnose, and controls the probes. */
 export interface ServiceDiagnosisRequest extends ClusterSelectionOptions {
@@ -37,7 +37,7 @@ export interface ServiceDiagnosisRequest extends ClusterSelectionOptions {
 export async function diagnoseServices(
   name: string | undefined,
   request: ServiceDiagnosisRequest,
-): Promise<readonly Diagnosis[]> {
+): Promise<readonly ServiceReachabilityDiagnosis[]> {
   const { namespace, only, from, lbClass, signal = new AbortController().signal } = request
   const installNamespace = request.troupeNamespace
   const resolveKey = name === undefined ? undefined : parseServiceName(name, namespace)
@@ -49,16 +49,16 @@ export async function diagnoseServices(
     const service = resolveKey?.(cluster.namespace ?? "default")
     const isSelected = (key: ServiceKey) =>
       (only?.has(key) ?? true) && (namespace === undefined || key.startsWith(`${namespace}/`))
-    const attempts = new Map<ServiceKey, readonly Diagnosis[]>()
+    const attempts = new Map<ServiceKey, readonly ServiceReachabilityDiagnosis[]>()
     let pending: Set<ServiceKey> | undefined
     do {
       const gathered = await gatherClusterState(cluster, selection, { installNamespace, lbClass, client, service })
-      const index = buildServiceDiagnosisInputs(gathered)
+      const index = buildDiagnosisInputsForAllServices(gathered)
       if (namespace !== undefined && !index.hasNamespace(namespace))
         throw new UserError(`Namespace ${namespace} not found.`)
       const keys = (pending ??= new Set(service === undefined ? index.services.filter(isSelected) : [service]))
       const skipped = request.probe === false ? "--no-probe" : gathered.unreachable
-      const prober = new ServiceProbeRunner(gathered.speakers, signal)
+      const prober = new ServiceReachabilityProber(gathered.speakers, signal)
       for (const key of keys) attempts.set(key, attempts.get(key) ?? [])
       const tests = [...keys].map(async (key) => {
         const input = index.getInput(key)
@@ -69,7 +69,7 @@ export async function diagnoseServices(
         const found =
           skipped === undefined
             ? await probeAndDiagnose(input, prober, earlier.at(-1))
-            : diagnose({ ...input, network: { kind: "skipped", reason: skipped } })
+            : diagnoseServiceReachability({ ...input, network: { kind: "skipped", reason: skipped } })
         const all = [...earlier, { ...found, warnings: [...found.warnings, ...gathered.unread] }]
         attempts.set(key, all)
         if (skipped !== undefined || isDiagnosisConclusive(all)) keys.delete(key)
@@ -82,12 +82,15 @@ export async function diagnoseServices(
 }
 
 async function probeAndDiagnose(
-  input: DiagnosisInput,
-  prober: ServiceProbeRunner,
-  previous: Diagnosis | undefined,
-): Promise<Diagnosis> {
-  const fromState = diagnose(input)
+  input: ServiceDiagnosisInput,
+  prober: ServiceReachabilityProber,
+  previous: ServiceReachabilityDiagnosis | undefined,
+): Promise<ServiceReachabilityDiagnosis> {
+  const fromState = diagnoseServiceReachability(input)
   const isAnnounced = fromState.steps.some(({ step, result }) => step === "announced" && result === "passed")
   if (!isAnnounced && fromState.cause !== "bgp-session-down") return fromState
-  return diagnose({ ...input, network: await prober.probe(input, previous?.cause?.startsWith("arp-") === true) })
+  return diagnoseServiceReachability({
+    ...input,
+    network: await prober.probe(input, previous?.cause?.startsWith("arp-") === true),
+  })
 }

@@ -1,11 +1,11 @@
 import { findPoolForServiceAddresses } from "../../decisions/announcement/service-pool.ts"
 import type { SpeakerStatus } from "../../actors/announcer/messages.ts"
-import type { ServiceFacts, ServiceKey } from "../../config/facts.ts"
+import type { ParsedService, ServiceKey } from "../../config/facts.ts"
 import type { ValidatedAddressPool } from "../../config/snapshot.ts"
 import type {
   AllocationPreview,
   NodesAnnouncingService,
-  DiagnosisInput,
+  ServiceDiagnosisInput,
   NodeBgpSession,
 } from "../../diagnosis/input.ts"
 import {
@@ -17,11 +17,11 @@ import {
   asString,
   asStringArray,
 } from "../../kubernetes/client/json.ts"
-import { toEndpointSliceFacts } from "../../kubernetes/client/facts/endpoints.ts"
+import { parseEndpointSlice } from "../../kubernetes/client/facts/endpoints.ts"
 import { omitUndefined } from "../../common/omit-undefined.ts"
 import { type Ip, parseIp } from "../../protocols/ip.ts"
 import { selectDaemonPods } from "../connect/pods.ts"
-import { type ClusterFacts, buildClusterFacts } from "../manifests/facts.ts"
+import { type ParsedClusterObjects, parseClusterObjects } from "../manifests/facts.ts"
 import { type KubernetesObjectMap } from "../manifests/objects.ts"
 import { type SpeakerReportedBgpSession, readBgpSessionsAndAnnouncingNodes } from "../manifests/reported-status.ts"
 import { AllocationSimulator } from "../planning/allocation.ts"
@@ -31,10 +31,10 @@ import {
   type AnnouncingNodePredictionInputs,
 } from "../planning/announcements.ts"
 import { buildSpeakerStatusLookup } from "../planning/live-state.ts"
-import type { DebugHistoryResponse } from "../../actors/history/messages.ts"
+import type { EventHistoryHttpResponse } from "../../actors/history/messages.ts"
 import { listServiceAddresses, deduplicate } from "../../diagnosis/text.ts"
 import { listSuspectOrDeadMembers } from "../status/checks.ts"
-import { findGossipPartitions, applyObservedLayer2Leader } from "./speaker-views.ts"
+import { findGossipPartitions, replaceElectedWithObservedLeader } from "./speaker-views.ts"
 import { findDisruptionsInHistories } from "./disruptions.ts"
 import { getServiceKey } from "../connect/select-services.ts"
 
@@ -44,31 +44,32 @@ export interface ObservedClusterState {
   /** The namespace in which Troupe is installed. */
   readonly installNamespace: string
   readonly loadBalancerClass: string
-  readonly controller: DiagnosisInput["controller"]
+  readonly controller: ServiceDiagnosisInput["controller"]
   /** The statuses of the speakers that responded. */
   readonly statuses: readonly SpeakerStatus[]
   /** The error of each speaker that did not respond, by node. */
   readonly silent: ReadonlyMap<string, string>
-  readonly histories?: readonly Pick<DebugHistoryResponse, "name" | "nowMs" | "entries">[]
+  readonly histories?: readonly Pick<EventHistoryHttpResponse, "name" | "nowMs" | "entries">[]
   readonly missingHistories?: readonly string[]
-  readonly misplaced?: DiagnosisInput["misplaced"]
+  readonly misplaced?: ServiceDiagnosisInput["misplaced"]
   readonly nowMs: number
   readonly client?: Ip
 }
 
 /** Provides the input of `diagnose` for each Service, from one snapshot of the cluster. */
-export interface ServiceDiagnosisInputs extends Pick<DiagnosisInput, "configurationErrors" | "gossipPartitions"> {
+export interface DiagnosisInputsForAllServices
+  extends Pick<ServiceDiagnosisInput, "configurationErrors" | "gossipPartitions"> {
   readonly hasNamespace: (name: string) => boolean
   /** The keys of all LoadBalancer Services, sorted. */
   readonly services: readonly ServiceKey[]
   /** Returns the input for `diagnose`, without probe results. Returns undefined if the Service does not exist. */
-  readonly getInput: (service: ServiceKey) => DiagnosisInput | undefined
+  readonly getInput: (service: ServiceKey) => ServiceDiagnosisInput | undefined
 }
 
-/** Returns a lookup of the `DiagnosisInput` of each Service. Data that all Services share is computed only once. */
-export function buildServiceDiagnosisInputs(gathered: ObservedClusterState): ServiceDiagnosisInputs {
+/** Returns a lookup of the `ServiceDiagnosisInput` of each Service. Data that all Services share is computed only once. */
+export function buildDiagnosisInputsForAllServices(gathered: ObservedClusterState): DiagnosisInputsForAllServices {
   const { objects, installNamespace, loadBalancerClass, statuses, silent, controller, client, nowMs } = gathered
-  const facts = buildClusterFacts(objects, installNamespace)
+  const facts = parseClusterObjects(objects, installNamespace)
   const allocation = new AllocationSimulator({ loadBalancerClass, namespace: installNamespace, objects })
   const poolErrors = allocation.start(facts.services.values(), facts.configuration)
   const active = compileSpeakerConfiguration(facts, installNamespace)
@@ -78,7 +79,7 @@ export function buildServiceDiagnosisInputs(gathered: ObservedClusterState): Ser
   const disruptions = findDisruptionsInHistories(gathered.histories ?? [])
   const listKind = (kind: string) => objects.values().filter((object) => object["kind"] === kind)
   const manifests = new Map(listKind("Service").map((object) => [getServiceKey(object), object]))
-  const slices = Map.groupBy(listKind("EndpointSlice"), (slice) => toEndpointSliceFacts(slice)?.service)
+  const slices = Map.groupBy(listKind("EndpointSlice"), (slice) => parseEndpointSlice(slice)?.service)
   const errors = active.errors.map(({ object, text }) => `${object.kind} ${object.name}: ${text}`)
   const rejected = deduplicate(statuses.flatMap(({ configuration }) => configuration.errors))
   const shared = {
@@ -97,7 +98,7 @@ export function buildServiceDiagnosisInputs(gathered: ObservedClusterState): Ser
     gossipPartitions: findGossipPartitions(statuses),
   }
 
-  function predictAllocation(service: ServiceFacts): AllocationPreview {
+  function predictAllocation(service: ParsedService): AllocationPreview {
     if ((service.loadBalancerClass ?? "") !== loadBalancerClass)
       return { kind: "other-class", serviceClass: service.loadBalancerClass ?? "" }
     if (allocation.pools === undefined)
@@ -105,7 +106,7 @@ export function buildServiceDiagnosisInputs(gathered: ObservedClusterState): Ser
     return { kind: "decided", verdict: allocation.preview(service) }
   }
 
-  function findPool({ ingress, labels }: ServiceFacts): ValidatedAddressPool | undefined {
+  function findPool({ ingress, labels }: ParsedService): ValidatedAddressPool | undefined {
     const ips = ingress.flatMap(({ ip }) => parseIp(ip) ?? [])
     return ips.length === 0 || active.clusterWide === undefined
       ? undefined
@@ -129,7 +130,7 @@ export function buildServiceDiagnosisInputs(gathered: ObservedClusterState): Ser
       })
       const elected = predictServiceAnnouncingNodes(service, endpoints, active, speakerContext)
       const pool = findPool(service)
-      const announcement = applyObservedLayer2Leader(elected, service, pool, statuses)
+      const announcement = replaceElectedWithObservedLeader(elected, service, pool, statuses)
       const known = listSessions(announcement, statuses, sessions)
       const spec = getObjectAt(manifests.get(key), "spec")
       const ownSlices = slices.get(key) ?? []
@@ -164,9 +165,9 @@ export function buildServiceDiagnosisInputs(gathered: ObservedClusterState): Ser
 
 /** Keeps only the nodes with at least one ready speaker Pod. During a rollout, a node can have both an old and a new Pod. */
 function filterReadySpeakers(
-  speakers: ClusterFacts["speakers"],
+  speakers: ParsedClusterObjects["speakers"],
   objects: KubernetesObjectMap,
-): ClusterFacts["speakers"] {
+): ParsedClusterObjects["speakers"] {
   if (speakers === "off") return speakers
   const ready = new Set(
     [...objects.values()].flatMap((object) => {
@@ -222,7 +223,7 @@ function mapPodNames(slices: readonly JsonObject[]): ReadonlyMap<string, string>
 }
 
 /** Matches the ports of a Service with those of its EndpointSlices by name and protocol, as kube-proxy does. */
-function listBackedPorts(spec: JsonObject, slices: readonly JsonObject[]): DiagnosisInput["backedPorts"] {
+function listBackedPorts(spec: JsonObject, slices: readonly JsonObject[]): ServiceDiagnosisInput["backedPorts"] {
   const listPorts = ({ ports }: JsonObject) =>
     asArray(ports)
       .filter(isObject)

@@ -1,5 +1,5 @@
-import type { HistoryEntry } from "../../actors/history/entry.ts"
-import type { DebugHistoryResponse } from "../../actors/history/messages.ts"
+import type { EventHistoryEntry } from "../../actors/history/entry.ts"
+import type { EventHistoryHttpResponse } from "../../actors/history/messages.ts"
 import type { ServiceDisruption } from "../../diagnosis/input.ts"
 
 /**
@@ -7,7 +7,7 @@ import type { ServiceDisruption } from "../../diagnosis/input.ts"
  * `NODE PEER` for a BGP session.
  */
 export function findDisruptionsInHistories(
-  histories: readonly Pick<DebugHistoryResponse, "name" | "nowMs" | "entries">[],
+  histories: readonly Pick<EventHistoryHttpResponse, "name" | "nowMs" | "entries">[],
 ): ReadonlyMap<string, readonly ServiceDisruption[]> {
   const index = new Map<string, ServiceDisruption[]>()
   for (const { name, nowMs, entries } of histories)
@@ -19,7 +19,10 @@ export function findDisruptionsInHistories(
   return index
 }
 
-function classify(entry: HistoryEntry, node: string): readonly (readonly [string, Omit<ServiceDisruption, "agoMs">])[] {
+function classify(
+  entry: EventHistoryEntry,
+  node: string,
+): readonly (readonly [string, Omit<ServiceDisruption, "agoMs">])[] {
   const reason = entry.reason ?? ""
   if ("overwrittenBy" in entry)
     return [[entry.service, { kind: "overwritten", by: entry.overwrittenBy ?? "", reason: "" }]]

@@ -6,7 +6,11 @@ import type { ApiServerClient } from "../../kubernetes/client/cluster.ts"
 import { getMetallbConfigApiCollections } from "../../kubernetes/client/facts/configuration.ts"
 import type { Ip } from "../../protocols/ip.ts"
 import type { SelectedKubernetesCluster } from "../connect/cluster.ts"
-import { type Daemon, findDaemons, type SelectedControllersAndSpeakers } from "../connect/daemons.ts"
+import {
+  type ControllerOrSpeakerProcess,
+  findDaemons,
+  type SelectedControllersAndSpeakers,
+} from "../connect/daemons.ts"
 import { selectDaemonPods } from "../connect/pods.ts"
 import { fetchDaemonHistories } from "../history.ts"
 import { listApiCollection, listClusterObjects } from "../manifests/cluster.ts"
@@ -31,7 +35,7 @@ export interface ClusterStateQueryOptions {
 
 /** The cluster state that `troupe diagnose` has read, the speakers that can run probes, and a list of what it could not read. */
 export interface ClusterStateGatheredForDiagnosis extends ObservedClusterState {
-  readonly speakers: readonly Daemon[]
+  readonly speakers: readonly ControllerOrSpeakerProcess[]
   /** Describes each daemon whose Pod is not running. */
   readonly missing: readonly string[]
   /** One message for each data source of the diagnosis that could not be read. */

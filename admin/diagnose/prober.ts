@@ -1,7 +1,7 @@
 import { setTimeout } from "node:timers/promises"
 import { omitUndefined } from "../../common/omit-undefined.ts"
 import { UserError } from "../../common/user-error.ts"
-import type { DiagnosisInput, NetworkProbeResults } from "../../diagnosis/input.ts"
+import type { ServiceDiagnosisInput, NetworkProbeResults } from "../../diagnosis/input.ts"
 import type {
   NodeDiagnosticProbeResults,
   DiagnosticProbeRequestOptions,
@@ -9,7 +9,7 @@ import type {
 } from "../../diagnosis/observations.ts"
 import { planDiagnosisProbes } from "../../diagnosis/plan.ts"
 import { listServiceAddresses } from "../../diagnosis/text.ts"
-import type { Daemon } from "../connect/daemons.ts"
+import type { ControllerOrSpeakerProcess } from "../connect/daemons.ts"
 import { RateLimitError, requestServiceDiagnosticProbes } from "../connect/debug-client.ts"
 
 /** Each ARP or NDP probe delays the node's next probe request by this long. A speaker accepts at most 10 requests per second. */
@@ -21,14 +21,14 @@ const maxBusyRetries = 5
 const timedOut = "--timeout was reached"
 
 /** Asks the speakers to run the network probes for Services, and paces the requests to stay within the speakers' rate limits. */
-export class ServiceProbeRunner {
-  readonly #speakers: readonly Daemon[]
+export class ServiceReachabilityProber {
+  readonly #speakers: readonly ControllerOrSpeakerProcess[]
   readonly #signal: AbortSignal
   readonly #freeAtMs = new Map<string, number>()
   readonly #running = new Map<Promise<unknown>, readonly string[]>()
   #queue: Promise<unknown> = Promise.resolve()
 
-  constructor(speakers: readonly Daemon[], signal: AbortSignal) {
+  constructor(speakers: readonly ControllerOrSpeakerProcess[], signal: AbortSignal) {
     this.#speakers = speakers
     this.#signal = signal
   }
@@ -37,7 +37,7 @@ export class ServiceProbeRunner {
    * Runs the network probes for one Service. First waits until the per-node rate and concurrency limits allow it. If
    * `shouldCountRequests` is true, also counts the ARP and NDP probes that reached the announcing node.
    */
-  async probe(input: DiagnosisInput, shouldCountRequests: boolean): Promise<NetworkProbeResults> {
+  async probe(input: ServiceDiagnosisInput, shouldCountRequests: boolean): Promise<NetworkProbeResults> {
     const finished = Promise.withResolvers<void>()
     this.#queue = this.#queue.then(() => this.#admit(input, finished.promise))
     await this.#queue
@@ -50,7 +50,7 @@ export class ServiceProbeRunner {
     }
   }
 
-  async #admit(input: DiagnosisInput, finished: Promise<void>): Promise<void> {
+  async #admit(input: ServiceDiagnosisInput, finished: Promise<void>): Promise<void> {
     const { probeNames, leader, resolvers } = planDiagnosisProbes(input)
     const nodes = [...probeNames.keys()]
     const isBusy = (node: string) =>
@@ -69,7 +69,10 @@ export class ServiceProbeRunner {
     return setTimeout(ms, undefined, { signal: this.#signal }).catch(() => undefined)
   }
 
-  async #run(input: DiagnosisInput, shouldCountRequests: boolean): Promise<readonly NodeDiagnosticProbeResults[]> {
+  async #run(
+    input: ServiceDiagnosisInput,
+    shouldCountRequests: boolean,
+  ): Promise<readonly NodeDiagnosticProbeResults[]> {
     const { probeNames, leader, nextHops } = planDiagnosisProbes(input)
     const { interfaces } = input.announced.layer2 ?? {}
     const getTargets = (node: string): DiagnosticProbeRequestOptions =>
@@ -87,7 +90,7 @@ export class ServiceProbeRunner {
   }
 
   async #request(
-    input: DiagnosisInput,
+    input: ServiceDiagnosisInput,
     node: string,
     probeNames: readonly DiagnosticProbeName[],
     targets: DiagnosticProbeRequestOptions,

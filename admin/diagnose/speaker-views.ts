@@ -1,16 +1,16 @@
 import type { SpeakerStatus } from "../../actors/announcer/messages.ts"
-import type { ServiceFacts } from "../../config/facts.ts"
+import type { ParsedService } from "../../config/facts.ts"
 import { hasNoSelectorsOrMatchesAny } from "../../config/selector.ts"
 import type { ValidatedAddressPool } from "../../config/snapshot.ts"
 import { mergeAdvertisementInterfaces } from "../../decisions/announcement/interfaces.ts"
-import type { NodesAnnouncingService, DiagnosisInput } from "../../diagnosis/input.ts"
+import type { NodesAnnouncingService, ServiceDiagnosisInput } from "../../diagnosis/input.ts"
 import { listServiceAddresses } from "../../diagnosis/text.ts"
 
 const listAliveMembers = ({ gossip }: SpeakerStatus): readonly string[] =>
   typeof gossip === "string" ? [] : gossip.speakers
 
 /** Finds the pairs of speakers in which at least one does not list the other as a live gossip member. */
-export function findGossipPartitions(statuses: readonly SpeakerStatus[]): DiagnosisInput["gossipPartitions"] {
+export function findGossipPartitions(statuses: readonly SpeakerStatus[]): ServiceDiagnosisInput["gossipPartitions"] {
   const views = statuses
     .filter(({ gossip }) => typeof gossip !== "string")
     .map((status) => ({ node: status.node, alive: new Set(listAliveMembers(status)) }))
@@ -24,9 +24,9 @@ export function findGossipPartitions(statuses: readonly SpeakerStatus[]): Diagno
  * differ after missed heartbeats have caused a failover, and during a gossip partition. If several nodes answer, selects the node
  * in the larger partition.
  */
-export function applyObservedLayer2Leader(
+export function replaceElectedWithObservedLeader(
   announced: NodesAnnouncingService,
-  service: ServiceFacts,
+  service: ParsedService,
   pool: ValidatedAddressPool | undefined,
   statuses: readonly SpeakerStatus[],
 ): NodesAnnouncingService {

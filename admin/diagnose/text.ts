@@ -1,12 +1,18 @@
-import type { DiagnosisAdvice, Diagnosis, DiagnosisStep } from "../../diagnosis/diagnosis.ts"
+import type { DiagnosisAdvice, ServiceReachabilityDiagnosis, DiagnosisStep } from "../../diagnosis/diagnosis.ts"
 import { summarizeDiagnosticChecks } from "../../diagnosis/summary.ts"
-import { formatList, pluralize, toSentence, deduplicate, selectSingularOrPlural } from "../../diagnosis/text.ts"
+import {
+  formatList,
+  pluralize,
+  capitalizeAndAddPeriod,
+  deduplicate,
+  selectSingularOrPlural,
+} from "../../diagnosis/text.ts"
 import { wrapText } from "../../common/plain-text.ts"
 
 const signs = { passed: "ok", failed: "FAIL", unknown: "?", "not-applicable": "-" } as const
 
 /** Formats one diagnosis. Commands are never wrapped, so that they can be copied. */
-export function describeDiagnosis(diagnosis: Diagnosis, width: number, isVerbose: boolean): string {
+export function describeDiagnosis(diagnosis: ServiceReachabilityDiagnosis, width: number, isVerbose: boolean): string {
   const { state, line, steps, evidence, candidates, fix, commands, warnings } = diagnosis
   const shown = state !== "works" || isVerbose ? steps : []
   const column = Math.max(...shown.map(({ step }) => step.length)) + 2
@@ -28,9 +34,9 @@ export function describeDiagnosis(diagnosis: Diagnosis, width: number, isVerbose
 
 /** Groups the Services by the text that `getReason` returns, and formats one line for each group. */
 function formatByReason(
-  all: readonly Diagnosis[],
+  all: readonly ServiceReachabilityDiagnosis[],
   state: string,
-  getReason: (diagnosis: Diagnosis) => string | undefined,
+  getReason: (diagnosis: ServiceReachabilityDiagnosis) => string | undefined,
 ): readonly string[] {
   return [...Map.groupBy(all, getReason)].flatMap(([reason, group]) => {
     if (group.length === 1) return group.map(({ line }) => line)
@@ -40,7 +46,7 @@ function formatByReason(
 }
 
 /** Describes the broken Services, with one line for each cause. */
-export const formatBrokenServicesByCause = (diagnoses: readonly Diagnosis[]): readonly string[] =>
+export const formatBrokenServicesByCause = (diagnoses: readonly ServiceReachabilityDiagnosis[]): readonly string[] =>
   formatByReason(
     diagnoses.filter(({ state }) => state === "broken"),
     "are broken",
@@ -48,7 +54,11 @@ export const formatBrokenServicesByCause = (diagnoses: readonly Diagnosis[]): re
   )
 
 /** Formats the output of `troupe diagnose` for several Services: failures, untested Services, warnings and a summary line. */
-export function describeDiagnoses(diagnoses: readonly Diagnosis[], width: number, isVerbose: boolean): string {
+export function describeDiagnoses(
+  diagnoses: readonly ServiceReachabilityDiagnosis[],
+  width: number,
+  isVerbose: boolean,
+): string {
   if (diagnoses.length === 0) return "No LoadBalancer Services found. Nothing was tested."
   const { works = [], broken = [], unknown = [], unmanaged = [] } = Object.groupBy(diagnoses, ({ state }) => state)
   const details = isVerbose
@@ -80,11 +90,11 @@ export function describeDiagnoses(diagnoses: readonly Diagnosis[], width: number
 
 const maxWarnings = 5
 
-function formatWarnings(all: readonly Diagnosis[]): readonly string[] {
+function formatWarnings(all: readonly ServiceReachabilityDiagnosis[]): readonly string[] {
   const warnings = deduplicate(all.flatMap((diagnosis) => diagnosis.warnings))
   const lines = warnings.slice(0, maxWarnings).map((warning) => {
     const services = all.flatMap((diagnosis) => (diagnosis.warnings.includes(warning) ? diagnosis.service : []))
-    return `Warning${services.length === all.length ? "" : ` for ${formatList(services, 2)}`}: ${toSentence(warning)}`
+    return `Warning${services.length === all.length ? "" : ` for ${formatList(services, 2)}`}: ${capitalizeAndAddPeriod(warning)}`
   })
   return warnings.length > maxWarnings ? [...lines, `Use --verbose to see all ${warnings.length} warnings.`] : lines
 }
@@ -98,6 +108,8 @@ function describeStep({ step: name, result, text }: DiagnosisStep, column: numbe
 
 function describeAdvice({ text, run }: DiagnosisAdvice, width: number): readonly string[] {
   const lines =
-    text === undefined ? [] : wrapText(run === undefined ? toSentence(text) : `${text}:`, width, "  - ", "    ")
+    text === undefined
+      ? []
+      : wrapText(run === undefined ? capitalizeAndAddPeriod(text) : `${text}:`, width, "  - ", "    ")
   return run === undefined ? lines : [...lines, `      ${run}`]
 }

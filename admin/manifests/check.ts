@@ -1,11 +1,11 @@
 import { compileConfiguration } from "../../config/compile.ts"
-import type { ConfigurationFacts, NodeFacts } from "../../config/facts.ts"
+import type { MetallbConfigResources, ParsedNode } from "../../config/facts.ts"
 import type { ValidationError } from "../../config/validation-error.ts"
 import { type BgpMode, findBgpModeWarnings } from "../../config/modes.ts"
 import { getObjectAt, asString } from "../../kubernetes/client/json.ts"
 import { omitUndefined } from "../../common/omit-undefined.ts"
 import { checkMetallbResourceNamespace, validateMetallbResource } from "./check-object.ts"
-import { buildClusterFacts } from "./facts.ts"
+import { parseClusterObjects } from "./facts.ts"
 import {
   getKubernetesObjectId,
   formatKubernetesObjectId,
@@ -14,7 +14,7 @@ import {
   type KubernetesObjectId,
 } from "./objects.ts"
 import type { ManifestObjectInFile, ParsedManifests } from "./parse.ts"
-import type { UnrenderedManifest } from "./unrendered.ts"
+import type { ManifestNeedsRenderingError } from "./unrendered.ts"
 import { findConfigurationWarnings } from "./warnings.ts"
 
 /** An error or warning of `troupe config check`. */
@@ -31,7 +31,7 @@ export interface ManifestCheckFinding {
 }
 
 /** The result of `troupe config check`. */
-export interface ManifestCheckReport {
+export interface ConfigValidationReport {
   readonly valid: boolean
   readonly mode: BgpMode
   /** How many resources of `metallb.io` were checked. */
@@ -53,7 +53,7 @@ export interface ManifestCheckOptions {
    * Manifests that cannot be checked fully because they are patches or templates. If there are any, references to missing objects
    * are not reported.
    */
-  readonly unrendered?: readonly UnrenderedManifest[]
+  readonly unrendered?: readonly ManifestNeedsRenderingError[]
 }
 
 /** An object with its source location. Objects from the cluster have no file. */
@@ -67,7 +67,7 @@ export function checkManifests(
   manifests: readonly ObjectWithFileLocation[],
   errors: ParsedManifests["errors"],
   { mode, installNamespace, isComplete, unrendered = [] }: ManifestCheckOptions,
-): ManifestCheckReport {
+): ConfigValidationReport {
   const findings: ManifestCheckFinding[] = errors.map((error) => ({ severity: "error", ...error }))
   for (const { errors, ...warning } of unrendered)
     findings.push(
@@ -96,7 +96,7 @@ export function checkManifests(
     }
     if (isReadable) known.set(key, manifest)
   }
-  const facts = buildClusterFacts(
+  const facts = parseClusterObjects(
     new Map([...known].map(([key, { object }]) => [key, object])),
     installNamespace,
     true,
@@ -157,8 +157,8 @@ function toConfigurationFinding(
  * Compiles the configuration and returns its errors. Advertisements conflict only if they select a common node, so if there are
  * no Nodes, the configuration is compiled again with a placeholder node.
  */
-function compileErrors(facts: ConfigurationFacts, mode: BgpMode, namespace: string): readonly ValidationError[] {
-  const nodes: readonly NodeFacts[] = [{ name: "any", labels: {}, networkUnavailable: false, internalIPs: [] }]
+function compileErrors(facts: MetallbConfigResources, mode: BgpMode, namespace: string): readonly ValidationError[] {
+  const nodes: readonly ParsedNode[] = [{ name: "any", labels: {}, networkUnavailable: false, internalIPs: [] }]
   const first = compileConfiguration(facts, { mode, namespace })
   const second = facts.nodes.length > 0 ? first : compileConfiguration({ ...facts, nodes }, { mode, namespace })
   const found = [...(first.ok ? [] : first.error), ...(second.ok ? [] : second.error)]

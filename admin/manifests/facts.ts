@@ -1,24 +1,24 @@
 import { omitUndefined } from "../../common/omit-undefined.ts"
 import type {
-  ConfigurationFacts,
+  MetallbConfigResources,
   EndpointSliceEntry,
-  EndpointFacts,
-  NamespaceFacts,
-  NodeFacts,
-  CustomResourceFacts,
-  KubernetesSecretFacts,
-  ServiceFacts,
+  ServiceEndpoints,
+  ParsedNamespace,
+  ParsedNode,
+  ParsedCustomResource,
+  ParsedSecret,
+  ParsedService,
   ServiceKey,
 } from "../../config/facts.ts"
-import { toNamespaceFacts, toNodeFacts } from "../../kubernetes/client/facts/cluster.ts"
+import { parseKubernetesNamespace, parseKubernetesNode } from "../../kubernetes/client/facts/cluster.ts"
 import { getMetallbConfigApiCollections } from "../../kubernetes/client/facts/configuration.ts"
-import { toEndpointSliceFacts } from "../../kubernetes/client/facts/endpoints.ts"
+import { parseEndpointSlice } from "../../kubernetes/client/facts/endpoints.ts"
 import { parseConfigurationResource } from "../../kubernetes/client/facts/resource.ts"
 import { createPasswordSecretParser } from "../../kubernetes/client/facts/secret.ts"
-import { toServiceFacts } from "../../kubernetes/client/facts/service.ts"
+import { parseKubernetesService } from "../../kubernetes/client/facts/service.ts"
 import { type JsonObject, getObjectAt, asStringMap, asString } from "../../kubernetes/client/json.ts"
 import { convertBGPPeerToApiVersion } from "../../kubernetes/resources/convert.ts"
-import { hasIgnoreExcludeLbFlag } from "./load-balancer-class.ts"
+import { doSpeakersIgnoreExcludeFromLbLabel } from "./load-balancer-class.ts"
 import {
   getKubernetesObjectId,
   isMetalLBResource,
@@ -27,11 +27,11 @@ import {
 } from "./objects.ts"
 
 /** A snapshot of the cluster data that determines which addresses Services get and which nodes announce them. */
-export interface ClusterFacts {
-  readonly services: ReadonlyMap<ServiceKey, ServiceFacts>
-  readonly endpoints: ReadonlyMap<ServiceKey, EndpointFacts>
-  readonly nodes: ReadonlyMap<string, NodeFacts>
-  readonly configuration: ConfigurationFacts
+export interface ParsedClusterObjects {
+  readonly services: ReadonlyMap<ServiceKey, ParsedService>
+  readonly endpoints: ReadonlyMap<ServiceKey, ServiceEndpoints>
+  readonly nodes: ReadonlyMap<string, ParsedNode>
+  readonly configuration: MetallbConfigResources
   /** The nodes that have a speaker Pod with an IP address. If none is known, it is "off" and all nodes count as speakers. */
   readonly speakers: ReadonlySet<string> | "off"
   /** True if the speakers run with `--ignore-exclude-lb`. */
@@ -41,28 +41,28 @@ export interface ClusterFacts {
 }
 
 /** Extracts the inputs of allocation and announcement decisions from Kubernetes objects, with the same code as the daemons. */
-export function buildClusterFacts(
+export function parseClusterObjects(
   objects: KubernetesObjectMap,
   installNamespace: string,
   includesSecrets = false,
-): ClusterFacts {
-  const services = new Map<ServiceKey, ServiceFacts>()
+): ParsedClusterObjects {
+  const services = new Map<ServiceKey, ParsedService>()
   const endpoints = new Map<ServiceKey, EndpointSliceEntry[]>()
-  const nodes = new Map<string, NodeFacts>()
-  const namespaces: NamespaceFacts[] = []
-  const secrets: KubernetesSecretFacts[] = []
+  const nodes = new Map<string, ParsedNode>()
+  const namespaces: ParsedNamespace[] = []
+  const secrets: ParsedSecret[] = []
   const speakers = new Set<string>()
   const readSecret = createPasswordSecretParser()
   for (const object of objects.values()) {
     const { kind, namespace, name } = getKubernetesObjectId(object, installNamespace)
     const whole = { ...object, metadata: { ...getObjectAt(object, "metadata"), namespace } }
     if (isMetalLBResource(object)) continue
-    if (kind === "Service") services.set(`${namespace}/${name}`, toServiceFacts(whole))
+    if (kind === "Service") services.set(`${namespace}/${name}`, parseKubernetesService(whole))
     else if (kind === "EndpointSlice") {
-      const slice = toEndpointSliceFacts(whole)
+      const slice = parseEndpointSlice(whole)
       if (slice) endpoints.set(slice.service, [...(endpoints.get(slice.service) ?? []), ...slice.endpoints])
-    } else if (kind === "Node") nodes.set(name, toNodeFacts(object))
-    else if (kind === "Namespace") namespaces.push(toNamespaceFacts(object))
+    } else if (kind === "Node") nodes.set(name, parseKubernetesNode(object))
+    else if (kind === "Namespace") namespaces.push(parseKubernetesNamespace(object))
     else if (kind === "Secret" && namespace === installNamespace) secrets.push(readSecret(encodePassword(object)))
     else if (kind === "Pod" && namespace === installNamespace && isSpeaker(object))
       speakers.add(asString(getObjectAt(object, "spec")["nodeName"]))
@@ -79,18 +79,18 @@ export function buildClusterFacts(
       namespaces,
     }),
     speakers: speakers.size === 0 ? "off" : speakers,
-    ignoresExcludeLabel: hasIgnoreExcludeLbFlag(objects.values(), installNamespace),
+    ignoresExcludeLabel: doSpeakersIgnoreExcludeFromLbLabel(objects.values(), installNamespace),
     unreadable,
   }
 }
 
-type Resources = Omit<ConfigurationFacts, "nodes" | "namespaces" | "passwordSecrets">
+type Resources = Omit<MetallbConfigResources, "nodes" | "namespaces" | "passwordSecrets">
 
 function readResources(objects: KubernetesObjectMap, installNamespace: string) {
   const unreadable: { readonly id: KubernetesObjectId; readonly text: string }[] = []
-  const found: Record<string, CustomResourceFacts[]> = {}
+  const found: Record<string, ParsedCustomResource[]> = {}
   for (const [list, { kind }] of Object.entries(getMetallbConfigApiCollections(installNamespace))) {
-    const all: CustomResourceFacts[] = []
+    const all: ParsedCustomResource[] = []
     found[list] = all
     for (const object of objects.values()) {
       const id = getKubernetesObjectId(object, installNamespace)

@@ -11,7 +11,7 @@ export function findLoadBalancerClass(objects: Iterable<JsonObject>, installName
 }
 
 /** Returns true if a speaker Pod or DaemonSet in the namespace has `--ignore-exclude-lb`. */
-export const hasIgnoreExcludeLbFlag = (objects: Iterable<JsonObject>, installNamespace: string): boolean =>
+export const doSpeakersIgnoreExcludeFromLbLabel = (objects: Iterable<JsonObject>, installNamespace: string): boolean =>
   listDaemonContainers(objects, installNamespace, "speaker").some(({ command, args }) =>
     [...asStringArray(command), ...asStringArray(args)].some((word) =>
       /^--?ignore-exclude-lb(=(1|t|true))?$/i.test(word),

@@ -1,4 +1,4 @@
-import type { ConfigurationFacts } from "../../config/facts.ts"
+import type { MetallbConfigResources } from "../../config/facts.ts"
 import { parseIpAddressPools } from "../../config/pools.ts"
 import { isIpv4EndingIn0Or255 } from "../../decisions/allocation/capacity.ts"
 import { findNodeAndPeerAddressesInUse } from "../../decisions/allocation/addresses-in-use.ts"
@@ -11,7 +11,7 @@ const maxListed = 5
 const contains = (prefixes: readonly Prefix[], ip: Ip) => prefixes.some((prefix) => prefixContains(prefix, ip))
 
 /** Warns if a pool contains the address of a node or BGP peer, or if its `troupe.dev/exclude` lists addresses outside it. */
-export function* findAddressPoolWarnings(facts: ConfigurationFacts) {
+export function* findAddressPoolWarnings(facts: MetallbConfigResources) {
   const uses = [...findNodeAndPeerAddressesInUse(facts)]
   for (const { name, blocks, excluded = [], avoidBuggyIPs } of parseIpAddressPools(
     facts.pools,

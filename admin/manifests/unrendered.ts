@@ -20,14 +20,14 @@ import {
 } from "./parse.ts"
 
 /** A kustomize patch, or a document with variables, that must be rendered before it is applied. `text` tells the user how. */
-export interface UnrenderedManifest extends ManifestFileError {
+export interface ManifestNeedsRenderingError extends ManifestFileError {
   /** The schema errors that would remain even after this manifest is rendered by kustomize or by variable substitution. */
   readonly errors: readonly ManifestFileError[]
 }
 
 /** Parsed manifests. Documents that are not complete objects yet, such as templates and kustomize patches, are listed apart. */
 export interface ManifestsWithPatchesAndTemplates extends ParsedManifests {
-  readonly unrendered: readonly UnrenderedManifest[]
+  readonly unrendered: readonly ManifestNeedsRenderingError[]
   /** The namespace of the MetalLB resources. Undefined if no file names one. */
   readonly namespace: string | undefined
 }
@@ -51,7 +51,9 @@ export function separateManifestPatchesAndTemplates(
     kustomizations.flatMap((kustomization) => listReferencedFiles(kustomization, "patches", "patchesStrategicMerge")),
   )
   const complete: ManifestObjectInFile[] = []
-  const unrendered: UnrenderedManifest[] = parseErrors.filter(needsRendering).map((patch) => ({ ...patch, errors: [] }))
+  const unrendered: ManifestNeedsRenderingError[] = parseErrors
+    .filter(needsRendering)
+    .map((patch) => ({ ...patch, errors: [] }))
   for (const manifest of manifests) {
     const { file, object, findLine } = manifest
     const schemaErrors = validateMetallbResource(object).errors

@@ -1,5 +1,5 @@
-import { troupeAnnotationsByKind } from "../../config/annotations.ts"
-import type { ConfigurationFacts, LabelSelector, CustomResourceFacts } from "../../config/facts.ts"
+import { annotationDescriptionsByKind } from "../../config/annotations.ts"
+import type { MetallbConfigResources, LabelSelector, ParsedCustomResource } from "../../config/facts.ts"
 import type { ConfigurationKind } from "../../config/validation-error.ts"
 import { matchesAnySelector } from "../../config/selector.ts"
 import { findAddressPoolWarnings } from "./pool-warnings.ts"
@@ -23,7 +23,7 @@ const selectsAllPools = ({ ipAddressPools = [], ipAddressPoolSelectors = [] }: P
  * Warns about references to missing objects (which MetalLB silently ignores), pools that nothing advertises, and unknown
  * annotations.
  */
-export function* findConfigurationWarnings(facts: ConfigurationFacts): Iterable<ConfigurationWarning> {
+export function* findConfigurationWarnings(facts: MetallbConfigResources): Iterable<ConfigurationWarning> {
   const pools = new Set(facts.pools.map(({ name }) => name))
   const peers = new Set(facts.peers.map(({ name }) => name))
   const advertisements = [
@@ -71,9 +71,9 @@ export function* findConfigurationWarnings(facts: ConfigurationFacts): Iterable<
 /** Finds annotations that have Troupe's prefix but are not defined. */
 function* findUnknownAnnotations(
   kind: ConfigurationKind,
-  all: readonly CustomResourceFacts<unknown>[],
+  all: readonly ParsedCustomResource<unknown>[],
 ): Iterable<ConfigurationWarning> {
-  const known = Object.keys(troupeAnnotationsByKind[kind] ?? {})
+  const known = Object.keys(annotationDescriptionsByKind[kind] ?? {})
   for (const { name, annotations = {} } of all)
     for (const annotation of Object.keys(annotations)) {
       if (known.includes(annotation)) continue

@@ -4,20 +4,20 @@ import { needsAllocationReconcile } from "../../actors/allocator/allocator.ts"
 import { readAddressAssignment } from "../../actors/allocator/service.ts"
 import { parseDurationMs } from "../../common/duration.ts"
 import { decodeDetectedAddressConflicts, addressConflictProbeConfigMapName } from "../../config/address-probes.ts"
-import { parseAddressRetentionRecords, addressRetentionConfigMapName } from "../../config/address-records.ts"
+import { parseRetainedIpsByService, retainedServiceIpsConfigMapName } from "../../config/address-records.ts"
 import { compileConfiguration, omitSpeakerOnlyConfiguration } from "../../config/compile.ts"
-import type { ConfigurationFacts, ServiceFacts, ServiceKey } from "../../config/facts.ts"
+import type { MetallbConfigResources, ParsedService, ServiceKey } from "../../config/facts.ts"
 import type { ValidationError } from "../../config/validation-error.ts"
 import type { ValidatedAddressPool } from "../../config/snapshot.ts"
 import { AllocationTable } from "../../decisions/allocation/allocation-table.ts"
-import { groupByPermittedPool } from "../../decisions/allocation/assign.ts"
+import { groupAddressesByPermittedPool } from "../../decisions/allocation/assign.ts"
 import { decideAllocation, hasReleasedAddressOrPort } from "../../decisions/allocation/decide.ts"
 import { buildDesiredServiceStatus, applyPendingServiceStatusWrite } from "../../decisions/allocation/pending-write.ts"
 import {
   findNodeAndPeerAddressesInUse,
   findServiceAddressesNotFromPools,
 } from "../../decisions/allocation/addresses-in-use.ts"
-import type { AllocationVerdict } from "../../decisions/allocation/outcome.ts"
+import type { AllocationDecisionWithReasons } from "../../decisions/allocation/outcome.ts"
 import { ServiceReconcileQueue } from "../../decisions/allocation/reconcile-queue.ts"
 import { parseServiceStatusAddresses } from "../../decisions/allocation/request.ts"
 import { AddressReservationTracker } from "../../decisions/allocation/reservations.ts"
@@ -27,13 +27,13 @@ import { toKubernetesObjectKey, type KubernetesObjectMap } from "../manifests/ob
 /** The controller's allocation decision from one simulated reconcile of a Service. */
 export interface SimulatedAllocationDecision {
   readonly key: ServiceKey
-  readonly verdict: AllocationVerdict
+  readonly verdict: AllocationDecisionWithReasons
 }
 
 interface SimulatedService {
   /** The Service, with the status and annotations from its latest simulated reconcile. */
-  facts: ServiceFacts
-  last: AllocationVerdict | undefined
+  facts: ParsedService
+  last: AllocationDecisionWithReasons | undefined
 }
 
 interface SimulationOptions {
@@ -65,24 +65,25 @@ export class AllocationSimulator {
     const readConfigMap = (name: string) =>
       asStringMap(objects?.get(toKubernetesObjectKey({ kind: "ConfigMap", namespace, name }))?.["data"])
     // After `troupe addresses import`, the ConfigMap of retained addresses may lack `retention`. Assume the default, 168h.
-    const { assignments = "", retention = assignments === "" ? "0" : "168h" } =
-      readConfigMap(addressRetentionConfigMapName)
+    const { assignments = "", retention = assignments === "" ? "0" : "168h" } = readConfigMap(
+      retainedServiceIpsConfigMapName,
+    )
     this.#options = options
     this.#reservations = new AddressReservationTracker(parseDurationMs(retention) ?? 0)
-    this.#reservations.retention.merge(new Map(), parseAddressRetentionRecords(assignments).records, nowMs)
+    this.#reservations.retention.merge(new Map(), parseRetainedIpsByService(assignments).records, nowMs)
     for (const [address, mac] of decodeDetectedAddressConflicts(readConfigMap(addressConflictProbeConfigMapName)))
       this.#reservations.setProbeStatus(address, { kind: "conflict", mac })
     this.#queue = new ServiceReconcileQueue(this.#reservations.retention)
   }
 
   /** Loads the Services and the configuration, as the controller does at startup. Returns the validation errors of the pools. */
-  start(services: Iterable<ServiceFacts>, configuration: ConfigurationFacts): readonly ValidationError[] {
+  start(services: Iterable<ParsedService>, configuration: MetallbConfigResources): readonly ValidationError[] {
     for (const service of services) this.updateService(service)
     return this.configure(configuration)
   }
 
   /** Applies a configuration. If the pools are invalid, returns their errors and keeps the previous pools. */
-  configure(configuration: ConfigurationFacts): readonly ValidationError[] {
+  configure(configuration: MetallbConfigResources): readonly ValidationError[] {
     this.#reservations.setKnownUses("configuration", findNodeAndPeerAddressesInUse(configuration))
     const compiled = compileConfiguration(omitSpeakerOnlyConfiguration(configuration), {
       namespace: this.#options.namespace,
@@ -93,7 +94,7 @@ export class AllocationSimulator {
   }
 
   /** Adds or updates a Service in the simulation, and queues it. The next call of `settle` reconciles it. */
-  updateService(facts: ServiceFacts): void {
+  updateService(facts: ParsedService): void {
     const { key } = facts
     const { loadBalancerClass } = this.#options
     const entry = this.#services.get(key)
@@ -117,7 +118,7 @@ export class AllocationSimulator {
    */
   settle({ expectsPools = false } = {}): readonly SimulatedAllocationDecision[] {
     const results: SimulatedAllocationDecision[] = []
-    const deferred: ServiceFacts[] = []
+    const deferred: ParsedService[] = []
     const pools = this.#pools
     if (pools === undefined) return results
     for (let remaining = maxReconcilesPerService * (this.#services.size + 1); remaining > 0; remaining--) {
@@ -143,7 +144,7 @@ export class AllocationSimulator {
   }
 
   /** Returns the addresses that the controller would allocate to a Service, with the reasons. The allocation is not kept. */
-  preview(service: ServiceFacts): AllocationVerdict {
+  preview(service: ParsedService): AllocationDecisionWithReasons {
     const assignment = this.#table.getAssignment(service.key)
     const verdict = this.#decide(service)
     this.#table.release(service.key)
@@ -161,11 +162,11 @@ export class AllocationSimulator {
   }
 
   /** Returns the Service's current state in the allocation simulation, or undefined if the controller does not manage it. */
-  facts(key: ServiceKey): ServiceFacts | undefined {
+  facts(key: ServiceKey): ParsedService | undefined {
     return this.#services.get(key)?.facts
   }
 
-  #decide(service: ServiceFacts): AllocationVerdict {
+  #decide(service: ParsedService): AllocationDecisionWithReasons {
     this.#table.reserve(this.#reservations.takeChanges(this.#table.pools))
     return decideAllocation(service, this.#table, this.#reservations.getHints(service))
   }
@@ -189,13 +190,13 @@ export class AllocationSimulator {
       if (facts === undefined) continue
       this.#queue.add(facts)
       const assignment = before.getAssignment(key) ?? readAddressAssignment(facts)
-      if (assignment !== undefined && groupByPermittedPool(facts, pools, assignment.addresses).ok)
+      if (assignment !== undefined && groupAddressesByPermittedPool(facts, pools, assignment.addresses).ok)
         this.#table.adopt(assignment)
     }
   }
 }
 
-function applyVerdict(facts: ServiceFacts, { decision }: AllocationVerdict): ServiceFacts {
+function applyVerdict(facts: ParsedService, { decision }: AllocationDecisionWithReasons): ParsedService {
   const desired = decision.hasChanged ? buildDesiredServiceStatus(facts, facts, decision, false) : undefined
   return desired === undefined ? facts : applyPendingServiceStatusWrite(facts, { desired })
 }

@@ -5,24 +5,24 @@ import {
   findServicesSharingAddresses,
   buildSharedAddressElectionInput,
 } from "../../decisions/announcement/shared-address.ts"
-import { ObjectNamesByKeyIndex } from "../../common/collections.ts"
+import { SecondaryIndex } from "../../common/collections.ts"
 import { type Ip, parseIp } from "../../protocols/ip.ts"
 import { compileConfiguration } from "../../config/compile.ts"
-import type { ConfigurationFacts, EndpointFacts, NodeFacts, ServiceFacts } from "../../config/facts.ts"
+import type { MetallbConfigResources, ServiceEndpoints, ParsedNode, ParsedService } from "../../config/facts.ts"
 import type { ValidationError } from "../../config/validation-error.ts"
 import { hasNoSelectorsOrMatchesAny } from "../../config/selector.ts"
 import type { ConfigurationSnapshot } from "../../config/snapshot.ts"
 import type { NodesAnnouncingService } from "../../diagnosis/input.ts"
 import { omitUndefined } from "../../common/omit-undefined.ts"
-import type { ClusterFacts } from "../manifests/facts.ts"
-import type { SpeakerStatusLookup } from "./live-state.ts"
+import type { ParsedClusterObjects } from "../manifests/facts.ts"
+import type { StateReportedBySpeakers } from "./live-state.ts"
 import { listElectionCandidates } from "../../diagnosis/steps/unannounced/reasons.ts"
 
 /** The configuration that is presumably active on each node's speaker. It is used to predict announcements. */
-export interface ActiveSpeakerConfiguration extends Pick<ClusterFacts, "ignoresExcludeLabel"> {
+export interface ActiveSpeakerConfiguration extends Pick<ParsedClusterObjects, "ignoresExcludeLabel"> {
   readonly snapshots: ReadonlyMap<string, ConfigurationSnapshot>
   /** Returns the other Services that share an IP address, and therefore a layer 2 election, with this Service. */
-  readonly listSharers: (service: ServiceFacts) => readonly ServiceWithEndpoints[]
+  readonly listSharers: (service: ParsedService) => readonly ServiceWithEndpoints[]
   /**
    * The configuration with all BGPPeers and BGPAdvertisements, whichever nodes they select. If it is invalid, the previous one is
    * used. Without a previous one, only the valid resources are used. Absent if there is no valid configuration at all.
@@ -39,7 +39,7 @@ export interface ActiveSpeakerConfiguration extends Pick<ClusterFacts, "ignoresE
  * configuration from `before`. Without `before`, the invalid resources are left out.
  */
 export function compileSpeakerConfiguration(
-  facts: ClusterFacts,
+  facts: ParsedClusterObjects,
   namespace: string,
   before?: ActiveSpeakerConfiguration,
 ): ActiveSpeakerConfiguration {
@@ -64,10 +64,10 @@ export function compileSpeakerConfiguration(
   })
 }
 
-function createSharerLookup({ services, endpoints }: ClusterFacts): ActiveSpeakerConfiguration["listSharers"] {
-  const listAddresses = (service: ServiceFacts | undefined) =>
+function createSharerLookup({ services, endpoints }: ParsedClusterObjects): ActiveSpeakerConfiguration["listSharers"] {
+  const listAddresses = (service: ParsedService | undefined) =>
     service?.ingress.flatMap(({ ip }) => parseIp(ip) ?? []) ?? []
-  const byAddress = new ObjectNamesByKeyIndex<Ip>()
+  const byAddress = new SecondaryIndex<Ip>()
   for (const [key, service] of services) byAddress.update(key, [], listAddresses(service))
   return (own) =>
     [
@@ -83,7 +83,7 @@ function createSharerLookup({ services, endpoints }: ClusterFacts): ActiveSpeake
 }
 
 /** Removes invalid MetalLB resources until the rest compiles. Returns undefined if no valid configuration remains. */
-function compileValidSubset(configuration: ConfigurationFacts, namespace: string) {
+function compileValidSubset(configuration: MetallbConfigResources, namespace: string) {
   const lists = {
     IPAddressPool: "pools",
     L2Advertisement: "l2Advertisements",
@@ -109,23 +109,23 @@ function compileValidSubset(configuration: ConfigurationFacts, namespace: string
 
 /** The cluster state for predicting which nodes announce a Service. `speakers: "off"` assumes a speaker on every node. */
 export interface AnnouncingNodePredictionInputs {
-  readonly nodes: ReadonlyMap<string, NodeFacts>
+  readonly nodes: ReadonlyMap<string, ParsedNode>
   readonly speakers: ReadonlySet<string> | "off"
   readonly loadBalancerClass: string
   /** The state that running speakers reported. Absent if none was queried. */
-  readonly live?: SpeakerStatusLookup
+  readonly live?: StateReportedBySpeakers
 }
 
 /** An empty result, in which no node announces the Service. It is used for a Service that does not exist. */
-export const noServiceAnnouncingNodes: NodesAnnouncingService = { bgp: [], verdicts: new Map() }
+export const emptyNodesAnnouncingService: NodesAnnouncingService = { bgp: [], verdicts: new Map() }
 
 /**
  * Predicts which nodes announce a Service, by computing each speaker's decision. Once the layer 2 winner is known, the remaining
  * speakers that did not win skip the layer 2 election. Set `electsOnEveryNode` to run the election for every speaker.
  */
 export function predictServiceAnnouncingNodes(
-  service: ServiceFacts,
-  endpoints: EndpointFacts | undefined,
+  service: ParsedService,
+  endpoints: ServiceEndpoints | undefined,
   { snapshots, listSharers, ignoresExcludeLabel }: ActiveSpeakerConfiguration,
   speakerContext: AnnouncingNodePredictionInputs,
   electsOnEveryNode = false,
@@ -201,7 +201,7 @@ function buildClusterView(
 }
 
 /** Returns the names of the BGPPeers that select the node. */
-const listNodePeers = (snapshot: ConfigurationSnapshot, node: NodeFacts | undefined): readonly string[] =>
+const listNodePeers = (snapshot: ConfigurationSnapshot, node: ParsedNode | undefined): readonly string[] =>
   snapshot.peers
     .filter(({ nodeSelectors }) => hasNoSelectorsOrMatchesAny(nodeSelectors, node?.labels ?? {}))
     .map(({ name }) => name)

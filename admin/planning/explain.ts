@@ -18,11 +18,11 @@ import {
   describeBgpAndLayer2DecisionReason,
   type ServiceAnnouncementVerdict,
 } from "../../decisions/announcement/service.ts"
-import type { ServiceFacts, ServiceKey } from "../../config/facts.ts"
+import type { ParsedService, ServiceKey } from "../../config/facts.ts"
 import type { ValidationError } from "../../config/validation-error.ts"
 import type { ValidatedAddressPool } from "../../config/snapshot.ts"
 import { omitUndefined } from "../../common/omit-undefined.ts"
-import { type ClusterFacts, buildClusterFacts } from "../manifests/facts.ts"
+import { type ParsedClusterObjects, parseClusterObjects } from "../manifests/facts.ts"
 import { formatKubernetesObjectId, type KubernetesObjectMap } from "../manifests/objects.ts"
 import {
   type BgpSessionsAndAnnouncingNodes,
@@ -39,11 +39,11 @@ import {
   type ActiveSpeakerConfiguration,
   compileSpeakerConfiguration,
 } from "./announcements.ts"
-import type { SpeakerStatusLookup } from "./live-state.ts"
+import type { StateReportedBySpeakers } from "./live-state.ts"
 import { listServiceAddresses } from "../../diagnosis/text.ts"
 
 /** The result of `troupe explain` for one Service. */
-export interface ServiceExplanation {
+export interface ServiceIpAndAnnouncementExplanation {
   readonly service: ServiceKey
   readonly addresses: readonly string[]
   /** The pool name in the Service's `metallb.io/ip-allocated-from-pool` annotation. */
@@ -88,7 +88,7 @@ export interface ExplainServiceOptions {
   readonly installNamespace: string
   readonly loadBalancerClass: string
   /** The announcement state that the running speakers reported. Absent if no speaker was queried. */
-  readonly live?: SpeakerStatusLookup
+  readonly live?: StateReportedBySpeakers
 }
 
 /** Explains a Service's addresses and announcements. Returns undefined if the Service does not exist. */
@@ -96,14 +96,14 @@ export const explainService = (
   objects: KubernetesObjectMap,
   key: ServiceKey,
   options: ExplainServiceOptions,
-): ServiceExplanation | undefined => createServiceExplainer(objects, options)(key)
+): ServiceIpAndAnnouncementExplanation | undefined => createServiceExplainer(objects, options)(key)
 
 /** Returns a function that explains one Service at a time. Unlike `explainService`, it analyzes the cluster only once. */
 export function createServiceExplainer(
   objects: KubernetesObjectMap,
   options: ExplainServiceOptions,
-): (key: ServiceKey) => ServiceExplanation | undefined {
-  const facts = buildClusterFacts(objects, options.installNamespace)
+): (key: ServiceKey) => ServiceIpAndAnnouncementExplanation | undefined {
+  const facts = parseClusterObjects(objects, options.installNamespace)
   const allocation = new AllocationSimulator({ ...options, namespace: options.installNamespace, objects })
   const errors = allocation.start(facts.services.values(), facts.configuration)
   const active = compileSpeakerConfiguration(facts, options.installNamespace)
@@ -115,7 +115,7 @@ export function createServiceExplainer(
 }
 
 interface ExplainContext {
-  readonly facts: ClusterFacts
+  readonly facts: ParsedClusterObjects
   readonly allocation: AllocationSimulator
   readonly errors: readonly ValidationError[]
   readonly active: ActiveSpeakerConfiguration
@@ -123,10 +123,10 @@ interface ExplainContext {
 }
 
 function explainOne(
-  service: ServiceFacts,
+  service: ParsedService,
   { facts, allocation, errors, active, reported }: ExplainContext,
   options: ExplainServiceOptions,
-): ServiceExplanation {
+): ServiceIpAndAnnouncementExplanation {
   const { key } = service
   const addresses = listServiceAddresses({ service })
   const pool = service.annotations[allocatedFromPoolAnnotation]
@@ -161,7 +161,7 @@ function explainOne(
   })
 }
 
-function describeRequest(service: ServiceFacts): readonly string[] {
+function describeRequest(service: ParsedService): readonly string[] {
   const { type, loadBalancerClass, clusterIPs, ipFamilyPolicy, ipFamilies, externalTrafficPolicy } = service
   const requested = parseRequestedAddresses(service)
   const pool = getRequestedPool(service)
@@ -180,10 +180,10 @@ function describeRequest(service: ServiceFacts): readonly string[] {
 }
 
 function explainAllocation(
-  service: ServiceFacts,
+  service: ParsedService,
   allocation: AllocationSimulator,
   { loadBalancerClass }: ExplainServiceOptions,
-): ServiceExplanation["allocation"] {
+): ServiceIpAndAnnouncementExplanation["allocation"] {
   const { pools } = allocation
   if ((service.loadBalancerClass ?? "") !== loadBalancerClass) {
     const serviceClass = service.loadBalancerClass ?? "none"
@@ -210,7 +210,7 @@ function explainAllocation(
 
 /** Describes whether each pool could give the Service a new address, in the order in which the allocator tries them. */
 function explainPools(
-  service: ServiceFacts,
+  service: ParsedService,
   pools: ReadonlyMap<string, ValidatedAddressPool>,
   reasons: readonly AllocationReason[],
 ) {
@@ -245,12 +245,12 @@ function explainPools(
 }
 
 function explainAnnouncements(
-  service: ServiceFacts,
-  facts: ClusterFacts,
+  service: ParsedService,
+  facts: ParsedClusterObjects,
   active: ActiveSpeakerConfiguration,
   reported: BgpSessionsAndAnnouncingNodes,
   { loadBalancerClass, live }: ExplainServiceOptions,
-): ServiceExplanation["announcements"] {
+): ServiceIpAndAnnouncementExplanation["announcements"] {
   const { nodes, speakers, endpoints } = facts
   const { layer2, bgp, verdicts } = predictServiceAnnouncingNodes(
     service,

@@ -3,7 +3,7 @@ import type { ServiceAnnouncementVerdict } from "../../decisions/announcement/se
 import type { ServiceKey } from "../../config/facts.ts"
 
 /** The state that running speakers report. It takes precedence over predictions from the API objects. */
-export interface SpeakerStatusLookup {
+export interface StateReportedBySpeakers {
   /**
    * Returns whether a node's speaker announces a Service, and why. Returns undefined if the speaker was not queried or does not
    * know the Service.
@@ -16,7 +16,7 @@ export interface SpeakerStatusLookup {
 }
 
 /** Indexes speaker statuses by node. Returns undefined if there are none. */
-export function buildSpeakerStatusLookup(statuses: readonly SpeakerStatus[]): SpeakerStatusLookup | undefined {
+export function buildSpeakerStatusLookup(statuses: readonly SpeakerStatus[]): StateReportedBySpeakers | undefined {
   if (statuses.length === 0) return undefined
   const byNode = new Map(
     statuses.map(({ node, services, sessions }) => [

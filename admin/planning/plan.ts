@@ -1,6 +1,6 @@
 import { describeAllocationReason } from "../../decisions/allocation/reasons.ts"
 import { allocatedFromPoolAnnotation } from "../../decisions/allocation/request.ts"
-import type { EndpointFacts, ServiceFacts, ServiceKey } from "../../config/facts.ts"
+import type { ServiceEndpoints, ParsedService, ServiceKey } from "../../config/facts.ts"
 import type { ValidationError } from "../../config/validation-error.ts"
 import type { NodesAnnouncingService } from "../../diagnosis/input.ts"
 import { type JsonObject, getObjectAt } from "../../kubernetes/client/json.ts"
@@ -8,7 +8,7 @@ import { omitUndefined } from "../../common/omit-undefined.ts"
 import { simulateKubectlApply, hasSameObjectContent } from "../manifests/apply.ts"
 import { checkMetallbResourceNamespace, validateMetallbResource } from "../manifests/check-object.ts"
 import { type ClusterIpFamilies, applyServiceDefaults, inferClusterIpFamilies } from "../manifests/complete-service.ts"
-import { type ClusterFacts, buildClusterFacts } from "../manifests/facts.ts"
+import { type ParsedClusterObjects, parseClusterObjects } from "../manifests/facts.ts"
 import {
   getKubernetesObjectId,
   formatKubernetesObjectId,
@@ -22,7 +22,7 @@ import {
   predictServiceAnnouncingNodes,
   type ActiveSpeakerConfiguration,
   compileSpeakerConfiguration,
-  noServiceAnnouncingNodes,
+  emptyNodesAnnouncingService,
   type AnnouncingNodePredictionInputs,
 } from "./announcements.ts"
 import { type PredictedServiceAnnouncementChange, diffServiceAnnouncements } from "./announcement-change.ts"
@@ -79,7 +79,7 @@ export function planManifestChanges(
   options: ManifestChangePlanOptions,
 ): ManifestChangePlan {
   const { installNamespace } = options
-  const current = buildClusterFacts(present, installNamespace)
+  const current = parseClusterObjects(present, installNamespace)
   const allocation = new AllocationSimulator({ ...options, namespace: installNamespace, objects: present })
   const initialErrors = allocation.start(current.services.values(), current.configuration)
   const due = new Set(allocation.settle().flatMap(({ key, verdict }) => (verdict.decision.hasChanged ? [key] : [])))
@@ -98,7 +98,7 @@ export function planManifestChanges(
     )
   }
   reconciles.push(...allocation.settle())
-  const planned = buildClusterFacts(applying.objects, installNamespace)
+  const planned = parseClusterObjects(applying.objects, installNamespace)
   const before = compileSpeakerConfiguration(current, installNamespace)
   const after = compileSpeakerConfiguration(planned, installNamespace, before)
   const errors = [
@@ -155,7 +155,7 @@ interface AppliedManifests {
   readonly errors: readonly ManifestPlanError[]
   readonly notes: readonly string[]
   /** Returns the MetalLB configuration just after the object with this key is applied. Manifests are applied in order. */
-  readonly getConfigurationAfter: (key: string) => ClusterFacts["configuration"]
+  readonly getConfigurationAfter: (key: string) => ParsedClusterObjects["configuration"]
 }
 
 function applyAll(
@@ -200,7 +200,7 @@ function applyAll(
       if (isConfiguration(step.object)) at.set(step.key, step.object)
       if (step.key === key) break
     }
-    return buildClusterFacts(at, installNamespace).configuration
+    return parseClusterObjects(at, installNamespace).configuration
   }
   return { objects, steps, changes, errors, notes, getConfigurationAfter }
 }
@@ -215,7 +215,7 @@ function applyService(
   object: JsonObject,
   installNamespace: string,
 ): void {
-  for (const facts of buildClusterFacts(new Map([[key, object]]), installNamespace).services.values()) {
+  for (const facts of parseClusterObjects(new Map([[key, object]]), installNamespace).services.values()) {
     const current = allocation.facts(facts.key)
     if (current === undefined || facts.type !== "LoadBalancer") {
       allocation.updateService(facts)
@@ -234,27 +234,27 @@ function applyService(
  * function returns undefined for a Service that Troupe does not manage.
  */
 function createComparer(
-  current: ClusterFacts,
+  current: ParsedClusterObjects,
   before: ActiveSpeakerConfiguration,
-  planned: ClusterFacts,
+  planned: ParsedClusterObjects,
   after: ActiveSpeakerConfiguration,
   allocation: AllocationSimulator,
   reconciles: readonly SimulatedAllocationDecision[],
   { loadBalancerClass }: ManifestChangePlanOptions,
 ): (key: ServiceKey) => PredictedServiceChange | undefined {
   const reconcilesByService = Map.groupBy(reconciles, ({ key }) => key)
-  const toSpeakerContext = ({ nodes, speakers }: ClusterFacts): AnnouncingNodePredictionInputs => ({
+  const toSpeakerContext = ({ nodes, speakers }: ParsedClusterObjects): AnnouncingNodePredictionInputs => ({
     nodes,
     speakers,
     loadBalancerClass,
   })
   const [contextBefore, contextAfter] = [toSpeakerContext(current), toSpeakerContext(planned)]
   const predict = (
-    facts: ServiceFacts | undefined,
-    endpoints: EndpointFacts | undefined,
+    facts: ParsedService | undefined,
+    endpoints: ServiceEndpoints | undefined,
     active: ActiveSpeakerConfiguration,
     at: AnnouncingNodePredictionInputs,
-  ) => (facts === undefined ? noServiceAnnouncingNodes : predictServiceAnnouncingNodes(facts, endpoints, active, at))
+  ) => (facts === undefined ? emptyNodesAnnouncingService : predictServiceAnnouncingNodes(facts, endpoints, active, at))
   return (key) => {
     const previous = current.services.get(key)
     const written = planned.services.get(key)
@@ -287,7 +287,7 @@ function createComparer(
   }
 }
 
-const listAddresses = (service: ServiceFacts | undefined): readonly string[] =>
+const listAddresses = (service: ParsedService | undefined): readonly string[] =>
   service === undefined ? [] : listServiceAddresses({ service })
 
 const listReasons = (reconciles: readonly SimulatedAllocationDecision[]): readonly string[] => {
@@ -297,12 +297,12 @@ const listReasons = (reconciles: readonly SimulatedAllocationDecision[]): readon
   )
 }
 
-function assumeEndpointsOnAllNodes(key: ServiceKey, { nodes }: ClusterFacts): EndpointFacts {
+function assumeEndpointsOnAllNodes(key: ServiceKey, { nodes }: ParsedClusterObjects): ServiceEndpoints {
   const endpoints = [...nodes.keys()].map((nodeName) => ({ nodeName, addresses: ["192.0.2.1"], ready: true }))
   return { key, endpoints }
 }
 
-const isLoadBalancer = ({ services }: ClusterFacts, key: ServiceKey): boolean =>
+const isLoadBalancer = ({ services }: ParsedClusterObjects, key: ServiceKey): boolean =>
   services.get(key)?.type === "LoadBalancer"
 
 const isChange = ({ addresses: { before, after }, announcements }: PredictedServiceChange): boolean =>
@@ -322,7 +322,7 @@ const withDue = (change: PredictedServiceChange, due: ReadonlySet<ServiceKey>): 
  */
 function findOrderDependence(
   objects: KubernetesObjectMap,
-  current: ClusterFacts,
+  current: ParsedClusterObjects,
   applying: AppliedManifests,
   stepwise: AllocationSimulator,
   options: ManifestChangePlanOptions,

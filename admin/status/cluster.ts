@@ -1,9 +1,9 @@
-import { diagnose } from "../../diagnosis/diagnose.ts"
+import { diagnoseServiceReachability } from "../../diagnosis/diagnose.ts"
 import type { DiagnosticCheckOutcome } from "../../diagnosis/summary.ts"
 import { describeGossipPartitions } from "../../diagnosis/warnings.ts"
 import { pluralize } from "../../diagnosis/text.ts"
 import type { ClusterStateGatheredForDiagnosis } from "../diagnose/gather.ts"
-import { buildServiceDiagnosisInputs } from "../diagnose/diagnosis-index.ts"
+import { buildDiagnosisInputsForAllServices } from "../diagnose/diagnosis-index.ts"
 import { formatBrokenServicesByCause } from "../diagnose/text.ts"
 import { checkSpeakerHealth } from "./checks.ts"
 
@@ -22,10 +22,10 @@ export function checkClusterHealth(gathered: ClusterStateGatheredForDiagnosis): 
   readonly checks: readonly DiagnosticCheckOutcome[]
 } {
   const { statuses, silent, controller, missing, unreachable } = gathered
-  const { services, getInput, configurationErrors, gossipPartitions } = buildServiceDiagnosisInputs(gathered)
+  const { services, getInput, configurationErrors, gossipPartitions } = buildDiagnosisInputsForAllServices(gathered)
   const diagnoses = services
     .flatMap((key) => getInput(key) ?? [])
-    .map(diagnose)
+    .map(diagnoseServiceReachability)
     .filter(({ state }) => state !== "unmanaged")
   const isReportedBySpeakers = statuses.some(({ configuration }) => configuration.errors.length > 0)
   const failures = [

@@ -1,9 +1,9 @@
-import type { NodeDrainProgressForService, DrainStatus } from "../../actors/announcer/drain-messages.ts"
+import type { NodeDrainProgressForService, NodeDrainStatus } from "../../actors/announcer/drain-messages.ts"
 import { describeNodeIneligibleReason } from "../../decisions/announcement/node-eligibility.ts"
 import { formatTable } from "../table.ts"
 
 /** Formats the progress of a drain: the node, each Service and protocol, and the routes that are not withdrawn yet. */
-export function describeDrainStatus({ node, ineligibleReason, services, routes, done }: DrainStatus): string {
+export function describeDrainStatus({ node, ineligibleReason, services, routes, done }: NodeDrainStatus): string {
   const state = ineligibleReason === undefined ? "announces" : done ? "announces nothing" : "hands over"
   const reason = ineligibleReason === undefined ? "it is not drained" : describeNodeIneligibleReason(ineligibleReason)
   const rows = services.map((drained) => [

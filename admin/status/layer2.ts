@@ -2,7 +2,7 @@ import type { Layer2HeartbeatStatus } from "../../cluster/liveness/segment.ts"
 import type {
   Layer2ElectionPoliciesStatus,
   SpeakerStatus,
-  SplitBrainWitnessStatus,
+  SplitBrainDetectionStatus,
 } from "../../actors/announcer/messages.ts"
 import { describeNodeIneligibleReason } from "../../decisions/announcement/node-eligibility.ts"
 import type { ServiceKey } from "../../config/facts.ts"
@@ -100,7 +100,7 @@ function describePolicies({ state, reason, claims }: Layer2ElectionPoliciesStatu
   return `policies are on; "sticky" keeps ${claims} addresses on this node`
 }
 
-function describeWitness({ displayUrl, up, claims, conflicts, yielded }: SplitBrainWitnessStatus): string {
+function describeWitness({ displayUrl, up, claims, conflicts, yielded }: SplitBrainDetectionStatus): string {
   if (up !== true) return `${displayUrl} ${up === undefined ? "has not answered yet" : "does not answer"}`
   const also = conflicts.map(({ ip, node }) => `${ip} announced by ${node} too`)
   return [`${claims} addresses claimed at ${displayUrl}`, ...also, ...yielded.map((ip) => `${ip} yielded`)].join("; ")

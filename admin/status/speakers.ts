@@ -2,7 +2,7 @@ import type { SpeakerStatus } from "../../actors/announcer/messages.ts"
 import { toSingleLine } from "../../common/plain-text.ts"
 import { describeNodeIneligibleReason } from "../../decisions/announcement/node-eligibility.ts"
 import type { DiagnosticCheckSummary } from "../../diagnosis/summary.ts"
-import { pluralize, toSentence } from "../../diagnosis/text.ts"
+import { pluralize, capitalizeAndAddPeriod } from "../../diagnosis/text.ts"
 import { formatTable } from "../table.ts"
 
 /** Formats the health summary that `troupe status` prints. `scope` names what was checked. */
@@ -10,7 +10,9 @@ export function describeHealthCheckSummary({ state, failed, unknown }: Diagnosti
   if (state === "works")
     return `No problems found in ${scope}.\nTraffic was not tested. To test it, run: troupe diagnose`
   const formatSection = (title: string, messages: readonly string[]) =>
-    messages.length === 0 ? [] : [title, ...messages.map((message) => `  ${toSentence(toSingleLine(message))}`)]
+    messages.length === 0
+      ? []
+      : [title, ...messages.map((message) => `  ${capitalizeAndAddPeriod(toSingleLine(message))}`)]
   return [
     ...formatSection(`${pluralize(failed.length, "problem")} found:`, failed),
     ...formatSection("Could not be checked:", unknown),

@@ -1,8 +1,8 @@
 import { omitUndefined } from "../../common/omit-undefined.ts"
 import type { ServedCrdVersion, ServedCrd, OpenApiSchema } from "../definition.ts"
 import type { KubeObject } from "../object.ts"
-import { metadataSchema } from "../schema/shape.ts"
-import type { ServedResourceKind, ApiServerRulesForKind } from "./kind.ts"
+import { objectMetaSchema } from "../schema/shape.ts"
+import type { ServedResourceKind, ApiServerRestStrategy } from "./kind.ts"
 import { enforceStatusSubresource } from "./rules.ts"
 
 /** Converts an object to another version of its resource. The caller sets `apiVersion`. */
@@ -58,7 +58,7 @@ function createCustomKind(
       { name: "Age", type: "date", jsonPath: ".metadata.creationTimestamp" },
     ],
     deprecationWarning: version.deprecated === true ? warning : undefined,
-    rules: omitUndefined<ApiServerRulesForKind>({
+    rules: omitUndefined<ApiServerRestStrategy>({
       hasGeneration: true,
       needsResourceVersion: true,
       hasStatusSubresource: hasStatus,
@@ -93,6 +93,6 @@ function withMetadata(schema: OpenApiSchema | undefined): OpenApiSchema {
   if (schema === undefined) return { type: "object", "x-kubernetes-preserve-unknown-fields": true }
   return {
     ...schema,
-    properties: { ...schema.properties, apiVersion: text, kind: text, metadata: metadataSchema },
+    properties: { ...schema.properties, apiVersion: text, kind: text, metadata: objectMetaSchema },
   }
 }

@@ -1,9 +1,9 @@
-import { type StatusCause, formatJsonValue, isObject, type KubeObject } from "../object.ts"
+import { type ApiErrorStatusCause, formatJsonValue, isObject, type KubeObject } from "../object.ts"
 import { invalidValueFieldError, unsupportedValueFieldError, requiredFieldError } from "../status.ts"
 
 /** Returns the validation errors of a CustomResourceDefinition. */
-export function validateCrd(object: KubeObject): StatusCause[] {
-  const out: StatusCause[] = []
+export function validateCrd(object: KubeObject): ApiErrorStatusCause[] {
+  const out: ApiErrorStatusCause[] = []
   const { spec } = object
   const names = spec?.["names"]
   const versions = spec?.["versions"]

@@ -1,6 +1,6 @@
-import { type StatusCause, type KubeObject, getStringAt } from "../object.ts"
+import { type ApiErrorStatusCause, type KubeObject, getStringAt } from "../object.ts"
 import { invalidValueFieldError } from "../status.ts"
-import type { ApiServerRulesForKind } from "./kind.ts"
+import type { ApiServerRestStrategy } from "./kind.ts"
 
 // Events are stored as core v1. `events.k8s.io/v1` serves the same objects with other field names.
 
@@ -26,7 +26,7 @@ function renameFields(
   return { ...(Object.fromEntries(fields) as KubeObject), apiVersion }
 }
 
-function validate(event: KubeObject): StatusCause[] {
+function validate(event: KubeObject): ApiErrorStatusCause[] {
   const involvedNamespace = getStringAt(event, "involvedObject", "namespace")
   const own = event.metadata.namespace ?? ""
   if (involvedNamespace === own || (involvedNamespace === "" && own === "default")) return []
@@ -35,7 +35,7 @@ function validate(event: KubeObject): StatusCause[] {
 
 const selectReferenceField = (field: string) => (event: KubeObject) => getStringAt(event, "involvedObject", field)
 
-export const apiServerRulesForCoreEvents: ApiServerRulesForKind = {
+export const coreEventRestStrategy: ApiServerRestStrategy = {
   prepare: (event) => {
     event["involvedObject"] ??= {}
     event["source"] ??= {}
@@ -59,10 +59,10 @@ export const apiServerRulesForCoreEvents: ApiServerRulesForKind = {
   },
 }
 
-export const apiServerRulesForEventsV1: ApiServerRulesForKind = {
-  ...apiServerRulesForCoreEvents,
+export const eventsV1RestStrategy: ApiServerRestStrategy = {
+  ...coreEventRestStrategy,
   selectable: {
-    ...apiServerRulesForCoreEvents.selectable,
+    ...coreEventRestStrategy.selectable,
     ...Object.fromEntries(
       ["kind", "namespace", "name", "uid"].map((field) => [`regarding.${field}`, selectReferenceField(field)]),
     ),

@@ -1,5 +1,5 @@
 import type { AdditionalPrinterColumn, OpenApiSchema } from "../definition.ts"
-import type { StatusCause, JsonObject, KubeObject } from "../object.ts"
+import type { ApiErrorStatusCause, JsonObject, KubeObject } from "../object.ts"
 
 /**
  * A resource kind in one API version, as the embedded API server serves it. All versions of a kind have the same `storageKey`, so
@@ -28,21 +28,25 @@ export interface ServedResourceKind {
   /** The `additionalPrinterColumns` of a custom resource. If set, tables show the name and these instead of `columns`. */
   readonly printerColumns?: readonly AdditionalPrinterColumn[]
   readonly deprecationWarning?: string
-  readonly rules: ApiServerRulesForKind
+  readonly rules: ApiServerRestStrategy
 }
 
 /**
  * The defaults, validation and other behavior of one resource kind, like a REST strategy in kube-apiserver. The behavior that all
  * kinds share is in `resources.ts`.
  */
-export interface ApiServerRulesForKind {
+export interface ApiServerRestStrategy {
   /** Fills in the kind's default values. It modifies the object, and runs before `managedFields` is updated. */
   readonly applyDefaults?: (object: KubeObject) => void
   /** Sets server-controlled fields in place, before validation. `old` is set for updates. */
   readonly prepare?: (object: KubeObject, old: KubeObject | undefined, subresource: string) => void
-  readonly validate?: (object: KubeObject, old: KubeObject | undefined, subresource: string) => readonly StatusCause[]
+  readonly validate?: (
+    object: KubeObject,
+    old: KubeObject | undefined,
+    subresource: string,
+  ) => readonly ApiErrorStatusCause[]
   /** Assigns cluster IPs and node ports to a Service. It modifies the object, and runs after validation. */
-  readonly allocate?: (object: KubeObject, old: KubeObject | undefined) => readonly StatusCause[]
+  readonly allocate?: (object: KubeObject, old: KubeObject | undefined) => readonly ApiErrorStatusCause[]
   /** If true, `metadata.generation` increases when anything except metadata and status changes. */
   readonly hasGeneration?: boolean
   /** The format of object names. Default: `subdomain`. */

@@ -1,6 +1,6 @@
 import {
   getValueAt,
-  type StatusCause,
+  type ApiErrorStatusCause,
   cloneJson,
   formatJsonValue,
   isJsonEqual,
@@ -16,7 +16,7 @@ import {
   forbiddenFieldError,
 } from "../status.ts"
 import { validateCrd } from "./definition-validation.ts"
-import type { ApiServerRulesForKind } from "./kind.ts"
+import type { ApiServerRestStrategy } from "./kind.ts"
 
 // This file has the defaults and validation of the simpler built-in kinds. Services and Events have their own files.
 
@@ -32,7 +32,7 @@ export function enforceStatusSubresource(object: KubeObject, old: KubeObject | u
   else object[half] = cloneJson(before)
 }
 
-export const apiServerRulesForNamespaces: ApiServerRulesForKind = {
+export const namespaceRestStrategy: ApiServerRestStrategy = {
   names: "label",
   hasStatusSubresource: true,
   shouldReturnDeletedObject: true,
@@ -69,7 +69,7 @@ const emptyNodeInfo = Object.fromEntries(
 )
 export const emptyNodeStatus = { daemonEndpoints: { kubeletEndpoint: { Port: 0 } }, nodeInfo: emptyNodeInfo }
 
-export const apiServerRulesForNodes: ApiServerRulesForKind = {
+export const nodeRestStrategy: ApiServerRestStrategy = {
   hasStatusSubresource: true,
   prepare: (node, old, subresource) => {
     node.spec ??= {}
@@ -95,7 +95,7 @@ function isReady(node: KubeObject): boolean {
   )
 }
 
-export const apiServerRulesForPods: ApiServerRulesForKind = {
+export const podRestStrategy: ApiServerRestStrategy = {
   hasStatusSubresource: true,
   shouldReturnDeletedObject: true,
   prepare: (pod, old, subresource) => {
@@ -118,8 +118,8 @@ export const apiServerRulesForPods: ApiServerRulesForKind = {
 
 const base64 = /^(?:[A-Za-z0-9+/]{4})*(?:[A-Za-z0-9+/]{2}==|[A-Za-z0-9+/]{3}=)?$/
 
-function checkKeys(object: KubeObject, old: KubeObject | undefined): StatusCause[] {
-  const out: StatusCause[] = []
+function checkKeys(object: KubeObject, old: KubeObject | undefined): ApiErrorStatusCause[] {
+  const out: ApiErrorStatusCause[] = []
   for (const field of ["data", "binaryData"]) {
     const map = object[field]
     if (!isObject(map)) continue
@@ -141,9 +141,9 @@ function checkKeys(object: KubeObject, old: KubeObject | undefined): StatusCause
   return out
 }
 
-export const apiServerRulesForConfigMaps: ApiServerRulesForKind = { validate: checkKeys }
+export const configMapRestStrategy: ApiServerRestStrategy = { validate: checkKeys }
 
-export const apiServerRulesForSecrets: ApiServerRulesForKind = {
+export const secretRestStrategy: ApiServerRestStrategy = {
   applyDefaults: (secret) => {
     secret["type"] ??= "Opaque"
     const plain = secret["stringData"]
@@ -168,9 +168,9 @@ export const apiServerRulesForSecrets: ApiServerRulesForKind = {
   selectable: { type: (secret) => getStringAt(secret, "type") },
 }
 
-export const apiServerRulesForServiceAccounts: ApiServerRulesForKind = { shouldReturnDeletedObject: true }
+export const serviceAccountRestStrategy: ApiServerRestStrategy = { shouldReturnDeletedObject: true }
 
-export const apiServerRulesForEndpointSlices: ApiServerRulesForKind = {
+export const endpointSliceRestStrategy: ApiServerRestStrategy = {
   hasGeneration: true,
   applyDefaults: (slice) => {
     for (const port of getArrayAt(slice, "ports")) {
@@ -180,7 +180,7 @@ export const apiServerRulesForEndpointSlices: ApiServerRulesForKind = {
     }
   },
   validate: (slice, old) => {
-    const out: StatusCause[] = []
+    const out: ApiErrorStatusCause[] = []
     const type = getStringAt(slice, "addressType")
     const allowed = ["FQDN", "IPv4", "IPv6"]
     if (type === "") out.push(requiredFieldError("addressType"))
@@ -197,11 +197,11 @@ export const apiServerRulesForEndpointSlices: ApiServerRulesForKind = {
   },
 }
 
-export const apiServerRulesForLeases: ApiServerRulesForKind = {
+export const leaseRestStrategy: ApiServerRestStrategy = {
   canCreateOnUpdate: true,
   needsResourceVersion: true,
   validate: (lease) => {
-    const out: StatusCause[] = []
+    const out: ApiErrorStatusCause[] = []
     const seconds = getValueAt(lease, "spec", "leaseDurationSeconds")
     const transitions = getValueAt(lease, "spec", "leaseTransitions")
     if (seconds !== undefined && Number(seconds) <= 0) {
@@ -214,7 +214,7 @@ export const apiServerRulesForLeases: ApiServerRulesForKind = {
   },
 }
 
-export const apiServerRulesForCrds: ApiServerRulesForKind = {
+export const crdRestStrategy: ApiServerRestStrategy = {
   hasGeneration: true,
   hasStatusSubresource: true,
   applyDefaults: (definition) => {
@@ -251,7 +251,7 @@ export const apiServerRulesForCrds: ApiServerRulesForKind = {
  * The behavior of kinds that have `metadata.generation` and a status subresource, such as Deployment, Ingress and
  * PersistentVolume. The embedded API server only stores these objects. No controller acts on them.
  */
-export const generationAndStatusApiServerRules: ApiServerRulesForKind = {
+export const genericRestStrategyWithStatus: ApiServerRestStrategy = {
   hasGeneration: true,
   hasStatusSubresource: true,
   prepare: enforceStatusSubresource,

@@ -1,5 +1,5 @@
 import type { OpenApiSchema } from "../definition.ts"
-import { metadataSchema } from "../schema/shape.ts"
+import { objectMetaSchema } from "../schema/shape.ts"
 
 // This file has the schemas of built-in kinds, which are used for validation, merging and `managedFields`. As in kube-apiserver,
 // zero values such as 0 and "" are dropped, except from `nullable` fields (pointers in Go).
@@ -21,7 +21,7 @@ const keyed = (keys: readonly string[], items: OpenApiSchema): OpenApiSchema => 
 const whole = (schema: OpenApiSchema): OpenApiSchema => ({ ...schema, "x-kubernetes-map-type": "atomic" })
 const open: OpenApiSchema = { type: "object", "x-kubernetes-preserve-unknown-fields": true }
 const kind = (properties: Record<string, OpenApiSchema>): OpenApiSchema =>
-  struct({ apiVersion: text, kind: text, metadata: metadataSchema, ...properties })
+  struct({ apiVersion: text, kind: text, metadata: objectMetaSchema, ...properties })
 
 const reference = whole(
   struct({

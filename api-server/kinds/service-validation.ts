@@ -4,7 +4,7 @@ import { validateMetadataLabelValue, validateQualifiedName } from "../metadata.t
 import { validateObjectName } from "../names.ts"
 import {
   getValueAt,
-  type StatusCause,
+  type ApiErrorStatusCause,
   formatJsonValue,
   isJsonEqual,
   isObject,
@@ -43,8 +43,8 @@ export function validateService(
   old: KubeObject | undefined,
   subresource: string,
   nodePorts: readonly [number, number],
-): StatusCause[] {
-  const out: StatusCause[] = []
+): ApiErrorStatusCause[] {
+  const out: ApiErrorStatusCause[] = []
   if (subresource === "status") {
     checkStatus(service, out)
     return out
@@ -66,7 +66,7 @@ export function validateService(
   return out
 }
 
-function checkEnum(service: KubeObject, field: string, allowed: readonly string[], out: StatusCause[]): void {
+function checkEnum(service: KubeObject, field: string, allowed: readonly string[], out: ApiErrorStatusCause[]): void {
   const value = getValueAt(service, "spec", field)
   if (value !== undefined && !allowed.includes(formatJsonValue(value)))
     out.push(unsupportedValueFieldError(`spec.${field}`, value, allowed))
@@ -76,7 +76,7 @@ function checkPorts(
   ports: readonly JsonObject[],
   type: string,
   range: readonly [number, number],
-  out: StatusCause[],
+  out: ApiErrorStatusCause[],
 ): void {
   const names = new Set<string>()
   const seen = new Set<string>()
@@ -114,7 +114,7 @@ function checkPorts(
   }
 }
 
-function checkPolicies(service: KubeObject, type: string, out: StatusCause[]): void {
+function checkPolicies(service: KubeObject, type: string, out: ApiErrorStatusCause[]): void {
   const policy = getValueAt(service, "spec", "externalTrafficPolicy")
   const isExternal = isServiceExternallyAccessible(service)
   if (policy !== undefined) {
@@ -132,7 +132,7 @@ function checkPolicies(service: KubeObject, type: string, out: StatusCause[]): v
   }
 }
 
-function checkAddresses(service: KubeObject, type: string, out: StatusCause[]): void {
+function checkAddresses(service: KubeObject, type: string, out: ApiErrorStatusCause[]): void {
   const primary = getStringAt(service, "spec", "clusterIP")
   const all = getArrayAt(service, "spec", "clusterIPs").map(formatJsonValue)
   if (type === "ExternalName") {
@@ -167,7 +167,7 @@ function checkAddresses(service: KubeObject, type: string, out: StatusCause[]): 
   }
 }
 
-function checkLoadBalancer(service: KubeObject, type: string, out: StatusCause[]): void {
+function checkLoadBalancer(service: KubeObject, type: string, out: ApiErrorStatusCause[]): void {
   for (const [i, range] of getArrayAt(service, "spec", "loadBalancerSourceRanges").entries()) {
     if (type !== "LoadBalancer") {
       out.push(forbiddenFieldError("spec.loadBalancerSourceRanges", "may only be used when `type` is 'LoadBalancer'"))
@@ -190,7 +190,7 @@ function checkLoadBalancer(service: KubeObject, type: string, out: StatusCause[]
   }
 }
 
-function checkSelector(service: KubeObject, out: StatusCause[]): void {
+function checkSelector(service: KubeObject, out: ApiErrorStatusCause[]): void {
   const selector = getValueAt(service, "spec", "selector")
   for (const [key, value] of Object.entries(isObject(selector) ? selector : {})) {
     const errors = [
@@ -202,14 +202,14 @@ function checkSelector(service: KubeObject, out: StatusCause[]): void {
   }
 }
 
-function checkAffinity(service: KubeObject, out: StatusCause[]): void {
+function checkAffinity(service: KubeObject, out: ApiErrorStatusCause[]): void {
   const seconds = getValueAt(service, "spec", "sessionAffinityConfig", "clientIP", "timeoutSeconds")
   if (typeof seconds !== "number" || (seconds > 0 && seconds <= 86_400)) return
   const field = "spec.sessionAffinityConfig.clientIP.timeoutSeconds"
   out.push(invalidValueFieldError(field, seconds, "must be greater than 0 and less than 86400"))
 }
 
-function checkUpdate(service: KubeObject, old: KubeObject, type: string, out: StatusCause[]): void {
+function checkUpdate(service: KubeObject, old: KubeObject, type: string, out: ApiErrorStatusCause[]): void {
   const before = getStringAt(old, "spec", "type")
   const previous = getArrayAt(old, "spec", "clusterIPs")
   const now = getArrayAt(service, "spec", "clusterIPs")
@@ -223,7 +223,7 @@ function checkUpdate(service: KubeObject, old: KubeObject, type: string, out: St
   }
 }
 
-function checkStatus(service: KubeObject, out: StatusCause[]): void {
+function checkStatus(service: KubeObject, out: ApiErrorStatusCause[]): void {
   const ingress = getArrayAt(service, "status", "loadBalancer", "ingress")
   const path = "status.loadBalancer.ingress"
   if (ingress.length > 0 && getStringAt(service, "spec", "type") !== "LoadBalancer") {

@@ -1,6 +1,6 @@
 import {
   getValueAt,
-  type StatusCause,
+  type ApiErrorStatusCause,
   cloneJson,
   formatJsonValue,
   isJsonEqual,
@@ -12,7 +12,7 @@ import {
 } from "../object.ts"
 import { ApiError, duplicateValueFieldError, invalidValueFieldError } from "../status.ts"
 import type { ClusterIpAndNodePortAllocator } from "./allocator.ts"
-import type { ApiServerRulesForKind } from "./kind.ts"
+import type { ApiServerRestStrategy } from "./kind.ts"
 import { validateService, isServiceExternallyAccessible, isHeadlessService } from "./service-validation.ts"
 
 // This file implements the defaults of Services and their cluster IP and node port allocation, as in kube-apiserver.
@@ -33,7 +33,7 @@ const hasSelector = (service: KubeObject): boolean => {
 }
 
 /** Returns the defaults, validation and allocation for Services. Cluster IPs and node ports come from `allocator`. */
-export function createApiServerRulesForServices(allocator: ClusterIpAndNodePortAllocator): ApiServerRulesForKind {
+export function createServiceRestStrategy(allocator: ClusterIpAndNodePortAllocator): ApiServerRestStrategy {
   return {
     applyDefaults,
     prepare,
@@ -168,7 +168,7 @@ function allocate(
   allocator: ClusterIpAndNodePortAllocator,
   service: KubeObject,
   old: KubeObject | undefined,
-): readonly StatusCause[] {
+): readonly ApiErrorStatusCause[] {
   const spec = ensureSpec(service)
   if (!hasClusterIp(service)) return []
   const causes = [...assignFamilies(allocator, service, old)]
@@ -195,7 +195,7 @@ function assignFamilies(
   allocator: ClusterIpAndNodePortAllocator,
   service: KubeObject,
   old: KubeObject | undefined,
-): readonly StatusCause[] {
+): readonly ApiErrorStatusCause[] {
   const spec = ensureSpec(service)
   const [primary = "IPv4", secondary] = allocator.families
   const wanted = getArrayAt(service, "spec", "ipFamilies").map(formatJsonValue)
@@ -236,7 +236,7 @@ function assignFamilies(
 }
 
 /** Sets the IP families of a headless Service without a selector, which can be dual-stack in any cluster. */
-function assignHeadlessFamilies(spec: JsonObject, wanted: string[], primary: string): readonly StatusCause[] {
+function assignHeadlessFamilies(spec: JsonObject, wanted: string[], primary: string): readonly ApiErrorStatusCause[] {
   spec["ipFamilyPolicy"] ??= "RequireDualStack"
   if (wanted.length === 0) wanted.push(primary)
   if (spec["ipFamilyPolicy"] !== "SingleStack" && wanted.length === 1)
@@ -249,7 +249,7 @@ function assignClusterIps(
   allocator: ClusterIpAndNodePortAllocator,
   service: KubeObject,
   old: KubeObject | undefined,
-): readonly StatusCause[] {
+): readonly ApiErrorStatusCause[] {
   const spec = ensureSpec(service)
   const wanted = getArrayAt(service, "spec", "clusterIPs").map(formatJsonValue)
   if (wanted.length === 0 && getStringAt(spec, "clusterIP") !== "") wanted.push(getStringAt(spec, "clusterIP"))
@@ -280,7 +280,7 @@ function assignClusterIps(
   return []
 }
 
-function findFamilyMismatches(service: KubeObject, wanted: readonly string[]): readonly StatusCause[] {
+function findFamilyMismatches(service: KubeObject, wanted: readonly string[]): readonly ApiErrorStatusCause[] {
   return getArrayAt(service, "spec", "ipFamilies")
     .map(formatJsonValue)
     .flatMap((family, i) => {
@@ -301,7 +301,7 @@ function assignNodePorts(
   allocator: ClusterIpAndNodePortAllocator,
   service: KubeObject,
   old: KubeObject | undefined,
-): readonly StatusCause[] {
+): readonly ApiErrorStatusCause[] {
   const previous = new Set(old === undefined ? [] : listUsedPorts(old))
   const own = new Set<string>()
   for (const [i, port] of getPorts(service).entries()) {

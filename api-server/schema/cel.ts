@@ -3,7 +3,7 @@ import { Environment, type ParseResult } from "@marcbachmann/cel-js"
 import { omitUndefined } from "../../common/omit-undefined.ts"
 import { addToBoundedCache } from "../cache.ts"
 import type { OpenApiSchema, CelValidationRule } from "../definition.ts"
-import { type StatusCause, getOwnProperty, isObject } from "../object.ts"
+import { type ApiErrorStatusCause, getOwnProperty, isObject } from "../object.ts"
 import { getFieldSchema } from "./shape.ts"
 
 const MAX_CAUSES = 100
@@ -25,8 +25,8 @@ export function checkCelRules(
   value: unknown,
   old: unknown,
   path: string,
-): StatusCause[] {
-  const causes: StatusCause[] = []
+): ApiErrorStatusCause[] {
+  const causes: ApiErrorStatusCause[] = []
   visit(schema, value, old, path, causes)
   return causes
 }
@@ -36,7 +36,7 @@ function visit(
   value: unknown,
   old: unknown,
   path: string,
-  out: StatusCause[],
+  out: ApiErrorStatusCause[],
 ): void {
   if (schema === undefined || value === undefined || value === null || out.length >= MAX_CAUSES) return
   for (const rule of schema["x-kubernetes-validations"] ?? []) checkRule(rule, schema, value, old, path, out)
@@ -66,7 +66,7 @@ function checkRule(
   value: unknown,
   old: unknown,
   path: string,
-  out: StatusCause[],
+  out: ApiErrorStatusCause[],
 ): void {
   const program = compile(rule.rule)
   const field = rule.fieldPath === undefined ? path : `${path}${rule.fieldPath}`

@@ -42,7 +42,7 @@ const text: OpenApiSchema = { type: "string" }
 const texts: OpenApiSchema = { type: "object", additionalProperties: text }
 
 /** The schema of `metadata`. It lists only the fields that need their own rules for merging, field ownership or validation. */
-export const metadataSchema: OpenApiSchema = {
+export const objectMetaSchema: OpenApiSchema = {
   type: "object",
   properties: {
     name: text,

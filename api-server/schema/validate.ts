@@ -2,7 +2,7 @@ import { isIP } from "node:net"
 import { stringifyLosslessJson } from "../../common/exact-json.ts"
 import { addToBoundedCache } from "../cache.ts"
 import type { OpenApiSchema } from "../definition.ts"
-import { type StatusCause, isJsonEqual, getOwnProperty, isObject } from "../object.ts"
+import { type ApiErrorStatusCause, isJsonEqual, getOwnProperty, isObject } from "../object.ts"
 import {
   duplicateValueFieldError,
   invalidValueFieldError,
@@ -14,13 +14,17 @@ const MAX_CAUSES = 100
 const patterns = new Map<string, RegExp | undefined>()
 
 /** Validates a value against its schema, with the same error messages as kube-apiserver. */
-export function validateAgainstSchema(schema: OpenApiSchema | undefined, value: unknown, path: string): StatusCause[] {
-  const causes: StatusCause[] = []
+export function validateAgainstSchema(
+  schema: OpenApiSchema | undefined,
+  value: unknown,
+  path: string,
+): ApiErrorStatusCause[] {
+  const causes: ApiErrorStatusCause[] = []
   check(schema, value, path, causes)
   return causes
 }
 
-function check(schema: OpenApiSchema | undefined, value: unknown, path: string, out: StatusCause[]): void {
+function check(schema: OpenApiSchema | undefined, value: unknown, path: string, out: ApiErrorStatusCause[]): void {
   if (schema === undefined || value === undefined || out.length >= MAX_CAUSES) return
   if (value === null && schema.nullable === true) return
   if (!matchesSchemaType(schema, value)) {
@@ -60,7 +64,7 @@ export function matchesSchemaType(schema: OpenApiSchema, value: unknown): boolea
   return schema.type === type || (schema.type === "number" && type === "integer")
 }
 
-function checkText(schema: OpenApiSchema, value: string, path: string, out: StatusCause[]): void {
+function checkText(schema: OpenApiSchema, value: string, path: string, out: ApiErrorStatusCause[]): void {
   const length = Array.from(value).length
   const { minLength, maxLength, pattern, format } = schema
   if (maxLength !== undefined && length > maxLength) {
@@ -107,7 +111,7 @@ function compilePattern(pattern: string): RegExp | undefined {
 const isMultiple = (value: number | bigint, of: number): boolean =>
   typeof value === "bigint" && Number.isSafeInteger(of) ? value % BigInt(of) === 0n : Number(value) % of === 0
 
-function checkNumber(schema: OpenApiSchema, value: number | bigint, path: string, out: StatusCause[]): void {
+function checkNumber(schema: OpenApiSchema, value: number | bigint, path: string, out: ApiErrorStatusCause[]): void {
   const { minimum, maximum, exclusiveMinimum, exclusiveMaximum, multipleOf, format } = schema
   if (minimum !== undefined && (exclusiveMinimum === true ? value <= minimum : value < minimum)) {
     const bound = exclusiveMinimum === true ? "greater than" : "greater than or equal to"
@@ -125,7 +129,7 @@ function checkNumber(schema: OpenApiSchema, value: number | bigint, path: string
   }
 }
 
-function checkList(schema: OpenApiSchema, value: readonly unknown[], path: string, out: StatusCause[]): void {
+function checkList(schema: OpenApiSchema, value: readonly unknown[], path: string, out: ApiErrorStatusCause[]): void {
   const { minItems, maxItems, uniqueItems } = schema
   if (minItems !== undefined && value.length < minItems) {
     out.push(invalidValueFieldError(path, value.length, `${path} in body should have at least ${minItems} items`))
@@ -157,7 +161,7 @@ function checkMap(
   schema: OpenApiSchema,
   value: Readonly<Record<string, unknown>>,
   path: string,
-  out: StatusCause[],
+  out: ApiErrorStatusCause[],
 ): void {
   const { minProperties, maxProperties, properties, additionalProperties } = schema
   const getChildPath = (key: string) => (path === "" ? key : `${path}.${key}`)
@@ -177,7 +181,7 @@ function checkMap(
   }
 }
 
-function checkCombinations(schema: OpenApiSchema, value: unknown, path: string, out: StatusCause[]): void {
+function checkCombinations(schema: OpenApiSchema, value: unknown, path: string, out: ApiErrorStatusCause[]): void {
   const fits = (part: OpenApiSchema) => validateAgainstSchema(part, value, path).length === 0
   for (const part of schema.allOf ?? []) check(part, value, path, out)
   if (schema.anyOf !== undefined && !schema.anyOf.some(fits)) {

@@ -5,7 +5,7 @@ import { tmpdir } from "node:os"
 import path from "node:path"
 import { createInterface } from "node:readline"
 import { fileURLToPath } from "node:url"
-import type { Lab } from "../../lab/lab.ts"
+import type { TestLab } from "../../lab/lab.ts"
 
 /** Heartbeat, ARP and NDP frames that reached the nodes, and how many of them were lost. */
 export interface Losses {
@@ -14,7 +14,7 @@ export interface Losses {
 }
 
 /** Drops `percent` of the heartbeat, ARP and NDP frames at every node, until `stop` is called. */
-export async function lossyNodes(lab: Lab, percent: number): Promise<{ stop(): Promise<Losses> }> {
+export async function lossyNodes(lab: TestLab, percent: number): Promise<{ stop(): Promise<Losses> }> {
   const directory = mkdtempSync(path.join(tmpdir(), "troupe-lossy-"))
   const binary = path.join(directory, "lossy")
   const source = fileURLToPath(new URL("./lossy.c", import.meta.url))

@@ -1,5 +1,5 @@
 import { setTimeout } from "node:timers/promises"
-import { labInstallNamespace } from "../../lab/objects.ts"
+import { testLabInstallNamespace } from "../../lab/objects.ts"
 import { runProgram } from "../../lab/run.ts"
 import { pollUntil } from "../../lab/wait.ts"
 import { didCommandSucceed } from "../../dev-cluster/administrator.ts"
@@ -18,7 +18,7 @@ type Disturb = (cluster: DevCluster, chance: SeededChoices) => Promise<string>
 /** An API server takes a minute to start where the processors are busy. */
 const startMs = 300_000
 
-const inSystem = ["--namespace", labInstallNamespace]
+const inSystem = ["--namespace", testLabInstallNamespace]
 /** The chart's default. */
 const controllerReplicas = 2
 

@@ -5,12 +5,12 @@ import { findApiServerBinaries, startKubeApiServer } from "../../dev-cluster/pro
 import type { ApiRequest } from "../../kubernetes/client/cluster.ts"
 import { loadApiServerClient } from "../../kubernetes/client/load.ts"
 import { customResourceDefinitions } from "../../kubernetes/resources/definitions.ts"
-import { getApiCollectionPath, type LabKubernetesObject } from "../../lab/kube.ts"
+import { getApiCollectionPath, type KubernetesManifestJson } from "../../lab/kube.ts"
 import {
   buildPoolWithL2Advertisement,
   buildNamespaceManifest,
-  buildLabServiceManifest,
-  labInstallNamespace,
+  buildTestLabServiceManifest,
+  testLabInstallNamespace,
 } from "../../lab/objects.ts"
 import { pollUntil } from "../../lab/wait.ts"
 import { putObjects } from "./etcd.ts"
@@ -51,7 +51,7 @@ export async function startBenchCluster() {
     )
   }
   const post = (path: string, body: unknown) => request({ verb: "create", path, body })
-  const create = (object: LabKubernetesObject) =>
+  const create = (object: KubernetesManifestJson) =>
     post(getApiCollectionPath({ ...object, namespace: object.metadata.namespace }), object)
   const patch = (path: string, body: unknown) =>
     request({ verb: "patch", path, body, contentType: "application/merge-patch+json" })
@@ -62,19 +62,19 @@ export async function startBenchCluster() {
       spec: { ...definition.spec, conversion: { strategy: "None" } },
     })
   }
-  await create(buildNamespaceManifest(labInstallNamespace))
-  await post(`/api/v1/namespaces/${labInstallNamespace}/serviceaccounts`, { metadata: { name: "default" } })
+  await create(buildNamespaceManifest(testLabInstallNamespace))
+  await post(`/api/v1/namespaces/${testLabInstallNamespace}/serviceaccounts`, { metadata: { name: "default" } })
   for (const object of buildPoolWithL2Advertisement("bench", ["198.18.0.0/16"])) await create(object)
 
   const etcdSocket = join(dirname(server.kubeconfig), "etcd.sock:0")
-  const pathOf = (object: LabKubernetesObject) =>
+  const pathOf = (object: KubernetesManifestJson) =>
     `${getApiCollectionPath({ ...object, namespace: object.metadata.namespace })}/${object.metadata.name}`
   /** The first object exists already. The others are stored with the defaults and managed fields that the server gave it. */
-  async function storeCopies(prefix: string, [first, ...others]: readonly LabKubernetesObject[]): Promise<void> {
+  async function storeCopies(prefix: string, [first, ...others]: readonly KubernetesManifestJson[]): Promise<void> {
     if (first === undefined) return
     const answer = await client.request({ verb: "get", path: pathOf(first), resource: "bench" })
     if (!answer.ok) throw new Error(answer.error.message)
-    const stored = answer.value as LabKubernetesObject
+    const stored = answer.value as KubernetesManifestJson
     await putObjects(
       etcdSocket,
       prefix,
@@ -103,14 +103,14 @@ export async function startBenchCluster() {
     },
     /** Speakers with the same `ring` label join each other. */
     async addPod(index: number, ring: string): Promise<void> {
-      const metadata = { name: `pod-${index}`, namespace: labInstallNamespace, labels: { ring } }
+      const metadata = { name: `pod-${index}`, namespace: testLabInstallNamespace, labels: { ring } }
       await create({
         apiVersion: "v1",
         kind: "Pod",
         metadata,
         spec: { nodeName: `node-${index}`, containers: [{ name: "main", image: "none" }] },
       })
-      await patch(`/api/v1/namespaces/${labInstallNamespace}/pods/${metadata.name}/status`, {
+      await patch(`/api/v1/namespaces/${testLabInstallNamespace}/pods/${metadata.name}/status`, {
         status: { phase: "Running", podIP: nodeAddress(index) },
       })
     },
@@ -139,8 +139,8 @@ type ServiceType = "LoadBalancer" | "ClusterIP"
 const nameOf = (index: number): string => `service-${index}`
 const clusterIpOf = (index: number): string => `10.96.${32 + (index >> 7)}.${1 + (index & 127)}`
 
-const serviceObject = (index: number, type: ServiceType, onlyOn?: number): LabKubernetesObject => ({
-  ...buildLabServiceManifest(nameOf(index)),
+const serviceObject = (index: number, type: ServiceType, onlyOn?: number): KubernetesManifestJson => ({
+  ...buildTestLabServiceManifest(nameOf(index)),
   spec: {
     type,
     selector: { app: nameOf(index) },
@@ -169,7 +169,7 @@ const ipAddressObject = (index: number) => ({
   spec: { parentRef: { group: "", resource: "services", namespace: "default", name: nameOf(index) } },
 })
 
-const sliceObject = (index: number, onlyOn?: number): LabKubernetesObject => ({
+const sliceObject = (index: number, onlyOn?: number): KubernetesManifestJson => ({
   apiVersion: "discovery.k8s.io/v1",
   kind: "EndpointSlice",
   metadata: { name: nameOf(index), namespace: "default", labels: { "kubernetes.io/service-name": nameOf(index) } },
@@ -192,7 +192,7 @@ const images = Array.from({ length: 30 }, (_, i) => ({
   sizeBytes: 50_000_000 + i,
 }))
 
-const nodeObject = (index: number): LabKubernetesObject => ({
+const nodeObject = (index: number): KubernetesManifestJson => ({
   apiVersion: "v1",
   kind: "Node",
   metadata: {

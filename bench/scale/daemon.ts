@@ -7,7 +7,7 @@ import path from "node:path"
 import { createInterface } from "node:readline"
 import { setTimeout } from "node:timers/promises"
 import type * as imageProgram from "../../deploy/image/program.ts"
-import { labInstallNamespace } from "../../lab/objects.ts"
+import { testLabInstallNamespace } from "../../lab/objects.ts"
 import { pollUntil } from "../../lab/wait.ts"
 import { apiAddress, type BenchCluster, ip, nodeAddress } from "./cluster.ts"
 
@@ -23,7 +23,7 @@ export interface Program {
 
 async function writeBundle(project: string, directory: string): Promise<void> {
   const image = (await import(path.join(project, "deploy/image/program.ts"))) as typeof imageProgram
-  for (const file of await image.bundleTroupeProgram(project)) {
+  for (const file of await image.bundleJavaScriptForImage(project)) {
     if (!("content" in file)) continue
     fs.mkdirSync(path.dirname(path.join(directory, file.path)), { recursive: true })
     fs.writeFileSync(path.join(directory, file.path), file.content)
@@ -72,7 +72,7 @@ export async function startDaemon(cluster: BenchCluster, program: Program, node:
   const command = [
     coldIn === undefined ? executable : uncachedCopy(executable, path.join(coldIn, netns)),
     ...first,
-    `--namespace=${labInstallNamespace}`,
+    `--namespace=${testLabInstallNamespace}`,
     ...(role === "speaker" ? [`--node-name=${netns}`, `--pod-name=pod-${node}`] : ["--webhook-mode=disabled"]),
     // Several controllers run side by side, and a standby would use less than a leader.
     ...(role === "controller" && program.isTroupe ? ["--leader-elect=false"] : []),

@@ -2,7 +2,7 @@ import { awaitUnlessAborted } from "../../lab/wait.ts"
 import { type DevCluster, startDevCluster } from "../../dev-cluster/cluster.ts"
 import { waitForHttpResponseFromEveryNode } from "../../dev-cluster/demo.ts"
 import { findMissingDevClusterRequirements } from "../../dev-cluster/requirements.ts"
-import { createDemoService, buildDemoDeployment, applyLabConfiguration } from "../../dev-cluster/troupe.ts"
+import { createDemoService, buildDemoDeployment, applyDemoPoolsAndBgpPeer } from "../../dev-cluster/troupe.ts"
 import { exitWithUsageError } from "./arguments.ts"
 
 interface Wanted {
@@ -44,7 +44,7 @@ export const onCluster = (name: string, work: (cluster: DevCluster) => Promise<v
 /** Adds a Service with a Pod on each node. Returns its IPv4 address once all Pods have responded. Troupe must be installed. */
 export async function addWeb(cluster: DevCluster): Promise<string> {
   await cluster.apply([buildDemoDeployment(cluster.layout.nodes.length)])
-  await applyLabConfiguration(cluster)
+  await applyDemoPoolsAndBgpPeer(cluster)
   const { ipv4 } = await createDemoService(cluster, "web")
   await waitForHttpResponseFromEveryNode(cluster, ipv4)
   return ipv4

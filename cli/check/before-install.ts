@@ -8,7 +8,7 @@ import {
   asString,
 } from "../../kubernetes/client/json.ts"
 import { createMigrationFinding, type MigrationFinding } from "../migrate/finding.ts"
-import { detectInstallation } from "../migrate/installed.ts"
+import { detectLoadBalancerInstallation } from "../migrate/installed.ts"
 import { checkClusterEnvironment } from "../migrate/environment.ts"
 
 export interface PreInstallCheckInput {
@@ -63,7 +63,7 @@ export function* checkBeforeInstall({ objects, version, forbidden }: PreInstallC
       `The speaker does not support ${asString(operatingSystem)} on ${asString(architecture)}.`,
     )
   }
-  const installed = detectInstallation(objects)
+  const installed = detectLoadBalancerInstallation(objects)
   if (installed !== undefined)
     yield createMigrationFinding(
       "different",

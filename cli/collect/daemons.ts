@@ -4,7 +4,7 @@ import type { ApiServerClient } from "../../kubernetes/client/cluster.ts"
 import { readStreamTail } from "../../admin/connect/log-text.ts"
 
 /** The ways to reach the debug endpoint of one controller or speaker, in order of preference. */
-export interface DaemonWithDebugClients {
+export interface DaemonConnectionMethods {
   readonly name: string
   readonly transports: readonly DebugEndpointClient[]
 }
@@ -66,7 +66,10 @@ async function addStatusPages(
 }
 
 /** Fetches all debug HTTP endpoints of a daemon for the support archive. Uses the first connection method that works. */
-export async function collectDaemonDebugFiles({ name, transports }: DaemonWithDebugClients): Promise<DaemonDebugFiles> {
+export async function collectDaemonDebugFiles({
+  name,
+  transports,
+}: DaemonConnectionMethods): Promise<DaemonDebugFiles> {
   const failures: string[] = []
   for (const transport of transports) {
     const files: Record<string, string> = {}

@@ -8,7 +8,7 @@ import { getServiceKey } from "../../admin/connect/select-services.ts"
 const limit = 200
 
 /** Returns the output of `troupe explain` for each LoadBalancer Service, starting with those without an address. */
-export function collectExplainCommandOutputs(
+export function explainEveryLoadBalancerService(
   clusterObjects: readonly JsonObject[],
   options: ExplainServiceOptions,
 ): {

@@ -1,4 +1,4 @@
-import type { TroupeCommand } from "../command.ts"
+import type { CliCommand } from "../command.ts"
 import {
   addKubectlCompatNamespaceFlags,
   addDaemonSelectionOptions,
@@ -7,17 +7,17 @@ import {
 } from "../connect-options.ts"
 
 /** Adds `troupe actors`. */
-export function addActorsCommand(program: TroupeCommand, exit: (code: number) => void): void {
+export function addShowActorTreeCommand(program: CliCommand, exit: (code: number) => void): void {
   const actors = addKubectlCompatNamespaceFlags(addDaemonSelectionOptions(program.command("actors")))
     .description("Show the actor tree of each daemon")
     .addOption(createOutputOption())
     .notes(`${daemonSelectionHelpText}
 
 Exit code: 0 every daemon responded; 1 a daemon did not.`)
-    .action(async (options) => exit(await (await import("./actors.ts")).runActorsCommand(options)))
+    .action(async (options) => exit(await (await import("./actors.ts")).runShowActorTreeCommand(options)))
   addDaemonSelectionOptions(actors.command("kill <path>"))
     .description("Crash the actor at [PROCESS:]PATH (labs and tests only)")
-    .action(async (path: string, _: unknown, command: TroupeCommand) =>
+    .action(async (path: string, _: unknown, command: CliCommand) =>
       exit(await (await import("./actors.ts")).runKillActorCommand(path, command.optsWithGlobals())),
     )
 }

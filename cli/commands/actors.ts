@@ -7,7 +7,7 @@ import { type DaemonSelectionOptions, withSelectedDaemons } from "../../admin/co
 import type { CliOutputFormat } from "../connect-options.ts"
 import { isStructuredOutput, printJsonOrYaml } from "../output.ts"
 
-export interface ActorsCommandOptions extends DaemonSelectionOptions {
+export interface ShowActorTreeOptions extends DaemonSelectionOptions {
   readonly output: CliOutputFormat
 }
 
@@ -15,7 +15,7 @@ export interface ActorsCommandOptions extends DaemonSelectionOptions {
  * Runs `troupe actors` and returns the exit code.
  * @throws {UserError} if no daemon is found.
  */
-export const runActorsCommand = (options: ActorsCommandOptions): Promise<number> =>
+export const runShowActorTreeCommand = (options: ShowActorTreeOptions): Promise<number> =>
   withSelectedDaemons(options, async ({ daemons, missing }) => {
     const answers: Record<string, DebugActorTreeResponse> = {}
     const silent = [...missing]

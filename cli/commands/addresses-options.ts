@@ -1,8 +1,8 @@
-import type { TroupeCommand } from "../command.ts"
+import type { CliCommand } from "../command.ts"
 import { addKubectlCompatNamespaceFlags, addClusterAndNamespaceOptions } from "../connect-options.ts"
 
 /** Adds `troupe addresses export` and `troupe addresses import`. */
-export function addAddressesCommands(program: TroupeCommand, exit: (code: number) => void): void {
+export function addServiceIpExportImportCommands(program: CliCommand, exit: (code: number) => void): void {
   const addresses = program.command("addresses").description("Back up and restore the addresses of Services")
   addKubectlCompatNamespaceFlags(
     addClusterAndNamespaceOptions(
@@ -14,7 +14,7 @@ export function addAddressesCommands(program: TroupeCommand, exit: (code: number
 Also works in a cluster that runs MetalLB.
 
 Exit code: 0 exported; 1 the cluster could not be read.`)
-    .action(async (options) => exit(await (await import("./addresses.ts")).runAddressesExportCommand(options)))
+    .action(async (options) => exit(await (await import("./addresses.ts")).runExportServiceIpsCommand(options)))
   addKubectlCompatNamespaceFlags(
     addClusterAndNamespaceOptions(
       addresses.command("import").description("Reserve exported addresses for the Services that had them"),
@@ -26,5 +26,5 @@ Exit code: 0 exported; 1 the cluster could not be read.`)
 Run it before you create the Services or the pools. A Service that already has an address keeps it.
 
 Exit code: 0 all imported; 2 some were skipped; 1 the file is invalid, or the cluster could not be updated.`)
-    .action(async (options) => exit(await (await import("./addresses.ts")).runAddressesImportCommand(options)))
+    .action(async (options) => exit(await (await import("./addresses.ts")).runImportServiceIpsCommand(options)))
 }

@@ -1,10 +1,10 @@
-import { exportAssignedAndRetainedIps, importAddressRetentionRecords } from "../../admin/addresses.ts"
+import { exportAssignedAndRetainedIps, importIpsRetainedForServices } from "../../admin/addresses.ts"
 import { type ClusterSelectionOptions, withClusterClient } from "../../admin/connect/cluster.ts"
 import { readManifestFileContents } from "../../admin/manifests/sources.ts"
 import { exitCode } from "../../common/exit-code.ts"
 import { print } from "../../common/output.ts"
 import { UserError } from "../../common/user-error.ts"
-import { formatAddressRetentionRecords, parseAddressRetentionRecords } from "../../config/address-records.ts"
+import { formatRetainedIpsByService, parseRetainedIpsByService } from "../../config/address-records.ts"
 
 interface AddressesOptions extends ClusterSelectionOptions {
   readonly troupeNamespace: string
@@ -14,11 +14,11 @@ interface AddressesOptions extends ClusterSelectionOptions {
  * Runs `troupe addresses export` and returns the exit code.
  * @throws {UserError} if the cluster cannot be read.
  */
-export async function runAddressesExportCommand(options: AddressesOptions): Promise<number> {
+export async function runExportServiceIpsCommand(options: AddressesOptions): Promise<number> {
   const records = await withClusterClient(options, (cluster) =>
     exportAssignedAndRetainedIps(cluster, options.troupeNamespace),
   )
-  print(`# SERVICE ADDRESSES [RELEASED]\n${formatAddressRetentionRecords(records)}`.trimEnd())
+  print(`# SERVICE ADDRESSES [RELEASED]\n${formatRetainedIpsByService(records)}`.trimEnd())
   return exitCode.ok
 }
 
@@ -26,19 +26,19 @@ export async function runAddressesExportCommand(options: AddressesOptions): Prom
  * Runs `troupe addresses import` and returns the exit code.
  * @throws {UserError} if the file is invalid, or the cluster cannot be updated.
  */
-export async function runAddressesImportCommand(
+export async function runImportServiceIpsCommand(
   options: AddressesOptions & { readonly filename: string },
 ): Promise<number> {
   const [source] = await readManifestFileContents([options.filename], false)
   const { name, text } = source ?? { name: options.filename, text: "" }
-  const { records, invalidLines } = parseAddressRetentionRecords(text)
+  const { records, invalidLines } = parseRetainedIpsByService(text)
   if (invalidLines.length > 0)
     throw new UserError(
       `${name}:${invalidLines[0]}: Expected NAMESPACE/NAME ADDRESS[,ADDRESS] [TIME]. Nothing was imported.`,
     )
   if (records.size === 0) throw new UserError(`${name} contains no assignments.`)
   const skipped = await withClusterClient(options, (cluster) =>
-    importAddressRetentionRecords(cluster, options.troupeNamespace, records, Date.now()),
+    importIpsRetainedForServices(cluster, options.troupeNamespace, records, Date.now()),
   )
   print([...skipped, `Imported ${records.size - skipped.length} of ${records.size} assignments.`].join("\n"))
   return skipped.length === 0 ? exitCode.ok : exitCode.failed

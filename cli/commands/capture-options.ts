@@ -1,9 +1,9 @@
 import { parseResourceArgument } from "../../admin/connect/target.ts"
-import type { TroupeCommand } from "../command.ts"
+import type { CliCommand } from "../command.ts"
 import { addClusterAndNamespaceOptions, addServiceFilterOptions, daemonSelectionHelpText } from "../connect-options.ts"
 
 /** Adds `troupe capture`. */
-export function addCaptureCommand(program: TroupeCommand, exit: (code: number) => void): void {
+export function addCaptureCommand(program: CliCommand, exit: (code: number) => void): void {
   addServiceFilterOptions(addClusterAndNamespaceOptions(program.command("capture <target...>")))
     .description("Capture an address's ARP, NDP, BGP and BFD packets")
     .option("-w, --write <file>", "Output file, or - (default: standard output, unless it is a terminal)")

@@ -7,10 +7,18 @@ import { UsageError, UserError } from "../../common/user-error.ts"
 import { fetchCapturedFrames, fetchSpeakerStatus } from "../../admin/connect/debug-client.ts"
 import { exitCode } from "../../common/exit-code.ts"
 import { printError, describeSystemError } from "../../common/output.ts"
-import { type Daemon, type DaemonSelectionOptions, withSelectedDaemons } from "../../admin/connect/daemons.ts"
+import {
+  type ControllerOrSpeakerProcess,
+  type DaemonSelectionOptions,
+  withSelectedDaemons,
+} from "../../admin/connect/daemons.ts"
 import { withClusterClient } from "../../admin/connect/cluster.ts"
 import type { CliResourceArgument } from "../../admin/connect/target.ts"
-import { fetchServices, getIngressAddresses, type ServiceFilterOptions } from "../../admin/connect/select-services.ts"
+import {
+  fetchServices,
+  getLoadBalancerIngressIps,
+  type ServiceFilterOptions,
+} from "../../admin/connect/select-services.ts"
 import { createAbortSignalForShutdown } from "../waiting.ts"
 
 export interface CaptureCommandOptions extends DaemonSelectionOptions, ServiceFilterOptions {
@@ -103,7 +111,10 @@ function createWriter(file: string | undefined): (bytes: Uint8Array) => void {
   }
 }
 
-function selectSpeakers(daemons: readonly Daemon[], nodes: string | undefined): readonly Daemon[] {
+function selectSpeakers(
+  daemons: readonly ControllerOrSpeakerProcess[],
+  nodes: string | undefined,
+): readonly ControllerOrSpeakerProcess[] {
   const speakers = daemons.filter(({ component }) => component !== "controller")
   if (speakers.length === 0) throw new UserError("No speaker found.")
   if (nodes === undefined) return speakers
@@ -122,7 +133,7 @@ function selectSpeakers(daemons: readonly Daemon[], nodes: string | undefined): 
  */
 async function resolveTargetAddress(
   { type, name }: CliResourceArgument,
-  speakers: readonly Daemon[],
+  speakers: readonly ControllerOrSpeakerProcess[],
   options: CaptureCommandOptions,
 ): Promise<string> {
   if (name === undefined) throw new UsageError("Name an address, a Service or a BGPPeer.")
@@ -131,14 +142,17 @@ async function resolveTargetAddress(
   if (known !== undefined) return known
   if (type === "peer") throw new UserError(`No speaker has a session with the BGPPeer ${name}.`)
   const services = await withClusterClient(options, (cluster) => fetchServices(cluster, name, options))
-  const [first, ...others] = services.flatMap(getIngressAddresses)
+  const [first, ...others] = services.flatMap(getLoadBalancerIngressIps)
   if (first === undefined) throw new UserError(`Service ${name} has no address.`)
   if (others.length > 0) printError(`Capturing ${first}. To capture ${others.join(" or ")}, name that address.`)
   return first
 }
 
 /** Returns the peer's address from the first speaker that has a session with it. */
-async function findPeerAddress(name: string, speakers: readonly Daemon[]): Promise<string | undefined> {
+async function findPeerAddress(
+  name: string,
+  speakers: readonly ControllerOrSpeakerProcess[],
+): Promise<string | undefined> {
   for (const { at } of speakers) {
     const status = await fetchSpeakerStatus(at).catch(() => null)
     const session = status?.sessions.find((session) => session.name === name)

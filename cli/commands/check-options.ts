@@ -1,9 +1,9 @@
-import type { TroupeCommand } from "../command.ts"
-import { addClusterSelectionOptions, createOutputOption } from "../connect-options.ts"
+import type { CliCommand } from "../command.ts"
+import { addKubeconfigAndContextOptions, createOutputOption } from "../connect-options.ts"
 
 /** Adds `troupe check --pre`. */
-export function addCheckCommand(program: TroupeCommand, exit: (code: number) => void): void {
-  addClusterSelectionOptions(program.command("check"))
+export function addPreInstallCheckCommand(program: CliCommand, exit: (code: number) => void): void {
+  addKubeconfigAndContextOptions(program.command("check"))
     .description("Check whether a cluster is ready for Troupe")
     .requiredOption("--pre", "Run the pre-installation checks. After installing, use troupe status")
     .addOption(createOutputOption())

@@ -1,9 +1,9 @@
 import { apiGroup } from "../../common/api-group.ts"
-import type { TroupeCommand } from "../command.ts"
+import type { CliCommand } from "../command.ts"
 import { addKubectlCompatNamespaceFlags, addClusterAndNamespaceOptions } from "../connect-options.ts"
 
 /** Adds `troupe cleanup`. */
-export function addCleanupCommand(program: TroupeCommand, exit: (code: number) => void): void {
+export function addCleanupAfterUninstallCommand(program: CliCommand, exit: (code: number) => void): void {
   addKubectlCompatNamespaceFlags(addClusterAndNamespaceOptions(program.command("cleanup")), "refuse")
     .description("List or remove what an uninstalled Troupe left behind")
     .option("--yes", "Remove it")
@@ -13,5 +13,5 @@ Lease and ConfigMaps, and the CRDs of the group ${apiGroup} with their objects. 
 annotations.
 
 Exit code: 0 nothing is left; 2 something is left; 1 the cluster could not be read, or Troupe is still running.`)
-    .action(async (options) => exit(await (await import("./cleanup.ts")).runCleanupCommand(options)))
+    .action(async (options) => exit(await (await import("./cleanup.ts")).runCleanupAfterUninstallCommand(options)))
 }

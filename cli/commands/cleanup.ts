@@ -11,12 +11,12 @@ import { isObject, type JsonObject, asArray, getObjectAt, asString } from "../..
 import { UserError } from "../../common/user-error.ts"
 import { exitCode } from "../../common/exit-code.ts"
 import { listApiCollectionOrThrow } from "../../admin/manifests/cluster.ts"
-import { detectInstallation } from "../migrate/installed.ts"
+import { detectLoadBalancerInstallation } from "../migrate/installed.ts"
 import { printError, print } from "../../common/output.ts"
 import { type ClusterSelectionOptions, withClusterClient } from "../../admin/connect/cluster.ts"
 import { controllerConfigMapCollection } from "../../kubernetes/client/config-map-store.ts"
 
-export interface CleanupCommandOptions extends ClusterSelectionOptions {
+export interface CleanupAfterUninstallOptions extends ClusterSelectionOptions {
   readonly troupeNamespace: string
   readonly yes?: boolean
 }
@@ -36,7 +36,10 @@ const staleMs = 60_000
  * Runs `troupe cleanup` and returns the exit code.
  * @throws {UserError} if the cluster cannot be read, or Troupe is still running.
  */
-export function runCleanupCommand({ yes = false, ...options }: CleanupCommandOptions): Promise<number> {
+export function runCleanupAfterUninstallCommand({
+  yes = false,
+  ...options
+}: CleanupAfterUninstallOptions): Promise<number> {
   return withClusterClient(options, async (cluster) => {
     const left = await listLeftovers(cluster, options.troupeNamespace)
     if (left.length === 0) {
@@ -75,7 +78,7 @@ async function listLeftovers(
     throw new UserError(
       `Troupe's controller ${asString(getObjectAt(holder, "spec")["holderIdentity"])} is still running. Go back to MetalLB or uninstall Troupe first.`,
     )
-  const speakers = detectInstallation(await listAll(daemonSetCollection))
+  const speakers = detectLoadBalancerInstallation(await listAll(daemonSetCollection))
   if (speakers?.isTroupe === true)
     throw new UserError(
       `Troupe's speakers are still running in ${speakers.namespace}. Go back to MetalLB or uninstall Troupe first.`,

@@ -1,8 +1,8 @@
-import type { TroupeCommand } from "../command.ts"
+import type { CliCommand } from "../command.ts"
 import { addKubectlCompatNamespaceFlags, addClusterAndNamespaceOptions } from "../connect-options.ts"
 
 /** Adds `troupe collect`. */
-export function addCollectCommand(program: TroupeCommand, exit: (code: number) => void): void {
+export function addCollectSupportArchiveCommand(program: CliCommand, exit: (code: number) => void): void {
   addKubectlCompatNamespaceFlags(addClusterAndNamespaceOptions(program.command("collect")))
     .description("Create a support archive, without secrets")
     .option("--out <file>", "Output file, or - (default: troupe-collect-<time>.tar.gz)")

@@ -6,7 +6,7 @@ import type { ApiServerClient } from "../../kubernetes/client/cluster.ts"
 import { stringifyLosslessJson } from "../../common/exact-json.ts"
 import type { JsonObject } from "../../kubernetes/client/json.ts"
 import { loadApiServerClient } from "../../kubernetes/client/load.ts"
-import { getLabDirectory } from "../../admin/connect/local-labs.ts"
+import { getTestLabDirectory } from "../../admin/connect/local-labs.ts"
 import { pluralize } from "../../diagnosis/text.ts"
 import { omitUndefined } from "../../common/omit-undefined.ts"
 import { type SupportArchive, startSupportArchive } from "../collect/archive.ts"
@@ -16,12 +16,12 @@ import {
   createPortForwardDebugClient,
   createPodProxyDebugClient,
   createUnixSocketDebugClient,
-  type DaemonWithDebugClients,
+  type DaemonConnectionMethods,
 } from "../collect/daemons.ts"
-import { collectExplainCommandOutputs } from "../collect/explanations.ts"
+import { explainEveryLoadBalancerService } from "../collect/explanations.ts"
 import { readHostNetworkState } from "../collect/local.ts"
 import { readStreamTail, prependTruncationNote } from "../../admin/connect/log-text.ts"
-import { type DaemonPod, selectDaemonPods, readContainerLog } from "../../admin/connect/pods.ts"
+import { type ControllerOrSpeakerPod, selectDaemonPods, readContainerLog } from "../../admin/connect/pods.ts"
 import { redactSecretsInObject, redactSecretsInText } from "../collect/redact.ts"
 import { SecretScrubber } from "../collect/scrub.ts"
 import { listResourceTypesForSupportArchive } from "../collect/collections.ts"
@@ -66,7 +66,7 @@ export async function runCollectSupportArchiveCommand(options: CollectSupportArc
   const now = new Date()
   const directory = `troupe-collect-${now.toISOString().slice(0, 19).replaceAll(/[-:]/g, "").replace("T", "-")}`
   const selection = await selectCluster(options)
-  const lab = selection.lab === undefined ? undefined : getLabDirectory(selection.lab)
+  const lab = selection.lab === undefined ? undefined : getTestLabDirectory(selection.lab)
   const cluster = await connectToCluster(options, selection)
   const usesStdout = options.out === "-"
   const file = options.out ?? `${directory}.tar.gz`
@@ -213,7 +213,7 @@ async function addObjects(context: CollectContext, file: string, items: readonly
 
 async function addExplanations(context: CollectContext, all: readonly JsonObject[]): Promise<void> {
   const { namespace: installNamespace } = context
-  const result = collectExplainCommandOutputs(all, {
+  const result = explainEveryLoadBalancerService(all, {
     installNamespace,
     loadBalancerClass: findLoadBalancerClass(all, installNamespace),
   })
@@ -221,7 +221,7 @@ async function addExplanations(context: CollectContext, all: readonly JsonObject
   context.errors.push(...result.failures)
 }
 
-async function addLogs(context: CollectContext, cluster: ApiServerClient, pod: DaemonPod): Promise<void> {
+async function addLogs(context: CollectContext, cluster: ApiServerClient, pod: ControllerOrSpeakerPod): Promise<void> {
   const { namespace, sinceSeconds, logLimitBytes: limitBytes, errors } = context
   for (const container of pod.containers) {
     for (const isPrevious of pod.restarted.has(container) ? [false, true] : [false]) {
@@ -251,7 +251,7 @@ const createSecretRecorder =
   (secret: string, isCertain: boolean): void =>
     scrubber.add(secret, isCertain)
 
-function listLabDaemons({ errors }: CollectContext, directory: string): readonly DaemonWithDebugClients[] {
+function listLabDaemons({ errors }: CollectContext, directory: string): readonly DaemonConnectionMethods[] {
   const sockets = listFiles(directory, ".debug.sock")
   if (sockets.length === 0)
     errors.push(`no daemon was queried because the lab directory ${directory} has no debug socket`)
@@ -280,7 +280,7 @@ function listFiles(directory: string, ending: string): readonly string[] {
  */
 const createPodConnector =
   (cluster: ApiServerClient, namespace: string) =>
-  ({ name, component, healthPort }: DaemonPod): DaemonWithDebugClients => ({
+  ({ name, component, healthPort }: ControllerOrSpeakerPod): DaemonConnectionMethods => ({
     name,
     transports: [
       createPortForwardDebugClient(cluster, namespace, name, healthPort),
@@ -288,7 +288,7 @@ const createPodConnector =
     ],
   })
 
-async function addDaemon(context: CollectContext, daemon: DaemonWithDebugClients): Promise<void> {
+async function addDaemon(context: CollectContext, daemon: DaemonConnectionMethods): Promise<void> {
   const { files, failures } = await collectDaemonDebugFiles(daemon)
   for (const [file, content] of Object.entries(files))
     await add(context, `daemons/${daemon.name}/${file}`, redactAndRecord(context, content))

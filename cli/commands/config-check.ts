@@ -4,7 +4,7 @@ import type { BgpMode } from "../../config/modes.ts"
 import {
   type ObjectWithFileLocation,
   checkManifests,
-  type ManifestCheckReport,
+  type ConfigValidationReport,
   type ManifestCheckFinding,
 } from "../../admin/manifests/check.ts"
 import { asString } from "../../kubernetes/client/json.ts"
@@ -17,7 +17,7 @@ import { printError, print } from "../../common/output.ts"
 import type { ClusterSelectionOptions } from "../../admin/connect/cluster.ts"
 import type { CliOutputFormat } from "../connect-options.ts"
 import { isStructuredOutput, printJsonOrYaml } from "../output.ts"
-import { defaultTroupeNamespace, findTroupeNamespace } from "../../admin/connect/troupe-namespace.ts"
+import { defaultTroupeNamespace, findInstallNamespace } from "../../admin/connect/troupe-namespace.ts"
 
 export interface ConfigCheckOptions extends ClusterSelectionOptions {
   readonly filename?: readonly string[]
@@ -39,7 +39,7 @@ export async function runConfigCheckCommand(options: ConfigCheckOptions): Promis
   // applying the files would produce.
   const usesCluster = filename.length === 0 || [kubeconfig, context, lab].some((option) => option !== undefined)
   const installNamespace =
-    options.troupeNamespace ?? (usesCluster ? await findTroupeNamespace(options, fileNamespace) : fileNamespace)
+    options.troupeNamespace ?? (usesCluster ? await findInstallNamespace(options, fileNamespace) : fileNamespace)
   const cluster = usesCluster
     ? await (await import("../../admin/manifests/cluster.ts")).connectAndListClusterObjects(
         options,
@@ -87,7 +87,7 @@ function describeKinds(manifests: readonly ManifestObjectInFile[]): string {
   return kinds.length === 0 ? "" : ` (only ${kinds.slice(0, 5).join(", ")}${more})`
 }
 
-function describeReport({ valid, mode, resources, unrendered, findings }: ManifestCheckReport): string {
+function describeReport({ valid, mode, resources, unrendered, findings }: ConfigValidationReport): string {
   const errors = findings.filter(({ severity }) => severity === "error").length
   const counted = [pluralize(errors, "error"), pluralize(findings.length - errors, "warning")]
   const success =

@@ -1,6 +1,6 @@
 import { Option } from "commander"
 import { apiGroup } from "../../common/api-group.ts"
-import type { TroupeCommand } from "../command.ts"
+import type { CliCommand } from "../command.ts"
 import {
   addClusterAndNamespaceOptions,
   createLoadBalancerClassOption,
@@ -9,7 +9,7 @@ import {
 } from "../connect-options.ts"
 
 /** Adds `troupe dashboard`. */
-export function addDashboardCommand(program: TroupeCommand, exit: (code: number) => void): void {
+export function addDashboardCommand(program: CliCommand, exit: (code: number) => void): void {
   addServiceFilterOptions(addClusterAndNamespaceOptions(program.command("dashboard")))
     .description("Show nodes, Services, pools and BGP sessions in a browser")
     .addOption(createLoadBalancerClassOption())

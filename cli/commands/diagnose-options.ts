@@ -1,4 +1,4 @@
-import type { TroupeCommand } from "../command.ts"
+import type { CliCommand } from "../command.ts"
 import {
   serviceArgumentHelpText,
   addClusterAndNamespaceOptions,
@@ -8,7 +8,7 @@ import {
 } from "../connect-options.ts"
 
 /** Adds `troupe diagnose`. */
-export function addDiagnoseCommand(program: TroupeCommand, exit: (code: number) => void): void {
+export function addDiagnoseCommand(program: CliCommand, exit: (code: number) => void): void {
   addServiceFilterOptions(addClusterAndNamespaceOptions(program.command("diagnose [service...]")))
     .description("Test Services, and show the cause and fix of each failure")
     .addOption(createLoadBalancerClassOption())

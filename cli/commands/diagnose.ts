@@ -1,7 +1,7 @@
 import { type ServiceDiagnosisRequest, diagnoseServices } from "../../admin/diagnose/diagnose-services.ts"
 import { describeDiagnoses, describeDiagnosis } from "../../admin/diagnose/text.ts"
 import { print } from "../../common/output.ts"
-import type { Diagnosis } from "../../diagnosis/diagnosis.ts"
+import type { ServiceReachabilityDiagnosis } from "../../diagnosis/diagnosis.ts"
 import { summarizeDiagnosticChecks } from "../../diagnosis/summary.ts"
 import { isStructuredOutput, printJsonOrYaml } from "../output.ts"
 import type { CliOutputFormat } from "../connect-options.ts"
@@ -20,7 +20,7 @@ export async function runDiagnoseCommand(name: string | undefined, options: Diag
   const { output, verbose = false, timeout } = options
   const signal =
     timeout === undefined ? new AbortController().signal : AbortSignal.timeout(Math.ceil(parseTimeoutMs({ timeout })))
-  let found: readonly Diagnosis[] = []
+  let found: readonly ServiceReachabilityDiagnosis[] = []
   async function attempt() {
     const earlier = new Map(found.map((diagnosis) => [diagnosis.service, diagnosis]))
     const later = await diagnoseServices(name, { ...options, signal, onProgress: showProgress }).finally(clearProgress)

@@ -1,6 +1,6 @@
 import { parseResourceArgument } from "../../admin/connect/target.ts"
 import { apiGroup } from "../../common/api-group.ts"
-import type { TroupeCommand } from "../command.ts"
+import type { CliCommand } from "../command.ts"
 import { addKubectlCompatNamespaceFlags, addDaemonSelectionOptions, createOutputOption } from "../connect-options.ts"
 
 const codes =
@@ -11,8 +11,8 @@ const parseNodeName = (words: readonly string[]): string | undefined =>
   parseResourceArgument(words, ["node"]).name ?? words[0]
 
 /** Adds `troupe drain` and `troupe undrain`. */
-export function addDrainCommands(program: TroupeCommand, exit: (code: number) => void): void {
-  const addCommonOptions = (command: TroupeCommand): TroupeCommand =>
+export function addDrainCommands(program: CliCommand, exit: (code: number) => void): void {
+  const addCommonOptions = (command: CliCommand): CliCommand =>
     addKubectlCompatNamespaceFlags(addDaemonSelectionOptions(command))
       .option("--wait", "Wait until the change has taken effect")
       .option("--timeout <duration>", "Time limit for --wait", "30s")

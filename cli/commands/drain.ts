@@ -1,11 +1,15 @@
 import { setTimeout } from "node:timers/promises"
-import type { DrainStatus } from "../../actors/announcer/drain-messages.ts"
+import type { NodeDrainStatus } from "../../actors/announcer/drain-messages.ts"
 import { UserError } from "../../common/user-error.ts"
-import { requestDrain } from "../../admin/connect/debug-client.ts"
+import { sendNodeDrainOperation } from "../../admin/connect/debug-client.ts"
 import { exitCode } from "../../common/exit-code.ts"
 import { printError, print } from "../../common/output.ts"
 import { withClusterClient } from "../../admin/connect/cluster.ts"
-import { type Daemon, type DaemonSelectionOptions, withSelectedDaemons } from "../../admin/connect/daemons.ts"
+import {
+  type ControllerOrSpeakerProcess,
+  type DaemonSelectionOptions,
+  withSelectedDaemons,
+} from "../../admin/connect/daemons.ts"
 import type { CliOutputFormat } from "../connect-options.ts"
 import { describeDrainStatus } from "../../admin/status/drain.ts"
 import { parseTimeoutMs, type WaitAndTimeoutCliOptions } from "../waiting.ts"
@@ -38,13 +42,13 @@ export async function runDrainCommand(nodeName: string | undefined, options: Dra
     const speaker = selectOnlySpeaker(daemons)
     const action = options.status === true ? "status" : options.undo === true ? "undo" : "drain"
     const initial = await applyAction(speaker, action, options)
-    const isDone = ({ command, ineligibleReason, done }: DrainStatus) =>
+    const isDone = ({ command, ineligibleReason, done }: NodeDrainStatus) =>
       action === "undo" ? !command && ineligibleReason !== "drain-taint" : action === "status" || done
     const endMs = performance.now() + timeoutMs
     let status = initial
     while (options.wait === true && !isDone(status) && performance.now() < endMs) {
       await setTimeout(pollMs)
-      status = await requestDrain(speaker.at, "status", false)
+      status = await sendNodeDrainOperation(speaker.at, "status", false)
     }
     // Hide the Services and routes right after an undrain, because the speaker has not yet re-evaluated what to announce.
     const shown = action === "undo" ? { ...status, services: [], routes: {} } : status
@@ -58,12 +62,12 @@ export async function runDrainCommand(nodeName: string | undefined, options: Dra
 
 /** Prints the drain status of every speaker. */
 async function printAllStatuses(
-  daemons: readonly Daemon[],
+  daemons: readonly ControllerOrSpeakerProcess[],
   missing: readonly string[],
   output: CliOutputFormat,
 ): Promise<number> {
   const speakers = daemons.filter(({ component }) => component !== "controller")
-  const all = await Promise.all(speakers.map(({ at }) => requestDrain(at, "status", false)))
+  const all = await Promise.all(speakers.map(({ at }) => sendNodeDrainOperation(at, "status", false)))
   if (isStructuredOutput(output)) printJsonOrYaml(output, all.length === 1 ? all[0] : all)
   else print(all.map(describeDrainStatus).join("\n"))
   for (const error of missing) printError(`troupe: ${error}`)
@@ -71,7 +75,7 @@ async function printAllStatuses(
 }
 
 /** Returns the speaker to drain or undrain. Throws unless exactly one speaker is selected, because a drain moves traffic. */
-function selectOnlySpeaker(daemons: readonly Daemon[]): Daemon {
+function selectOnlySpeaker(daemons: readonly ControllerOrSpeakerProcess[]): ControllerOrSpeakerProcess {
   const speakers = daemons.filter(({ component }) => component !== "controller")
   const [only] = speakers
   if (only === undefined) throw new UserError("No speaker found.")
@@ -84,14 +88,14 @@ function selectOnlySpeaker(daemons: readonly Daemon[]): Daemon {
  * changes the Node's drain taint instead.
  */
 async function applyAction(
-  { name, at }: Daemon,
+  { name, at }: ControllerOrSpeakerProcess,
   action: "status" | "drain" | "undo",
   options: DrainOptions,
-): Promise<DrainStatus> {
+): Promise<NodeDrainStatus> {
   const isForced = options.force === true
-  if (action === "status" || typeof at === "string") return requestDrain(at, action, isForced)
+  if (action === "status" || typeof at === "string") return sendNodeDrainOperation(at, action, isForced)
   if (!("connect" in at)) throw new UserError("Draining needs a cluster, or --socket with the speaker's debug socket.")
-  const before = await requestDrain(at, "status", false)
+  const before = await sendNodeDrainOperation(at, "status", false)
   const stranded = before.services.filter(({ isOnlyCandidate, state }) => isOnlyCandidate && state === "announced")
   if (action === "drain" && stranded.length > 0 && !isForced) {
     const names = stranded.slice(0, 5).map(({ service }) => service)
@@ -99,5 +103,5 @@ async function applyAction(
     throw new UserError(`No other node can announce ${names.join(", ")}${more}. Use --force to drain anyway.`)
   }
   await withClusterClient(options, (cluster) => setDrainTaint(cluster, name, action === "drain"))
-  return requestDrain(at, "status", false)
+  return sendNodeDrainOperation(at, "status", false)
 }

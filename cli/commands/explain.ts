@@ -1,18 +1,18 @@
 import type { SpeakerStatus } from "../../actors/announcer/messages.ts"
-import { diagnose } from "../../diagnosis/diagnose.ts"
+import { diagnoseServiceReachability } from "../../diagnosis/diagnose.ts"
 import { omitUndefined } from "../../common/omit-undefined.ts"
 import { UserError } from "../../common/user-error.ts"
 import { fetchSpeakerStatus } from "../../admin/connect/debug-client.ts"
-import { type ObservedClusterState, buildServiceDiagnosisInputs } from "../../admin/diagnose/diagnosis-index.ts"
+import { type ObservedClusterState, buildDiagnosisInputsForAllServices } from "../../admin/diagnose/diagnosis-index.ts"
 import { exitCode } from "../../common/exit-code.ts"
 import { print } from "../../common/output.ts"
 import { findLoadBalancerClass } from "../../admin/manifests/load-balancer-class.ts"
 import { listSpeakerStatusCollections } from "../../admin/manifests/reported-status.ts"
-import { explainService, type ServiceExplanation } from "../../admin/planning/explain.ts"
+import { explainService, type ServiceIpAndAnnouncementExplanation } from "../../admin/planning/explain.ts"
 import { buildSpeakerStatusLookup } from "../../admin/planning/live-state.ts"
 import { selectCluster } from "../../admin/connect/cluster.ts"
 import { type ServiceFilterOptions, selectServices, getServiceKey } from "../../admin/connect/select-services.ts"
-import { type Daemon, withSelectedDaemons } from "../../admin/connect/daemons.ts"
+import { type ControllerOrSpeakerProcess, withSelectedDaemons } from "../../admin/connect/daemons.ts"
 import type { CliOutputFormat } from "../connect-options.ts"
 import { type CurrentClusterObjects, readObjectsFromClusterOrFiles, type ClusterOrFilesOptions } from "./plan.ts"
 import { isStructuredOutput, printJsonOrYaml } from "../output.ts"
@@ -83,19 +83,19 @@ function findProblem(
   key: string,
   gathered: Pick<ObservedClusterState, "objects" | "installNamespace" | "loadBalancerClass" | "statuses">,
 ) {
-  const index = buildServiceDiagnosisInputs({
+  const index = buildDiagnosisInputsForAllServices({
     ...gathered,
     controller: "not-known",
     silent: new Map(),
     nowMs: Date.now(),
   })
   const input = index.getInput(key)
-  const found = input && diagnose(input)
+  const found = input && diagnoseServiceReachability(input)
   return found?.state === "broken" ? found.line : undefined
 }
 
 /** Returns true if the Service is announced, or needs no address from Troupe. */
-function isServed({ allocation, announcements }: ServiceExplanation): boolean {
+function isServed({ allocation, announcements }: ServiceIpAndAnnouncementExplanation): boolean {
   if (allocation.state === "waiting") return false
   const isAnnounced = announcements.layer2 !== undefined || announcements.nodes.some(({ bgp }) => bgp.announces)
   return allocation.state !== "assigned" || isAnnounced
@@ -104,7 +104,7 @@ function isServed({ allocation, announcements }: ServiceExplanation): boolean {
 /** Fetches one Service's status from the speakers at the --socket paths and from those of the selected lab. */
 async function querySpeakers(options: ExplainCommandOptions, service: string): Promise<readonly Answer[]> {
   const { socket = [], state } = options
-  const named = socket.map((path): Daemon => ({ name: path, at: path }))
+  const named = socket.map((path): ControllerOrSpeakerProcess => ({ name: path, at: path }))
   const { lab } = state === undefined ? await selectCluster(options) : {}
   const labDaemons = lab === undefined ? [] : await withSelectedDaemons({ lab }, async ({ daemons }) => daemons)
   const speakers = [...named, ...labDaemons.filter(({ component }) => component === "speaker")]
@@ -119,7 +119,7 @@ interface SpeakerError {
 }
 
 /** Reads a speaker's status for one Service. Returns an error as `failure` instead of throwing it. */
-async function querySpeaker({ name, at }: Daemon, service: string): Promise<Answer> {
+async function querySpeaker({ name, at }: ControllerOrSpeakerProcess, service: string): Promise<Answer> {
   try {
     const status = await fetchSpeakerStatus(at, { service })
     return status === null ? { speaker: name, failure: "the request timed out" } : { status }
@@ -140,7 +140,7 @@ function toSpeakerReport(status: SpeakerStatus, key: string): SpeakerReport {
   }
 }
 
-type FullExplanation = ServiceExplanation & {
+type FullExplanation = ServiceIpAndAnnouncementExplanation & {
   /** The failure that `troupe diagnose` finds for the Service, if any. */
   readonly problem?: string
   readonly live?: readonly (SpeakerReport | SpeakerError)[]

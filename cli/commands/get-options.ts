@@ -1,4 +1,4 @@
-import type { TroupeCommand } from "../command.ts"
+import type { CliCommand } from "../command.ts"
 import {
   addClusterAndNamespaceOptions,
   createLoadBalancerClassOption,
@@ -7,7 +7,7 @@ import {
 } from "../connect-options.ts"
 
 /** Adds `troupe get`. */
-export function addGetCommand(program: TroupeCommand, exit: (code: number) => void): void {
+export function addGetCommand(program: CliCommand, exit: (code: number) => void): void {
   addServiceFilterOptions(addClusterAndNamespaceOptions(program.command("get <type> [name]")))
     .description("List services, pools, peers or nodes")
     .addOption(createLoadBalancerClassOption())

@@ -1,5 +1,5 @@
 import { parseResourceArgument } from "../../admin/connect/target.ts"
-import type { TroupeCommand } from "../command.ts"
+import type { CliCommand } from "../command.ts"
 import {
   addDaemonSelectionOptions,
   createOutputOption,
@@ -8,7 +8,7 @@ import {
 } from "../connect-options.ts"
 
 /** Adds `troupe history` and `troupe history replay`. */
-export function addHistoryCommand(program: TroupeCommand, exit: (code: number) => void): void {
+export function addEventHistoryCommand(program: CliCommand, exit: (code: number) => void): void {
   const history = addServiceFilterOptions(addDaemonSelectionOptions(program.command("history [target...]")))
     .description("Show past address assignments, failovers and BGP session changes")
     .option("--since <duration>", "Only entries newer than a duration (90s, 15m, 7d) or a time (see --at)", "24h")
@@ -25,7 +25,7 @@ ${daemonSelectionHelpText}
 Exit code: 0 every daemon responded; 1 a daemon did not.`)
     .action(async (words: string[], options) =>
       exit(
-        await (await import("./history.ts")).runHistoryCommand(
+        await (await import("./history.ts")).runShowEventHistoryCommand(
           parseResourceArgument(words, ["service", "node", "peer"]),
           options,
         ),
@@ -41,7 +41,7 @@ announces it. It uses the recorded state of the pools.
 FILES come from --history-dir, or are the history.json files of troupe collect. Without files, queries the daemons.
 
 Exit code: 0 all decisions match; 2 some differ; 1 a daemon did not respond, or no decision was recorded.`)
-    .action(async (files: readonly string[], _: unknown, command: TroupeCommand) =>
-      exit(await (await import("./history-replay.ts")).runHistoryReplayCommand(files, command.optsWithGlobals())),
+    .action(async (files: readonly string[], _: unknown, command: CliCommand) =>
+      exit(await (await import("./history-replay.ts")).runReplayEventHistoryCommand(files, command.optsWithGlobals())),
     )
 }

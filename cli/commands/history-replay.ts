@@ -1,13 +1,13 @@
 import {
-  type ReplayedDecisionMismatch,
-  type DecisionReplayResult,
-  replayDecisionsFromHistory,
+  type MismatchWithRecordedOutcome,
+  type EventHistoryReplayResult,
+  recomputePastAllocationsAndAnnouncements,
 } from "../../actors/history/replay.ts"
-import { describeHistoryEntry } from "../../actors/history/describe.ts"
+import { describeEventHistoryEntry } from "../../actors/history/describe.ts"
 import { UserError } from "../../common/user-error.ts"
 import { exitCode } from "../../common/exit-code.ts"
 import { fetchDaemonHistories } from "../../admin/history.ts"
-import { type SavedDaemonHistory, readSavedDaemonHistory, parseRecordedHistoryEntries } from "../history/recordings.ts"
+import { type SavedEventHistory, readSavedEventHistory, parseRecordedHistoryEntries } from "../history/recordings.ts"
 import { formatLocalTime } from "../history/time.ts"
 import { printError, print, describeSystemError } from "../../common/output.ts"
 import { type DaemonSelectionOptions, withSelectedDaemons } from "../../admin/connect/daemons.ts"
@@ -23,14 +23,14 @@ interface ReplayOptions extends DaemonSelectionOptions {
  * Runs `troupe history replay` and returns the exit code.
  * @throws {UserError} if a recording cannot be read.
  */
-export async function runHistoryReplayCommand(files: readonly string[], options: ReplayOptions): Promise<number> {
+export async function runReplayEventHistoryCommand(files: readonly string[], options: ReplayOptions): Promise<number> {
   const { recordings, silent } =
-    files.length > 0 ? { recordings: files.map(readSavedDaemonHistory), silent: [] } : await fetchRecordings(options)
+    files.length > 0 ? { recordings: files.map(readSavedEventHistory), silent: [] } : await fetchRecordings(options)
   const replays = recordings.map((recording) => ({ by: recording.name, ...replayRecording(recording) }))
   const differences = replays
     .flatMap(({ by, nodeName = by, differences: own }) => own.map((difference) => ({ by: nodeName, ...difference })))
     .toSorted((a, b) => a.was.atMs - b.was.atMs)
-  const count = (select: (replay: DecisionReplayResult) => number) =>
+  const count = (select: (replay: EventHistoryReplayResult) => number) =>
     replays.reduce((sum, replay) => sum + select(replay), 0)
   const [same, unknown] = [count((replay) => replay.same), count((replay) => replay.unknown)]
   if (isStructuredOutput(options.output)) printJsonOrYaml(options.output, { same, unknown, differences })
@@ -48,15 +48,15 @@ async function fetchRecordings(options: ReplayOptions) {
   return withSelectedDaemons(options, async ({ daemons, missing }) => {
     const { responses, silent } = await fetchDaemonHistories(daemons, { subjects: [], includesFacts: true })
     const recordings = responses.map(
-      ({ history: { name, entries } }): SavedDaemonHistory => ({ name, entries: parseRecordedHistoryEntries(entries) }),
+      ({ history: { name, entries } }): SavedEventHistory => ({ name, entries: parseRecordedHistoryEntries(entries) }),
     )
     return { recordings, silent: [...missing, ...silent] }
   })
 }
 
-function replayRecording({ name, entries }: SavedDaemonHistory): DecisionReplayResult {
+function replayRecording({ name, entries }: SavedEventHistory): EventHistoryReplayResult {
   try {
-    return replayDecisionsFromHistory(entries)
+    return recomputePastAllocationsAndAnnouncements(entries)
   } catch (thrown) {
     // Replaying failed, so the history file was either written by an incompatible Troupe version or edited.
     const { version } = entries.findLast((entry) => entry.type === "started") ?? { version: "unknown" }
@@ -66,14 +66,14 @@ function replayRecording({ name, entries }: SavedDaemonHistory): DecisionReplayR
   }
 }
 
-const formatDifference = ({ by, was, now }: ReplayedDecisionMismatch & { readonly by: string }) => [
-  [formatLocalTime(was.atMs), by, "then", describeHistoryEntry(was)],
+const formatDifference = ({ by, was, now }: MismatchWithRecordedOutcome & { readonly by: string }) => [
+  [formatLocalTime(was.atMs), by, "then", describeEventHistoryEntry(was)],
   ["", "", "now", describeNow(now)],
 ]
 
-function describeNow(now: ReplayedDecisionMismatch["now"]): string {
+function describeNow(now: MismatchWithRecordedOutcome["now"]): string {
   if ("type" in now && now.type === "unchanged") return `changes nothing${now.reason ? `: ${now.reason}` : ""}`
-  if ("type" in now) return describeHistoryEntry(now)
+  if ("type" in now) return describeEventHistoryEntry(now)
   if (now.kind === "release") return "releases the Service's addresses before assigning new ones"
   const description = now.kind === "assign" ? now.addresses.join(", ") : now.families.join(" and ")
   return `tries to allocate ${description} from pool ${now.pool}`

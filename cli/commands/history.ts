@@ -1,19 +1,23 @@
-import { mergeHistories, type HistoryEntryWithSourceDaemon } from "../../actors/history/merge.ts"
+import { mergeHistories, type EventHistoryEntryWithSource } from "../../actors/history/merge.ts"
 import { reconstructStateFromHistory } from "../../actors/history/historical-state.ts"
 import { parseIp } from "../../protocols/ip.ts"
 import { UserError } from "../../common/user-error.ts"
 import { exitCode } from "../../common/exit-code.ts"
 import {
-  listHistorySearchTerms,
+  listEventHistorySearchTerms,
   fetchDaemonHistories,
-  type DaemonHistoryFetchResults,
+  type EventHistoryFetchResults,
   filterHistoryByService,
 } from "../../admin/history.ts"
-import { followHistoryEntries } from "../history/follow.ts"
+import { followDaemonEventHistories } from "../history/follow.ts"
 import { describePastAnnouncements, formatHistoryEntries } from "../history/text.ts"
 import { parseTimeMs, parseSinceOptionToUnixMs, formatLocalTime } from "../history/time.ts"
 import { printError, print } from "../../common/output.ts"
-import { type Daemon, type DaemonSelectionOptions, withSelectedDaemons } from "../../admin/connect/daemons.ts"
+import {
+  type ControllerOrSpeakerProcess,
+  type DaemonSelectionOptions,
+  withSelectedDaemons,
+} from "../../admin/connect/daemons.ts"
 import type { CliOutputFormat } from "../connect-options.ts"
 import { isStructuredOutput, printJsonOrYamlStreamItem, printJsonOrYaml } from "../output.ts"
 import { withClusterClient } from "../../admin/connect/cluster.ts"
@@ -21,7 +25,7 @@ import type { CliResourceArgument } from "../../admin/connect/target.ts"
 import { fetchServices, type ServiceFilterOptions, getServiceKey } from "../../admin/connect/select-services.ts"
 import { parseServiceName } from "../../admin/connect/service-name.ts"
 
-export interface HistoryCommandOptions extends DaemonSelectionOptions, ServiceFilterOptions {
+export interface ShowEventHistoryOptions extends DaemonSelectionOptions, ServiceFilterOptions {
   readonly since: string
   readonly at?: string
   readonly follow?: boolean
@@ -32,7 +36,10 @@ export interface HistoryCommandOptions extends DaemonSelectionOptions, ServiceFi
  * Runs `troupe history` and returns the exit code.
  * @throws {UserError} if a flag is invalid, or no daemon is found.
  */
-export async function runHistoryCommand(target: CliResourceArgument, options: HistoryCommandOptions): Promise<number> {
+export async function runShowEventHistoryCommand(
+  target: CliResourceArgument,
+  options: ShowEventHistoryOptions,
+): Promise<number> {
   if (options.at !== undefined && options.follow === true) throw new UserError("--at cannot be combined with --follow.")
   const atMs = options.at === undefined ? undefined : parseTimeMs("--at", options.at)
   const fromMs = parseSinceOptionToUnixMs(options.since, Date.now())
@@ -53,7 +60,7 @@ export async function runHistoryCommand(target: CliResourceArgument, options: Hi
     else if (entries.length > 0) print(formatHistoryEntries(entries))
     else printError(`No entries${name === undefined ? "" : ` for ${name}`} since ${formatLocalTime(fromMs)}`)
     for (const error of [...missing, ...silent]) printError(`troupe: ${error}`)
-    if (options.follow === true) await followHistoryEntries(responses, subjects, options.output)
+    if (options.follow === true) await followDaemonEventHistories(responses, subjects, options.output)
     return missing.length + silent.length > 0 ? exitCode.unknown : exitCode.ok
   })
 }
@@ -61,7 +68,7 @@ export async function runHistoryCommand(target: CliResourceArgument, options: Hi
 /** Returns the Services, addresses, nodes or BGPPeers by which to filter the history. An empty list selects all entries. */
 async function resolveSubjects(
   { type = "service", name }: CliResourceArgument,
-  options: HistoryCommandOptions,
+  options: ShowEventHistoryOptions,
 ): Promise<readonly string[]> {
   const { namespace, selector } = options
   if (name !== undefined && selector === undefined) {
@@ -74,20 +81,20 @@ async function resolveSubjects(
   return services.map(getServiceKey)
 }
 
-interface QueryResult extends DaemonHistoryFetchResults {
-  readonly entries: readonly HistoryEntryWithSourceDaemon[]
+interface QueryResult extends EventHistoryFetchResults {
+  readonly entries: readonly EventHistoryEntryWithSource[]
   /** The names that the user filtered the history by. For a Service, its IP addresses are included too. */
   readonly subjects: readonly string[]
 }
 
 async function queryHistories(
   subjects: readonly string[],
-  daemons: readonly Daemon[],
+  daemons: readonly ControllerOrSpeakerProcess[],
   since: { readonly sinceMs?: number },
 ): Promise<QueryResult> {
   const first = await fetchDaemonHistories(daemons, { subjects, ...since })
   const entries = mergeHistories(first.responses)
-  const more = [...new Set(subjects.flatMap((name) => listHistorySearchTerms(name, entries)))]
+  const more = [...new Set(subjects.flatMap((name) => listEventHistorySearchTerms(name, entries)))]
   if (more.length === subjects.length) return { ...first, entries, subjects }
   const second = await fetchDaemonHistories(daemons, { subjects: more, ...since })
   const all = mergeHistories(second.responses)
@@ -96,9 +103,9 @@ async function queryHistories(
 }
 
 function printHistoricalState(
-  entries: readonly HistoryEntryWithSourceDaemon[],
+  entries: readonly EventHistoryEntryWithSource[],
   atMs: number,
-  responses: DaemonHistoryFetchResults["responses"],
+  responses: EventHistoryFetchResults["responses"],
   output: CliOutputFormat,
 ): void {
   const state = reconstructStateFromHistory(entries, atMs)

@@ -1,8 +1,8 @@
 import { Option } from "commander"
-import type { TroupeCommand } from "../command.ts"
+import type { CliCommand } from "../command.ts"
 
 /** Adds `troupe lab`. */
-export function addLabCommand(program: TroupeCommand, exit: (code: number) => void): void {
+export function addTestLabCommand(program: CliCommand, exit: (code: number) => void): void {
   program
     .command("lab")
     .description("Run a test cluster on this machine, without Kubernetes")
@@ -20,5 +20,5 @@ On Linux with iproute2 and curl, nodes are network namespaces and packets are re
 allowed. BGP needs BIRD. Elsewhere the same speakers run on a simulated network, with ARP, NDP and gossip.
 
 Exit code: 0 the lab was stopped, or every step of the script passed; 1 otherwise.`)
-    .action(async (options) => exit(await (await import("../../lab/command.ts")).runLabCommand(options)))
+    .action(async (options) => exit(await (await import("../../lab/command.ts")).runTestLabCommand(options)))
 }

@@ -13,19 +13,19 @@ import { listResourceTypesForSupportArchive } from "../collect/collections.ts"
 import { UserError } from "../../common/user-error.ts"
 import { exitCode } from "../../common/exit-code.ts"
 import { listApiCollection } from "../../admin/manifests/cluster.ts"
-import { type MigrationCheckResult, checkMigration } from "../migrate/check.ts"
+import { type MigrationCheckResult, checkMigrationFromMetallb } from "../migrate/check.ts"
 import {
   type MigrationImpactCategory,
   migrationImpactCategories,
   formatMigrationFindingSection,
 } from "../migrate/finding.ts"
-import { detectInstallation } from "../migrate/installed.ts"
+import { detectLoadBalancerInstallation } from "../migrate/installed.ts"
 import { print } from "../../common/output.ts"
 import { type ClusterSelectionOptions, withClusterClient } from "../../admin/connect/cluster.ts"
 import type { CliOutputFormat } from "../connect-options.ts"
 import { isStructuredOutput, printJsonOrYaml } from "../output.ts"
 
-export interface MigrateCheckOptions extends ClusterSelectionOptions {
+export interface PreMigrationCheckOptions extends ClusterSelectionOptions {
   readonly troupeNamespace: string
   readonly output: CliOutputFormat
 }
@@ -34,7 +34,7 @@ export interface MigrateCheckOptions extends ClusterSelectionOptions {
  * Runs `troupe migrate check` and returns the exit code.
  * @throws {UserError} if the cluster cannot be read.
  */
-export function runMigrateCheckCommand(options: MigrateCheckOptions): Promise<number> {
+export function runPreMigrationCheckCommand(options: PreMigrationCheckOptions): Promise<number> {
   return withClusterClient(options, async (cluster) => {
     const objects: JsonObject[] = []
     const read = async (collections: readonly ApiResourceCollection[]) => {
@@ -49,7 +49,7 @@ export function runMigrateCheckCommand(options: MigrateCheckOptions): Promise<nu
       crdCollection,
       { ...configMapCollection("kube-system"), fieldSelector: "metadata.name=kube-proxy" },
     ])
-    const namespace = detectInstallation(objects)?.namespace ?? options.troupeNamespace
+    const namespace = detectLoadBalancerInstallation(objects)?.namespace ?? options.troupeNamespace
     const known = new Set(["DaemonSet", "Deployment", "Event", "Lease", "ValidatingWebhookConfiguration"])
     await read(listResourceTypesForSupportArchive(namespace).filter(({ kind }) => !known.has(kind)))
     const unreadable: string[] = []
@@ -61,7 +61,7 @@ export function runMigrateCheckCommand(options: MigrateCheckOptions): Promise<nu
       if ("failure" in found) unreadable.push(`Cannot list ${found.resource}: ${found.failure}`)
       else objects.push(...found.objects)
     }
-    const check = checkMigration(objects, namespace, pkg.version, unreadable)
+    const check = checkMigrationFromMetallb(objects, namespace, pkg.version, unreadable)
     if (isStructuredOutput(options.output)) printJsonOrYaml(options.output, check)
     else print(describeMigrationCheck(check))
     return check.ready ? exitCode.ok : exitCode.failed

@@ -16,7 +16,7 @@ export interface MigrateConfigMapOptions {
  * Runs `troupe migrate configmap` and returns the exit code.
  * @throws {UserError} if the input cannot be read or converted.
  */
-export async function runMigrateConfigMapCommand(options: MigrateConfigMapOptions): Promise<number> {
+export async function runConvertLegacyConfigMapCommand(options: MigrateConfigMapOptions): Promise<number> {
   const [source] = await readManifestFileContents([options.filename], false)
   const migrated = convertLegacyConfigMap(source?.text ?? "", options.onlyData ?? false)
   if (!migrated.ok) throw new UserError(`failed to generate resources: ${migrated.error}`)

@@ -15,7 +15,7 @@ import { planManifestChanges, type ManifestChangePlan, type PredictedServiceChan
 import type { ClusterSelectionOptions } from "../../admin/connect/cluster.ts"
 import type { CliOutputFormat } from "../connect-options.ts"
 import { isStructuredOutput, printJsonOrYaml } from "../output.ts"
-import { defaultTroupeNamespace, findTroupeNamespace } from "../../admin/connect/troupe-namespace.ts"
+import { defaultTroupeNamespace, findInstallNamespace } from "../../admin/connect/troupe-namespace.ts"
 import { type JsonObject, getObjectAt } from "../../kubernetes/client/json.ts"
 
 /** Options that say where to read objects from: a cluster, or the files given with `--state`. */
@@ -23,7 +23,7 @@ export interface ClusterOrFilesOptions extends ClusterSelectionOptions {
   readonly state?: readonly string[]
 }
 
-export interface PlanCommandOptions extends ClusterOrFilesOptions {
+export interface PlanConfigChangeOptions extends ClusterOrFilesOptions {
   /** The namespace for Services whose manifest names none. */
   readonly namespace?: string
   readonly troupeNamespace?: string
@@ -38,7 +38,7 @@ export interface PlanCommandOptions extends ClusterOrFilesOptions {
  * Runs `troupe plan` and returns the exit code.
  * @throws {UserError} if the files are unreadable, empty or not rendered, or the cluster cannot be read.
  */
-export async function runPlanCommand(options: PlanCommandOptions): Promise<number> {
+export async function runPlanConfigChangeCommand(options: PlanConfigChangeOptions): Promise<number> {
   const { output } = options
   const files = await loadManifests(options.filename, options.recursive ?? false)
   const { manifests, namespace: fileNamespace = defaultTroupeNamespace } = files
@@ -48,7 +48,7 @@ export async function runPlanCommand(options: PlanCommandOptions): Promise<numbe
   // Troupe reads resources only in the namespace in which it is installed. The manifests' namespace is only a fallback.
   const installNamespace =
     options.troupeNamespace ??
-    (state ? (inferInstallNamespace(state) ?? fileNamespace) : await findTroupeNamespace(options, fileNamespace))
+    (state ? (inferInstallNamespace(state) ?? fileNamespace) : await findInstallNamespace(options, fileNamespace))
   const { objects, warnings, namespace } = state
     ? toCurrentObjects(state, installNamespace)
     : await readObjectsFromClusterOrFiles(options, installNamespace)

@@ -2,17 +2,17 @@ import { Option } from "commander"
 import { parseResourceArgument } from "../../admin/connect/target.ts"
 import { UsageError } from "../../common/user-error.ts"
 import { bgpModes } from "../../config/modes.ts"
-import type { TroupeCommand } from "../command.ts"
+import type { CliCommand } from "../command.ts"
 import {
   clusterSelectionFlags,
-  addClusterSelectionOptions,
+  addKubeconfigAndContextOptions,
   addKubectlCompatNamespaceFlags,
   serviceArgumentHelpText,
   addClusterAndNamespaceOptions,
   createLoadBalancerClassOption,
   createOutputOption,
   addServiceFilterOptions,
-  createTroupeNamespaceOption,
+  createInstallNamespaceOption,
   clusterSelectionHelpText,
 } from "../connect-options.ts"
 
@@ -24,13 +24,13 @@ const createStateOption = () =>
   )
 
 /** Adds `troupe config check`, `troupe plan`, `troupe explain` and `troupe migrate`. */
-export function addDryRunCommands(program: TroupeCommand, exit: (code: number) => void): void {
+export function addDryRunCommands(program: CliCommand, exit: (code: number) => void): void {
   const config = program.command("config").description("Validate the configuration")
-  addKubectlCompatNamespaceFlags(addClusterSelectionOptions(config.command("check")))
+  addKubectlCompatNamespaceFlags(addKubeconfigAndContextOptions(config.command("check")))
     .description("Validate manifests or the resources in a cluster")
     .addOption(createFilesOption("Files, directories, or - (default: the cluster's resources)"))
     .addOption(createRecursiveOption())
-    .addOption(createTroupeNamespaceOption())
+    .addOption(createInstallNamespaceOption())
     .addOption(new Option("--mode <mode>", "BGP implementation").choices(bgpModes).default("native"))
     .addOption(createOutputOption())
     .notes(`
@@ -43,12 +43,12 @@ for a cluster that runs both).
 Exit code: 0 valid, possibly with warnings; 2 invalid; 1 the input is unreadable or has nothing to check.`)
     .action(async (options) => exit(await (await import("./config-check.ts")).runConfigCheckCommand(options)))
 
-  addClusterSelectionOptions(program.command("plan"))
+  addKubeconfigAndContextOptions(program.command("plan"))
     .description("Show how applying manifests would change each Service")
     .addOption(createFilesOption("Files, directories, or -").makeOptionMandatory())
     .addOption(createRecursiveOption())
     .option("-n, --namespace <name>", "Default namespace for Services in the manifests")
-    .addOption(createTroupeNamespaceOption())
+    .addOption(createInstallNamespaceOption())
     .addOption(createStateOption())
     .addOption(createLoadBalancerClassOption())
     .option("--exit-code", "Also exit with code 2 if the manifests would change a Service")
@@ -60,7 +60,7 @@ once would give another result.
 
 Exit code: 0 the plan is complete; 2 the configuration is invalid or, with --exit-code, a Service would change; 1 the input
 could not be read.`)
-    .action(async (options) => exit(await (await import("./plan.ts")).runPlanCommand(options)))
+    .action(async (options) => exit(await (await import("./plan.ts")).runPlanConfigChangeCommand(options)))
 
   addServiceFilterOptions(addClusterAndNamespaceOptions(program.command("explain [target...]")))
     .description("Explain a Service's address and nodes, or a node's liveness")
@@ -103,7 +103,7 @@ what stays the same, differs, is ignored, is lost, or could not be compared. Cha
 because Helm keeps the values in a Secret.
 
 Exit code: 0 ready; 2 action is needed first, or a setting would be lost; 1 the cluster could not be read.`)
-    .action(async (options) => exit(await (await import("./migrate-check.ts")).runMigrateCheckCommand(options)))
+    .action(async (options) => exit(await (await import("./migrate-check.ts")).runPreMigrationCheckCommand(options)))
   migrate
     .command("configmap")
     .description("Convert the ConfigMap of MetalLB before 0.13 to resources")
@@ -114,5 +114,5 @@ Exit code: 0 ready; 2 action is needed first, or a setting would be lost; 1 the 
 Reports renamed objects and ignored keys on standard error.
 
 Exit code: 0 the result is valid; 1 the conversion failed, and nothing was written.`)
-    .action(async (options) => exit(await (await import("./migrate.ts")).runMigrateConfigMapCommand(options)))
+    .action(async (options) => exit(await (await import("./migrate.ts")).runConvertLegacyConfigMapCommand(options)))
 }

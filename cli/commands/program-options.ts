@@ -1,4 +1,4 @@
-import type { TroupeCommand } from "../command.ts"
+import type { CliCommand } from "../command.ts"
 import {
   addKubectlCompatNamespaceFlags,
   addDaemonSelectionOptions,
@@ -7,7 +7,7 @@ import {
 } from "../connect-options.ts"
 
 /** Adds `troupe version` and `troupe completion`. */
-export function addVersionAndCompletionCommands(program: TroupeCommand, exit: (code: number) => void): void {
+export function addVersionAndCompletionCommands(program: CliCommand, exit: (code: number) => void): void {
   addKubectlCompatNamespaceFlags(addDaemonSelectionOptions(program.command("version")))
     .description("Show the versions of this command and the daemons")
     .option("--client", "Show only the client version, without contacting the daemons")

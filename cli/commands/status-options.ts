@@ -1,5 +1,5 @@
 import { Option } from "commander"
-import type { TroupeCommand } from "../command.ts"
+import type { CliCommand } from "../command.ts"
 import {
   addKubectlCompatNamespaceFlags,
   addDaemonSelectionOptions,
@@ -12,8 +12,8 @@ const codes = `
 Exit code: 0 all checks passed; 2 a check failed; 1 a check could not be completed.`
 
 /** Adds `troupe status` and its subcommands. */
-export function addStatusCommands(program: TroupeCommand, exit: (code: number) => void): void {
-  const addCommonOptions = (command: TroupeCommand): TroupeCommand =>
+export function addStatusCommands(program: CliCommand, exit: (code: number) => void): void {
+  const addCommonOptions = (command: CliCommand): CliCommand =>
     addWaitOptions(addDaemonSelectionOptions(command)).addOption(createOutputOption())
 
   const status = addKubectlCompatNamespaceFlags(addCommonOptions(program.command("status")))
@@ -24,7 +24,7 @@ ${codes}`)
   addCommonOptions(status.command("layer2").description("Show the announcing and standby nodes of each address"))
     .notes(`${daemonSelectionHelpText}
 ${codes}`)
-    .action(async (_: unknown, command: TroupeCommand) =>
+    .action(async (_: unknown, command: CliCommand) =>
       exit(await (await import("./status.ts")).runStatusLayer2Command(command.optsWithGlobals())),
     )
   addCommonOptions(status.command("bgp [peer]").description("Show all BGP sessions, or the details for one BGPPeer"))
@@ -37,7 +37,7 @@ ${codes}`)
     )
     .notes(`${daemonSelectionHelpText}
 ${codes}`)
-    .action(async (peer: string | undefined, _: unknown, command: TroupeCommand) =>
+    .action(async (peer: string | undefined, _: unknown, command: CliCommand) =>
       exit(await (await import("./status.ts")).runStatusBgpCommand(peer, command.optsWithGlobals())),
     )
 }

@@ -1,4 +1,4 @@
-import type { TroupeCommand } from "../command.ts"
+import type { CliCommand } from "../command.ts"
 import {
   addClusterAndNamespaceOptions,
   createLoadBalancerClassOption,
@@ -7,7 +7,7 @@ import {
 } from "../connect-options.ts"
 
 /** Adds `troupe top`. */
-export function addTopCommand(program: TroupeCommand, exit: (code: number) => void): void {
+export function addTerminalUiCommand(program: CliCommand, exit: (code: number) => void): void {
   addServiceFilterOptions(addClusterAndNamespaceOptions(program.command("top")))
     .description("Show problems, Services and events live in the terminal")
     .addOption(createLoadBalancerClassOption())
@@ -16,5 +16,5 @@ export function addTopCommand(program: TroupeCommand, exit: (code: number) => vo
 Shows the Services of all namespaces unless you use -n or -l. Press / to filter, p for problems only, ? for help, q to quit.
 
 Needs the same permissions as troupe dashboard.`)
-    .action(async (options) => exit(await (await import("./top.ts")).runTopCommand(options)))
+    .action(async (options) => exit(await (await import("./top.ts")).runTerminalUiCommand(options)))
 }

@@ -1,4 +1,4 @@
-import { runTerminalUi, type TopCommandOptions } from "../../ui/terminal/run.ts"
+import { runTerminalUi, type TerminalUiOptions } from "../../ui/terminal/run.ts"
 import { UserError } from "../../common/user-error.ts"
 import { exitCode } from "../../common/exit-code.ts"
 import { createAbortSignalForShutdown } from "../waiting.ts"
@@ -7,7 +7,7 @@ import { createAbortSignalForShutdown } from "../waiting.ts"
  * Runs `troupe top` and returns the exit code.
  * @throws {UserError} if there is no terminal.
  */
-export async function runTopCommand(options: TopCommandOptions): Promise<number> {
+export async function runTerminalUiCommand(options: TerminalUiOptions): Promise<number> {
   if (!process.stdin.isTTY || !process.stdout.isTTY)
     throw new UserError("This command needs a terminal. In scripts, use `troupe get` or `troupe status`.")
   await runTerminalUi(options, createAbortSignalForShutdown())

@@ -4,7 +4,11 @@ import { fetchActorTree } from "../../admin/connect/debug-client.ts"
 import { exitCode } from "../../common/exit-code.ts"
 import { printError, print } from "../../common/output.ts"
 import { selectCluster } from "../../admin/connect/cluster.ts"
-import { type Daemon, type DaemonSelectionOptions, withSelectedDaemons } from "../../admin/connect/daemons.ts"
+import {
+  type ControllerOrSpeakerProcess,
+  type DaemonSelectionOptions,
+  withSelectedDaemons,
+} from "../../admin/connect/daemons.ts"
 import type { CliOutputFormat } from "../connect-options.ts"
 import { formatTable } from "../../admin/table.ts"
 import { findDefaultKubeconfig } from "../../kubernetes/client/default-config.ts"
@@ -71,7 +75,10 @@ async function listRunningVersions(
   }
 }
 
-async function fetchVersion({ name, component, at }: Daemon, errors: string[]): Promise<readonly RunningVersion[]> {
+async function fetchVersion(
+  { name, component, at }: ControllerOrSpeakerProcess,
+  errors: string[],
+): Promise<readonly RunningVersion[]> {
   try {
     const { version = "unknown", tree } = await fetchActorTree(at)
     const own = tree.children.find(({ kind }) => kind === "controller" || kind === "speaker")

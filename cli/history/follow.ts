@@ -1,7 +1,7 @@
 import { mergeHistories } from "../../actors/history/merge.ts"
 import { printError, print } from "../../common/output.ts"
 import type { CliOutputFormat } from "../connect-options.ts"
-import { tryFetchHistory, type HistoryFetchedFromDaemon } from "../../admin/history.ts"
+import { tryFetchDaemonEventHistory, type EventHistoryFetchedFromDaemon } from "../../admin/history.ts"
 import { formatHistoryEntries } from "./text.ts"
 import { isStructuredOutput, printJsonOrYamlStreamItem } from "../output.ts"
 
@@ -11,23 +11,23 @@ const retryMs = 2_000
 const gatherMs = 200
 
 /** Long-polls the histories of these daemons, and prints new entries until the process ends. */
-export async function followHistoryEntries(
-  responses: readonly HistoryFetchedFromDaemon[],
+export async function followDaemonEventHistories(
+  responses: readonly EventHistoryFetchedFromDaemon[],
   subjects: readonly string[],
   output: CliOutputFormat,
 ): Promise<void> {
-  let gathered: HistoryFetchedFromDaemon[] = []
+  let gathered: EventHistoryFetchedFromDaemon[] = []
   const show = () => {
     const entries = mergeHistories(gathered)
     gathered = []
     if (isStructuredOutput(output)) for (const entry of entries) printJsonOrYamlStreamItem(output, entry)
     else print(formatHistoryEntries(entries))
   }
-  async function follow({ daemon, history }: HistoryFetchedFromDaemon): Promise<never> {
+  async function follow({ daemon, history }: EventHistoryFetchedFromDaemon): Promise<never> {
     let after = history.next
     let isErrorReported = false
     for (;;) {
-      const response = await tryFetchHistory(daemon, { subjects, after, waitSeconds })
+      const response = await tryFetchDaemonEventHistory(daemon, { subjects, after, waitSeconds })
       if (typeof response === "string") {
         if (!isErrorReported) printError(`troupe: ${response}. Retrying.`)
         isErrorReported = true

@@ -1,22 +1,22 @@
 import fs from "node:fs"
-import { type HistoryEntry, parseHistoryEntry } from "../../actors/history/entry.ts"
-import { type DecisionInputSnapshot, isDecisionInputSnapshot } from "../../actors/history/facts.ts"
-import type { DebugHistoryResponse } from "../../actors/history/messages.ts"
+import { type EventHistoryEntry, parseEventHistoryEntry } from "../../actors/history/entry.ts"
+import { type ClusterObjectSnapshot, isClusterObjectSnapshot } from "../../actors/history/facts.ts"
+import type { EventHistoryHttpResponse } from "../../actors/history/messages.ts"
 import { UserError } from "../../common/user-error.ts"
 import { describeSystemError } from "../../common/output.ts"
 import { parseJson } from "../../kubernetes/client/json.ts"
 
 /** The history entries that one controller or speaker process recorded. */
-export interface SavedDaemonHistory {
+export interface SavedEventHistory {
   readonly name: string
-  readonly entries: readonly (HistoryEntry | DecisionInputSnapshot)[]
+  readonly entries: readonly (EventHistoryEntry | ClusterObjectSnapshot)[]
 }
 
 /**
  * Reads a file of `--history-dir`, or a `history.json` of `troupe collect`.
  * @throws {UserError} if it is unreadable or has no entries.
  */
-export function readSavedDaemonHistory(file: string): SavedDaemonHistory {
+export function readSavedEventHistory(file: string): SavedEventHistory {
   let text: string
   try {
     text = fs.readFileSync(file, "utf8")
@@ -25,15 +25,15 @@ export function readSavedDaemonHistory(file: string): SavedDaemonHistory {
   }
   // Remove duplicate lines. Rotated history files overlap, and the user may have concatenated several of them.
   const values = [...new Set(text.split("\n"))].map(parseJson)
-  const [whole] = values as readonly (Partial<DebugHistoryResponse> | undefined)[]
+  const [whole] = values as readonly (Partial<EventHistoryHttpResponse> | undefined)[]
   const entries = parseRecordedHistoryEntries(Array.isArray(whole?.entries) ? whole.entries : values)
   if (entries.length === 0) throw new UserError(`${file} contains no history entries`)
   return { name: whole?.name ?? file, entries }
 }
 
 /**
- * Parses the JSON values of a history file. Keeps the history entries and the `DecisionInputSnapshot`s, which are needed to
+ * Parses the JSON values of a history file. Keeps the history entries and the `ClusterObjectSnapshot`s, which are needed to
  * replay decisions. Drops all other values.
  */
-export const parseRecordedHistoryEntries = (values: readonly unknown[]): SavedDaemonHistory["entries"] =>
-  values.flatMap((value) => (isDecisionInputSnapshot(value) ? value : (parseHistoryEntry(value) ?? [])))
+export const parseRecordedHistoryEntries = (values: readonly unknown[]): SavedEventHistory["entries"] =>
+  values.flatMap((value) => (isClusterObjectSnapshot(value) ? value : (parseEventHistoryEntry(value) ?? [])))

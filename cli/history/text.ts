@@ -1,13 +1,17 @@
-import type { HistoryEntryWithSourceDaemon } from "../../actors/history/merge.ts"
+import type { EventHistoryEntryWithSource } from "../../actors/history/merge.ts"
 import type { AnnouncementsAtPointInTime } from "../../actors/history/historical-state.ts"
-import { describeHistoryEntry, formatHistoryEntrySource } from "../../actors/history/describe.ts"
+import { describeEventHistoryEntry, formatHistoryEntrySource } from "../../actors/history/describe.ts"
 import { formatTable } from "../../admin/table.ts"
 import { formatLocalTime } from "./time.ts"
 
 /** Formats history entries as a table of local time, daemon and description. */
-export const formatHistoryEntries = (entries: readonly HistoryEntryWithSourceDaemon[]): string =>
+export const formatHistoryEntries = (entries: readonly EventHistoryEntryWithSource[]): string =>
   formatTable(
-    entries.map((entry) => [formatLocalTime(entry.atMs), formatHistoryEntrySource(entry), describeHistoryEntry(entry)]),
+    entries.map((entry) => [
+      formatLocalTime(entry.atMs),
+      formatHistoryEntrySource(entry),
+      describeEventHistoryEntry(entry),
+    ]),
   )
 
 /** Formats which nodes announced each address, and which BGP sessions had failed, at one time in the past. */

@@ -1,19 +1,19 @@
-import type { ClusterFacts } from "../../admin/manifests/facts.ts"
+import type { ParsedClusterObjects } from "../../admin/manifests/facts.ts"
 import { predictServiceAnnouncingNodes, compileSpeakerConfiguration } from "../../admin/planning/announcements.ts"
 import type { BGPPeerSpec } from "../../config/facts.ts"
 import { excludeFromLoadBalancersLabel } from "../../decisions/announcement/node-eligibility.ts"
 import type { NodesAnnouncingService } from "../../diagnosis/input.ts"
 import { type JsonObject, getObjectAt, asString } from "../../kubernetes/client/json.ts"
 import { type MigrationImpactCategory, createMigrationFinding, type MigrationFinding } from "./finding.ts"
-import { type MetallbOrTroupeInstallation, isInstallationOlderThan } from "./installed.ts"
+import { type LoadBalancerInstallation, isInstallationOlderThan } from "./installed.ts"
 import type { DaemonFlagsAndEnv } from "./settings.ts"
 import type { WorkloadToMigrate } from "./workloads.ts"
 
-/** The installed MetalLB and the cluster's objects, which `checkMigrationBehaviorChanges` examines. */
+/** The installed MetalLB and the cluster's objects, which `listBehaviorChangesFromMetallb` examines. */
 export interface MetallbClusterToMigrate {
-  readonly installed: MetallbOrTroupeInstallation
+  readonly installed: LoadBalancerInstallation
   readonly objects: readonly JsonObject[]
-  readonly facts: ClusterFacts
+  readonly facts: ParsedClusterObjects
   readonly speaker: WorkloadToMigrate
   /** True if the speakers will use the built-in BGP after the migration, so that no FRR remains. */
   readonly usesBuiltInBgp: boolean
@@ -30,7 +30,7 @@ interface BehaviorChange {
 }
 
 /** Lists how migrating from MetalLB changes behavior for this cluster's objects, and which Services stop being announced. */
-export function* checkMigrationBehaviorChanges(input: MetallbClusterToMigrate): Iterable<MigrationFinding> {
+export function* listBehaviorChangesFromMetallb(input: MetallbClusterToMigrate): Iterable<MigrationFinding> {
   const { installed, speaker } = input
   if (!isInstallationOlderThan(installed, "0.17.0") || isInstallationOlderThan(installed, "0.13.0"))
     yield createMigrationFinding(

@@ -10,11 +10,11 @@ import {
 } from "../../admin/manifests/objects.ts"
 import { planManifestChanges } from "../../admin/planning/plan.ts"
 import { migrationImpactCategories, createMigrationFinding, type MigrationFinding } from "./finding.ts"
-import { type MetallbOrTroupeInstallation, detectInstallation } from "./installed.ts"
-import { buildClusterFacts } from "../../admin/manifests/facts.ts"
-import { checkMigrationBehaviorChanges } from "./behavior.ts"
+import { type LoadBalancerInstallation, detectLoadBalancerInstallation } from "./installed.ts"
+import { parseClusterObjects } from "../../admin/manifests/facts.ts"
+import { listBehaviorChangesFromMetallb } from "./behavior.ts"
 import { checkHelmUpgradeDeletions } from "./deletions.ts"
-import { checkAlertRulesForLostMetrics, checkPrometheusScrapeChanges } from "./monitoring.ts"
+import { findAlertRulesBrokenByMigration, checkMetricsScrapingAfterMigration } from "./monitoring.ts"
 import {
   checkResourceLimits,
   findPodSettingsLostInMigration,
@@ -28,7 +28,7 @@ import { checkHelmValues } from "./values.ts"
 /** The result of `troupe migrate check`. */
 export interface MigrationCheckResult {
   /** The installation that was found. Absent if neither MetalLB nor Troupe is installed. */
-  readonly installed?: MetallbOrTroupeInstallation
+  readonly installed?: LoadBalancerInstallation
   readonly findings: readonly MigrationFinding[]
   /** True if it is safe to migrate now: the user has nothing to fix beforehand, and no setting or object would be lost. */
   readonly ready: boolean
@@ -40,18 +40,18 @@ export interface MigrationCheckResult {
  * Predicts what changes if Troupe `version` replaces the installed MetalLB. `unreadable` has an error message for each resource
  * kind that may be absent and could not be listed, such as PrometheusRule. Performs no I/O.
  */
-export function checkMigration(
+export function checkMigrationFromMetallb(
   objects: readonly JsonObject[],
   namespace: string,
   version: string,
   unreadable: readonly string[] = [],
 ): MigrationCheckResult {
-  const installed = detectInstallation(objects)
+  const installed = detectLoadBalancerInstallation(objects)
   const installNamespace = installed?.namespace ?? namespace
   if (installed?.isTroupe) return { installed, findings: [], ready: true, next: "troupe status" }
   const release = typeof installed?.by === "object" ? findHelmRelease(objects, installed.by.release) : undefined
   const kept = findKeptFrr(release)
-  // Leave out the obsolete kind AddressPool, which Troupe does not read. `checkMigrationBehaviorChanges` reports these objects.
+  // Leave out the obsolete kind AddressPool, which Troupe does not read. `listBehaviorChangesFromMetallb` reports these objects.
   const current = objects.filter(({ kind }) => kind !== "AddressPool")
   const found = [
     ...unreadable.map((failure) => createMigrationFinding("unknown", "Cluster", failure)),
@@ -74,7 +74,7 @@ export function checkMigration(
 }
 
 function* checkInstallation(
-  installed: MetallbOrTroupeInstallation,
+  installed: LoadBalancerInstallation,
   release: HelmRelease | undefined,
   objects: readonly JsonObject[],
 ): Iterable<MigrationFinding> {
@@ -93,15 +93,15 @@ function* checkInstallation(
       `Namespace ${namespace}`,
       `Troupe's manifests install into metallb-system. Change their namespace to ${namespace}, or Troupe would run alongside MetalLB.`,
     )
-  const facts = buildClusterFacts(createKubernetesObjectMap(objects, namespace), namespace)
+  const facts = parseClusterObjects(createKubernetesObjectMap(objects, namespace), namespace)
   const serviceCount = objects.filter((object) => getObjectAt(object, "spec")["type"] === "LoadBalancer").length
   for (const workload of readWorkloadsToMigrate(objects, installed, release)) {
     yield* checkDaemonSettingChanges(workload, release)
     if (release !== undefined || by === "manifests") yield* findPodSettingsLostInMigration(workload, release)
     yield* checkResourceLimits(workload, serviceCount, release)
-    yield* checkPrometheusScrapeChanges(workload, installed, release)
+    yield* checkMetricsScrapingAfterMigration(workload, installed, release)
     if (workload.component === "speaker")
-      yield* checkMigrationBehaviorChanges({
+      yield* listBehaviorChangesFromMetallb({
         installed,
         objects,
         facts,
@@ -109,7 +109,7 @@ function* checkInstallation(
         usesBuiltInBgp: kept === undefined,
       })
   }
-  yield* checkAlertRulesForLostMetrics(objects, release, kept === "frr-k8s")
+  yield* findAlertRulesBrokenByMigration(objects, release, kept === "frr-k8s")
   if (installed.bgp === "frr" && kept === undefined && release?.subchartPath.length)
     yield createMigrationFinding(
       "unknown",
@@ -119,7 +119,7 @@ function* checkInstallation(
   yield* checkBgpBackend(installed, kept)
 }
 
-function* checkBgpBackend({ bgp }: MetallbOrTroupeInstallation, kept: KeptFrr | undefined): Iterable<MigrationFinding> {
+function* checkBgpBackend({ bgp }: LoadBalancerInstallation, kept: KeptFrr | undefined): Iterable<MigrationFinding> {
   if (kept === "frr-k8s") yield createMigrationFinding("same", "BGP backend", "Your own frr-k8s stays.")
   else if (kept === "frr")
     yield createMigrationFinding(
@@ -151,7 +151,7 @@ const frrGroup = "frrk8s.metallb.io"
 /** Reports custom FRR configuration that would no longer apply after the migration to Troupe. */
 function* checkCustomFrr(
   objects: readonly JsonObject[],
-  installed: MetallbOrTroupeInstallation | undefined,
+  installed: LoadBalancerInstallation | undefined,
 ): Iterable<MigrationFinding> {
   for (const object of objects) {
     const { kind, namespace, name } = getKubernetesObjectId(object, "")
@@ -240,7 +240,7 @@ function* checkServices(
 }
 
 function describeNextStep(
-  installed: MetallbOrTroupeInstallation | undefined,
+  installed: LoadBalancerInstallation | undefined,
   release: HelmRelease | undefined,
   installNamespace: string,
   version: string,

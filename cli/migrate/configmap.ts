@@ -3,14 +3,14 @@ import { compileConfiguration } from "../../config/compile.ts"
 import { err, ok, type Result } from "../../common/result.ts"
 import { isObject, type JsonObject, asArray, getObjectAt, asString } from "../../kubernetes/client/json.ts"
 import { validateMetallbResource } from "../../admin/manifests/check-object.ts"
-import { buildClusterFacts } from "../../admin/manifests/facts.ts"
+import { parseClusterObjects } from "../../admin/manifests/facts.ts"
 import {
   getKubernetesObjectId,
   formatKubernetesObjectId,
   toKubernetesObjectKey,
   createKubernetesObjectMap,
 } from "../../admin/manifests/objects.ts"
-import { LegacyResourceNameSanitizer } from "./names.ts"
+import { KubernetesObjectNameSanitizer } from "./names.ts"
 import { LegacyConfigConversionError, LegacyMetallbConfigSection } from "./read.ts"
 import { convertLegacyConfigToResources } from "./resources.ts"
 
@@ -34,7 +34,7 @@ export function convertLegacyConfigMap(
   try {
     const { config, namespace } = isDataOnly ? { config: text, namespace: "" } : findConfig(text)
     const installNamespace = namespace || "metallb-system"
-    const names = new LegacyResourceNameSanitizer()
+    const names = new KubernetesObjectNameSanitizer()
     // Errors must not quote the source, because it may contain a password.
     const document = parseDocument(config, { prettyErrors: false, merge: true, schema: "failsafe" })
     const section = new LegacyMetallbConfigSection(readDocument(document, "the configuration"), "")
@@ -53,7 +53,7 @@ export function convertLegacyConfigMap(
       return err(
         `two entries in the MetalLB ConfigMap would be converted to the same ${formatKubernetesObjectId(getKubernetesObjectId(duplicate, installNamespace))}. Rename one of them.`,
       )
-    const { configuration, unreadable } = buildClusterFacts(objects, installNamespace)
+    const { configuration, unreadable } = parseClusterObjects(objects, installNamespace)
     const [refused] = unreadable
     if (refused) return err(`${refused.id.kind} ${refused.id.name}: ${refused.text}`)
     const compiled = compileConfiguration(configuration, { mode: "any", namespace: installNamespace })

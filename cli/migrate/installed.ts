@@ -7,7 +7,7 @@ export const metallbComponents = ["controller", "speaker"] as const
 export type MetallbComponent = (typeof metallbComponents)[number]
 
 /** An installation of MetalLB or Troupe, as read from its workloads. */
-export interface MetallbOrTroupeInstallation {
+export interface LoadBalancerInstallation {
   readonly namespace: string
   /** The image's tag. */
   readonly version: string
@@ -20,7 +20,7 @@ export interface MetallbOrTroupeInstallation {
 }
 
 /** Finds the installation by its speaker DaemonSet, in any namespace. Returns undefined if there is none. */
-export function detectInstallation(objects: readonly JsonObject[]): MetallbOrTroupeInstallation | undefined {
+export function detectLoadBalancerInstallation(objects: readonly JsonObject[]): LoadBalancerInstallation | undefined {
   const speaker = objects.find((object) => findDaemonContainer(object, "speaker") !== undefined)
   if (speaker === undefined) return undefined
   const container = findDaemonContainer(speaker, "speaker") ?? {}
@@ -52,12 +52,12 @@ export const findDaemonContainer = (workload: JsonObject, component: MetallbComp
     : undefined
 
 /** Returns true if the installed version is older than `otherVersion`. Returns false if the image tag is not a version. */
-export function isInstallationOlderThan({ version }: MetallbOrTroupeInstallation, otherVersion: string): boolean {
+export function isInstallationOlderThan({ version }: LoadBalancerInstallation, otherVersion: string): boolean {
   const number = /^v?(\d+\.\d+\.\d+)/.exec(version)?.[1]
   return number !== undefined && number.localeCompare(otherVersion, "en", { numeric: true }) < 0
 }
 
-function detectBgpBackend(speaker: JsonObject, container: JsonObject): MetallbOrTroupeInstallation["bgp"] {
+function detectBgpBackend(speaker: JsonObject, container: JsonObject): LoadBalancerInstallation["bgp"] {
   const type = asArray(container["env"]).find((variable) => getObjectAt(variable)["name"] === "METALLB_BGP_TYPE")
   const value = asString(getObjectAt(type)["value"])
   if (value.startsWith("frr-k8s")) return "frr-k8s"

@@ -1,15 +1,15 @@
 import { getKubernetesObjectId, formatKubernetesObjectId } from "../../admin/manifests/objects.ts"
 import { type JsonObject, asArray, getObjectAt, asString } from "../../kubernetes/client/json.ts"
 import { createMigrationFinding, type MigrationFinding } from "./finding.ts"
-import { type MetallbOrTroupeInstallation, isInstallationOlderThan } from "./installed.ts"
+import { type LoadBalancerInstallation, isInstallationOlderThan } from "./installed.ts"
 import type { HelmRelease } from "./release.ts"
 import { getDaemonSettingOrDefault } from "./settings.ts"
 import type { WorkloadToMigrate } from "./workloads.ts"
 
 /** Reports how the migration to Troupe changes a daemon's metrics endpoint and Prometheus scrape annotations. */
-export function* checkPrometheusScrapeChanges(
+export function* checkMetricsScrapingAfterMigration(
   workload: WorkloadToMigrate,
-  installed: MetallbOrTroupeInstallation,
+  installed: LoadBalancerInstallation,
   release: HelmRelease | undefined,
 ): Iterable<MigrationFinding> {
   const { component, live, before, after } = workload
@@ -59,7 +59,7 @@ const exportedMetrics = [
  * Checks whether the user's PrometheusRules use metrics that the migration removes. `keepsFrrK8s` is true if an external
  * frr-k8s stays installed and continues to export its metrics.
  */
-export function* checkAlertRulesForLostMetrics(
+export function* findAlertRulesBrokenByMigration(
   objects: readonly JsonObject[],
   release: HelmRelease | undefined,
   keepsFrrK8s: boolean,

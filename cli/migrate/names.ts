@@ -1,7 +1,7 @@
 import { LegacyConfigConversionError } from "./read.ts"
 
 /** Converts the names in a legacy MetalLB ConfigMap (before 0.13) to valid Kubernetes object names. */
-export class LegacyResourceNameSanitizer {
+export class KubernetesObjectNameSanitizer {
   /** One message for each pool or BFD profile that had to be renamed, worded as in MetalLB's conversion tool. */
   readonly changes: string[] = []
 

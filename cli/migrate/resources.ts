@@ -1,7 +1,7 @@
 import { formatDuration, parseDurationMs } from "../../common/duration.ts"
 import { quoteStringLikeGo } from "../../config/go-text.ts"
 import type { JsonObject } from "../../kubernetes/client/json.ts"
-import type { LegacyResourceNameSanitizer } from "./names.ts"
+import type { KubernetesObjectNameSanitizer } from "./names.ts"
 import { LegacyConfigConversionError, type LegacyMetallbConfigSection } from "./read.ts"
 import { omitUndefined } from "../../common/omit-undefined.ts"
 
@@ -12,7 +12,7 @@ import { omitUndefined } from "../../common/omit-undefined.ts"
 export function convertLegacyConfigToResources(
   config: LegacyMetallbConfigSection,
   namespace: string,
-  names: LegacyResourceNameSanitizer,
+  names: KubernetesObjectNameSanitizer,
 ): readonly JsonObject[] {
   const createResource = (kind: string, name: string, spec: JsonObject, version = "v1beta1"): JsonObject => ({
     apiVersion: `metallb.io/${version}`,
@@ -56,7 +56,7 @@ export function convertLegacyConfigToResources(
 
 const omitIfEmpty = <T>(list: readonly T[]): readonly T[] | undefined => (list.length === 0 ? undefined : list)
 
-function convertPeer(peer: LegacyMetallbConfigSection, names: LegacyResourceNameSanitizer): JsonObject {
+function convertPeer(peer: LegacyMetallbConfigSection, names: KubernetesObjectNameSanitizer): JsonObject {
   const profile = peer.readText("bfd-profile")
   return {
     myASN: peer.readNumber("my-asn") ?? 0,

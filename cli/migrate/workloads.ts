@@ -6,7 +6,7 @@ import {
   metallbComponents,
   listContainers,
   findDaemonContainer,
-  type MetallbOrTroupeInstallation,
+  type LoadBalancerInstallation,
 } from "./installed.ts"
 import type { HelmRelease } from "./release.ts"
 import {
@@ -33,7 +33,7 @@ export interface WorkloadToMigrate {
 /** Finds MetalLB's workloads, and predicts their settings after the migration. */
 export function readWorkloadsToMigrate(
   objects: readonly JsonObject[],
-  { namespace, by }: MetallbOrTroupeInstallation,
+  { namespace, by }: LoadBalancerInstallation,
   release: HelmRelease | undefined,
 ): readonly WorkloadToMigrate[] {
   return metallbComponents.flatMap((component) => {

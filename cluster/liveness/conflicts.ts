@@ -1,7 +1,7 @@
 import type { Ip } from "../../protocols/ip.ts"
 import type { HeartbeatFailureDetector } from "./detector.ts"
 import type { Layer2AddressOwnershipTracker } from "./ownership.ts"
-import { addressDefendIntervalMs, pausedSpeakerGracePeriodMs } from "./settings.ts"
+import { addressDefendIntervalMs, toleratedSpeakerProcessStallMs } from "./settings.ts"
 import type { ArpNdpAddressClaim, SpeakerLivenessMonitorContext } from "./state.ts"
 
 /** An address conflict: another host has recently claimed one of this node's addresses in an ARP or NDP packet. */
@@ -119,7 +119,11 @@ export class AddressConflictHandler {
     const isReplaced = peer?.failure !== undefined && this.#isAhead(name, ip) && this.#ownership.isTakenOver(ip)
     // A speaker that was declared down still sends gratuitous ARP or NDP, so the network probably filters its heartbeats.
     // However, if its heartbeats do arrive, the speaker can send but not receive, and it still counts as down.
-    if (isReplaced && !peer.isFiltered && this.#context.host.nowMs() - peer.lastSeenMs > pausedSpeakerGracePeriodMs) {
+    if (
+      isReplaced &&
+      !peer.isFiltered &&
+      this.#context.host.nowMs() - peer.lastSeenMs > toleratedSpeakerProcessStallMs
+    ) {
       peer.isFiltered = true
       // Use TCP probes instead of heartbeats to notice if the peer fails again, because its speaker may only be restarting.
       this.#detector.forwarding.track(peer)

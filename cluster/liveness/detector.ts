@@ -1,6 +1,6 @@
-import type { Heartbeat, SuspectedNodeInHeartbeat } from "../../protocols/heartbeat/message.ts"
+import type { SpeakerHeartbeatMessage, SuspectedNodeInHeartbeat } from "../../protocols/heartbeat/message.ts"
 import {
-  computeHeartbeatSilenceTimeoutMs,
+  computeHeartbeatFailureTimeoutMs,
   type MissedHeartbeatEvidence,
   diagnoseNodeFailureFromHeartbeats,
   computeHeartbeatPingRetryIntervalMs,
@@ -13,8 +13,8 @@ import {
   processPauseDetectionThresholdMs,
   minMissedPingsForFailure,
   minHeartbeatAckTimeoutMs,
-  heartbeatMonitorsPerNode,
-  pausedSpeakerGracePeriodMs,
+  numberOfPeersMonitoringEachNode,
+  toleratedSpeakerProcessStallMs,
 } from "./settings.ts"
 import type { RemoteSpeakerGossipMember, SpeakerLivenessMonitorContext } from "./state.ts"
 
@@ -29,10 +29,10 @@ export interface HeartbeatFailureDetectorListener {
   isNextAfter(name: string): boolean
   /** Returns the speakers to query in the next heartbeat pings. A query asks if the speaker answers ARP or NDP for an address. */
   listQueriedPeers(): Iterable<string>
-  buildPingPayload(name: string): Heartbeat["addresses"]
-  buildAckPayload(ping: Heartbeat): Pick<Heartbeat, "addresses" | "sample">
+  buildPingPayload(name: string): SpeakerHeartbeatMessage["addresses"]
+  buildAckPayload(ping: SpeakerHeartbeatMessage): Pick<SpeakerHeartbeatMessage, "addresses" | "sample">
   /** Called for each ack that answers a recent ping. */
-  onAck(ack: Heartbeat): void
+  onAck(ack: SpeakerHeartbeatMessage): void
   /** Called when a peer has appeared, failed or recovered. */
   onPeerChange(peer: RemoteSpeakerLivenessState): void
   /** Called when this node is back after it was isolated or declared down. Clients may have switched to another node. */
@@ -191,7 +191,7 @@ export class HeartbeatFailureDetector {
   }
 
   /** Handles an authenticated heartbeat. Only an ack proves that the sender is alive, because other kinds can be replayed. */
-  receive(message: Heartbeat): void {
+  receive(message: SpeakerHeartbeatMessage): void {
     const { self } = this.#context.config
     if (message.from === self || (message.to !== "" && message.to !== self)) return
     const peer = this.#getPeer(message.from)
@@ -237,7 +237,7 @@ export class HeartbeatFailureDetector {
     // Answer each new hello broadcast from a speaker that monitors this node with a ping, so that it discovers this node.
     for (const peer of this.#monitors) if (peer.helloMs > peer.pingedMs) this.#defer(peer)
     const queried = [...this.#listener.listQueriedPeers()].flatMap((name) => this.peers.get(name) ?? [])
-    for (const peer of queried.sort((a, b) => a.pingedMs - b.pingedMs).slice(0, heartbeatMonitorsPerNode))
+    for (const peer of queried.sort((a, b) => a.pingedMs - b.pingedMs).slice(0, numberOfPeersMonitoringEachNode))
       if (peer.suspicion === undefined && peer.failure === undefined) this.#defer(peer)
   }
 
@@ -309,7 +309,7 @@ export class HeartbeatFailureDetector {
     if (member !== undefined) this.#context.host.probePort(member)
   }
 
-  #acknowledge(ping: Heartbeat, sender: RemoteSpeakerLivenessState | undefined): void {
+  #acknowledge(ping: SpeakerHeartbeatMessage, sender: RemoteSpeakerLivenessState | undefined): void {
     const nowMs = this.#context.host.nowMs()
     if (nowMs < this.mutedUntilMs) return
     const suspects: SuspectedNodeInHeartbeat[] = []
@@ -329,7 +329,7 @@ export class HeartbeatFailureDetector {
     this.#send("ack", ping.mac, { to, session, sentMs, downCount, suspects, ...this.#listener.buildAckPayload(ping) })
   }
 
-  #onAck(peer: RemoteSpeakerLivenessState, ack: Heartbeat): void {
+  #onAck(peer: RemoteSpeakerLivenessState, ack: SpeakerHeartbeatMessage): void {
     const nowMs = this.#context.host.nowMs()
     if (ack.session !== this.#options.session || ack.sentMs <= peer.ackedMs || nowMs - ack.sentMs > maxAgeMs) return
     const { isResponsive: wasResponsive, cause } = peer
@@ -376,7 +376,7 @@ export class HeartbeatFailureDetector {
     // This node does not monitor the suspected speaker. Ask the alert's sender to confirm the failure only if this node would
     // take over one of that speaker's addresses. If every node asked, the sender would be flooded with pings.
     else if (this.#listener.isNextAfter(peer.name)) {
-      suspicion.monitors = [...(suspicion.monitors ?? []), monitor].slice(-heartbeatMonitorsPerNode)
+      suspicion.monitors = [...(suspicion.monitors ?? []), monitor].slice(-numberOfPeersMonitoringEachNode)
       this.#probePort(peer)
     }
   }
@@ -431,7 +431,7 @@ export class HeartbeatFailureDetector {
     if (cause !== undefined && !this.#isRelevant(peer) && nowMs - peer.queriedMs > maxAgeMs)
       return this.#endSuspicion(peer)
     const isRetry = suspicion.pings < minMissedPingsForFailure
-    const isRecent = evidence.silentMs < computeHeartbeatSilenceTimeoutMs(evidence) + pausedSpeakerGracePeriodMs
+    const isRecent = evidence.silentMs < computeHeartbeatFailureTimeoutMs(evidence) + toleratedSpeakerProcessStallMs
     suspicion.dueMs =
       nowMs + (isRecent ? computeHeartbeatPingRetryIntervalMs(evidence.timeoutMs) : layer2HeartbeatIntervalMs)
     const monitor = suspicion.monitors?.[(this.#options.session + suspicion.pings) % suspicion.monitors.length]
@@ -459,13 +459,13 @@ export class HeartbeatFailureDetector {
     const member = members.get(peer.name)
     if (member?.state !== "alive") return `${peer.name} is not a live gossip member`
     const isOnlyPeer = this.#ring.length === 1 && this.#ring[0] === peer && peer.ackedMs > -Infinity
-    if (cause !== "process-dead" && !(isOnlyPeer && silentMs >= pausedSpeakerGracePeriodMs)) return undefined
+    if (cause !== "process-dead" && !(isOnlyPeer && silentMs >= toleratedSpeakerProcessStallMs)) return undefined
     // Test this node's own link before declaring another speaker down. A node that receives no packets must not take over.
     if (linkTestMs !== undefined && host.receivedMs() >= linkTestMs)
       return "this node's own link works, because it receives ARP or NDP packets"
     if (
       linkTestMs === undefined ||
-      host.nowMs() - linkTestMs >= Math.max(pausedSpeakerGracePeriodMs, timeoutMs, silentMs / 8)
+      host.nowMs() - linkTestMs >= Math.max(toleratedSpeakerProcessStallMs, timeoutMs, silentMs / 8)
     ) {
       suspicion.hasLinkTestFailed = linkTestMs !== undefined
       suspicion.linkTestMs = host.nowMs()
@@ -526,8 +526,8 @@ export class HeartbeatFailureDetector {
   }
 
   #updateSubjects(): void {
-    this.#subjects = this.#ring.slice(0, heartbeatMonitorsPerNode)
-    this.#monitors = this.#ring.slice(-heartbeatMonitorsPerNode)
+    this.#subjects = this.#ring.slice(0, numberOfPeersMonitoringEachNode)
+    this.#monitors = this.#ring.slice(-numberOfPeersMonitoringEachNode)
     if (this.#ring.length === 0) this.#nextRoundMs = Infinity
     else if (this.#nextRoundMs === Infinity) this.#nextRoundMs = this.#context.host.nowMs()
     this.#publishNodes()
@@ -538,7 +538,11 @@ export class HeartbeatFailureDetector {
     this.#context.host.onNodesChange({ responsive: this.responsive, silent: silent.map(({ name }) => name) })
   }
 
-  #send(kind: Heartbeat["kind"], mac: string | undefined, fields: Partial<Heartbeat>): void {
+  #send(
+    kind: SpeakerHeartbeatMessage["kind"],
+    mac: string | undefined,
+    fields: Partial<SpeakerHeartbeatMessage>,
+  ): void {
     const { config, host } = this.#context
     const { to = "", session = this.#options.session, sentMs = host.nowMs(), downCount = 0, sample } = fields
     const { suspects = [], addresses = [] } = fields

@@ -1,14 +1,14 @@
 import { countHeartbeatsPerFrame } from "../../protocols/heartbeat/frame.ts"
-import type { Heartbeat } from "../../protocols/heartbeat/message.ts"
-import { maxHeartbeatFramesPerBurst, heartbeatFramesPerSecond } from "./settings.ts"
+import type { SpeakerHeartbeatMessage } from "../../protocols/heartbeat/message.ts"
+import { maxHeartbeatFramesPerBurst, maxHeartbeatFramesPerSecond } from "./settings.ts"
 import type { SpeakerLivenessMonitorEnvironment } from "./state.ts"
 
 interface Queued {
-  readonly message: Heartbeat
+  readonly message: SpeakerHeartbeatMessage
   readonly mac: string | undefined
 }
 
-const frameIntervalMs = 1000 / heartbeatFramesPerSecond
+const frameIntervalMs = 1000 / maxHeartbeatFramesPerSecond
 const maxQueued = 1024
 
 /**
@@ -43,7 +43,7 @@ export class HeartbeatSendQueue {
   }
 
   /** Sends a heartbeat to `mac`, or broadcasts it. Above the rate limit it is queued, or dropped if the queue is full. */
-  send(message: Heartbeat, mac: string | undefined, priority: "high" | "normal"): void {
+  send(message: SpeakerHeartbeatMessage, mac: string | undefined, priority: "high" | "normal"): void {
     if (this.dueMs === Infinity && this.#takeToken()) return this.#host.send([message], mac)
     const queue = this.#queues[priority]
     // Queue only the newest heartbeat of each kind for a recipient. Compare `sentMs`, because an old ping may be replayed, and

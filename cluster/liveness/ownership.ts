@@ -1,20 +1,20 @@
 import { omitUndefined } from "../../common/omit-undefined.ts"
 import {
   type ServiceIpClaimInHeartbeat,
-  type Heartbeat,
+  type SpeakerHeartbeatMessage,
   maxServiceIpsPerHeartbeat,
   serviceIpClaimPrecedencesLowToHigh,
 } from "../../protocols/heartbeat/message.ts"
 import type { Ip } from "../../protocols/ip.ts"
 import type { HeartbeatFailureDetector } from "./detector.ts"
-import type { PeerSpeakerFailure, RemoteSpeakerLivenessState } from "./peer.ts"
+import type { FailureOfOtherSpeaker, RemoteSpeakerLivenessState } from "./peer.ts"
 import {
   addressDefendIntervalMs,
   gossipConvergenceMs,
   addressHandOverTimeoutMs,
   minMissedPingsForFailure,
 } from "./settings.ts"
-import type { Layer2ElectionOverrides, SpeakerLivenessMonitorContext, OwnElectionRankForAddress } from "./state.ts"
+import type { AddressesTakenOverOrGivenUp, SpeakerLivenessMonitorContext, OwnElectionRankForAddress } from "./state.ts"
 
 /** The state of an address that this node answers for or has given up. An address for which it is only a standby has no entry. */
 type Entry =
@@ -89,7 +89,7 @@ export class Layer2AddressOwnershipTracker {
     this.#detector = detector
   }
 
-  get answering(): Layer2ElectionOverrides {
+  get answering(): AddressesTakenOverOrGivenUp {
     const { taken, unannounced, yielded, handingOver } = this.#deviations
     return omitUndefined({
       taken: new Set(taken),
@@ -157,7 +157,7 @@ export class Layer2AddressOwnershipTracker {
     const entry = this.#entries.get(ip)
     if (watched === undefined) return
     if (watched.role === "own") return this.#acquire(watched, entry, "own")
-    let replaced: (PeerSpeakerFailure & { from: string }) | undefined
+    let replaced: (FailureOfOtherSpeaker & { from: string }) | undefined
     let isForwarded = true
     for (const name of watched.ahead) {
       if (this.#context.members.get(name)?.state !== "alive") continue
@@ -205,7 +205,7 @@ export class Layer2AddressOwnershipTracker {
    * Returns whether this node announces each address in another speaker's heartbeat ping. If that speaker has just stopped
    * announcing an address that this node announces, this node repeats its gratuitous ARP or NDP, so that clients switch over.
    */
-  buildAckPayload({ from, addresses }: Heartbeat): readonly ServiceIpClaimInHeartbeat[] {
+  buildAckPayload({ from, addresses }: SpeakerHeartbeatMessage): readonly ServiceIpClaimInHeartbeat[] {
     return addresses.map(({ ip, precedence }) => {
       if (precedence === "released") this.#onReleased(ip)
       else if (precedence !== "none" && this.#getPrecedence(ip, from) !== "first" && isActive(this.#entries.get(ip)))
@@ -214,7 +214,7 @@ export class Layer2AddressOwnershipTracker {
     })
   }
 
-  onAck({ from, mac, addresses }: Heartbeat): void {
+  onAck({ from, mac, addresses }: SpeakerHeartbeatMessage): void {
     for (const { ip, precedence } of addresses) {
       const entry = this.#entries.get(ip)
       const watched = this.table.get(ip)
@@ -329,7 +329,7 @@ export class Layer2AddressOwnershipTracker {
    * Returns the failure of the node `name` as detected by heartbeats, which can be faster than gossip. Returns undefined if no
    * failure is known, or if missing heartbeats do not prove that the node has stopped answering ARP or NDP for `ip`.
    */
-  #getFailure(name: string, { ip, elsewhere }: OwnElectionRankForAddress): PeerSpeakerFailure | undefined {
+  #getFailure(name: string, { ip, elsewhere }: OwnElectionRankForAddress): FailureOfOtherSpeaker | undefined {
     const { peers } = this.#detector
     if (peers.size === 0) return undefined
     const peer = peers.get(name)
@@ -347,7 +347,7 @@ export class Layer2AddressOwnershipTracker {
     watched: OwnElectionRankForAddress,
     entry: Entry | undefined,
     state: Active["state"],
-    replaced?: PeerSpeakerFailure & { from: string },
+    replaced?: FailureOfOtherSpeaker & { from: string },
   ): void {
     const { ip } = watched
     if (entry === undefined) return this.#succeed(watched, replaced?.from, replaced, 0, state)
@@ -371,7 +371,7 @@ export class Layer2AddressOwnershipTracker {
   #succeed(
     { ip, role, ahead }: OwnElectionRankForAddress,
     from: string | undefined,
-    failure: PeerSpeakerFailure | undefined,
+    failure: FailureOfOtherSpeaker | undefined,
     firstIndex = ahead.indexOf(from ?? "") + 1,
     state: Active["state"] = role === "own" ? "own" : "taken",
   ): void {
@@ -424,7 +424,7 @@ export class Layer2AddressOwnershipTracker {
   #contest(
     ip: Ip,
     entry: Active,
-    { from, mac }: Pick<Heartbeat, "from" | "mac">,
+    { from, mac }: Pick<SpeakerHeartbeatMessage, "from" | "mac">,
     peerPrecedence: ServiceIpClaimInHeartbeat["precedence"],
   ) {
     const { host, config } = this.#context

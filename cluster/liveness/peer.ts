@@ -27,7 +27,7 @@ export interface PeerNodeFailureEvidence {
 }
 
 /** Why another speaker is considered down on a layer 2 network segment. */
-export interface PeerSpeakerFailure {
+export interface FailureOfOtherSpeaker {
   readonly cause: NodeFailureCause
   readonly reasons: readonly string[]
 }
@@ -55,7 +55,7 @@ export class RemoteSpeakerLivenessState {
   /** When another speaker last asked this node whether it can reach this peer speaker. */
   queriedMs = -Infinity
   suspicion: PeerNodeFailureEvidence | undefined
-  failure: PeerSpeakerFailure | undefined
+  failure: FailureOfOtherSpeaker | undefined
   /**
    * True if the peer speaker still answers ARP or NDP for a Service address although its heartbeats do not arrive. The network
    * probably filters the heartbeats, so only gossip decides whether that speaker is up.

@@ -1,4 +1,4 @@
-import type { Heartbeat } from "../../protocols/heartbeat/message.ts"
+import type { SpeakerHeartbeatMessage } from "../../protocols/heartbeat/message.ts"
 import type { Ip } from "../../protocols/ip.ts"
 import type { Layer2AddressOwnershipTracker } from "./ownership.ts"
 import type { SpeakerLivenessMonitorContext } from "./state.ts"
@@ -61,7 +61,7 @@ export class ArpNdpReachabilityChecker {
     return ip
   }
 
-  onAck({ from, mac, sample, addresses }: Heartbeat): void {
+  onAck({ from, mac, sample, addresses }: SpeakerHeartbeatMessage): void {
     const { host } = this.#context
     for (const { ip, precedence } of from === this.#subject?.name ? addresses : [])
       if (precedence === "none") this.#unanswered.delete(ip)

@@ -1,4 +1,4 @@
-import type { Heartbeat } from "../../protocols/heartbeat/message.ts"
+import type { SpeakerHeartbeatMessage } from "../../protocols/heartbeat/message.ts"
 import type { Ip } from "../../protocols/ip.ts"
 import { AddressConflictHandler } from "./conflicts.ts"
 import {
@@ -10,11 +10,11 @@ import { Layer2AddressOwnershipTracker } from "./ownership.ts"
 import { ArpNdpReachabilityChecker, type ArpNdpReachabilityResult } from "./reachability.ts"
 import { layer2HeartbeatIntervalMs } from "./settings.ts"
 import {
-  type Layer2ElectionOverrides,
+  type AddressesTakenOverOrGivenUp,
   type ArpNdpAddressClaim,
   type SpeakerLivenessMonitorConfig,
-  type HeartbeatAndTakeoverCounters,
-  zeroHeartbeatAndTakeoverCounters,
+  type Layer2FailoverCounters,
+  initialLayer2FailoverCounters,
   type SpeakerLivenessMonitorContext,
   type SpeakerLivenessMonitorEnvironment,
 } from "./state.ts"
@@ -41,7 +41,7 @@ export class SpeakerLivenessMonitor {
 
   constructor(host: SpeakerLivenessMonitorEnvironment, options: HeartbeatFailureDetectorOptions) {
     const config = { self: "", mac: "", liveness: false, conflictPolicy: "defend" } as const
-    this.#context = { host, config, members: new Map(), counts: { ...zeroHeartbeatAndTakeoverCounters } }
+    this.#context = { host, config, members: new Map(), counts: { ...initialLayer2FailoverCounters } }
     this.#detector = new HeartbeatFailureDetector(this.#context, this.#createListener(), options)
     this.#ownership = new Layer2AddressOwnershipTracker(this.#context, this.#detector)
     this.#conflicts = new AddressConflictHandler(this.#context, this.#detector, this.#ownership)
@@ -54,7 +54,7 @@ export class SpeakerLivenessMonitor {
   }
 
   /** A copy of this node's deviations from the election result: the addresses that it has taken over or given up. */
-  get answering(): Layer2ElectionOverrides {
+  get answering(): AddressesTakenOverOrGivenUp {
     return this.#ownership.answering
   }
 
@@ -70,9 +70,9 @@ export class SpeakerLivenessMonitor {
   }
 
   /** Returns the numbers of address takeovers, conflicts, heartbeat pings and similar events since the previous call. */
-  takeCounts(): HeartbeatAndTakeoverCounters {
+  takeCounts(): Layer2FailoverCounters {
     const counts = { ...this.#context.counts }
-    Object.assign(this.#context.counts, zeroHeartbeatAndTakeoverCounters)
+    Object.assign(this.#context.counts, initialLayer2FailoverCounters)
     return counts
   }
 
@@ -80,7 +80,11 @@ export class SpeakerLivenessMonitor {
    * Applies new layer 2 election results. If `removed` is given, `desired.addresses` lists only the changed addresses.
    * `inherited` lists the takeovers and hand-overs that began on this interface before this liveness monitor started.
    */
-  update(desired: SpeakerLivenessMonitorConfig, removed?: readonly Ip[], inherited?: Layer2ElectionOverrides): void {
+  update(
+    desired: SpeakerLivenessMonitorConfig,
+    removed?: readonly Ip[],
+    inherited?: AddressesTakenOverOrGivenUp,
+  ): void {
     const { self, mac, liveness, conflictPolicy, members, addresses } = desired
     const { config, members: before } = this.#context
     const ownership = this.#ownership
@@ -106,7 +110,7 @@ export class SpeakerLivenessMonitor {
   }
 
   /** Handles a heartbeat whose authentication tag has been verified. */
-  onHeartbeat(message: Heartbeat): void {
+  onHeartbeat(message: SpeakerHeartbeatMessage): void {
     this.#detector.receive(message)
   }
 

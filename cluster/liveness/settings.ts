@@ -1,9 +1,9 @@
 /** The number of nodes that monitor each node on a segment. */
-export const heartbeatMonitorsPerNode = 3
+export const numberOfPeersMonitoringEachNode = 3
 /** The heartbeat ping interval. A node pings three speakers and acks the pings of three, so it sends 48 frames a second. */
 export const layer2HeartbeatIntervalMs = 125
 /** The refill rate of the token bucket for heartbeat frames. The size of the bucket is `maxHeartbeatFramesPerBurst`. */
-export const heartbeatFramesPerSecond = 57
+export const maxHeartbeatFramesPerSecond = 57
 export const maxHeartbeatFramesPerBurst = 12
 /** The minimum timeout for a heartbeat ack. The actual timeout adapts to the measured round-trip time. */
 export const minHeartbeatAckTimeoutMs = 15
@@ -13,9 +13,9 @@ export const minMissedPingsForFailure = 6
  * The extra wait before a speaker that misses heartbeats is declared down. A pause of up to 300 ms then causes no failover. The
  * wait is skipped if a TCP probe shows that the speaker has crashed or that its node is unreachable.
  */
-export const pausedSpeakerGracePeriodMs = 310
+export const toleratedSpeakerProcessStallMs = 310
 /** Extends the heartbeat timeout for a node from which no heartbeat has ever arrived on this layer 2 segment. */
-export const firstLayer2HeartbeatGraceMs = 600
+export const extraTimeoutForFirstHeartbeatMs = 600
 /** If a timer is late by more than this, the speaker assumes that its own process was paused. */
 export const processPauseDetectionThresholdMs = 100
 /**

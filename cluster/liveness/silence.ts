@@ -3,8 +3,8 @@ import {
   layer2HeartbeatIntervalMs,
   minMissedPingsForFailure,
   minHeartbeatAckTimeoutMs,
-  pausedSpeakerGracePeriodMs,
-  firstLayer2HeartbeatGraceMs,
+  toleratedSpeakerProcessStallMs,
+  extraTimeoutForFirstHeartbeatMs,
 } from "./settings.ts"
 
 /** This node's own observations of a peer that has stopped answering pings. */
@@ -25,17 +25,17 @@ export const computeHeartbeatPingRetryIntervalMs = (timeoutMs: number): number =
   Math.min(layer2HeartbeatIntervalMs, Math.max(minHeartbeatAckTimeoutMs, timeoutMs / 4))
 
 /** Returns how long a peer speaker must leave heartbeat pings unanswered before this node considers it failed. */
-export function computeHeartbeatSilenceTimeoutMs({ timeoutMs, port, wasSeen }: MissedHeartbeatEvidence): number {
+export function computeHeartbeatFailureTimeoutMs({ timeoutMs, port, wasSeen }: MissedHeartbeatEvidence): number {
   const retriesMs = 2 * timeoutMs + (minMissedPingsForFailure - 2) * computeHeartbeatPingRetryIntervalMs(timeoutMs)
-  if (!wasSeen) return retriesMs + firstLayer2HeartbeatGraceMs
-  return port === "no-answer" ? retriesMs : retriesMs + pausedSpeakerGracePeriodMs
+  if (!wasSeen) return retriesMs + extraTimeoutForFirstHeartbeatMs
+  return port === "no-answer" ? retriesMs : retriesMs + toleratedSpeakerProcessStallMs
 }
 
 /** Returns why the peer has failed, as seen from this node, or undefined if it is too early to say. */
 export function diagnoseNodeFailureFromHeartbeats(evidence: MissedHeartbeatEvidence): NodeFailureCause | undefined {
   const { missedPings, silentMs, port, wasSeen } = evidence
   if (port === "refused" && missedPings >= minMissedPingsForFailure - 2) return "process-dead"
-  if (missedPings < minMissedPingsForFailure || silentMs < computeHeartbeatSilenceTimeoutMs(evidence)) return undefined
+  if (missedPings < minMissedPingsForFailure || silentMs < computeHeartbeatFailureTimeoutMs(evidence)) return undefined
   if (!wasSeen) return "not-on-segment"
   return port === "no-answer" ? "node-gone" : "heartbeat-timeout"
 }

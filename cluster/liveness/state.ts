@@ -1,4 +1,4 @@
-import type { NodeFailureCause, Heartbeat } from "../../protocols/heartbeat/message.ts"
+import type { NodeFailureCause, SpeakerHeartbeatMessage } from "../../protocols/heartbeat/message.ts"
 import type { Ip } from "../../protocols/ip.ts"
 
 /** The inputs of failure detection on one layer 2 segment: its settings, the gossip members and the election results. */
@@ -69,7 +69,7 @@ export interface ArpNdpAddressClaim {
 export interface SpeakerLivenessMonitorEnvironment {
   nowMs(): number
   /** Sends one frame with these messages to `mac`, or broadcasts it. */
-  send(messages: readonly Heartbeat[], mac: string | undefined): void
+  send(messages: readonly SpeakerHeartbeatMessage[], mac: string | undefined): void
   /** Counts a heartbeat that was dropped because the send queue was full. */
   countDrop(reason: "heartbeat-queue-full"): void
   /** Opens a TCP connection to the member's gossip port. The result goes to `SpeakerLivenessMonitor.onPortProbe`. */
@@ -110,7 +110,7 @@ export interface NodeNamesByHeartbeatState {
  * The exceptions to the election result on this node, such as addresses that it has taken over from a failed node. All sets are
  * empty in normal operation.
  */
-export interface Layer2ElectionOverrides {
+export interface AddressesTakenOverOrGivenUp {
   /** The addresses that this node has taken over, because all higher-ranked nodes are down on this segment. */
   readonly taken: ReadonlySet<Ip>
   /**
@@ -125,7 +125,7 @@ export interface Layer2ElectionOverrides {
 }
 
 /** Counts the takeovers, address conflicts, heartbeat pings and other events of layer 2 failure detection, for the metrics. */
-export interface HeartbeatAndTakeoverCounters {
+export interface Layer2FailoverCounters {
   readonly takeovers: Readonly<Partial<Record<NodeFailureCause, number>>>
   /** The number of addresses that this node has given up to a node that takes precedence in the election. */
   readonly yields: number
@@ -143,13 +143,13 @@ export interface HeartbeatAndTakeoverCounters {
 /** The shared state of one interface. It is used to detect failed nodes, track address ownership and handle address conflicts. */
 export interface SpeakerLivenessMonitorContext {
   readonly host: SpeakerLivenessMonitorEnvironment
-  readonly counts: { -readonly [Name in keyof HeartbeatAndTakeoverCounters]: HeartbeatAndTakeoverCounters[Name] }
+  readonly counts: { -readonly [Name in keyof Layer2FailoverCounters]: Layer2FailoverCounters[Name] }
   config: Pick<SpeakerLivenessMonitorConfig, "self" | "mac" | "liveness" | "conflictPolicy">
   members: ReadonlyMap<string, RemoteSpeakerGossipMember>
 }
 
 /** The initial counts of layer 2 takeovers, address conflicts, heartbeat pings and related events. All are zero. */
-export const zeroHeartbeatAndTakeoverCounters: HeartbeatAndTakeoverCounters = {
+export const initialLayer2FailoverCounters: Layer2FailoverCounters = {
   takeovers: {},
   yields: 0,
   contests: 0,

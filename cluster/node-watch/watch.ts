@@ -110,7 +110,7 @@ export function setNodesToProbeForLiveness(
 }
 
 /** Records which nodes answer layer 2 heartbeats. If one has just stopped, plans an immediate round of node liveness probes. */
-export function applyHeartbeatsToNodeProbeSchedule(
+export function scheduleNodeProbesIfHeartbeatsStop(
   before: NodeLivenessProbeSchedule,
   { responsive, silent }: { readonly responsive: readonly string[]; readonly silent: readonly string[] },
   nowMs: number,

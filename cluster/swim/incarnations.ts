@@ -1,4 +1,4 @@
-import type { GossipIncarnationRateLimit, GossipMemberRecord, GossipProtocolState } from "./state.ts"
+import type { SwimIncarnationIncreaseRateLimit, GossipMemberRecord, GossipProtocolState } from "./state.ts"
 
 /**
  * An incarnation number is a node's 32-bit counter, which the node raises to refute a suspicion. A forged message with the
@@ -28,12 +28,12 @@ const computeAvailableSteps = ({ incarnationBudget }: GossipMemberRecord, nowMs:
  * A token bucket limits how fast a node's gossip incarnation number may grow. Returns the bucket after charging it for the
  * increase from the node's current number to `incarnation`.
  */
-export function consumeGossipIncarnationTokens(
+export function rateLimitSwimIncarnationIncrease(
   node: GossipMemberRecord | undefined,
   incarnation: number,
   nowMs: number,
-): GossipIncarnationRateLimit {
-  const full: GossipIncarnationRateLimit = { steps: burst, atMs: nowMs }
+): SwimIncarnationIncreaseRateLimit {
+  const full: SwimIncarnationIncreaseRateLimit = { steps: burst, atMs: nowMs }
   if (!node || incarnation <= node.incarnation) return node?.incarnationBudget ?? full
   const steps = computeAvailableSteps(node, nowMs) - (incarnation - node.incarnation)
   return steps < 0 ? full : { steps, atMs: nowMs }

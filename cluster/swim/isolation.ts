@@ -1,6 +1,6 @@
 import type { GossipMemberSuspectMessage } from "../../protocols/memberlist/message.ts"
 import { getNodeGossipEndpoint, isAliveOrSuspect } from "./state.ts"
-import { sendWithPiggybackedGossip, setGossipProtocolTimer, type GossipProtocolStepContext } from "./step-context.ts"
+import { sendWithPiggybackedGossip, setGossipProtocolTimer, type GossipStateMachineContext } from "./step-context.ts"
 
 /**
  * A node that is cut off from the network suspects that all other gossip members have failed. With MetalLB's gossip library,
@@ -9,7 +9,7 @@ import { sendWithPiggybackedGossip, setGossipProtocolTimer, type GossipProtocolS
  */
 
 /** Records inbound traffic, and recovers from isolation if there was none for three probe intervals. */
-export function onGossipTrafficReceived(context: GossipProtocolStepContext): void {
+export function onGossipTrafficReceived(context: GossipStateMachineContext): void {
   const { draft, nowMs } = context
   const silentMs = nowMs - draft.lastReceivedMs
   draft.lastReceivedMs = nowMs

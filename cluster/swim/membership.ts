@@ -16,14 +16,14 @@ import { adjustOwnGossipHealthScore } from "./health.ts"
 import {
   computeMaxAcceptedGossipIncarnation,
   maxGossipIncarnationNumber,
-  consumeGossipIncarnationTokens,
+  rateLimitSwimIncarnationIncrease,
 } from "./incarnations.ts"
 import {
   formatGossipNodeAddress,
   type GossipEndpoint,
   getNodeGossipEndpoint,
   isAliveOrSuspect,
-  gossipProtocolStateLimits,
+  gossipTableSizeLimits,
   type GossipMemberRecord,
 } from "./state.ts"
 import {
@@ -31,7 +31,7 @@ import {
   getOwnGossipIpBytes,
   rejectGossipMessage,
   setGossipProtocolTimer,
-  type GossipProtocolStepContext,
+  type GossipStateMachineContext,
   gossipMemberStatesByWireCode,
 } from "./step-context.ts"
 
@@ -42,7 +42,7 @@ import {
 
 /** Applies an alive message. `isBootstrap` is true if this node generated it. For `isVerified`, see `incarnations.ts`. */
 export function onGossipMemberAliveMessage(
-  context: GossipProtocolStepContext,
+  context: GossipStateMachineContext,
   message: GossipMemberAliveMessage,
   { isBootstrap = false, isVerified = false } = {},
 ): void {
@@ -91,7 +91,7 @@ export function onGossipMemberAliveMessage(
 }
 
 export function onGossipMemberSuspectMessage(
-  context: GossipProtocolStepContext,
+  context: GossipStateMachineContext,
   message: GossipMemberSuspectMessage,
   isVerified = false,
 ): void {
@@ -111,7 +111,7 @@ export function onGossipMemberSuspectMessage(
 
 /** Applies a gossip message that declares a node dead. If a node declares itself dead, it has left the cluster gracefully. */
 export function onGossipMemberDeadMessage(
-  context: GossipProtocolStepContext,
+  context: GossipStateMachineContext,
   message: GossipMemberDeadMessage,
   isVerified = false,
 ): void {
@@ -130,7 +130,7 @@ export function onGossipMemberDeadMessage(
 }
 
 function isPlausible(
-  context: GossipProtocolStepContext,
+  context: GossipStateMachineContext,
   message: GossipMemberAliveMessage | GossipMemberSuspectMessage | GossipMemberDeadMessage,
   isVerified: boolean,
 ): boolean {
@@ -153,7 +153,7 @@ function isPlausible(
  * still prove that it is alive. `remote` is the other node's endpoint, if this node started the exchange of lists (push/pull).
  */
 export function mergeRemoteMemberList(
-  context: GossipProtocolStepContext,
+  context: GossipStateMachineContext,
   nodes: readonly GossipPushPullMemberEntry[],
   remote?: GossipEndpoint,
 ): void {
@@ -189,7 +189,7 @@ export function mergeRemoteMemberList(
 }
 
 /** Refutes false gossip about this node, such as a suspicion, by broadcasting an alive message with a higher incarnation. */
-function refute(context: GossipProtocolStepContext, self: GossipMemberRecord, accusation: number): void {
+function refute(context: GossipStateMachineContext, self: GossipMemberRecord, accusation: number): void {
   const { draft } = context
   const next = Math.max(draft.incarnation, accusation) + 1
   if (next > maxGossipIncarnationNumber) return leaveTemporarily(context)
@@ -204,7 +204,7 @@ function refute(context: GossipProtocolStepContext, self: GossipMemberRecord, ac
 }
 
 /** Tells the gossip members that this node is alive. Increments its incarnation number, so that older messages are superseded. */
-export function broadcastOwnAliveGossipMessage(context: GossipProtocolStepContext): void {
+export function broadcastOwnAliveGossipMessage(context: GossipStateMachineContext): void {
   const { draft } = context
   const { port } = draft.advertise
   if (draft.incarnation >= maxGossipIncarnationNumber) return leaveTemporarily(context)
@@ -222,7 +222,7 @@ export function broadcastOwnAliveGossipMessage(context: GossipProtocolStepContex
  * Leaves the gossip cluster because this node's incarnation number (the version counter of its member state) has reached its
  * maximum. The node rejoins with the counter at 1 after the other members have forgotten it.
  */
-function leaveTemporarily(context: GossipProtocolStepContext): void {
+function leaveTemporarily(context: GossipStateMachineContext): void {
   const { draft } = context
   if (draft.leaving !== "no") return
   const { gossipToTheDeadMs, probeIntervalMs } = draft.settings
@@ -243,7 +243,7 @@ function leaveTemporarily(context: GossipProtocolStepContext): void {
   setGossipProtocolTimer(context, "return", awayMs)
 }
 
-export function rejoinGossipCluster(context: GossipProtocolStepContext): void {
+export function rejoinGossipCluster(context: GossipStateMachineContext): void {
   const { draft } = context
   if (draft.leaving !== "away") return
   draft.leaving = "no"
@@ -258,7 +258,7 @@ export function rejoinGossipCluster(context: GossipProtocolStepContext): void {
  * until the caller applies the `alive` message that introduced it.
  */
 function admit(
-  context: GossipProtocolStepContext,
+  context: GossipStateMachineContext,
   { node: name, meta }: GossipMemberAliveMessage,
   addr: Uint8Array,
   port: number,
@@ -266,10 +266,7 @@ function admit(
 ): GossipMemberRecord | undefined {
   const { draft, random } = context
   const place = draft.ring.length
-  if (
-    place >=
-    Math.min(gossipProtocolStateLimits.nodes, gossipProtocolStateLimits.unknownMembers + 2 * draft.peers.length)
-  )
+  if (place >= Math.min(gossipTableSizeLimits.nodes, gossipTableSizeLimits.unknownMembers + 2 * draft.peers.length))
     return undefined
   const node = { name, addr, port, meta, vsn, incarnation: 0, state: "dead" as const, changedMs: -Infinity }
   const swap = place === 0 ? 0 : random.u32() % place
@@ -283,13 +280,13 @@ function admit(
 }
 
 function storeNode(
-  context: GossipProtocolStepContext,
+  context: GossipStateMachineContext,
   update: Omit<GossipMemberRecord, "incarnationBudget">,
 ): GossipMemberRecord {
   const before = context.draft.nodes.get(update.name)
   const node: GossipMemberRecord = {
     ...update,
-    incarnationBudget: consumeGossipIncarnationTokens(before, update.incarnation, context.nowMs),
+    incarnationBudget: rateLimitSwimIncarnationIncrease(before, update.incarnation, context.nowMs),
   }
   context.draft.nodes.set(node.name, node)
   const isUnchanged =
@@ -303,14 +300,14 @@ function storeNode(
 }
 
 function emitMemberEvent(
-  context: GossipProtocolStepContext,
+  context: GossipStateMachineContext,
   event: "join" | "leave" | "update",
   node: GossipMemberRecord,
 ): void {
   context.effects.push({ kind: "member-event", event, node })
 }
 
-function broadcast(context: GossipProtocolStepContext, key: string, message: GossipUdpMessage, isLeave = false): void {
+function broadcast(context: GossipStateMachineContext, key: string, message: GossipUdpMessage, isLeave = false): void {
   const { draft } = context
   const at = draft.queue.findIndex((waiting) => waiting.key === key)
   const [replaced] = at < 0 ? [] : draft.queue.splice(at, 1)
@@ -326,7 +323,7 @@ function broadcast(context: GossipProtocolStepContext, key: string, message: Gos
   if (replaced?.isLeave) finishLeavingGossipCluster(context, true)
 }
 
-function beginSuspicion(context: GossipProtocolStepContext, message: GossipMemberSuspectMessage): void {
+function beginSuspicion(context: GossipStateMachineContext, message: GossipMemberSuspectMessage): void {
   const { settings, nodes, suspicions } = context.draft
   const span = computeGossipSuspicionTimeoutRange(settings, nodes.size)
   const k = countExpectedSuspicionConfirmations(settings, nodes.size)
@@ -341,7 +338,7 @@ function beginSuspicion(context: GossipProtocolStepContext, message: GossipMembe
  * Records that another gossip member also suspects a node of having failed, which shortens the wait until the node is declared
  * dead. Returns false if the message has no effect, for example because its sender was already counted.
  */
-function confirm(context: GossipProtocolStepContext, message: GossipMemberSuspectMessage): boolean {
+function confirm(context: GossipStateMachineContext, message: GossipMemberSuspectMessage): boolean {
   const { suspicions } = context.draft
   const suspicion = suspicions.get(message.node)
   if (!suspicion) return false
@@ -355,12 +352,12 @@ function confirm(context: GossipProtocolStepContext, message: GossipMemberSuspec
   return true
 }
 
-function dropSuspicion(context: GossipProtocolStepContext, name: string): void {
+function dropSuspicion(context: GossipStateMachineContext, name: string): void {
   if (context.draft.suspicions.delete(name)) context.effects.push({ kind: "cancel-timer", timer: `suspicion/${name}` })
 }
 
 /** Declares a node dead if it has not refuted the suspicion in time. */
-export function onGossipSuspicionTimeout(context: GossipProtocolStepContext, name: string): void {
+export function onGossipSuspicionTimeout(context: GossipStateMachineContext, name: string): void {
   const { draft, nowMs } = context
   const suspicion = draft.suspicions.get(name)
   const node = draft.nodes.get(name)
@@ -375,7 +372,7 @@ export function onGossipSuspicionTimeout(context: GossipProtocolStepContext, nam
 }
 
 /** Removes nodes that have been dead or gone for a long time. */
-export function removeLongDeadGossipMembers(context: GossipProtocolStepContext): void {
+export function removeLongDeadGossipMembers(context: GossipStateMachineContext): void {
   const { draft, nowMs } = context
   const { gossipToTheDeadMs } = draft.settings
   for (const { name, state, changedMs } of draft.nodes.values()) {

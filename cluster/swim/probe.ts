@@ -15,7 +15,7 @@ import {
   type GossipEndpoint,
   getNodeGossipEndpoint,
   isAliveOrSuspect,
-  gossipProtocolStateLimits,
+  gossipTableSizeLimits,
   type GossipMemberRecord,
 } from "./state.ts"
 import {
@@ -27,11 +27,11 @@ import {
   setGossipProtocolTimer,
   shuffle,
   getOwnGossipAddressPortAndName,
-  type GossipProtocolStepContext,
+  type GossipStateMachineContext,
 } from "./step-context.ts"
 
 /** Runs at a fixed interval and starts the next SWIM probe. If a probe is still running, the next one waits for its end. */
-export function onGossipMemberProbeTick(context: GossipProtocolStepContext): void {
+export function onGossipMemberProbeTick(context: GossipStateMachineContext): void {
   const { draft, nowMs } = context
   const { probeIntervalMs } = draft.settings
   const lateMs = Math.max(0, nowMs - draft.nextProbeMs)
@@ -42,7 +42,7 @@ export function onGossipMemberProbeTick(context: GossipProtocolStepContext): voi
 }
 
 /** Probes the next gossip member. At the end of a round, removes long-dead members and shuffles the probe order. */
-function probeNext(context: GossipProtocolStepContext): void {
+function probeNext(context: GossipStateMachineContext): void {
   const { draft } = context
   let considered = 0
   while (considered < draft.ring.length) {
@@ -61,7 +61,7 @@ function probeNext(context: GossipProtocolStepContext): void {
   }
 }
 
-function probe(context: GossipProtocolStepContext, target: GossipMemberRecord): void {
+function probe(context: GossipStateMachineContext, target: GossipMemberRecord): void {
   const { draft, nowMs } = context
   const { probeIntervalMs, probeTimeoutMs } = draft.settings
   const seqNo = takeNextPingSequenceNumber(context)
@@ -86,7 +86,7 @@ function probe(context: GossipProtocolStepContext, target: GossipMemberRecord): 
 }
 
 /** Handles a gossip member that has not answered a UDP ping in time: asks other members to ping it, and also pings it by TCP. */
-export function onDirectPingTimeout(context: GossipProtocolStepContext): void {
+export function onDirectPingTimeout(context: GossipStateMachineContext): void {
   const { draft, nowMs } = context
   const { probe } = draft
   const target = probe && draft.nodes.get(probe.target)
@@ -117,7 +117,7 @@ export function onDirectPingTimeout(context: GossipProtocolStepContext): void {
   }
 }
 
-export function onGossipMemberProbeDeadline(context: GossipProtocolStepContext): void {
+export function onGossipMemberProbeDeadline(context: GossipStateMachineContext): void {
   const { draft, nowMs } = context
   const { probe } = draft
   if (!probe) return
@@ -134,7 +134,7 @@ export function onGossipMemberProbeDeadline(context: GossipProtocolStepContext):
   endProbe(context, nacksExpected > 0 ? nacksExpected - nacksReceived : 1)
 }
 
-function endProbe(context: GossipProtocolStepContext, scoreChange: number): void {
+function endProbe(context: GossipStateMachineContext, scoreChange: number): void {
   const { draft } = context
   adjustOwnGossipHealthScore(context, scoreChange)
   draft.probe = undefined
@@ -145,7 +145,7 @@ function endProbe(context: GossipProtocolStepContext, scoreChange: number): void
 }
 
 /** Handles the ack of a gossip ping. The ack is matched to its ping by sequence number only. */
-export function onGossipAck(context: GossipProtocolStepContext, { seqNo }: GossipAck): void {
+export function onGossipAck(context: GossipStateMachineContext, { seqNo }: GossipAck): void {
   const { draft } = context
   if (draft.probe?.seqNo === seqNo) return endProbe(context, -1)
   if (onMemberPingAck(context, seqNo)) return
@@ -156,18 +156,18 @@ export function onGossipAck(context: GossipProtocolStepContext, { seqNo }: Gossi
   sendWithPiggybackedGossip(context, relay.requester, { kind: "ack", seqNo: relay.requesterSeqNo, payload: undefined })
 }
 
-export function onGossipIndirectPingNack(context: GossipProtocolStepContext, { seqNo }: GossipIndirectPingNack): void {
+export function onGossipIndirectPingNack(context: GossipStateMachineContext, { seqNo }: GossipIndirectPingNack): void {
   const { probe } = context.draft
   if (probe?.seqNo === seqNo)
     context.draft.probe = { ...probe, nacksReceived: Math.min(probe.nacksExpected, probe.nacksReceived + 1) }
 }
 
-export function onGossipTcpPingResult(context: GossipProtocolStepContext, seqNo: number, hasAck: boolean): void {
+export function onGossipTcpPingResult(context: GossipStateMachineContext, seqNo: number, hasAck: boolean): void {
   const { probe } = context.draft
   if (hasAck && probe?.seqNo === seqNo) context.draft.probe = { ...probe, hasTcpAck: true }
 }
 
-export function onGossipPing(context: GossipProtocolStepContext, ping: GossipPing, from: GossipEndpoint): void {
+export function onGossipPing(context: GossipStateMachineContext, ping: GossipPing, from: GossipEndpoint): void {
   if (!isAddressedToSelf(context, ping))
     return rejectGossipMessage(
       context,
@@ -181,12 +181,12 @@ export function onGossipPing(context: GossipProtocolStepContext, ping: GossipPin
   })
 }
 
-export const isAddressedToSelf = (context: GossipProtocolStepContext, ping: GossipPing): boolean =>
+export const isAddressedToSelf = (context: GossipStateMachineContext, ping: GossipPing): boolean =>
   ping.node === "" || ping.node === context.draft.name
 
 /** Pings a node on behalf of another member. */
 export function onGossipIndirectPingRequest(
-  context: GossipProtocolStepContext,
+  context: GossipStateMachineContext,
   request: GossipIndirectPing,
   from: GossipEndpoint,
 ): void {
@@ -198,7 +198,7 @@ export function onGossipIndirectPingRequest(
       "bad-address",
       `${from.address} sent an indirect gossip ping with an invalid target address`,
     )
-  if (draft.relays.size >= gossipProtocolStateLimits.relays)
+  if (draft.relays.size >= gossipTableSizeLimits.relays)
     return rejectGossipMessage(context, "relays-full", from.address)
   const { probeTimeoutMs } = draft.settings
   const seqNo = takeNextPingSequenceNumber(context)
@@ -217,7 +217,7 @@ export function onGossipIndirectPingRequest(
   setGossipProtocolTimer(context, `relay/${seqNo}`, nack ? 0.8 * probeTimeoutMs : probeTimeoutMs)
 }
 
-export function onGossipIndirectPingTimer(context: GossipProtocolStepContext, seqNo: number): void {
+export function onGossipIndirectPingTimer(context: GossipStateMachineContext, seqNo: number): void {
   const { draft, nowMs } = context
   const relay = draft.relays.get(seqNo)
   if (!relay) return

@@ -32,7 +32,7 @@ export interface GossipMemberRecord {
   readonly meta: Uint8Array | undefined
   readonly vsn: Uint8Array
   readonly incarnation: number
-  readonly incarnationBudget: GossipIncarnationRateLimit
+  readonly incarnationBudget: SwimIncarnationIncreaseRateLimit
   readonly state: GossipMember["state"]
   readonly changedMs: number
 }
@@ -77,7 +77,7 @@ export type GossipStreamPurpose =
   | { readonly kind: "sync"; readonly peer: GossipEndpoint }
   | { readonly kind: "join"; readonly peer: GossipEndpoint }
 
-export interface GossipJoinRound {
+export interface GossipJoinAttemptsInProgress {
   readonly waiting: readonly GossipEndpoint[]
   readonly active: number
   readonly expected: number
@@ -134,7 +134,7 @@ export interface GossipProtocolState extends GossipProtocolConfig {
   readonly nextCatchUpMs: number
   readonly opened: number
   readonly peers: readonly GossipEndpoint[]
-  readonly round: GossipJoinRound | undefined
+  readonly round: GossipJoinAttemptsInProgress | undefined
   readonly failedRounds: number
 }
 
@@ -221,7 +221,7 @@ export type GossipProtocolEffect =
   /** The leave message was sent. `isComplete` is false if the timeout expired before its last retransmission. */
   | { readonly kind: "left"; readonly isComplete: boolean }
 
-export const gossipProtocolStateLimits = {
+export const gossipTableSizeLimits = {
   nodes: maxGossipMembers,
   /**
    * The allowance for unexpected members. The member list is limited to twice the number of configured peers, plus this number.
@@ -292,7 +292,7 @@ export const isAliveOrSuspect = (node: GossipMemberRecord): boolean =>
   node.state === "alive" || node.state === "suspect"
 
 /** A token bucket that limits how fast a node's incarnation number (the version of its membership record) may rise. */
-export interface GossipIncarnationRateLimit {
+export interface SwimIncarnationIncreaseRateLimit {
   readonly steps: number
   readonly atMs: number
 }

@@ -36,18 +36,18 @@ type Draft = Omit<
 }
 
 /** The context in which the SWIM state machine handles one event: a mutable copy of the state, and the effects so far. */
-export interface GossipProtocolStepContext {
+export interface GossipStateMachineContext {
   readonly draft: Draft
   readonly effects: GossipProtocolEffect[]
   readonly nowMs: number
   readonly random: RandomSource
 }
 
-export function createGossipProtocolStepContext(
+export function createGossipStateMachineContext(
   state: GossipProtocolState,
   nowMs: number,
   random: RandomSource,
-): GossipProtocolStepContext {
+): GossipStateMachineContext {
   const draft: Draft = {
     ...state,
     nodes: new Map(state.nodes),
@@ -61,29 +61,29 @@ export function createGossipProtocolStepContext(
   return { draft, effects: [], nowMs, random }
 }
 
-export function getOwnGossipIpBytes(context: GossipProtocolStepContext): Uint8Array {
+export function getOwnGossipIpBytes(context: GossipStateMachineContext): Uint8Array {
   return ipToBytes(context.draft.advertise.address)
 }
 
 /** Returns this node's address, port and name, as the source fields of a ping. */
 export function getOwnGossipAddressPortAndName(
-  context: GossipProtocolStepContext,
+  context: GossipStateMachineContext,
 ): Pick<GossipPing, "sourceAddr" | "sourcePort" | "sourceNode"> {
   const { advertise, name } = context.draft
   return { sourceAddr: getOwnGossipIpBytes(context), sourcePort: advertise.port, sourceNode: name }
 }
 
-export function takeNextPingSequenceNumber(context: GossipProtocolStepContext): number {
+export function takeNextPingSequenceNumber(context: GossipStateMachineContext): number {
   context.draft.seqNo = (context.draft.seqNo + 1) >>> 0
   return context.draft.seqNo
 }
 
-export function setGossipProtocolTimer(context: GossipProtocolStepContext, timer: string, afterMs: number): void {
+export function setGossipProtocolTimer(context: GossipStateMachineContext, timer: string, afterMs: number): void {
   context.effects.push({ kind: "set-timer", timer, afterMs: Math.max(0, afterMs) })
 }
 
 export function rejectGossipMessage(
-  context: GossipProtocolStepContext,
+  context: GossipStateMachineContext,
   reason: GossipRejectionReason,
   detail: string,
 ): void {
@@ -92,7 +92,7 @@ export function rejectGossipMessage(
 
 /** Opens a gossip TCP connection and sends `message`. The result arrives as a `reply` or `no-reply` event. */
 export function openGossipStream(
-  context: GossipProtocolStepContext,
+  context: GossipStateMachineContext,
   purpose: GossipStreamPurpose,
   to: GossipEndpoint,
   message: GossipTcpMessage,
@@ -105,7 +105,7 @@ export function openGossipStream(
 
 /** Sends a message with as many piggybacked broadcasts as fit. */
 export function sendWithPiggybackedGossip(
-  context: GossipProtocolStepContext,
+  context: GossipStateMachineContext,
   to: GossipEndpoint,
   message: GossipUdpMessage,
 ): void {
@@ -115,7 +115,7 @@ export function sendWithPiggybackedGossip(
 }
 
 /** Takes as many queued broadcasts as fit into a UDP packet that already holds `usedBytes`. */
-export function takeGossipBroadcastsForPacket(context: GossipProtocolStepContext, usedBytes: number): Uint8Array[] {
+export function takeGossipBroadcastsForPacket(context: GossipStateMachineContext, usedBytes: number): Uint8Array[] {
   const { draft } = context
   const budget = draft.settings.udpBufferBytes - usedBytes - 2 - draft.overheadBytes
   const taken = takeGossipBroadcastBatch(
@@ -128,7 +128,7 @@ export function takeGossipBroadcastsForPacket(context: GossipProtocolStepContext
   return taken.messages
 }
 
-export function finishLeavingGossipCluster(context: GossipProtocolStepContext, isComplete: boolean): void {
+export function finishLeavingGossipCluster(context: GossipStateMachineContext, isComplete: boolean): void {
   if (context.draft.leaving !== "in-progress") return
   context.draft.leaving = "done"
   context.effects.push({ kind: "cancel-timer", timer: "leave" }, { kind: "left", isComplete })
@@ -150,7 +150,7 @@ export function shuffle(items: unknown[], random: RandomSource, count = items.le
 }
 
 export const gossipMemberStatesByWireCode = ["alive", "suspect", "dead", "left"] as const
-export const listGossipPushPullMemberEntries = (context: GossipProtocolStepContext): GossipPushPullMemberEntry[] =>
+export const listGossipPushPullMemberEntries = (context: GossipStateMachineContext): GossipPushPullMemberEntry[] =>
   [...context.draft.nodes.values()].map(toPushPullNode)
 
 /** Caches each member's entry in gossip push/pull messages, so that unchanged entries can be compared by reference. */

@@ -41,25 +41,25 @@ import {
 } from "./sync.ts"
 import { onMemberPingTimeout, startOnDemandGossipMemberPing, startGracePeriodForGossipAck } from "./verify.ts"
 import {
-  createGossipProtocolStepContext,
+  createGossipStateMachineContext,
   takeGossipBroadcastsForPacket,
   finishLeavingGossipCluster,
   pickRandom,
   setGossipProtocolTimer,
-  type GossipProtocolStepContext,
+  type GossipStateMachineContext,
 } from "./step-context.ts"
 
 /** Timeout for sending the leave message, as in MetalLB. */
 const LEAVE_MS = 1000
 
 /** Applies an event to the gossip state machine and returns the next state and effects. Deterministic; never modifies `state`. */
-export function step(
+export function stepGossipStateMachine(
   state: GossipProtocolState,
   event: GossipProtocolEvent,
   nowMs: number,
   random: RandomSource,
 ): [GossipProtocolState, readonly GossipProtocolEffect[]] {
-  const context = createGossipProtocolStepContext(state, nowMs, random)
+  const context = createGossipStateMachineContext(state, nowMs, random)
   switch (event.kind) {
     case "start":
       start(context)
@@ -109,7 +109,7 @@ export function step(
 }
 
 /** Exchanges member lists (push/pull) with each node that was considered dead and is now alive again. */
-function syncWithReturnedNodes(before: GossipProtocolState, context: GossipProtocolStepContext): void {
+function syncWithReturnedNodes(before: GossipProtocolState, context: GossipStateMachineContext): void {
   for (const effect of context.effects) {
     // A gossip message about a node was rejected because its version (incarnation number) was implausibly high. Ask that node
     // directly, because such a number is trusted only if it comes from the node itself.
@@ -121,7 +121,7 @@ function syncWithReturnedNodes(before: GossipProtocolState, context: GossipProto
   }
 }
 
-function start(context: GossipProtocolStepContext): void {
+function start(context: GossipStateMachineContext): void {
   const { draft, nowMs, random } = context
   const { probeIntervalMs, gossipIntervalMs, pushPullIntervalMs } = draft.settings
   broadcastOwnAliveGossipMessage(context)
@@ -134,14 +134,14 @@ function start(context: GossipProtocolStepContext): void {
 }
 
 /** Broadcasts this node's metadata if it has changed. */
-function updateMeta(context: GossipProtocolStepContext, meta: Uint8Array): void {
+function updateMeta(context: GossipStateMachineContext, meta: Uint8Array): void {
   const { draft } = context
   if (areOptionalBytesEqual(draft.meta, meta)) return
   draft.meta = meta
   if (draft.leaving === "no") broadcastOwnAliveGossipMessage(context)
 }
 
-function onMessage(context: GossipProtocolStepContext, message: GossipUdpMessage, from: GossipEndpoint): void {
+function onMessage(context: GossipStateMachineContext, message: GossipUdpMessage, from: GossipEndpoint): void {
   switch (message.kind) {
     case "ping":
       return onGossipPing(context, message, from)
@@ -165,7 +165,7 @@ function onMessage(context: GossipProtocolStepContext, message: GossipUdpMessage
 }
 
 /** The handlers by timer name. For a name such as `suspicion/node-a`, the part after the slash is passed to the handler. */
-const timers: Readonly<Record<string, (context: GossipProtocolStepContext, nodeName: string) => void>> = {
+const timers: Readonly<Record<string, (context: GossipStateMachineContext, nodeName: string) => void>> = {
   probe: onGossipMemberProbeTick,
   "probe-timeout": onDirectPingTimeout,
   "probe-deadline": onGossipMemberProbeDeadline,
@@ -180,14 +180,14 @@ const timers: Readonly<Record<string, (context: GossipProtocolStepContext, nodeN
   leave: (context) => finishLeavingGossipCluster(context, false),
 }
 
-function onTimer(context: GossipProtocolStepContext, timer: string): void {
+function onTimer(context: GossipStateMachineContext, timer: string): void {
   const slash = timer.indexOf("/")
   const name = slash < 0 ? timer : timer.slice(0, slash)
   timers[name]?.(context, timer.slice(name.length + 1))
 }
 
 /** Starts the gossip timer if broadcasts are queued. The timer does not run while the queue is empty, which saves wake-ups. */
-function scheduleGossip(context: GossipProtocolStepContext): void {
+function scheduleGossip(context: GossipStateMachineContext): void {
   const { draft, nowMs } = context
   if (draft.isGossiping || draft.queue.length === 0) return
   const { gossipIntervalMs } = draft.settings
@@ -197,7 +197,7 @@ function scheduleGossip(context: GossipProtocolStepContext): void {
   setGossipProtocolTimer(context, "gossip", draft.nextGossipMs - nowMs)
 }
 
-function onGossipTick(context: GossipProtocolStepContext): void {
+function onGossipTick(context: GossipStateMachineContext): void {
   const { draft } = context
   draft.isGossiping = false
   draft.nextGossipMs += draft.settings.gossipIntervalMs
@@ -205,7 +205,7 @@ function onGossipTick(context: GossipProtocolStepContext): void {
 }
 
 /** Sends queued broadcasts to a few random nodes, including recently dead ones, but not those that have left. */
-function sendBroadcasts(context: GossipProtocolStepContext): void {
+function sendBroadcasts(context: GossipStateMachineContext): void {
   const { draft, nowMs, random } = context
   const { gossipNodes, gossipToTheDeadMs } = draft.settings
   const reachable = [...draft.nodes.values()].filter(
@@ -227,7 +227,7 @@ function sendBroadcasts(context: GossipProtocolStepContext): void {
 }
 
 /** Starts leaving the gossip cluster gracefully. From now on, this node does not contradict messages that declare it dead. */
-function leave(context: GossipProtocolStepContext): void {
+function leave(context: GossipStateMachineContext): void {
   const { draft } = context
   context.effects.push({ kind: "cancel-timer", timer: "return" })
   if (draft.leaving === "done") return void context.effects.push({ kind: "left", isComplete: true })

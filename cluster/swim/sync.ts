@@ -11,8 +11,8 @@ import {
   type GossipEndpoint,
   getNodeGossipEndpoint,
   isAliveOrSuspect,
-  type GossipJoinRound,
-  gossipProtocolStateLimits,
+  type GossipJoinAttemptsInProgress,
+  gossipTableSizeLimits,
   type GossipMemberRecord,
 } from "./state.ts"
 import {
@@ -21,11 +21,11 @@ import {
   listGossipPushPullMemberEntries,
   rejectGossipMessage,
   setGossipProtocolTimer,
-  type GossipProtocolStepContext,
+  type GossipStateMachineContext,
 } from "./step-context.ts"
 
 /** Starts the periodic exchange of member lists (push/pull) with a random member. */
-export function onGossipPushPullTick(context: GossipProtocolStepContext): void {
+export function onGossipPushPullTick(context: GossipStateMachineContext): void {
   const { draft, random } = context
   setGossipProtocolTimer(
     context,
@@ -38,7 +38,7 @@ export function onGossipPushPullTick(context: GossipProtocolStepContext): void {
 }
 
 /** Starts a push/pull (full state exchange) with the node now. */
-export function startGossipPushPullWith(context: GossipProtocolStepContext, nodeName: string): void {
+export function startGossipPushPullWith(context: GossipStateMachineContext, nodeName: string): void {
   const node = context.draft.nodes.get(nodeName)
   if (node && isAliveOrSuspect(node) && nodeName !== context.draft.name) exchangeTables(context, node)
 }
@@ -51,14 +51,14 @@ const catchUpEveryMs = 1000
  * Starts a push/pull (full state exchange) with a node that was considered dead, because both nodes have probably missed
  * updates. These exchanges are rate-limited.
  */
-export function requestPushPullWithRevivedMember(context: GossipProtocolStepContext, nodeName: string): void {
+export function requestPushPullWithRevivedMember(context: GossipStateMachineContext, nodeName: string): void {
   const { draft, nowMs, random } = context
   if (nowMs < draft.nextCatchUpMs || random.u32() % Math.max(1, draft.nodes.size) >= catchUpMembers) return
   draft.nextCatchUpMs = nowMs + catchUpEveryMs
   startGossipPushPullWith(context, nodeName)
 }
 
-const exchangeTables = (context: GossipProtocolStepContext, partner: GossipMemberRecord): void =>
+const exchangeTables = (context: GossipStateMachineContext, partner: GossipMemberRecord): void =>
   openGossipStream(
     context,
     { kind: "sync", peer: getNodeGossipEndpoint(partner) },
@@ -67,7 +67,7 @@ const exchangeTables = (context: GossipProtocolStepContext, partner: GossipMembe
     context.draft.settings.tcpTimeoutMs,
   )
 
-const buildPushPull = (context: GossipProtocolStepContext, join: boolean): GossipPushPullMessage => ({
+const buildPushPull = (context: GossipStateMachineContext, join: boolean): GossipPushPullMessage => ({
   kind: "push-pull",
   join,
   nodes: listGossipPushPullMemberEntries(context),
@@ -76,7 +76,7 @@ const buildPushPull = (context: GossipProtocolStepContext, join: boolean): Gossi
 
 /** Handles a request that another node sent on a gossip TCP connection. */
 export function onGossipTcpRequest(
-  context: GossipProtocolStepContext,
+  context: GossipStateMachineContext,
   exchange: string,
   message: GossipTcpMessage,
 ): void {
@@ -104,7 +104,7 @@ export function onGossipTcpRequest(
 
 /** Handles the outcome of a gossip TCP request that this node sent: either the reply, or the reason why none arrived. */
 export function onGossipTcpReplyOrFailure(
-  context: GossipProtocolStepContext,
+  context: GossipStateMachineContext,
   exchangeId: string,
   result: GossipTcpMessage | { kind: "nothing"; reason: string },
 ): void {
@@ -128,7 +128,7 @@ export function onGossipTcpReplyOrFailure(
  * `remote` is the other node's endpoint. It is passed only if this node started the push/pull.
  */
 function mergeTable(
-  context: GossipProtocolStepContext,
+  context: GossipStateMachineContext,
   nodes: readonly GossipPushPullMemberEntry[],
   remote?: GossipEndpoint,
 ): string | undefined {
@@ -139,7 +139,7 @@ function mergeTable(
 
 /** Returns an error message if a node's protocol or application version is outside the range that all live nodes support. */
 function checkGossipVersions(
-  context: GossipProtocolStepContext,
+  context: GossipStateMachineContext,
   remoteMembers: readonly GossipPushPullMemberEntry[],
 ): string | undefined {
   const all = [...listGossipPushPullMemberEntries(context), ...remoteMembers]
@@ -164,10 +164,10 @@ function checkGossipVersions(
 }
 
 /** Sets the peers that should be gossip members. This node keeps trying to join those that are not members yet. */
-export function setExpectedGossipPeers(context: GossipProtocolStepContext, peers: readonly GossipEndpoint[]): void {
+export function setExpectedGossipPeers(context: GossipStateMachineContext, peers: readonly GossipEndpoint[]): void {
   const { draft } = context
   const known = new Set(draft.peers.map(toEndpointKey))
-  draft.peers = peers.slice(0, gossipProtocolStateLimits.peers)
+  draft.peers = peers.slice(0, gossipTableSizeLimits.peers)
   draft.failedRounds = 0
   if (!draft.round) return joinMissingGossipPeers(context)
   // Gossip join attempts are in progress. Add the new peers to this round, because the next round may be a minute away.
@@ -180,7 +180,7 @@ const RETRY_MS = 1000
 /** The interval at which MetalLB's speakers try again to join the speakers that are missing from their gossip member list. */
 const ROUND_MS = 60_000
 
-export function joinMissingGossipPeers(context: GossipProtocolStepContext): void {
+export function joinMissingGossipPeers(context: GossipStateMachineContext): void {
   const { draft } = context
   // If this node has temporarily left the gossip cluster to reset its incarnation number, postpone the join attempts.
   if (draft.leaving === "away") return setGossipProtocolTimer(context, "join", ROUND_MS)
@@ -191,18 +191,18 @@ export function joinMissingGossipPeers(context: GossipProtocolStepContext): void
   advanceRound(context, draft.round)
 }
 
-function onJoinResult(context: GossipProtocolStepContext, peer: GossipEndpoint, error: string | undefined): void {
+function onJoinResult(context: GossipStateMachineContext, peer: GossipEndpoint, error: string | undefined): void {
   const { round } = context.draft
   if (!round) return
   const errors = error ? [...round.errors, `${peer.address}:${peer.port}: ${error}`] : round.errors
   advanceRound(context, { ...round, active: round.active - 1, joined: round.joined + (error ? 0 : 1), errors })
 }
 
-function advanceRound(context: GossipProtocolStepContext, round: GossipJoinRound): void {
+function advanceRound(context: GossipStateMachineContext, round: GossipJoinAttemptsInProgress): void {
   const { draft, random } = context
   const stillMissing = new Set(listMissingPeers(context).map(toEndpointKey))
   let { waiting, active, joined } = round
-  while (active < gossipProtocolStateLimits.concurrentJoins) {
+  while (active < gossipTableSizeLimits.concurrentJoins) {
     const [peer, ...rest] = waiting
     if (!peer) break
     waiting = rest
@@ -226,7 +226,7 @@ function advanceRound(context: GossipProtocolStepContext, round: GossipJoinRound
 }
 
 /** Returns the addresses of the nodes that should be in the gossip cluster, but have not joined, have left or are dead. */
-function listMissingPeers(context: GossipProtocolStepContext): GossipEndpoint[] {
+function listMissingPeers(context: GossipStateMachineContext): GossipEndpoint[] {
   const { nodes, peers, advertise } = context.draft
   const taken = new Set(
     [...nodes.values()].filter(isAliveOrSuspect).map((node) => toEndpointKey(getNodeGossipEndpoint(node))),

@@ -3,7 +3,7 @@ import type { GossipIndirectPing, GossipPing } from "../../protocols/memberlist/
 import {
   type GossipProtocolEvent,
   getNodeGossipEndpoint,
-  gossipProtocolStateLimits,
+  gossipTableSizeLimits,
   type GossipMemberRecord,
 } from "./state.ts"
 import {
@@ -12,7 +12,7 @@ import {
   sendWithPiggybackedGossip,
   setGossipProtocolTimer,
   getOwnGossipAddressPortAndName,
-  type GossipProtocolStepContext,
+  type GossipStateMachineContext,
 } from "./step-context.ts"
 
 type Target = Pick<GossipMemberRecord, "addr" | "port">
@@ -25,12 +25,12 @@ const readMs = 5
  * `at` is the address to ping if the node is no longer in the member list.
  */
 export function startOnDemandGossipMemberPing(
-  context: GossipProtocolStepContext,
+  context: GossipStateMachineContext,
   { id, node: name, at, timeoutMs }: Extract<GossipProtocolEvent, { kind: "verify" }>,
 ): void {
   const { draft } = context
   const target: Target | undefined = draft.nodes.get(name) ?? (at && { addr: ipToBytes(at.address), port: at.port })
-  if (!target || name === draft.name || draft.verifications.size >= gossipProtocolStateLimits.verifications)
+  if (!target || name === draft.name || draft.verifications.size >= gossipTableSizeLimits.verifications)
     return void context.effects.push({ kind: "verified", id, outcome: "unknown" })
   const seqNo = takeNextPingSequenceNumber(context)
   draft.verifications.set(seqNo, id)
@@ -58,7 +58,7 @@ export function startOnDemandGossipMemberPing(
  * Reports a member as alive if the ack answers a pending check of that member (a `verify` request). Returns false for other
  * acks.
  */
-export function onMemberPingAck(context: GossipProtocolStepContext, seqNo: number): boolean {
+export function onMemberPingAck(context: GossipStateMachineContext, seqNo: number): boolean {
   const id = context.draft.verifications.get(seqNo)
   if (id === undefined) return false
   context.draft.verifications.delete(seqNo)
@@ -67,11 +67,11 @@ export function onMemberPingAck(context: GossipProtocolStepContext, seqNo: numbe
 }
 
 /** Waits a further `readMs` before a pinged member is reported as unresponsive, because its ack may be in the socket buffer. */
-export function startGracePeriodForGossipAck(context: GossipProtocolStepContext, seqNo: number): void {
+export function startGracePeriodForGossipAck(context: GossipStateMachineContext, seqNo: number): void {
   if (context.draft.verifications.has(seqNo)) setGossipProtocolTimer(context, `unverified/${seqNo}`, readMs)
 }
 
-export function onMemberPingTimeout(context: GossipProtocolStepContext, seqNo: number): void {
+export function onMemberPingTimeout(context: GossipStateMachineContext, seqNo: number): void {
   const id = context.draft.verifications.get(seqNo)
   if (id === undefined) return
   context.draft.verifications.delete(seqNo)

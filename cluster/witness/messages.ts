@@ -4,20 +4,20 @@ import type { ActorRef } from "../../supervision/reference.ts"
  * The split-brain witness: an external store, reached over a separate network, in which each node claims the addresses that it
  * announces. A new claim increments the address's epoch counter. Claims expire unless renewed. Times use the store's clock.
  */
-export interface SplitBrainWitnessStore {
+export interface SplitBrainDetectionStore {
   /** The store's address for display, without the password. */
   readonly displayUrl: string
   /** Sends the requests to the store that detects split brains. Returns one response each, in order. Rejects on failure. */
   exchange(
-    by: SplitBrainWitnessClientIdentity,
-    requests: readonly SplitBrainWitnessRequest[],
-  ): Promise<readonly SplitBrainWitnessResponse[]>
+    by: SplitBrainDetectorIdentity,
+    requests: readonly SplitBrainStoreRequest[],
+  ): Promise<readonly SplitBrainStoreResponse[]>
   /** Closes the connection without waiting. */
   close(): void
 }
 
 /** Identifies this node in the address claims that its speaker records in the split-brain witness, an external store. */
-export interface SplitBrainWitnessClientIdentity {
+export interface SplitBrainDetectorIdentity {
   readonly node: string
   /** The MAC addresses that the node uses in its ARP and NDP announcements. */
   readonly macs: readonly string[]
@@ -26,7 +26,7 @@ export interface SplitBrainWitnessClientIdentity {
 }
 
 /** A request to the external store that detects split brains. It records, reads or removes nodes' claims to one address. */
-export interface SplitBrainWitnessRequest {
+export interface SplitBrainStoreRequest {
   readonly ip: string
   /**
    * `claim` records in the split-brain witness that this node announces the address, and `release` deletes that record. `watch`
@@ -39,15 +39,15 @@ export interface SplitBrainWitnessRequest {
 }
 
 /** The nodes that now claim an address, as returned by the external store that detects split brains (the witness). */
-export interface SplitBrainWitnessResponse {
+export interface SplitBrainStoreResponse {
   /** The requesting node's own claim to the address, as stored in the split-brain witness. Set only for a `claim` request. */
-  readonly own?: AddressClaimInSplitBrainWitness
+  readonly own?: StoredAddressOwnershipClaim
   /** Other nodes' unexpired claims to the address, as stored in the split-brain witness. The Redis store returns at most 8. */
-  readonly others: readonly AddressClaimInSplitBrainWitness[]
+  readonly others: readonly StoredAddressOwnershipClaim[]
 }
 
 /** A record in the split-brain witness that a node announces an address. Times are in milliseconds on the witness's clock. */
-export interface AddressClaimInSplitBrainWitness {
+export interface StoredAddressOwnershipClaim {
   readonly node: string
   readonly macs: readonly string[]
   readonly epoch: number
@@ -56,7 +56,7 @@ export interface AddressClaimInSplitBrainWitness {
 }
 
 /** Messages to the actor that detects split brains by recording this node's announced addresses in an external store. */
-export type SplitBrainWitnessCommand =
+export type SplitBrainDetectorCommand =
   /** `claim` lists the addresses that this node announces. `watch` lists those that it gave up after a split brain. */
   | {
       readonly kind: "announced"
@@ -65,13 +65,13 @@ export type SplitBrainWitnessCommand =
       readonly watch: readonly string[]
     }
   /** Subscribes an actor to status reports about the split-brain witness store. The actor replaces any previous subscriber. */
-  | { readonly kind: "subscribe"; readonly subscriber: ActorRef<SplitBrainWitnessStatusReport> }
+  | { readonly kind: "subscribe"; readonly subscriber: ActorRef<SplitBrainDetectorStatusReport> }
 
 /**
  * The status of the split-brain witness, the external store in which nodes record the addresses that they announce. A
  * subscriber receives it at once and after each change.
  */
-export interface SplitBrainWitnessStatusReport {
+export interface SplitBrainDetectorStatusReport {
   readonly kind: "witness-report"
   readonly displayUrl: string
   /** Whether the external store that detects split brains is reachable. Undefined until the first request has completed. */
@@ -85,7 +85,7 @@ export interface SplitBrainWitnessStatusReport {
    * have claimed for at least `splitAfterMs`, or that this node has given up after an earlier conflict.
    */
   readonly conflicts: readonly SplitBrainAddressConflict[]
-  readonly counts: SplitBrainWitnessMetricCounters
+  readonly counts: SplitBrainDetectorCounters
 }
 
 /**
@@ -101,7 +101,7 @@ export interface SplitBrainAddressConflict {
   readonly ownEpoch?: number
 }
 
-export interface SplitBrainWitnessMetricCounters {
+export interface SplitBrainDetectorCounters {
   /** The number of failed requests to the external store that detects split brains (the witness). */
   readonly failures: number
   /** The number of detected split brains. */

@@ -2,20 +2,20 @@ import { isDeepStrictEqual } from "node:util"
 import { omitUndefined } from "../../common/omit-undefined.ts"
 import type { Actor, ActorContext } from "../../supervision/actor.ts"
 import type { ActorRef } from "../../supervision/reference.ts"
-import { findConflictingClaimOfOtherNode } from "./claims.ts"
+import { findOtherNodeClaimingSameAddress } from "./claims.ts"
 import type {
-  SplitBrainWitnessResponse,
-  SplitBrainWitnessCommand,
+  SplitBrainStoreResponse,
+  SplitBrainDetectorCommand,
   SplitBrainAddressConflict,
-  SplitBrainWitnessMetricCounters,
-  SplitBrainWitnessRequest,
-  SplitBrainWitnessStatusReport,
-  SplitBrainWitnessStore,
+  SplitBrainDetectorCounters,
+  SplitBrainStoreRequest,
+  SplitBrainDetectorStatusReport,
+  SplitBrainDetectionStore,
 } from "./messages.ts"
 
-export interface SplitBrainWitnessConfig {
+export interface SplitBrainDetectorConfig {
   readonly nodeName: string
-  readonly store: SplitBrainWitnessStore
+  readonly store: SplitBrainDetectionStore
 }
 
 /** How often this node renews the records of its announced addresses in the external store that detects split brain. */
@@ -28,39 +28,39 @@ const exchangeTimeoutMs = 2000
 const maxBackoffMs = 15_000
 const maxClaims = 4096
 
-export type SplitBrainWitnessActorMessage =
-  | SplitBrainWitnessCommand
+export type SplitBrainDetectorMessage =
+  | SplitBrainDetectorCommand
   | { readonly kind: "due" }
-  | { readonly kind: "answered"; readonly exchange: number; readonly answers: readonly SplitBrainWitnessResponse[] }
+  | { readonly kind: "answered"; readonly exchange: number; readonly answers: readonly SplitBrainStoreResponse[] }
   | { readonly kind: "failed"; readonly exchange: number; readonly reason: string }
 
-type Announced = Omit<Extract<SplitBrainWitnessCommand, { readonly kind: "announced" }>, "kind">
+type Announced = Omit<Extract<SplitBrainDetectorCommand, { readonly kind: "announced" }>, "kind">
 
 interface WitnessState {
-  readonly config: SplitBrainWitnessConfig
+  readonly config: SplitBrainDetectorConfig
   readonly announced: Announced
   /** Maps each address that this node claims to the claim's epoch, a sequence number from the split-brain witness. */
   readonly epochs: ReadonlyMap<string, number>
   /** The addresses that this node no longer announces, but that the split-brain witness may still record for this node. */
   readonly released: ReadonlySet<string>
-  readonly inFlight: { readonly exchange: number; readonly requests: readonly SplitBrainWitnessRequest[] } | undefined
+  readonly inFlight: { readonly exchange: number; readonly requests: readonly SplitBrainStoreRequest[] } | undefined
   /** True if this node's announced addresses have changed since it last sent them to the split-brain witness store. */
   readonly isDirty: boolean
   readonly exchanges: number
   readonly failuresInARow: number
   readonly up: boolean | undefined
   readonly conflicts: readonly SplitBrainAddressConflict[]
-  readonly counts: SplitBrainWitnessMetricCounters
-  readonly subscriber: ActorRef<SplitBrainWitnessStatusReport> | undefined
-  readonly lastSent: SplitBrainWitnessStatusReport | undefined
+  readonly counts: SplitBrainDetectorCounters
+  readonly subscriber: ActorRef<SplitBrainDetectorStatusReport> | undefined
+  readonly lastSent: SplitBrainDetectorStatusReport | undefined
 }
-type Self = ActorContext<SplitBrainWitnessActorMessage>
+type Self = ActorContext<SplitBrainDetectorMessage>
 
 /**
  * Records this node's addresses in the split-brain witness, an external store, and reports when another node claims them too.
  * Announcements never wait for the witness. If it is unreachable, only a warning is logged.
  */
-export const splitBrainWitnessActor: Actor<SplitBrainWitnessConfig, WitnessState, SplitBrainWitnessActorMessage> = {
+export const splitBrainDetectorActor: Actor<SplitBrainDetectorConfig, WitnessState, SplitBrainDetectorMessage> = {
   kind: "witness",
   start: (config) => ({
     config,
@@ -109,18 +109,18 @@ function release(state: WitnessState): WitnessState {
   return { ...state, epochs: new Map([...epochs].filter(([ip]) => claimed.has(ip))), released: bounded }
 }
 
-function buildRequests({ announced, epochs, released }: WitnessState): readonly SplitBrainWitnessRequest[] {
-  const claims = announced.claim.slice(0, maxClaims).map((ip): SplitBrainWitnessRequest => {
+function buildRequests({ announced, epochs, released }: WitnessState): readonly SplitBrainStoreRequest[] {
+  const claims = announced.claim.slice(0, maxClaims).map((ip): SplitBrainStoreRequest => {
     const epoch = epochs.get(ip)
     return { ip, operation: omitUndefined({ kind: "claim", epoch }) }
   })
   const watched = announced.watch
     .slice(0, maxClaims)
-    .map((ip): SplitBrainWitnessRequest => ({ ip, operation: { kind: "watch" } }))
+    .map((ip): SplitBrainStoreRequest => ({ ip, operation: { kind: "watch" } }))
   return [
     ...claims,
     ...watched,
-    ...[...released].map((ip): SplitBrainWitnessRequest => ({ ip, operation: { kind: "release" } })),
+    ...[...released].map((ip): SplitBrainStoreRequest => ({ ip, operation: { kind: "release" } })),
   ]
 }
 
@@ -136,7 +136,7 @@ function startExchange(state: WitnessState, context: Self): WitnessState {
   const requests = buildRequests(state)
   context.timers.set("due", exchangeTimeoutMs, { kind: "due" })
   const claimant = { node: config.nodeName, macs: announced.macs, ttlMs }
-  const sendToSelf = (message: SplitBrainWitnessActorMessage) => context.send(context.self, message)
+  const sendToSelf = (message: SplitBrainDetectorMessage) => context.send(context.self, message)
   config.store.exchange(claimant, requests).then(
     (answers) => sendToSelf({ kind: "answered", exchange: number, answers }),
     (error: unknown) =>
@@ -151,7 +151,7 @@ function onTimer(state: WitnessState, context: Self): WitnessState {
   return onFailure(state, `no answer within ${exchangeTimeoutMs} ms`, context)
 }
 
-function onResponses(state: WitnessState, answers: readonly SplitBrainWitnessResponse[], context: Self): WitnessState {
+function onResponses(state: WitnessState, answers: readonly SplitBrainStoreResponse[], context: Self): WitnessState {
   const { inFlight, config } = state
   const epochs = new Map(state.epochs)
   const released = new Set(state.released)
@@ -167,7 +167,7 @@ function onResponses(state: WitnessState, answers: readonly SplitBrainWitnessRes
       if (claimed.has(ip)) epochs.set(ip, own.epoch)
       else released.add(ip)
     }
-    const competitor = operation.kind === "release" ? undefined : findConflictingClaimOfOtherNode(answer)
+    const competitor = operation.kind === "release" ? undefined : findOtherNodeClaimingSameAddress(answer)
     if (competitor === undefined) continue
     const { node, macs, epoch } = competitor
     conflicts.push(omitUndefined({ ip, node, macs, epoch, ownEpoch: own?.epoch }))
@@ -221,7 +221,7 @@ function onFailure(state: WitnessState, reason: string, context: Self): WitnessS
 
 function report(state: WitnessState, context: Self): WitnessState {
   const { subscriber, announced, config, up, conflicts, epochs, counts, lastSent } = state
-  const current: SplitBrainWitnessStatusReport = {
+  const current: SplitBrainDetectorStatusReport = {
     kind: "witness-report",
     displayUrl: config.store.displayUrl,
     up,

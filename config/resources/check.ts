@@ -16,11 +16,11 @@ const maxProblems = 10
  * Validates a value against a schema, except for CEL rules. Removes null fields as the API server does, and keeps
  * unknown fields. Never throws.
  */
-export const validateSchema = <Value>(schema: TypedOpenApiSchema<Value>, value: unknown, path: string) =>
+export const validateValueAgainstSchema = <Value>(schema: TypedOpenApiSchema<Value>, value: unknown, path: string) =>
   read(schema, value, path, true)
 
-/** Works like `validateSchema`, but checks only types and required fields. */
-export const validateSchemaTypes = <Value>(schema: TypedOpenApiSchema<Value>, value: unknown, path: string) =>
+/** Works like `validateValueAgainstSchema`, but checks only types and required fields. */
+export const validateTypesAgainstSchema = <Value>(schema: TypedOpenApiSchema<Value>, value: unknown, path: string) =>
   read(schema, value, path, false)
 
 function read<Value>(

@@ -70,7 +70,7 @@ export const integerSchema = (details: SchemaDetails = {}): TypedOpenApiSchema<n
 })
 
 /**
- * Returns the schema of a string enum. Its TypeScript type is `string`, because `validateSchemaTypes` does not check the allowed
+ * Returns the schema of a string enum. Its TypeScript type is `string`, because `validateTypesAgainstSchema` does not check the allowed
  * values.
  */
 export const enumSchema = (

@@ -5,7 +5,7 @@ import { exportBgpMetrics } from "./bgp.ts"
 import { type MetricsExporter, toUnlabeledMetricSample, toLabeledMetricSamples } from "./exporter.ts"
 import { exportBgpRouteImportMetrics } from "./import.ts"
 import { exportK8sClientMetrics } from "./metrics.ts"
-import { exportSplitBrainWitnessMetrics } from "./witness.ts"
+import { exportSplitBrainDetectorMetrics } from "./witness.ts"
 import type { WorkQueueMetrics } from "./work.ts"
 
 const drainCauses = ["drain-command", "drain-taint", "out-of-service", "leaving"] as const
@@ -58,7 +58,7 @@ export function exportSpeakerMetrics(exporter: MetricsExporter, metrics: Speaker
   const { liveness } = layer2
   if (liveness !== undefined) exportLivenessMetrics(exporter, liveness)
   if (metrics.policies !== undefined) exportPolicyMetrics(exporter, metrics.policies)
-  exportSplitBrainWitnessMetrics(exporter, metrics.witness)
+  exportSplitBrainDetectorMetrics(exporter, metrics.witness)
   exportBgpMetrics(exporter, sessions)
   exportBgpRouteImportMetrics(exporter, sessions, metrics)
   exportBfdMetrics(exporter, metrics.bfd)

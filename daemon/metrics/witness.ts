@@ -1,10 +1,10 @@
-import type { SplitBrainWitnessStatus } from "../../actors/announcer/messages.ts"
+import type { SplitBrainDetectionStatus } from "../../actors/announcer/messages.ts"
 import { type MetricsExporter, toUnlabeledMetricSample } from "./exporter.ts"
 
 /** Exports the metrics of the witness, the Redis server that detects split brains. Does nothing if none is configured. */
-export function exportSplitBrainWitnessMetrics(
+export function exportSplitBrainDetectorMetrics(
   exporter: MetricsExporter,
-  witness: SplitBrainWitnessStatus | undefined,
+  witness: SplitBrainDetectionStatus | undefined,
 ): void {
   if (witness === undefined) return
   const { up, claims, unclaimed, conflicts, yielded, counts } = witness

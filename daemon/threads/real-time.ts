@@ -3,13 +3,13 @@ import type { PollLoop } from "../../io/poll-loop.ts"
 import { type CommonThreadConfig, createThreadLogger } from "./thread.ts"
 
 /** Configuration of a time-critical thread. */
-export interface RealTimeThreadConfig extends CommonThreadConfig {
-  /** Counts how often the thread has lost its real-time priority. It is created by `createRealTimePriorityLossCounter`. */
+export interface RealTimePriorityThreadConfig extends CommonThreadConfig {
+  /** Counts how often the thread has lost its real-time priority. It is created by `createRealTimeDemotionCounter`. */
   readonly stepDowns?: SharedArrayBuffer
 }
 
 /** Creates a shared counter of how often a worker thread has lost its real-time priority. The main thread reads it. */
-export const createRealTimePriorityLossCounter = (): SharedArrayBuffer =>
+export const createRealTimeDemotionCounter = (): SharedArrayBuffer =>
   new SharedArrayBuffer(Int32Array.BYTES_PER_ELEMENT)
 /** Returns how many times a worker thread has lost its real-time scheduling priority because it used too much CPU. */
 export const readRealTimePriorityLossCount = (counter: SharedArrayBuffer): number =>
@@ -18,7 +18,7 @@ export const readRealTimePriorityLossCount = (counter: SharedArrayBuffer): numbe
 /** Returns a function that turns real-time scheduling of this thread on or off. It has no effect without CAP_SYS_NICE. */
 export function createRealTimePriorityToggle(
   threadName: string,
-  config: RealTimeThreadConfig,
+  config: RealTimePriorityThreadConfig,
   { timers }: PollLoop,
 ): (isEnabled: boolean) => void {
   const log = createThreadLogger(config)

@@ -1,10 +1,10 @@
 import { readFileSync } from "node:fs"
 import { type ReactionToSplitBrain, validReactionsToSplitBrain } from "../../actors/announcer/yield-to-witness.ts"
-import type { SplitBrainWitnessStore } from "../../cluster/witness/messages.ts"
+import type { SplitBrainDetectionStore } from "../../cluster/witness/messages.ts"
 import { omitUndefined } from "../../common/omit-undefined.ts"
 import { UserError } from "../../common/user-error.ts"
 import type { ParsedCommandLineFlags } from "../flags/parse.ts"
-import { parseRedisWitnessUrl } from "./address.ts"
+import { parseRedisUrl } from "./address.ts"
 
 /** The environment variable with the password of the witness, the Redis server that detects split brains. */
 export const redisPasswordEnvVariable = "TROUPE_WITNESS_PASSWORD"
@@ -14,10 +14,10 @@ export const redisPasswordEnvVariable = "TROUPE_WITNESS_PASSWORD"
  * client connects on first use.
  * @throws {UserError} if a flag is invalid.
  */
-export function createSplitBrainWitnessClient(
+export function configureSplitBrainDetection(
   flags: Pick<ParsedCommandLineFlags, "text">,
   env: Readonly<Record<string, string | undefined>>,
-): { readonly store: SplitBrainWitnessStore; readonly onSplit: ReactionToSplitBrain } | undefined {
+): { readonly store: SplitBrainDetectionStore; readonly onSplit: ReactionToSplitBrain } | undefined {
   const text = flags.text("witness")
   const chosen = flags.text("witness-split")
   const onSplit = validReactionsToSplitBrain.find((choice) => choice === chosen)
@@ -28,7 +28,7 @@ export function createSplitBrainWitnessClient(
   }
   if (text === "") return undefined
   const prefix = flags.text("witness-prefix")
-  const address = parseRedisWitnessUrl(text, { prefix })
+  const address = parseRedisUrl(text, { prefix })
   if (!address.ok) throw new UserError(address.error)
   const open = async () => {
     // A trailing newline is not part of the password.
@@ -36,10 +36,10 @@ export function createSplitBrainWitnessClient(
       readFlagFile(flags, "witness-password-file")?.replace(/\r?\n$/, "") ??
       (env[redisPasswordEnvVariable] || undefined)
     const ca = readFlagFile(flags, "witness-ca-file")
-    const withCredentials = parseRedisWitnessUrl(text, omitUndefined({ prefix, password, ca }))
+    const withCredentials = parseRedisUrl(text, omitUndefined({ prefix, password, ca }))
     if (!withCredentials.ok) throw new Error(withCredentials.error)
-    const { openRedisWitnessStore } = await import("./redis-store.ts")
-    return openRedisWitnessStore(withCredentials.value)
+    const { openRedisForSplitBrainDetection } = await import("./redis-store.ts")
+    return openRedisForSplitBrainDetection(withCredentials.value)
   }
   return { store: openLazily(address.value.displayUrl, open), onSplit }
 }
@@ -48,8 +48,8 @@ export function createSplitBrainWitnessClient(
  * Returns a client for the Redis server that detects split brains. The client connects on first use. After each failure it
  * reconnects and rereads the password and CA files, because they may appear late or change.
  */
-function openLazily(displayUrl: string, open: () => Promise<SplitBrainWitnessStore>): SplitBrainWitnessStore {
-  let opened: Promise<SplitBrainWitnessStore> | undefined
+function openLazily(displayUrl: string, open: () => Promise<SplitBrainDetectionStore>): SplitBrainDetectionStore {
+  let opened: Promise<SplitBrainDetectionStore> | undefined
   const close = () => {
     opened?.then(
       (store) => store.close(),

@@ -1,14 +1,14 @@
 import type { Redis, RedisOptions } from "ioredis"
 import type {
-  SplitBrainWitnessClientIdentity,
-  SplitBrainWitnessResponse,
-  AddressClaimInSplitBrainWitness,
-  SplitBrainWitnessRequest,
-  SplitBrainWitnessStore,
+  SplitBrainDetectorIdentity,
+  SplitBrainStoreResponse,
+  StoredAddressOwnershipClaim,
+  SplitBrainStoreRequest,
+  SplitBrainDetectionStore,
 } from "../../cluster/witness/messages.ts"
 import { omitUndefined } from "../../common/omit-undefined.ts"
 import { redisAddressClaimLuaScript } from "./script.ts"
-import type { RedisWitnessConnectionOptions } from "./address.ts"
+import type { RedisConnectionOptions } from "./address.ts"
 
 const addressesPerScript = 64
 /**
@@ -24,11 +24,11 @@ const reconnectMs = { first: 200, max: 10_000 }
  * Creates a client for the Redis server that detects split brains, and loads ioredis on demand. While the client is
  * disconnected, requests fail at once instead of being queued, because the caller retries.
  */
-export async function openRedisWitnessStore({
+export async function openRedisForSplitBrainDetection({
   displayUrl,
   prefix,
   ...connection
-}: RedisWitnessConnectionOptions): Promise<SplitBrainWitnessStore> {
+}: RedisConnectionOptions): Promise<SplitBrainDetectionStore> {
   const { Redis } = await import("ioredis")
   const options = {
     ...connection,
@@ -55,9 +55,9 @@ export async function openRedisWitnessStore({
     if (redis.status !== "ready") throw new Error(lastError)
   }
   const runScripts = async (
-    claimant: SplitBrainWitnessClientIdentity,
-    queries: readonly SplitBrainWitnessRequest[],
-  ): Promise<readonly SplitBrainWitnessResponse[]> => {
+    claimant: SplitBrainDetectorIdentity,
+    queries: readonly SplitBrainStoreRequest[],
+  ): Promise<readonly SplitBrainStoreResponse[]> => {
     await ensureConnected()
     if (queries.length === 0) await redis.ping()
     // Split the addresses over several short Lua script calls, so that Redis can serve other clients in between. The calls
@@ -82,8 +82,8 @@ export async function openRedisWitnessStore({
 
 function buildScriptArguments(
   prefix: string,
-  { node, macs, ttlMs }: SplitBrainWitnessClientIdentity,
-  queries: readonly SplitBrainWitnessRequest[],
+  { node, macs, ttlMs }: SplitBrainDetectorIdentity,
+  queries: readonly SplitBrainStoreRequest[],
 ) {
   const keys = queries.flatMap(({ ip }) => [`${prefix}claims:${ip}`, `${prefix}epoch:${ip}`])
   const operations = queries.map(({ operation }) => {
@@ -101,7 +101,7 @@ function redactError(error: unknown, password: string | undefined): string {
 }
 
 /** Parses the reply of `redisAddressClaimLuaScript`. Validates it, because another program may write to the same Redis keys. */
-function parseResponses(reply: unknown, expected: number): readonly SplitBrainWitnessResponse[] {
+function parseResponses(reply: unknown, expected: number): readonly SplitBrainStoreResponse[] {
   if (!Array.isArray(reply) || reply.length !== expected) throw new Error("unexpected reply from Redis")
   return reply.map((entry: unknown) => {
     const [own, others] = Array.isArray(entry) ? (entry as unknown[]) : []
@@ -110,7 +110,7 @@ function parseResponses(reply: unknown, expected: number): readonly SplitBrainWi
   })
 }
 
-function parseClaim(reply: unknown): AddressClaimInSplitBrainWitness {
+function parseClaim(reply: unknown): StoredAddressOwnershipClaim {
   const [node, epoch, sinceMs, renewedMs, macs] = Array.isArray(reply) ? (reply as unknown[]) : []
   if (typeof node !== "string" || typeof macs !== "string" || ![epoch, sinceMs, renewedMs].every(Number.isSafeInteger))
     throw new Error("malformed claim in Redis")

@@ -25,7 +25,7 @@ export interface AddressReservation {
 export type ReservationsByAddress = ReadonlyMap<Ip, AddressReservation>
 
 /** An unassigned address of a pool, with any reasons to avoid it. For example, it may be retained for another Service. */
-export interface UnassignedPoolAddress extends AddressReservation {
+export interface CandidateAddressForAllocation extends AddressReservation {
   readonly address: Ip
 }
 

@@ -1,4 +1,4 @@
-import type { ConfigurationFacts, ServiceFacts } from "../../config/facts.ts"
+import type { MetallbConfigResources, ParsedService } from "../../config/facts.ts"
 import { getPrefixBounds } from "../../protocols/ip-range.ts"
 import { type Ip, ipFromNumber, parseIp } from "../../protocols/ip.ts"
 import { parsePrefix, prefixContains } from "../../protocols/prefix.ts"
@@ -14,7 +14,7 @@ function addUse(uses: Map<Ip, string>, addresses: readonly (string | undefined)[
 }
 
 /** Finds the addresses of nodes and BGP peers, and the network and broadcast addresses of their subnets. */
-export function findNodeAndPeerAddressesInUse({ nodes, peers, pools }: ConfigurationFacts): AddressesInUse {
+export function findNodeAndPeerAddressesInUse({ nodes, peers, pools }: MetallbConfigResources): AddressesInUse {
   const uses = new Map<Ip, string>()
   for (const { name, spec } of peers) {
     addUse(uses, [spec.peerAddress], `the address of BGPPeer ${name}`)
@@ -39,7 +39,7 @@ export function findNodeAndPeerAddressesInUse({ nodes, peers, pools }: Configura
  * Finds a Service's addresses that were not assigned by this controller: cluster IPs, external IPs, and addresses from another
  * load balancer. `loadBalancerClass` is this controller's class, or empty if it has none.
  */
-export function findServiceAddressesNotFromPools(service: ServiceFacts, loadBalancerClass: string): AddressesInUse {
+export function findServiceAddressesNotFromPools(service: ParsedService, loadBalancerClass: string): AddressesInUse {
   const { key, clusterIPs, externalIPs = [], ingress } = service
   const uses = new Map<Ip, string>()
   addUse(uses, clusterIPs, `the cluster IP of Service ${key}`)

@@ -10,7 +10,7 @@ import {
   type PoolAddressCounts,
   type AddressSharingConstraints,
 } from "./pool-allocator.ts"
-import { groupByPool } from "./pool-index.ts"
+import { groupAddressesByPool } from "./pool-index.ts"
 import type { AddressAllocationError } from "./reasons.ts"
 import { TombstoneMap } from "./tombstone-map.ts"
 
@@ -103,7 +103,7 @@ export class AllocationTable {
    */
   adopt({ terms, addresses: all }: AddressAssignment): void {
     let otherPool = ""
-    for (const [{ name: pool }, addresses] of groupByPool(this.#pools, all) ?? []) {
+    for (const [{ name: pool }, addresses] of groupAddressesByPool(this.#pools, all) ?? []) {
       this.handle({ kind: "assign", pool, terms, addresses, otherPool })
       otherPool = pool
     }
@@ -134,7 +134,8 @@ export class AllocationTable {
     this.#pools = new Map(pools)
     this.#assignments = new TombstoneMap()
     for (const assignment of before)
-      if ((groupByPool(this.#pools, assignment.addresses)?.size ?? 0) <= assignment.byPool.size) this.adopt(assignment)
+      if ((groupAddressesByPool(this.#pools, assignment.addresses)?.size ?? 0) <= assignment.byPool.size)
+        this.adopt(assignment)
   }
 
   getCounters(): ReadonlyMap<string, PoolAddressCounts> {

@@ -1,14 +1,14 @@
 import { err, ok, type Result } from "../../common/result.ts"
-import type { ServiceFacts } from "../../config/facts.ts"
+import type { ParsedService } from "../../config/facts.ts"
 import type { ValidatedAddressPool } from "../../config/snapshot.ts"
 import { type IpFamily, type Ip, getIpFamily } from "../../protocols/ip.ts"
-import { type UnassignedPoolAddress, compareIpsByAllocationPreference } from "./address-candidate.ts"
+import { type CandidateAddressForAllocation, compareIpsByAllocationPreference } from "./address-candidate.ts"
 import type { AllocationRequest, PoolAllocationResponse } from "./allocation-table.ts"
 import { checkServiceMayUsePool } from "./compatibility.ts"
 import type { ServiceAddressAllocationContext } from "./outcome.ts"
-import { groupByPool } from "./pool-index.ts"
+import { groupAddressesByPool } from "./pool-index.ts"
 import type { AddressAllocationError } from "./reasons.ts"
-import { canTakeAddressesFromTwoPools, parseServiceStatusAddresses } from "./request.ts"
+import { mayTakeDualStackIpsFromTwoPools, parseServiceStatusAddresses } from "./request.ts"
 
 /** An allocation decision as a generator. It yields each request for an address pool, and is resumed with the pool's response. */
 export type AddressAllocationCoroutine<T> = Generator<AllocationRequest, T, PoolAllocationResponse>
@@ -23,13 +23,13 @@ export interface AddressesGrantedToService {
 export type GrantedAddressesOrError = Result<AddressesGrantedToService, AddressAllocationError>
 
 /** Groups addresses by pool. Fails if an address is in no pool, or if the Service may not use these pools. */
-export function groupByPermittedPool(
-  service: ServiceFacts,
+export function groupAddressesByPermittedPool(
+  service: ParsedService,
   pools: ReadonlyMap<string, ValidatedAddressPool>,
   addresses: readonly Ip[],
 ): Result<ReadonlyMap<ValidatedAddressPool, readonly Ip[]>, AddressAllocationError> {
-  const byPool = groupByPool(pools, addresses)
-  if (byPool === undefined || (byPool.size > 1 && !canTakeAddressesFromTwoPools(service)))
+  const byPool = groupAddressesByPool(pools, addresses)
+  if (byPool === undefined || (byPool.size > 1 && !mayTakeDualStackIpsFromTwoPools(service)))
     return err({ kind: "not-in-a-pool", addresses })
   for (const pool of byPool.keys()) {
     const refusal = checkServiceMayUsePool(pool, service)
@@ -39,11 +39,11 @@ export function groupByPermittedPool(
 }
 
 /** Assigns exactly these addresses: all of them, or none. */
-export function* assignSpecificAddresses(
+export function* assignExactlyTheseAddresses(
   { service, terms, pools }: ServiceAddressAllocationContext,
   addresses: readonly Ip[],
 ): AddressAllocationCoroutine<GrantedAddressesOrError> {
-  const byPool = groupByPermittedPool(service, pools, addresses)
+  const byPool = groupAddressesByPermittedPool(service, pools, addresses)
   if (!byPool.ok) return byPool
   const parts = [...byPool.value].map(
     ([{ name }, own]) => ({ kind: "assign", pool: name, terms, addresses: own }) as const,
@@ -70,9 +70,9 @@ export function* assignSpecificAddresses(
  * Returns the addresses that an exhausted pool can still assign as a last resort, one per requested IP family. At least one of
  * them is retained for its previous Service or already in use on the network.
  */
-export const listLastResortAddressOffers = (
+export const listFallbackIpsOfExhaustedPool = (
   refusal: AddressAllocationError,
-): readonly (readonly UnassignedPoolAddress[])[] =>
+): readonly (readonly CandidateAddressForAllocation[])[] =>
   refusal.kind === "pool-exhausted" && refusal.fallback !== undefined ? [refusal.fallback] : []
 
 /**
@@ -80,17 +80,17 @@ export const listLastResortAddressOffers = (
  * `offers` has one address per IP family. An offer ranks as low as its least preferred address. The best offer is assigned,
  * together with the addresses in `keep`. Returns undefined if `offers` is empty.
  */
-export function* assignReservedAddressesAsLastResort(
+export function* assignFallbackIpsOfExhaustedPools(
   context: ServiceAddressAllocationContext,
-  offers: readonly (readonly UnassignedPoolAddress[])[],
+  offers: readonly (readonly CandidateAddressForAllocation[])[],
   keep: readonly Ip[] = [],
 ): AddressAllocationCoroutine<GrantedAddressesOrError | undefined> {
   const { key } = context.service
-  const findWorst = (offer: readonly UnassignedPoolAddress[]) =>
+  const findWorst = (offer: readonly CandidateAddressForAllocation[]) =>
     offer.toSorted((a, b) => compareIpsByAllocationPreference(key, a, b)).at(-1) ?? {}
   const [best] = offers.toSorted((a, b) => compareIpsByAllocationPreference(key, findWorst(a), findWorst(b)))
   if (best === undefined) return undefined
-  const granted = yield* assignSpecificAddresses(context, [...keep, ...best.map(({ address }) => address)])
+  const granted = yield* assignExactlyTheseAddresses(context, [...keep, ...best.map(({ address }) => address)])
   for (const { address, retention, knownUse } of granted.ok ? best : []) {
     if (knownUse !== undefined) context.reasons.push({ kind: "address-in-use", address, use: knownUse })
     if (retention !== undefined && retention.service !== key)
@@ -115,24 +115,24 @@ export function* assignFromPool(
     const response = yield { kind: "take", pool: only, terms, families, keep }
     if (response.ok) return ok({ addresses: response.value, pool: only })
     return (
-      (yield* assignReservedAddressesAsLastResort(context, listLastResortAddressOffers(response.error), keep)) ??
+      (yield* assignFallbackIpsOfExhaustedPools(context, listFallbackIpsOfExhaustedPool(response.error), keep)) ??
       response
     )
   }
-  const offer: UnassignedPoolAddress[] = []
+  const offer: CandidateAddressForAllocation[] = []
   for (const family of families) {
-    const candidates: UnassignedPoolAddress[] = []
+    const candidates: CandidateAddressForAllocation[] = []
     for (const pool of names) {
       const response = yield { kind: "take", pool, terms, families: [family], keep: [], dryRun: true }
       if (response.ok) {
         candidates.push(...response.value.map((address) => ({ address })))
         break
       }
-      candidates.push(...listLastResortAddressOffers(response.error).flat())
+      candidates.push(...listFallbackIpsOfExhaustedPool(response.error).flat())
     }
     offer.push(...candidates.sort((a, b) => compareIpsByAllocationPreference(terms.key, a, b)).slice(0, 1))
   }
-  const granted = yield* assignReservedAddressesAsLastResort(
+  const granted = yield* assignFallbackIpsOfExhaustedPools(
     context,
     offer.length === families.length ? [offer] : [],
     keep,

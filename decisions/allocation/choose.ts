@@ -1,14 +1,14 @@
 import { err, ok, type Result } from "../../common/result.ts"
-import type { ServiceFacts } from "../../config/facts.ts"
+import type { ParsedService } from "../../config/facts.ts"
 import type { ValidatedAddressPool } from "../../config/snapshot.ts"
 import { type IpFamily, getIpFamily, type Ip } from "../../protocols/ip.ts"
-import type { UnassignedPoolAddress } from "./address-candidate.ts"
+import type { CandidateAddressForAllocation } from "./address-candidate.ts"
 import {
   type AddressAllocationCoroutine,
-  assignSpecificAddresses,
-  assignReservedAddressesAsLastResort,
-  listLastResortAddressOffers,
-  groupByPermittedPool,
+  assignExactlyTheseAddresses,
+  assignFallbackIpsOfExhaustedPools,
+  listFallbackIpsOfExhaustedPool,
+  groupAddressesByPermittedPool,
   type AddressesGrantedToService,
   type GrantedAddressesOrError,
   assignFromPool,
@@ -62,18 +62,18 @@ function* assignRequested(
   const { service, pools } = context
   const requestedFamily = getIpFamilyOrDualStack(addresses)
   if (!requestedFamily.ok || requestedFamily.value !== family) return err({ kind: "request-family", addresses })
-  const byPool = groupByPermittedPool(service, pools, addresses)
+  const byPool = groupAddressesByPermittedPool(service, pools, addresses)
   const names = getRequestedPools(service)
   if (byPool.ok && names.length > 0 && byPool.value.keys().some(({ name }) => !names.includes(name)))
     return err({ kind: "request-pool", addresses, pool: getRequestedPool(service) })
-  return yield* assignSpecificAddresses(context, addresses)
+  return yield* assignExactlyTheseAddresses(context, addresses)
 }
 
 /**
  * Returns the combinations of IP families that a Service accepts, best first. As in MetalLB, IPv4 comes first in a dual-stack
  * assignment, regardless of `ipFamilies`.
  */
-function listFamilyOptions(family: IpFamilyOrDualStack, { ipFamilyPolicy, ipFamilies }: ServiceFacts): FamilyOptions {
+function listFamilyOptions(family: IpFamilyOrDualStack, { ipFamilyPolicy, ipFamilies }: ParsedService): FamilyOptions {
   if (family !== "dual") return [[family]]
   if (ipFamilyPolicy === "RequireDualStack") return [["ipv4", "ipv6"]]
   if (ipFamilyPolicy !== "PreferDualStack") return [] // The API server rejects such a Service.
@@ -99,18 +99,18 @@ function* restoreRetained(
       const pool = findPoolContainingAddresses(pools, [address])
       const use = hints.knownUses?.get(address)
       if (pool !== undefined && isEligible(pool) && use === undefined) return true
-      // Avoid a duplicate reason: `keepCurrentAddresses` has already recorded why the Service loses a current address.
+      // Avoid a duplicate reason: `tryKeepCurrentAddresses` has already recorded why the Service loses a current address.
       if (!parseServiceStatusAddresses(service).includes(address))
         reasons.push({ kind: "not-restored", address, cause: use ?? "in no pool that this Service can use" })
       return false
     }),
   )
-  const both = usable.length === 2 ? yield* assignSpecificAddresses(context, usable) : undefined
+  const both = usable.length === 2 ? yield* assignExactlyTheseAddresses(context, usable) : undefined
   if (both?.ok) return both.value
   for (const address of usable) {
     const from = names.length > 0 ? names : [findPoolContainingAddresses(pools, [address])?.name ?? ""]
     const granted = options.some((families) => families.length === 1)
-      ? yield* assignSpecificAddresses(context, [address])
+      ? yield* assignExactlyTheseAddresses(context, [address])
       : yield* assignFromPool(context, from, [getOtherIpFamily(address)], [address])
     if (granted.ok) return granted.value
     reasons.push({ kind: "not-restored", address, cause: granted.error })
@@ -147,7 +147,10 @@ function* chooseFromAnyPool(
   const { service, terms, pools, reasons } = context
   const { pinned, open, skipped } = rankPoolsForAutoAssignment(service, pools)
   reasons.push(...skipped)
-  const offers = new Map<string, { addresses: readonly UnassignedPoolAddress[]; families: readonly IpFamily[] }>()
+  const offers = new Map<
+    string,
+    { addresses: readonly CandidateAddressForAllocation[]; families: readonly IpFamily[] }
+  >()
   let acceptable = options
   for (const tier of [pinned, open])
     for (const families of options)
@@ -159,7 +162,7 @@ function* chooseFromAnyPool(
         if (response.ok)
           return ok({ addresses: response.value, pool, method: tier === pinned ? "pinned" : "automatic" })
         reasons.push({ kind: "pool-skipped", pool, cause: response.error })
-        const [addresses] = listLastResortAddressOffers(response.error)
+        const [addresses] = listFallbackIpsOfExhaustedPool(response.error)
         if (addresses === undefined) continue
         offers.set(pool, { addresses, families })
         // A PreferDualStack Service takes an address retained for another Service if it would otherwise lose an IP family. So if
@@ -169,7 +172,7 @@ function* chooseFromAnyPool(
       }
   const usable = [...offers.values()].filter(({ families }) => acceptable.includes(families))
   const candidates = usable.map(({ addresses }) => addresses)
-  const granted = yield* assignReservedAddressesAsLastResort(context, candidates)
+  const granted = yield* assignFallbackIpsOfExhaustedPools(context, candidates)
   if (granted === undefined) return err({ kind: "none-available" })
   const isPinned = granted.ok && pinned.some(({ name }) => name === granted.value.pool)
   return withMethod(isPinned ? "pinned" : "automatic", granted)

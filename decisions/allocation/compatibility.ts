@@ -1,10 +1,10 @@
-import type { ServiceFacts } from "../../config/facts.ts"
+import type { ParsedService } from "../../config/facts.ts"
 import { matchesAnySelector } from "../../config/selector.ts"
 import type { ValidatedAddressPool } from "../../config/snapshot.ts"
 import type { AllocationReason, AddressAllocationError } from "./reasons.ts"
 
 type Pools = ReadonlyMap<string, ValidatedAddressPool>
-type ServiceIdentity = Pick<ServiceFacts, "namespace" | "labels">
+type ServiceIdentity = Pick<ParsedService, "namespace" | "labels">
 
 /**
  * Returns the reason why the pool's `serviceAllocation` rejects the Service, or undefined if the Service may use the pool. As in

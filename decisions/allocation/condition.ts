@@ -1,5 +1,5 @@
 import { apiGroup } from "../../common/api-group.ts"
-import type { ServiceCondition, ServiceFacts } from "../../config/facts.ts"
+import type { ServiceCondition, ParsedService } from "../../config/facts.ts"
 import { escapeControlCharacters } from "../../common/plain-text.ts"
 import type { ValidatedAddressPool } from "../../config/snapshot.ts"
 import { type IpFamily, parseIp } from "../../protocols/ip.ts"
@@ -34,7 +34,7 @@ const ruleText: Readonly<Record<PoolSelectionReason, string>> = {
  * Returns why the Service uses this pool, as the reason of its `AddressAssigned` condition. The result depends only on the
  * Service and the pool, so it does not change when the controller restarts.
  */
-export function findPoolSelectionReason(service: ServiceFacts, pool: ValidatedAddressPool): PoolSelectionReason {
+export function findPoolSelectionReason(service: ParsedService, pool: ValidatedAddressPool): PoolSelectionReason {
   if (getValidRequestedAddresses(service).length > 0) return "RequestedAddresses"
   if (getRequestedPools(service).includes(pool.name)) return "RequestedPool"
   if (!pool.autoAssign || checkServiceMayUsePool(pool, service) !== undefined) return "KeptAddress"
@@ -49,8 +49,8 @@ interface ConditionInput {
 }
 
 /** Builds the `AddressAssigned` condition. Returns undefined if the Service is not a LoadBalancer. */
-export function buildAddressCondition(
-  service: ServiceFacts,
+export function buildAddressAssignedCondition(
+  service: ParsedService,
   pools: ReadonlyMap<string, ValidatedAddressPool>,
   reasons: readonly AllocationReason[],
   { state, ingress, pool: name }: ConditionInput,
@@ -69,7 +69,7 @@ export function buildAddressCondition(
  * to a Service that has all its addresses, so that migrating from MetalLB does not modify any Service.
  */
 export function needsAddressAssignedConditionUpdate(
-  { conditions }: ServiceFacts,
+  { conditions }: ParsedService,
   wanted: ServiceCondition | undefined,
   isWaitingForRelease: boolean,
 ): boolean {
@@ -82,7 +82,7 @@ export function needsAddressAssignedConditionUpdate(
 }
 
 function buildAssigned(
-  service: ServiceFacts,
+  service: ParsedService,
   pool: ValidatedAddressPool,
   names: string,
   ingress: readonly string[],
@@ -106,7 +106,7 @@ const describeShortage = (pool: ValidatedAddressPool | undefined, family: IpFami
     : `no ${ipFamilyNames[family]} range`
 
 function buildUnassigned(
-  service: ServiceFacts,
+  service: ParsedService,
   pools: ReadonlyMap<string, ValidatedAddressPool>,
   reasons: readonly AllocationReason[],
   ingress: readonly string[],
@@ -165,7 +165,7 @@ function describeWithHolder(refusal: AddressAllocationError): string {
 
 /** Describes why each pool was skipped. Pools with the same reason are listed together. */
 function describeSkippedPools(
-  service: ServiceFacts,
+  service: ParsedService,
   pools: ReadonlyMap<string, ValidatedAddressPool>,
   reasons: readonly AllocationReason[],
 ): string {

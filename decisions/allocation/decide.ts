@@ -1,18 +1,18 @@
-import type { ServiceFacts } from "../../config/facts.ts"
+import type { ParsedService } from "../../config/facts.ts"
 import { quoteStringLikeGo, quoteStringListLikeGo } from "../../config/go-text.ts"
 import type { ValidatedAddressPool } from "../../config/snapshot.ts"
 import type { AllocationTable } from "./allocation-table.ts"
 import { chooseAddresses } from "./choose.ts"
 import { getOtherIpFamily } from "./families.ts"
-import { keepCurrentAddresses } from "./keep.ts"
+import { tryKeepCurrentAddresses } from "./keep.ts"
 import {
-  type AllocationVerdict,
+  type AllocationDecisionWithReasons,
   type DesiredServiceAddresses,
   buildAllocationVerdict,
   type ServiceAddressAllocationContext,
   addNormalEvent,
   addWarningEvent,
-  addAddressInUseReasons,
+  noteIpsAlreadyInUseOnNetwork,
 } from "./outcome.ts"
 import type { AddressAssignment } from "./pool-allocator.ts"
 import { type AllocationReason, describeAddressAllocationError, type AddressAllocationError } from "./reasons.ts"
@@ -29,10 +29,10 @@ import type { Ip } from "../../protocols/ip.ts"
 
 /** Chooses a Service's addresses synchronously with `reconcileServiceAddressAllocation`, and records the assignment in `table`. */
 export function decideAllocation(
-  service: ServiceFacts,
+  service: ParsedService,
   table: Pick<AllocationTable, "pools" | "handle">,
   hints: AddressAllocationHints = {},
-): AllocationVerdict {
+): AllocationDecisionWithReasons {
   const steps = reconcileServiceAddressAllocation(service, table.pools, hints)
   let step = steps.next()
   while (step.done !== true) step = steps.next(table.handle(step.value))
@@ -44,10 +44,10 @@ export function decideAllocation(
  * and missing ones are requested. This generator does no I/O: it yields requests to the pools, and the caller answers them.
  */
 export function* reconcileServiceAddressAllocation(
-  service: ServiceFacts,
+  service: ParsedService,
   pools: ReadonlyMap<string, ValidatedAddressPool>,
   hints: AddressAllocationHints,
-): AddressAllocationCoroutine<AllocationVerdict> {
+): AddressAllocationCoroutine<AllocationDecisionWithReasons> {
   const terms = getAddressSharingConstraints(service)
   const context: ServiceAddressAllocationContext = { service, terms, pools, hints, reasons: [], events: [] }
   const unservable = checkPreconditions(service, pools)
@@ -61,7 +61,7 @@ export function* reconcileServiceAddressAllocation(
     const state = unservable.kind === "not-a-load-balancer" ? "not-wanted" : "waiting"
     return buildAllocationVerdict(context, { state, ingress: [], isWaitingForRelease: false })
   }
-  const kept = yield* keepCurrentAddresses(context)
+  const kept = yield* tryKeepCurrentAddresses(context)
   if (kept.kind === "settled") return buildAllocationVerdict(context, kept.conclusion)
   if (kept.kind === "holds") return buildAllocationVerdict(context, yield* addFamily(context, kept))
   yield { kind: "release", key: service.key }
@@ -75,7 +75,7 @@ type Unservable = Extract<
 
 /** Returns the reason why the Service cannot get an address from any pool, such as having no cluster IP, or else undefined. */
 function checkPreconditions(
-  service: ServiceFacts,
+  service: ParsedService,
   pools: ReadonlyMap<string, ValidatedAddressPool>,
 ): Unservable | undefined {
   const { type, clusterIPs, ipFamilyPolicy } = service
@@ -98,7 +98,7 @@ function* allocate(context: ServiceAddressAllocationContext): AddressAllocationC
   }
   const { addresses, pool } = chosen.value
   reasons.push({ kind: "assigned", ...chosen.value })
-  if (chosen.value.method === "requested-addresses") addAddressInUseReasons(context, addresses)
+  if (chosen.value.method === "requested-addresses") noteIpsAlreadyInUseOnNetwork(context, addresses)
   addSkippedProbes(context, addresses)
   addNormalEvent(context, "IPAllocated", `Assigned IP ${quoteStringListLikeGo(addresses)}`)
   // Add the second IP family at once, because one reconcile must reach the final state. MetalLB adds it in the next reconcile.

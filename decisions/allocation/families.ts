@@ -1,4 +1,4 @@
-import type { ServiceFacts } from "../../config/facts.ts"
+import type { ParsedService } from "../../config/facts.ts"
 import { type IpFamily, getIpFamily, type Ip, parseIp } from "../../protocols/ip.ts"
 import { err, ok, type Result } from "../../common/result.ts"
 import type { IpFamilyError, IpFamilyOrDualStack } from "./reasons.ts"
@@ -22,7 +22,7 @@ export const hasSameAddresses = (a: readonly string[], b: readonly string[]): bo
   a.length === b.length && a.every((text) => b.includes(text))
 
 /** Returns true for `ipFamilyPolicy: PreferDualStack`. */
-export const prefersDualStack = (service: ServiceFacts): boolean => service.ipFamilyPolicy === "PreferDualStack"
+export const prefersDualStack = (service: ParsedService): boolean => service.ipFamilyPolicy === "PreferDualStack"
 
 /** Returns the first IPv4 and the first IPv6 address, in their original order. */
 export const pickFirstAddressPerIpFamily = (addresses: readonly Ip[]): readonly Ip[] =>

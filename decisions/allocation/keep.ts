@@ -1,6 +1,6 @@
 import { quoteStringLikeGo, quoteStringListLikeGo } from "../../config/go-text.ts"
 import { type Ip, parseIp } from "../../protocols/ip.ts"
-import { type AddressAllocationCoroutine, assignSpecificAddresses } from "./assign.ts"
+import { type AddressAllocationCoroutine, assignExactlyTheseAddresses } from "./assign.ts"
 import { prefersDualStack, hasSameAddresses, getIpFamilyOrDualStack } from "./families.ts"
 import {
   type DesiredServiceAddresses,
@@ -8,11 +8,11 @@ import {
   addNormalEvent,
   getNormalizedLoadBalancerIps,
   addWarningEvent,
-  addAddressInUseReasons,
+  noteIpsAlreadyInUseOnNetwork,
 } from "./outcome.ts"
 import { describeAddressAllocationError, type IpFamilyError, type IpFamilyOrDualStack } from "./reasons.ts"
 import {
-  isRequestingOneOfTwoAssignedIps,
+  isRequestingOneOfItsDualStackIps,
   canAddSecondIpFamily,
   parseRequestedAddresses,
   getRequestedPool,
@@ -28,7 +28,7 @@ export type CurrentAddressCheckResult =
   | { readonly kind: "settled"; readonly conclusion: DesiredServiceAddresses }
 
 /** Decides whether the Service keeps the addresses in its status. */
-export function* keepCurrentAddresses(
+export function* tryKeepCurrentAddresses(
   context: ServiceAddressAllocationContext,
 ): AddressAllocationCoroutine<CurrentAddressCheckResult> {
   const { service, reasons } = context
@@ -62,15 +62,15 @@ export function* keepCurrentAddresses(
   if (!isUnchanged) return { kind: "needs" }
   if (requested.value.length > 0 && !hasSameAddresses(requested.value, current)) {
     reasons.push({ kind: "other-addresses-requested", addresses: requested.value, current })
-    if (!isRequestingOneOfTwoAssignedIps(service, requested.value, current)) return { kind: "needs" }
-    const kept = yield* assignSpecificAddresses(context, requested.value)
+    if (!isRequestingOneOfItsDualStackIps(service, requested.value, current)) return { kind: "needs" }
+    const kept = yield* assignExactlyTheseAddresses(context, requested.value)
     if (!kept.ok) return { kind: "needs" }
     reasons.push({ kind: "assigned", ...kept.value, method: "requested-addresses" })
     addNormalEvent(context, "IPAllocated", `Assigned IP ${quoteStringListLikeGo(requested.value)}`)
     return settle({ state: "assigned", ingress: requested.value, pool: kept.value.pool, isWaitingForRelease: false })
   }
   reasons.push({ kind: "kept", addresses: current, pool })
-  addAddressInUseReasons(context, current)
+  noteIpsAlreadyInUseOnNetwork(context, current)
   if (canAddSecondIpFamily(service, current)) return { kind: "holds", addresses: current, pool }
   return settle({ state: "assigned", ingress: current, pool, isWaitingForRelease: false })
 }
@@ -81,7 +81,7 @@ function* readopt(
   addresses: readonly Ip[],
 ): AddressAllocationCoroutine<string | undefined> {
   const { service, reasons } = context
-  const kept = yield* assignSpecificAddresses(context, addresses)
+  const kept = yield* assignExactlyTheseAddresses(context, addresses)
   if (kept.ok) return kept.value.pool
   reasons.push({ kind: "not-kept", addresses, refusal: kept.error })
   const text = `current IP for ${quoteStringLikeGo(service.key)} not allowed by config, will attempt for new IP assignment`

@@ -1,8 +1,8 @@
-import type { ServiceCondition, ServiceFacts } from "../../config/facts.ts"
+import type { ServiceCondition, ParsedService } from "../../config/facts.ts"
 import type { ValidatedAddressPool } from "../../config/snapshot.ts"
 import { parseIp, type Ip } from "../../protocols/ip.ts"
-import type { Verdict } from "../verdict.ts"
-import { needsAddressAssignedConditionUpdate, buildAddressCondition } from "./condition.ts"
+import type { DecisionWithReasons } from "../verdict.ts"
+import { needsAddressAssignedConditionUpdate, buildAddressAssignedCondition } from "./condition.ts"
 import type { AddressSharingConstraints } from "./pool-allocator.ts"
 import { type AllocationReason, describeAllocationReason } from "./reasons.ts"
 import { deprecatedAnnotationPrefix, allocatedFromPoolAnnotation } from "./request.ts"
@@ -14,7 +14,7 @@ export interface AllocationDecision extends DesiredServiceAddresses {
   readonly annotations: Readonly<Record<string, string | undefined>>
   /** The desired `AddressAssigned` condition. Undefined removes it. */
   readonly condition: ServiceCondition | undefined
-  readonly events: readonly PendingServiceEvent[]
+  readonly events: readonly UnsentServiceEvent[]
   /** True if the Service must be updated. Events are sent only in this case. */
   readonly hasChanged: boolean
 }
@@ -38,23 +38,23 @@ export interface DesiredServiceAddresses {
 }
 
 /** A Kubernetes Event that is yet to be sent for a Service. */
-export interface PendingServiceEvent {
+export interface UnsentServiceEvent {
   readonly type: "Normal" | "Warning"
   readonly reason: string
   readonly message: string
 }
 
 /** The result of allocating addresses to a Service, together with the reasons for it. */
-export type AllocationVerdict = Verdict<AllocationDecision, AllocationReason>
+export type AllocationDecisionWithReasons = DecisionWithReasons<AllocationDecision, AllocationReason>
 
 /** The inputs for allocating addresses to one Service, with the explanations and Kubernetes Events collected so far. */
 export interface ServiceAddressAllocationContext {
-  readonly service: ServiceFacts
+  readonly service: ParsedService
   readonly terms: AddressSharingConstraints
   readonly pools: ReadonlyMap<string, ValidatedAddressPool>
   readonly hints: AddressAllocationHints
   readonly reasons: AllocationReason[]
-  readonly events: PendingServiceEvent[]
+  readonly events: UnsentServiceEvent[]
 }
 
 /** Adds an Event of type Warning, which is sent only if the address allocation changes the Service. */
@@ -68,7 +68,7 @@ export function addNormalEvent(context: ServiceAddressAllocationContext, reason:
 }
 
 /** Adds `address-in-use` to the allocation decision's reasons for each address known to be used elsewhere, such as by a node. */
-export function addAddressInUseReasons(
+export function noteIpsAlreadyInUseOnNetwork(
   { hints, reasons }: ServiceAddressAllocationContext,
   addresses: readonly Ip[],
 ): void {
@@ -79,7 +79,7 @@ export function addAddressInUseReasons(
 }
 
 /** Returns the addresses in the status in canonical form. An invalid one becomes `<nil>`, as in MetalLB's messages. */
-export const getNormalizedLoadBalancerIps = ({ ingress }: ServiceFacts): readonly string[] =>
+export const getNormalizedLoadBalancerIps = ({ ingress }: ParsedService): readonly string[] =>
   ingress.filter(({ ip }) => ip !== "").map(({ ip }) => parseIp(ip) ?? "<nil>")
 
 /**
@@ -89,7 +89,7 @@ export const getNormalizedLoadBalancerIps = ({ ingress }: ServiceFacts): readonl
 export function buildAllocationVerdict(
   { service, pools, reasons, events }: ServiceAddressAllocationContext,
   result: DesiredServiceAddresses,
-): AllocationVerdict {
+): AllocationDecisionWithReasons {
   const { ingress, pool } = result
   const isUntouched = pool === undefined && ingress.length > 0
   const present = getNormalizedLoadBalancerIps(service)
@@ -97,7 +97,7 @@ export function buildAllocationVerdict(
   const annotations: Record<string, string | undefined> = {}
   if (!isUntouched && service.annotations[allocatedFromPoolAnnotation] !== pool)
     annotations[allocatedFromPoolAnnotation] = pool
-  const condition = buildAddressCondition(service, pools, reasons, result)
+  const condition = buildAddressAssignedCondition(service, pools, reasons, result)
   const hasChanged =
     hasMoved ||
     Object.keys(annotations).length > 0 ||
@@ -116,14 +116,14 @@ export function buildAllocationVerdict(
   }
 }
 
-function toWarningEvents(reason: AllocationReason): readonly PendingServiceEvent[] {
+function toWarningEvents(reason: AllocationReason): readonly UnsentServiceEvent[] {
   if (reason.kind === "address-in-use")
     return [{ type: "Warning", reason: "AddressInUse", message: describeAllocationReason(reason) }]
   if (reason.kind !== "not-probed" || reason.cause !== "timed-out") return []
   return [{ type: "Warning", reason: "AddressNotProbed", message: describeAllocationReason(reason) }]
 }
 
-const buildDeprecationEvents = ({ annotations }: ServiceFacts): readonly PendingServiceEvent[] =>
+const buildDeprecationEvents = ({ annotations }: ParsedService): readonly UnsentServiceEvent[] =>
   Object.keys(annotations)
     .filter((key) => key.startsWith(deprecatedAnnotationPrefix))
     .map((key) => ({

@@ -1,6 +1,6 @@
 import { isDeepStrictEqual } from "node:util"
 import { omitUndefined } from "../../common/omit-undefined.ts"
-import type { ServiceCondition, ServiceFacts } from "../../config/facts.ts"
+import type { ServiceCondition, ParsedService } from "../../config/facts.ts"
 import { addressAssignedConditionType, needsAddressAssignedConditionUpdate } from "./condition.ts"
 import type { AllocationDecision } from "./outcome.ts"
 import { allocatedFromPoolAnnotation } from "./request.ts"
@@ -18,14 +18,14 @@ export interface PendingServiceStatusWrite {
 }
 
 /** Returns the unvalidated addresses in the status, without hostname entries. */
-export const getIngressIps = ({ ingress }: ServiceFacts): readonly string[] =>
+export const getIngressIps = ({ ingress }: ParsedService): readonly string[] =>
   ingress.map(({ ip }) => ip).filter((ip) => ip !== "")
 
 /**
  * Returns true if the cached Service (`facts`) does not show the controller's status write yet. Either its resource version is
  * from before the write, or the write has not succeeded yet and the Service still has its old addresses.
  */
-export function isServiceStatusWritePending(pendingWrite: PendingServiceStatusWrite, facts: ServiceFacts): boolean {
+export function isServiceStatusWritePending(pendingWrite: PendingServiceStatusWrite, facts: ParsedService): boolean {
   if (pendingWrite.uid !== facts.uid) return false
   if (pendingWrite.basedOn.includes(facts.resourceVersion)) return true
   return (
@@ -35,9 +35,9 @@ export function isServiceStatusWritePending(pendingWrite: PendingServiceStatusWr
 
 /** Returns the Service as it will be once the controller's pending status write has been applied. */
 export function applyPendingServiceStatusWrite(
-  facts: ServiceFacts,
+  facts: ParsedService,
   { desired }: Pick<PendingServiceStatusWrite, "desired">,
-): ServiceFacts {
+): ParsedService {
   const conditions = omitUndefined<Record<string, ServiceCondition>>({ ...facts.conditions, ...desired.conditions })
   return omitUndefined({
     ...facts,
@@ -50,7 +50,7 @@ export function applyPendingServiceStatusWrite(
 /** Returns true if the Service's `resourceVersion` is known to predate the controller's pending write to its status. */
 export const isServiceOlderThanPendingStatusWrite = (
   pendingWrite: PendingServiceStatusWrite | undefined,
-  facts: ServiceFacts,
+  facts: ParsedService,
 ): boolean => pendingWrite?.basedOn.includes(facts.resourceVersion) === true
 
 /**
@@ -59,8 +59,8 @@ export const isServiceOlderThanPendingStatusWrite = (
  * `isObservedStale` is true if the watch has not delivered that write yet.
  */
 export function buildDesiredServiceStatus(
-  observed: ServiceFacts,
-  withPendingWrite: ServiceFacts,
+  observed: ParsedService,
+  withPendingWrite: ParsedService,
   outcome: AllocationDecision,
   isObservedStale: boolean,
 ): DesiredServiceStatus | undefined {

@@ -3,7 +3,7 @@ import type { ValidatedAddressPool } from "../../config/snapshot.ts"
 import { type IpFamily, getIpFamily, type Ip, ipFromNumber, ipToNumber } from "../../protocols/ip.ts"
 import { err, ok, type Result } from "../../common/result.ts"
 import {
-  type UnassignedPoolAddress,
+  type CandidateAddressForAllocation,
   compareIpsByAllocationPreference,
   type ReservationsByAddress,
 } from "./address-candidate.ts"
@@ -61,7 +61,7 @@ interface Block extends AddressRange {
 export class PoolAllocator {
   readonly pool: ValidatedAddressPool
   readonly #available: Record<IpFamily, bigint>
-  readonly #reservations = new TombstoneMap<Ip, UnassignedPoolAddress>()
+  readonly #reservations = new TombstoneMap<Ip, CandidateAddressForAllocation>()
   readonly #blocks: readonly Block[]
   readonly #used = new TombstoneMap<Ip, AddressUsers>()
   readonly #assignments = new TombstoneMap<ServiceKey, AddressAssignment>()
@@ -139,10 +139,10 @@ export class PoolAllocator {
     return fallback.length === wanted.length ? { ...refusal, fallback } : refusal
   }
 
-  #findBestCandidate(terms: AddressSharingConstraints, family: IpFamily): UnassignedPoolAddress | undefined {
+  #findBestCandidate(terms: AddressSharingConstraints, family: IpFamily): CandidateAddressForAllocation | undefined {
     const lowest = this.#findLowest(terms, family)
     if (lowest !== undefined) return { address: lowest }
-    let best: UnassignedPoolAddress | undefined
+    let best: CandidateAddressForAllocation | undefined
     for (const candidate of this.#reservations.values()) {
       const { address, probe } = candidate
       if (getIpFamily(address) !== family || probe?.kind === "conflict") continue

@@ -29,7 +29,7 @@ export function findPoolContainingAddresses(pools: Pools, addresses: readonly Ip
 }
 
 /** Groups addresses by the pool that contains them. Returns undefined if one of them is in no pool. */
-export function groupByPool(
+export function groupAddressesByPool(
   pools: Pools,
   addresses: readonly Ip[],
 ): ReadonlyMap<ValidatedAddressPool, readonly Ip[]> | undefined {

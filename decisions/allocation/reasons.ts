@@ -4,7 +4,7 @@ import { formatKubectlSelector } from "../../config/selector.ts"
 import type { PoolServiceAllocationPolicy } from "../../config/snapshot.ts"
 import type { IpFamily, Ip } from "../../protocols/ip.ts"
 import { apiGroup } from "../../common/api-group.ts"
-import type { UnassignedPoolAddress } from "./address-candidate.ts"
+import type { CandidateAddressForAllocation } from "./address-candidate.ts"
 
 /** The reason why an address was not assigned. */
 export type AddressAllocationError =
@@ -34,7 +34,7 @@ export type AddressAllocationError =
       readonly wanted: readonly IpFamily[]
       readonly free: readonly IpFamily[]
       /** Addresses to assign if none is free, one per wanted family. At least one is retained for a Service or used elsewhere. */
-      readonly fallback?: readonly UnassignedPoolAddress[]
+      readonly fallback?: readonly CandidateAddressForAllocation[]
     }
   | { readonly kind: "address-excluded"; readonly address: Ip; readonly pool: string }
   | { readonly kind: "address-conflict"; readonly address: Ip; readonly mac: string }

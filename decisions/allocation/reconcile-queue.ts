@@ -1,6 +1,6 @@
-import type { ServiceFacts, ServiceKey } from "../../config/facts.ts"
+import type { ParsedService, ServiceKey } from "../../config/facts.ts"
 import { getValidRequestedAddresses } from "./request.ts"
-import type { ServiceAddressRetentionTable } from "./retention-table.ts"
+import type { TableOfIpsRetainedForServices } from "./retention-table.ts"
 
 /**
  * A priority queue of Services to reconcile. Services that request a specific address come first, then Services whose previous
@@ -8,13 +8,13 @@ import type { ServiceAddressRetentionTable } from "./retention-table.ts"
  */
 export class ServiceReconcileQueue {
   readonly #classes = [new Set<ServiceKey>(), new Set<ServiceKey>(), new Set<ServiceKey>()] as const
-  readonly #retention: ServiceAddressRetentionTable
+  readonly #retention: TableOfIpsRetainedForServices
 
-  constructor(retention: ServiceAddressRetentionTable) {
+  constructor(retention: TableOfIpsRetainedForServices) {
     this.#retention = retention
   }
 
-  add(service: ServiceFacts): void {
+  add(service: ParsedService): void {
     const { key } = service
     const isRetained = this.#retention.records.get(key)?.releasedAtMs !== undefined
     const keys = this.#classes[getValidRequestedAddresses(service).length > 0 ? 0 : isRetained ? 1 : 2]

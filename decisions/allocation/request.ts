@@ -1,4 +1,4 @@
-import type { ServiceFacts } from "../../config/facts.ts"
+import type { ParsedService } from "../../config/facts.ts"
 import { type Ip, parseIp } from "../../protocols/ip.ts"
 import { err, ok, type Result } from "../../common/result.ts"
 import { prefersDualStack, getIpFamilyOrDualStack } from "./families.ts"
@@ -11,14 +11,14 @@ export const allocatedFromPoolAnnotation = "metallb.io/ip-allocated-from-pool"
 export const deprecatedAnnotationPrefix = "metallb.universe.tf"
 
 /** Reads a MetalLB annotation. The prefix `metallb.io` wins over `metallb.universe.tf`, even if its value is empty. */
-const readAnnotation = ({ annotations }: ServiceFacts, name: string): string =>
+const readAnnotation = ({ annotations }: ParsedService, name: string): string =>
   annotations[`metallb.io/${name}`] ?? annotations[`${deprecatedAnnotationPrefix}/${name}`] ?? ""
 
 /** Returns the value of `metallb.io/address-pool`, or an empty string. */
-export const getRequestedPool = (service: ServiceFacts): string => readAnnotation(service, "address-pool")
+export const getRequestedPool = (service: ParsedService): string => readAnnotation(service, "address-pool")
 
 /** Returns the names of the requested pools: none, one, or two if the annotation has the form `a,b`. */
-export function getRequestedPools(service: ServiceFacts): readonly string[] {
+export function getRequestedPools(service: ParsedService): readonly string[] {
   const text = getRequestedPool(service)
   const names = text.split(",").map((name) => name.trim())
   if (names.length === 2) return [...new Set(names)]
@@ -26,23 +26,23 @@ export function getRequestedPools(service: ServiceFacts): readonly string[] {
 }
 
 /** Returns true if the Service requests two addresses or two pools, or was assigned addresses from two pools before. */
-export const canTakeAddressesFromTwoPools = (service: ServiceFacts): boolean =>
+export const mayTakeDualStackIpsFromTwoPools = (service: ParsedService): boolean =>
   getValidRequestedAddresses(service).length === 2 ||
   getRequestedPools(service).length === 2 ||
   (service.annotations[allocatedFromPoolAnnotation]?.includes(",") ?? false)
 
 /** Returns the valid addresses in `status.loadBalancer.ingress`. */
-export const parseServiceStatusAddresses = ({ ingress }: ServiceFacts): readonly Ip[] =>
+export const parseServiceStatusAddresses = ({ ingress }: ParsedService): readonly Ip[] =>
   ingress.flatMap(({ ip }) => parseIp(ip) ?? [])
 
 /** Like `parseRequestedAddresses`, but returns an empty list for an invalid request. */
-export function getValidRequestedAddresses(service: ServiceFacts): readonly Ip[] {
+export function getValidRequestedAddresses(service: ParsedService): readonly Ip[] {
   const requested = parseRequestedAddresses(service)
   return requested.ok ? requested.value : []
 }
 
 /** Parses `metallb.io/loadBalancerIPs` or `spec.loadBalancerIP`. The list is empty if neither is set. */
-export function parseRequestedAddresses(service: ServiceFacts): Result<readonly Ip[], AddressRequestError> {
+export function parseRequestedAddresses(service: ParsedService): Result<readonly Ip[], AddressRequestError> {
   const text = readAnnotation(service, "loadBalancerIPs")
   const inSpec = service.loadBalancerIP ?? ""
   if (text !== "" && inSpec !== "") return err({ kind: "requested-twice" })
@@ -65,7 +65,7 @@ export function parseRequestedAddresses(service: ServiceFacts): Result<readonly 
  * Returns true if a PreferDualStack Service with one address should get a second. Unlike in MetalLB, the Service must have two
  * cluster IPs and must not request an address. Otherwise the next reconcile would remove the second address again.
  */
-export function canAddSecondIpFamily(service: ServiceFacts, addresses: readonly string[]): boolean {
+export function canAddSecondIpFamily(service: ParsedService, addresses: readonly string[]): boolean {
   if (addresses.length !== 1 || service.clusterIPs.length !== 2 || !prefersDualStack(service)) return false
   const requested = parseRequestedAddresses(service)
   return requested.ok && requested.value.length === 0
@@ -75,8 +75,8 @@ export function canAddSecondIpFamily(service: ServiceFacts, addresses: readonly 
  * Returns true if a PreferDualStack Service has two addresses and requests only one of them. Troupe then keeps the requested
  * address, whereas MetalLB removes both.
  */
-export const isRequestingOneOfTwoAssignedIps = (
-  service: ServiceFacts,
+export const isRequestingOneOfItsDualStackIps = (
+  service: ParsedService,
   requested: readonly Ip[],
   current: readonly Ip[],
 ): boolean =>
@@ -86,7 +86,7 @@ export const isRequestingOneOfTwoAssignedIps = (
   requested.every((ip) => current.includes(ip))
 
 /** Reads what determines whether a Service can share an address, as in MetalLB: `allow-shared-ip`, ports and selector. */
-export function getAddressSharingConstraints(service: ServiceFacts): AddressSharingConstraints {
+export function getAddressSharingConstraints(service: ParsedService): AddressSharingConstraints {
   const selector = Object.entries(service.selector).sort(([a], [b]) => (a < b ? -1 : 1))
   return {
     key: service.key,

@@ -1,14 +1,14 @@
 import { isDeepStrictEqual } from "node:util"
 import { setOrDelete } from "../../common/collections.ts"
 import { omitUndefined } from "../../common/omit-undefined.ts"
-import type { ServiceFacts, ServiceKey } from "../../config/facts.ts"
+import type { ParsedService, ServiceKey } from "../../config/facts.ts"
 import type { ValidatedAddressPool } from "../../config/snapshot.ts"
 import type { Ip } from "../../protocols/ip.ts"
 import type { AddressConflictProbeResult, AddressReservation, ReservationsByAddress } from "./address-candidate.ts"
 import type { AddressesInUse } from "./addresses-in-use.ts"
 import { findPoolContainingAddresses } from "./pool-index.ts"
 import { parseServiceStatusAddresses, getValidRequestedAddresses } from "./request.ts"
-import { ServiceAddressRetentionTable } from "./retention-table.ts"
+import { TableOfIpsRetainedForServices } from "./retention-table.ts"
 
 type Pools = ReadonlyMap<string, ValidatedAddressPool>
 
@@ -30,14 +30,14 @@ export interface AddressAllocationHints {
  * probe. The data is independent of the pools, so it survives their reconfiguration.
  */
 export class AddressReservationTracker {
-  readonly retention: ServiceAddressRetentionTable
+  readonly retention: TableOfIpsRetainedForServices
   readonly #changed = new Set<Ip>()
   readonly #usesBySource = new Map<string, AddressesInUse>()
   readonly #sourcesByAddress = new Map<Ip, Set<string>>()
   readonly #probes = new Map<Ip, AddressConflictProbeResult>()
 
   constructor(retentionMs: number) {
-    this.retention = new ServiceAddressRetentionTable(retentionMs, (address) => this.#changed.add(address))
+    this.retention = new TableOfIpsRetainedForServices(retentionMs, (address) => this.#changed.add(address))
   }
 
   /**
@@ -72,7 +72,7 @@ export class AddressReservationTracker {
     this.#changed.add(address)
   }
 
-  getHints(service: ServiceFacts): AddressAllocationHints {
+  getHints(service: ParsedService): AddressAllocationHints {
     const retained = this.retention.records.get(service.key)?.addresses
     const knownUses = new Map<Ip, string>()
     const named = [...getValidRequestedAddresses(service), ...parseServiceStatusAddresses(service)]
@@ -83,7 +83,7 @@ export class AddressReservationTracker {
   }
 
   /** Returns true if the Service neither has nor requests an address, and the address retained for it is not in any pool. */
-  isRetainedPoolMissing(service: ServiceFacts, pools: Pools): boolean {
+  isRetainedPoolMissing(service: ParsedService, pools: Pools): boolean {
     const [address] = this.retention.records.get(service.key)?.addresses ?? []
     if (address === undefined || service.ingress.length > 0) return false
     return (

@@ -1,12 +1,12 @@
 import { isDeepStrictEqual } from "node:util"
 import { setOrDelete } from "../../common/collections.ts"
 import {
-  type AddressRetentionRecord,
-  type AddressRetentionRecords,
-  formatAddressRetentionRecord,
-  maxAddressRetentionConfigMapBytes,
+  type IpsRetainedForService,
+  type RetainedIpsByService,
+  formatIpsRetainedForService,
+  maxRetainedServiceIpsConfigMapBytes,
 } from "../../config/address-records.ts"
-import type { ServiceFacts, ServiceKey } from "../../config/facts.ts"
+import type { ParsedService, ServiceKey } from "../../config/facts.ts"
 import type { ValidatedAddressPool } from "../../config/snapshot.ts"
 import type { Ip } from "../../protocols/ip.ts"
 import type { FormerOwnerOfRetainedAddress } from "./address-candidate.ts"
@@ -21,13 +21,13 @@ import { getAddressSharingConstraints } from "./request.ts"
 const replacementGraceMs = 60_000
 
 /** Remembers the addresses most recently assigned to each Service, by namespace and name. Times are Unix milliseconds. */
-export class ServiceAddressRetentionTable {
+export class TableOfIpsRetainedForServices {
   readonly retentionMs: number
   /** A counter that is incremented whenever an address retention record in this table changes. */
   revision = 0
   /** How many address retention records were dropped to fit the size limit of the ConfigMap that stores them. */
   evictions = 0
-  readonly #records = new Map<ServiceKey, AddressRetentionRecord>()
+  readonly #records = new Map<ServiceKey, IpsRetainedForService>()
   readonly #byAddress = new Map<Ip, readonly FormerOwnerOfRetainedAddress[]>()
   readonly #replacements = new Map<ServiceKey, { readonly addresses: readonly Ip[]; readonly sinceMs: number }>()
   readonly #onChange: (address: Ip) => void
@@ -41,7 +41,7 @@ export class ServiceAddressRetentionTable {
     this.#onChange = onChange
   }
 
-  get records(): AddressRetentionRecords {
+  get records(): RetainedIpsByService {
     return this.#records
   }
 
@@ -52,7 +52,7 @@ export class ServiceAddressRetentionTable {
 
   /** Records the addresses that a Service holds now. An empty list releases those that it had. */
   update(
-    service: ServiceFacts,
+    service: ParsedService,
     addresses: readonly Ip[],
     pools: ReadonlyMap<string, ValidatedAddressPool>,
     nowMs: number,
@@ -84,7 +84,7 @@ export class ServiceAddressRetentionTable {
    * `stored`. Skips Services that currently hold addresses. The addresses of a merged record count as released until `update`
    * reports that the Service holds them.
    */
-  merge(base: AddressRetentionRecords, stored: AddressRetentionRecords, nowMs: number): void {
+  merge(base: RetainedIpsByService, stored: RetainedIpsByService, nowMs: number): void {
     for (const key of new Set([...base.keys(), ...stored.keys()])) {
       const [current, record] = [this.#records.get(key), stored.get(key)]
       const isHeld = current !== undefined && current.releasedAtMs === undefined
@@ -103,13 +103,13 @@ export class ServiceAddressRetentionTable {
       this.#replacements.delete(key)
       this.#set(key, { addresses })
     }
-    const getAgeMs = ({ releasedAtMs }: AddressRetentionRecord) =>
+    const getAgeMs = ({ releasedAtMs }: IpsRetainedForService) =>
       releasedAtMs === undefined ? -1 : nowMs - releasedAtMs
     let bytes = 0
     for (const [key, record] of [...this.#records].sort(([, a], [, b]) => getAgeMs(a) - getAgeMs(b))) {
-      bytes += formatAddressRetentionRecord(key, record).length
+      bytes += formatIpsRetainedForService(key, record).length
       const isExpired = getAgeMs(record) >= this.retentionMs
-      if (!isExpired && bytes <= maxAddressRetentionConfigMapBytes) continue
+      if (!isExpired && bytes <= maxRetainedServiceIpsConfigMapBytes) continue
       if (!isExpired) this.evictions++
       this.#set(key, undefined)
     }
@@ -123,7 +123,7 @@ export class ServiceAddressRetentionTable {
     }
   }
 
-  #set(key: ServiceKey, record: AddressRetentionRecord | undefined): void {
+  #set(key: ServiceKey, record: IpsRetainedForService | undefined): void {
     const previous = this.#records.get(key)
     if (this.retentionMs === 0 || isDeepStrictEqual(previous, record)) return
     this.revision++

@@ -1,16 +1,16 @@
 import { omitUndefined } from "../../common/omit-undefined.ts"
-import type { EndpointSliceEntry, EndpointFacts, ServiceFacts } from "../../config/facts.ts"
+import type { EndpointSliceEntry, ServiceEndpoints, ParsedService } from "../../config/facts.ts"
 import { hasNoSelectorsOrMatchesAny } from "../../config/selector.ts"
 import type { BGPAdvertisement, ValidatedAddressPool } from "../../config/snapshot.ts"
 import { getIpFamily, type Ip } from "../../protocols/ip.ts"
 import { toEnclosingPrefix } from "../../protocols/prefix.ts"
 import type { AdvertisedRoute } from "./route.ts"
-import type { Verdict } from "../verdict.ts"
+import type { DecisionWithReasons } from "../verdict.ts"
 import type { SpeakerClusterView } from "./cluster-view.ts"
 import { hasLocalTrafficPolicy, isEndpointReady, listEndpointNodes, listServingEndpoints } from "./endpoints.ts"
 import {
   describeNodeIneligibleReason,
-  type NodeIneligibleReason,
+  type ReasonNodeCannotAnnounce,
   findNodeIneligibleReason,
   withdrawalReasonByIneligibility,
 } from "./node-eligibility.ts"
@@ -31,7 +31,7 @@ export type BgpAnnouncementReason =
       readonly attribute: Attribute
       readonly between: readonly [AttributeValue, AttributeValue]
     }
-  | { readonly rule: "node-ineligible"; readonly reason: NodeIneligibleReason }
+  | { readonly rule: "node-ineligible"; readonly reason: ReasonNodeCannotAnnounce }
   | { readonly rule: "no-local-endpoints" }
   | { readonly rule: "only-terminating-endpoints"; readonly readyOn: string }
   | { readonly rule: "no-endpoints" }
@@ -55,12 +55,12 @@ interface AttributeValue {
  * sessions does not matter. If the node does not advertise, the reason is the first requirement that is not met.
  */
 export function decideBgpAnnouncement(
-  service: ServiceFacts,
+  service: ParsedService,
   ips: readonly Ip[],
   pool: ValidatedAddressPool,
-  endpoints: EndpointFacts | undefined,
+  endpoints: ServiceEndpoints | undefined,
   view: SpeakerClusterView,
-): Verdict<BgpAnnouncementDecision, BgpAnnouncementReason> {
+): DecisionWithReasons<BgpAnnouncementDecision, BgpAnnouncementReason> {
   const me = view.nodeName
   const covering = pool.bgpAdvertisements.filter(({ nodes }) => nodes.has(me))
   if (covering.length === 0) return withhold("notOwner", { rule: "no-advertisement-covers-node" })
@@ -136,7 +136,7 @@ function findReplacementNode(
 function withhold(
   reason: WithdrawalReason,
   cause: BgpAnnouncementReason,
-): Verdict<BgpAnnouncementDecision, BgpAnnouncementReason> {
+): DecisionWithReasons<BgpAnnouncementDecision, BgpAnnouncementReason> {
   return { decision: { kind: "withhold", reason }, reasons: [cause] }
 }
 

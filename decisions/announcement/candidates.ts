@@ -1,36 +1,36 @@
-import type { EndpointFacts, ServiceFacts, ServiceKey } from "../../config/facts.ts"
+import type { ServiceEndpoints, ParsedService, ServiceKey } from "../../config/facts.ts"
 import { hasNoSelectorsOrMatchesAny } from "../../config/selector.ts"
 import type { L2Advertisement } from "../../config/snapshot.ts"
 import type { Ip } from "../../protocols/ip.ts"
 import type { SpeakerClusterView } from "./cluster-view.ts"
 import { isLinkDownForAddress } from "./down-links.ts"
 import { mergeAdvertisementInterfaces } from "./interfaces.ts"
-import type { ExtraLayer2ElectionCriteria } from "./election.ts"
+import type { ElectionPolicyRankingCriteria } from "./election.ts"
 import { countLocalEndpoints, hasLocalTrafficPolicy, type LocalEndpointCounts } from "./endpoints.ts"
 import {
   describeNodeIneligibleReason,
-  isIneligibleReasonIgnoredByMetallb,
-  type NodeIneligibleReason,
+  wouldMetallbStillElectNode,
+  type ReasonNodeCannotAnnounce,
   findNodeIneligibleReason,
 } from "./node-eligibility.ts"
 import {
-  describeSubnetAwareExclusionReason,
+  describeNodeSubnetMismatch,
   type ServiceLayer2ElectionPolicies,
   resolveLayer2ElectionPolicies,
-  type SubnetAwareExclusionReason,
-  findSubnetAwareExclusionReason,
+  type NodeSubnetMismatch,
+  findNodeSubnetMismatch,
 } from "./policies.ts"
 
 /** The reason why a node cannot be elected to announce a Service by layer 2. */
-export type ElectionExclusionReason =
-  | NodeIneligibleReason
+export type ReasonNodeCannotBeLayer2Leader =
+  | ReasonNodeCannotAnnounce
   | "not-a-member"
   | "not-covered"
   | "no-local-endpoint"
   | "address-of-other-node"
   | "link-down"
   | "drain-unsupported"
-  | SubnetAwareExclusionReason
+  | NodeSubnetMismatch
 
 /** The inputs of the election that chooses the node that answers ARP and NDP for a Service. */
 export interface Layer2ElectionContext {
@@ -41,7 +41,7 @@ export interface Layer2ElectionContext {
   /** The endpoints per node. Undefined unless `externalTrafficPolicy` is Local. */
   readonly local: LocalEndpointCounts | undefined
   /** Makes the election prefer nodes with a ready local endpoint. Empty while any MetalLB speaker runs, for compatibility. */
-  readonly preferred: Pick<ExtraLayer2ElectionCriteria, "local">
+  readonly preferred: Pick<ElectionPolicyRankingCriteria, "local">
   /**
    * The node whose own IP address is also an address of the Service. Only that node can win the layer 2 election. Undefined while
    * any MetalLB speaker is running, because elections then use only MetalLB's rules.
@@ -70,10 +70,10 @@ export interface Layer2ElectionOptions {
 
 /** Collects the inputs of a Service's election. `advertisements` are those that select the Service. */
 export function buildLayer2ElectionContext(
-  service: ServiceFacts,
+  service: ParsedService,
   ips: readonly [Ip, ...Ip[]],
   advertisements: readonly L2Advertisement[],
-  endpoints: EndpointFacts | undefined,
+  endpoints: ServiceEndpoints | undefined,
   view: SpeakerClusterView,
   shared?: SharedAddressElectionInput,
 ): Layer2ElectionContext {
@@ -96,7 +96,7 @@ export function buildLayer2ElectionContext(
 
 /** Returns the advertisements of a pool that select the Service. */
 export const selectL2AdvertisementsForService = (
-  service: ServiceFacts,
+  service: ParsedService,
   poolAdvertisements: readonly L2Advertisement[],
 ): readonly L2Advertisement[] =>
   poolAdvertisements.filter(({ serviceSelectors }) => hasNoSelectorsOrMatchesAny(serviceSelectors, service.labels))
@@ -109,7 +109,7 @@ const sharingAnnotations = ["metallb.io/allow-shared-ip", "metallb.universe.tf/a
  */
 export const findAdvertisementBlockingSharedIp = (
   advertisements: readonly L2Advertisement[],
-  service: ServiceFacts,
+  service: ParsedService,
 ): L2Advertisement | undefined =>
   sharingAnnotations.some((name) => Object.hasOwn(service.annotations, name))
     ? advertisements.find(({ serviceSelectors }) => serviceSelectors.length > 0)
@@ -133,11 +133,11 @@ export function listNodesInLayer2Election(
 }
 
 /** Returns the reason why a node cannot be elected to announce the Service by layer 2, or undefined if it can be elected. */
-export function findElectionExclusion(
+export function findReasonNodeCannotBeLayer2Leader(
   node: string,
   context: Layer2ElectionContext,
   speakers: ReadonlySet<string> | "off",
-): ElectionExclusionReason | undefined {
+): ReasonNodeCannotBeLayer2Leader | undefined {
   // This node always counts as a member, even before gossip lists it.
   if (speakers !== "off" && !speakers.has(node) && node !== context.view.nodeName) return "not-a-member"
   return findExclusionReasonIgnoringLiveness(node, context)
@@ -147,7 +147,7 @@ export function findElectionExclusion(
 export function findExclusionReasonIgnoringLiveness(
   node: string,
   context: Layer2ElectionContext,
-): ElectionExclusionReason | undefined {
+): ReasonNodeCannotBeLayer2Leader | undefined {
   const reason = findNodeExclusion(node, context)
   const { speakers } = context.view
   if (reason !== undefined || typeof speakers === "string" || !hasLostLink(node, context)) return reason
@@ -171,26 +171,26 @@ function hasLostLink(node: string, { ips, advertisements, view }: Layer2Election
   )
 }
 
-function findNodeExclusion(node: string, context: Layer2ElectionContext): ElectionExclusionReason | undefined {
+function findNodeExclusion(node: string, context: Layer2ElectionContext): ReasonNodeCannotBeLayer2Leader | undefined {
   const { ips, advertisements, policies, view } = context
   const ineligibleReason = findNodeIneligibleReason(view, node)
-  const metallbReason = findExclusionReasonByMetallbRules(node, context)
+  const metallbReason = findReasonMetallbWouldNotElectNode(node, context)
   if (metallbReason !== undefined) return metallbReason
   if (context.owner !== undefined && context.owner !== node) return "address-of-other-node"
   if (policies === undefined) return ineligibleReason
   const outside = advertisements
     .filter(({ nodes }) => nodes.has(node))
-    .map((advertisement) => findSubnetAwareExclusionReason(advertisement, node, ips, policies))
+    .map((advertisement) => findNodeSubnetMismatch(advertisement, node, ips, policies))
   return outside.includes(undefined) ? ineligibleReason : outside[0]
 }
 
 /** Returns the reason why MetalLB's rules exclude a node, or undefined. These rules are checked before Troupe's. */
-export function findExclusionReasonByMetallbRules(
+export function findReasonMetallbWouldNotElectNode(
   node: string,
   { advertisements, local, view }: Layer2ElectionContext,
-): "not-covered" | "no-local-endpoint" | NodeIneligibleReason | undefined {
+): "not-covered" | "no-local-endpoint" | ReasonNodeCannotAnnounce | undefined {
   const ineligibleReason = findNodeIneligibleReason(view, node)
-  if (ineligibleReason !== undefined && !isIneligibleReasonIgnoredByMetallb(ineligibleReason)) return ineligibleReason
+  if (ineligibleReason !== undefined && !wouldMetallbStillElectNode(ineligibleReason)) return ineligibleReason
   if (!advertisements.some(({ nodes }) => nodes.has(node))) return "not-covered"
   return local?.isRequired === true && !local.byNode.has(node) ? "no-local-endpoint" : undefined
 }
@@ -201,8 +201,8 @@ export function computeNodePreferenceScore(node: string, advertisements: readonl
 }
 
 /** Describes why a node cannot be elected to announce a Service by layer 2. */
-export function describeElectionExclusion(reason: ElectionExclusionReason): string {
-  if (typeof reason === "object") return describeSubnetAwareExclusionReason(reason)
+export function describeElectionExclusion(reason: ReasonNodeCannotBeLayer2Leader): string {
+  if (typeof reason === "object") return describeNodeSubnetMismatch(reason)
   switch (reason) {
     case "not-a-member":
       return "its speaker is not a live gossip member"
@@ -232,5 +232,5 @@ export const filterAdvertisementsBySubnet = (
   { ips, policies, view }: Layer2ElectionContext,
 ) =>
   advertisements.filter(
-    (advertisement) => findSubnetAwareExclusionReason(advertisement, view.nodeName, ips, policies) === undefined,
+    (advertisement) => findNodeSubnetMismatch(advertisement, view.nodeName, ips, policies) === undefined,
   )

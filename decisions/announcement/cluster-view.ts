@@ -1,5 +1,5 @@
 import type { DownInterfacesAndUnreachableSubnets } from "../../cluster/node-meta.ts"
-import type { NodeFacts } from "../../config/facts.ts"
+import type { ParsedNode } from "../../config/facts.ts"
 import type { ConfigurationSnapshot } from "../../config/snapshot.ts"
 import type { Layer2ElectionPolicyInputs } from "./policies.ts"
 
@@ -8,7 +8,7 @@ export interface SpeakerClusterView {
   /** The node on which this speaker runs. */
   readonly nodeName: string
   readonly snapshot: ConfigurationSnapshot
-  readonly nodes: ReadonlyMap<string, NodeFacts>
+  readonly nodes: ReadonlyMap<string, ParsedNode>
   /**
    * The nodes whose speaker is alive according to gossip, even if it is suspected to have failed. `off` means that gossip is
    * disabled, so every Node counts as alive. `unknown` means that gossip has not listed its members yet, so no election is held.

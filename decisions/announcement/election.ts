@@ -20,7 +20,7 @@ export interface RankedElectionCandidate {
 }
 
 /** Troupe's own criteria for ranking nodes in a layer 2 election. They outweigh MetalLB's preference score and hash. */
-export interface ExtraLayer2ElectionCriteria {
+export interface ElectionPolicyRankingCriteria {
   readonly local?: LocalEndpointCounts
   /** The sequence number of each node's claim to the address, by node name. The election policy `sticky` prefers the highest. */
   readonly claims?: ReadonlyMap<string, number>
@@ -36,7 +36,7 @@ export function rankElectionCandidates(
   nodes: Iterable<string>,
   ip: Ip,
   getScore: (node: string) => number,
-  extraCriteria: ExtraLayer2ElectionCriteria = {},
+  extraCriteria: ElectionPolicyRankingCriteria = {},
 ): readonly RankedElectionCandidate[] {
   return [...new Set(nodes)]
     .map((node) => toRankedElectionCandidate(node, ip, getScore(node), extraCriteria))
@@ -48,7 +48,7 @@ export function toRankedElectionCandidate(
   node: string,
   ip: Ip,
   score: number,
-  { local, claims, spread }: ExtraLayer2ElectionCriteria,
+  { local, claims, spread }: ElectionPolicyRankingCriteria,
 ): RankedElectionCandidate {
   const ranked: { -readonly [Field in keyof RankedElectionCandidate]: RankedElectionCandidate[Field] } = {
     node,

@@ -1,11 +1,11 @@
-import type { ElectionExclusionReason } from "./candidates.ts"
+import type { ReasonNodeCannotBeLayer2Leader } from "./candidates.ts"
 import type { Layer2AnnouncementReason } from "./layer2-reasons.ts"
-import { isIneligibleNodeStillOperational, type NodeIneligibleReason } from "./node-eligibility.ts"
+import { canNodeAnswerUntilReplaced, type ReasonNodeCannotAnnounce } from "./node-eligibility.ts"
 
 /** A node in a layer 2 election. If the node cannot be elected, this includes the reason. */
 export interface NodeLayer2ElectionEligibility {
   readonly node: string
-  readonly reason: ElectionExclusionReason | undefined
+  readonly reason: ReasonNodeCannotBeLayer2Leader | undefined
 }
 
 /**
@@ -32,7 +32,7 @@ export function selectElectionCandidates(
     incompatibleNodes.length === 0 || drained.size === 0 ? undefined : findLeader([...eligible, ...drained.keys()])
   const drainReason = first === undefined ? undefined : drained.get(first)
   if (first === undefined || drainReason === undefined) return { candidates: eligible, reasons: listExclusions() }
-  if (incompatibleNodes.length === eligible.length && isIneligibleNodeStillOperational(drainReason)) {
+  if (incompatibleNodes.length === eligible.length && canNodeAnswerUntilReplaced(drainReason)) {
     return {
       candidates: [first],
       reasons: [...listExclusions(first), { rule: "drain-waits", node: first, for: incompatibleNodes }],
@@ -51,5 +51,5 @@ export function selectElectionCandidates(
  * Returns true if `reason` excludes a node from Troupe's layer 2 elections but not from MetalLB's. A speaker shutdown excludes
  * the node from both, because MetalLB notices the shutdown through gossip.
  */
-const isIgnoredByMetallb = (reason: ElectionExclusionReason | undefined): reason is NodeIneligibleReason =>
+const isIgnoredByMetallb = (reason: ReasonNodeCannotBeLayer2Leader | undefined): reason is ReasonNodeCannotAnnounce =>
   reason === "drain-taint" || reason === "drain-command" || reason === "out-of-service"

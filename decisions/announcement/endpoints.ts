@@ -1,4 +1,4 @@
-import type { EndpointSliceEntry, EndpointFacts, ServiceFacts } from "../../config/facts.ts"
+import type { EndpointSliceEntry, ServiceEndpoints, ParsedService } from "../../config/facts.ts"
 
 /**
  * Returns true if an endpoint is ready or serving. With `publishNotReadyAddresses`, an endpoint can be ready without being
@@ -8,7 +8,7 @@ export const isEndpointReadyOrServing = (endpoint: EndpointSliceEntry): boolean 
   endpoint.ready !== false || endpoint.serving === true
 
 /** Returns the endpoints that are ready or serving. */
-export const listServingEndpoints = (endpoints: EndpointFacts | undefined): readonly EndpointSliceEntry[] =>
+export const listServingEndpoints = (endpoints: ServiceEndpoints | undefined): readonly EndpointSliceEntry[] =>
   endpoints?.endpoints.filter(isEndpointReadyOrServing) ?? []
 
 /** Returns the names of the nodes that have one of the endpoints. */
@@ -16,7 +16,7 @@ export const listEndpointNodes = (endpoints: readonly EndpointSliceEntry[]): Rea
   new Set(endpoints.flatMap(({ nodeName }) => (nodeName === undefined ? [] : [nodeName])))
 
 /** Returns true for `externalTrafficPolicy: Local`. */
-export const hasLocalTrafficPolicy = (service: ServiceFacts): boolean => service.externalTrafficPolicy === "Local"
+export const hasLocalTrafficPolicy = (service: ParsedService): boolean => service.externalTrafficPolicy === "Local"
 
 /** Returns true if the endpoint's `ready` condition is true or unset. */
 export const isEndpointReady = (endpoint: EndpointSliceEntry): boolean => endpoint.ready !== false
@@ -33,7 +33,7 @@ export interface LocalEndpointCounts {
 
 /** Counts, per node, the Services with `externalTrafficPolicy: Local` that it can serve. */
 export function countLocalEndpoints(
-  group: readonly { readonly service: ServiceFacts; readonly endpoints: EndpointFacts | undefined }[],
+  group: readonly { readonly service: ParsedService; readonly endpoints: ServiceEndpoints | undefined }[],
 ): LocalEndpointCounts {
   const local = group.filter(({ service }) => hasLocalTrafficPolicy(service))
   const byNode = new Map<string, { serving: number; ready: number }>()

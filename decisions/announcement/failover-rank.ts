@@ -1,5 +1,5 @@
 import { omitUndefined } from "../../common/omit-undefined.ts"
-import type { EndpointFacts, ServiceFacts } from "../../config/facts.ts"
+import type { ServiceEndpoints, ParsedService } from "../../config/facts.ts"
 import type { L2Advertisement } from "../../config/snapshot.ts"
 import type { Ip } from "../../protocols/ip.ts"
 import {
@@ -12,9 +12,9 @@ import {
   filterAdvertisementsBySubnet,
 } from "./candidates.ts"
 import type { SpeakerClusterView } from "./cluster-view.ts"
-import { type ExtraLayer2ElectionCriteria, rankElectionCandidates } from "./election.ts"
+import { type ElectionPolicyRankingCriteria, rankElectionCandidates } from "./election.ts"
 import { mergeAdvertisementInterfaces } from "./interfaces.ts"
-import { getExtraLayer2ElectionCriteria } from "./policies.ts"
+import { getElectionPolicyRankingCriteria } from "./policies.ts"
 import type { AnnouncementDecision } from "./service.ts"
 
 /** This node's rank in the layer 2 election for a Service, computed as if all nodes were alive. */
@@ -41,22 +41,22 @@ export interface LocalNodeLayer2FailoverRank {
 }
 
 /** A node is a failover standby for an address only if at most this many live speakers outrank it. */
-export const maxLiveSpeakersOutrankingStandby = 4
+export const maxStandbyNodesPerAddress = 4
 /**
  * The maximum number of dead speakers in the list of nodes that rank above this node in a layer 2 election. The list includes
  * them because a speaker that gossip considers dead may only be unreachable, and may still announce the address.
  */
-export const maxDeadSpeakersInFailoverRanking = 16
+export const maxDeadSpeakersTrackedPerAddress = 16
 
 /**
  * Computes this node's rank in the election as if all speakers were alive. Fast failover uses the rank to choose the node that
  * takes over before gossip has detected a failure. Returns undefined if this node is not a candidate.
  */
 export function computeOwnLayer2FailoverRank(
-  service: ServiceFacts,
+  service: ParsedService,
   { ips: all, layer2Ips: ips = all, layer2 }: Extract<AnnouncementDecision, { kind: "considered" }>,
   poolAdvertisements: readonly L2Advertisement[],
-  endpoints: EndpointFacts | undefined,
+  endpoints: ServiceEndpoints | undefined,
   view: SpeakerClusterView,
   scope: Layer2ElectionOptions = {},
 ): LocalNodeLayer2FailoverRank | undefined {
@@ -75,11 +75,11 @@ export function computeOwnLayer2FailoverRank(
   const listEligible = (clusterView: SpeakerClusterView): readonly string[] =>
     nodes.filter((node) => findExclusionReasonIgnoringLiveness(node, { ...context, view: clusterView }) === undefined)
   const eligible = listEligible(view)
-  const precedence = getExtraLayer2ElectionCriteria(election.ip, policies)
+  const precedence = getElectionPolicyRankingCriteria(election.ip, policies)
   const { claims, spread } = precedence
 
   const getScore = (node: string) => computeNodePreferenceScore(node, advertisements)
-  const rank = (criteria: ExtraLayer2ElectionCriteria, among = eligible): readonly string[] =>
+  const rank = (criteria: ElectionPolicyRankingCriteria, among = eligible): readonly string[] =>
     rankElectionCandidates(among, election.ip, getScore, { ...preferred, ...criteria }).map(({ node }) => node)
   // Unlike the layer 2 election, the failover order includes dead speakers. If no speaker is dead, reuse the election's order.
   const elected = election.candidates.map(({ node }) => node)
@@ -88,7 +88,7 @@ export function computeOwnLayer2FailoverRank(
   const inElection = listAhead(order, me, speakers)
   // Also rank the nodes as a speaker that is cut off from gossip would. That ranking ignores this node's claim to the address
   // under the election policy `sticky`, and uses only the node that the policy `spread` ranks first.
-  const withoutOwnClaim: ExtraLayer2ElectionCriteria = omitUndefined({
+  const withoutOwnClaim: ElectionPolicyRankingCriteria = omitUndefined({
     spread: spread?.slice(0, 1),
     claims: claims && new Map([...claims].filter(([node]) => node !== me)),
   })
@@ -109,7 +109,7 @@ export function computeOwnLayer2FailoverRank(
     ips: scope.shared?.ips ?? ips,
     interfaces: mergeAdvertisementInterfaces(filterAdvertisementsBySubnet(listCovering(me), context)),
     ahead,
-    isDistant: elected.indexOf(me) > maxLiveSpeakersOutrankingStandby || undefined,
+    isDistant: elected.indexOf(me) > maxStandbyNodesPerAddress || undefined,
     interfacesOf: limited.length > 0 ? Object.fromEntries(limited) : undefined,
     aheadWithStaleGossip: aheadWithStaleGossip.length > 0 ? aheadWithStaleGossip : undefined,
     sticky: policies?.isSticky ? { isDefaultLeader: rank(omitUndefined({ spread }))[0] === me } : undefined,
@@ -119,8 +119,8 @@ export function computeOwnLayer2FailoverRank(
 function listAhead(order: readonly string[], self: string, liveMembers: ReadonlySet<string>): readonly string[] {
   let [alive, dead] = [0, 0]
   return order.slice(0, order.indexOf(self)).filter((node) => {
-    if (alive > maxLiveSpeakersOutrankingStandby) return false
-    if (!liveMembers.has(node)) return dead++ < maxDeadSpeakersInFailoverRanking
+    if (alive > maxStandbyNodesPerAddress) return false
+    if (!liveMembers.has(node)) return dead++ < maxDeadSpeakersTrackedPerAddress
     alive++
     return true
   })

@@ -1,7 +1,7 @@
 import type { Ip } from "../../protocols/ip.ts"
-import { describeElectionExclusion, type ElectionExclusionReason } from "./candidates.ts"
+import { describeElectionExclusion, type ReasonNodeCannotBeLayer2Leader } from "./candidates.ts"
 import type { RankedElectionCandidate } from "./election.ts"
-import { describeLayer2ElectionPolicyReason, type Layer2ElectionPolicyReason } from "./policies.ts"
+import { describeLayer2ElectionPolicyReason, type EffectOfPolicyOnLayer2Election } from "./policies.ts"
 
 /** One reason why a node does or does not answer ARP and NDP for a Service. */
 export type Layer2AnnouncementReason =
@@ -10,7 +10,7 @@ export type Layer2AnnouncementReason =
   | { readonly rule: "shared-ip-with-service-selector"; readonly advertisement: string }
   | { readonly rule: "no-advertisement-covers-node"; readonly advertisements: readonly string[] }
   | { readonly rule: "members-unknown" }
-  | { readonly rule: "candidate-excluded"; readonly node: string; readonly reason: ElectionExclusionReason }
+  | { readonly rule: "candidate-excluded"; readonly node: string; readonly reason: ReasonNodeCannotBeLayer2Leader }
   /** `node` is drained but keeps announcing the address, because some speakers lack drain support. `for` lists their nodes. */
   | { readonly rule: "drain-waits"; readonly node: string; readonly for: readonly string[] }
   | { readonly rule: "no-candidates" }
@@ -24,7 +24,7 @@ export type Layer2AnnouncementReason =
   | { readonly rule: "election"; readonly ip: Ip; readonly candidates: readonly RankedElectionCandidate[] }
   | { readonly rule: "interfaces"; readonly interfaces: "all" | readonly string[] }
   | { readonly rule: "interfaces-missing"; readonly interfaces: readonly string[] }
-  | Layer2ElectionPolicyReason
+  | EffectOfPolicyOnLayer2Election
 
 /** Describes one reason why a node does or does not answer ARP and NDP for a Service. */
 export function describeLayer2AnnouncementReason(reason: Layer2AnnouncementReason): string {

@@ -1,16 +1,16 @@
-import type { EndpointFacts, ServiceFacts } from "../../config/facts.ts"
+import type { ServiceEndpoints, ParsedService } from "../../config/facts.ts"
 import type { L2Advertisement } from "../../config/snapshot.ts"
 import type { Ip } from "../../protocols/ip.ts"
-import type { Verdict } from "../verdict.ts"
+import type { DecisionWithReasons } from "../verdict.ts"
 import {
   selectL2AdvertisementsForService,
   listNodesInLayer2Election,
-  type ElectionExclusionReason,
+  type ReasonNodeCannotBeLayer2Leader,
   type Layer2ElectionOptions,
   buildLayer2ElectionContext,
   computeNodePreferenceScore,
   findAdvertisementBlockingSharedIp,
-  findElectionExclusion,
+  findReasonNodeCannotBeLayer2Leader,
   filterAdvertisementsBySubnet,
 } from "./candidates.ts"
 import type { SpeakerClusterView } from "./cluster-view.ts"
@@ -20,16 +20,16 @@ import { hasLocalTrafficPolicy, listEndpointNodes, listServingEndpoints } from "
 import { mergeAdvertisementInterfaces, areAllWantedInterfacesMissing } from "./interfaces.ts"
 import type { Layer2AnnouncementReason } from "./layer2-reasons.ts"
 import {
-  isIneligibleNodeStillOperational,
-  isIneligibleReasonIgnoredByMetallb,
-  type NodeIneligibleReason,
+  canNodeAnswerUntilReplaced,
+  wouldMetallbStillElectNode,
+  type ReasonNodeCannotAnnounce,
   findNodeIneligibleReason,
   withdrawalReasonByIneligibility,
 } from "./node-eligibility.ts"
 import {
   resolveLayer2ElectionPolicies,
   explainLeaderChoiceByElectionPolicy,
-  getExtraLayer2ElectionCriteria,
+  getElectionPolicyRankingCriteria,
 } from "./policies.ts"
 import type { WithdrawalReason } from "./withdrawal.ts"
 
@@ -50,13 +50,13 @@ export type Layer2AnnouncementDecision =
  * met. The election uses all advertisements that select the Service, so that all speakers compute the same candidates.
  */
 export function decideLayer2Announcement(
-  service: ServiceFacts,
+  service: ParsedService,
   ips: readonly [Ip, ...Ip[]],
   poolAdvertisements: readonly L2Advertisement[],
-  endpoints: EndpointFacts | undefined,
+  endpoints: ServiceEndpoints | undefined,
   view: SpeakerClusterView,
   scope: Layer2ElectionOptions = {},
-): Verdict<Layer2AnnouncementDecision, Layer2AnnouncementReason> {
+): DecisionWithReasons<Layer2AnnouncementDecision, Layer2AnnouncementReason> {
   const me = view.nodeName
   const serving = listServingEndpoints(endpoints)
   if (serving.length === 0) return withhold("notOwner", { rule: "no-endpoints" })
@@ -83,12 +83,15 @@ export function decideLayer2Announcement(
   const { shared } = scope
   const context = buildLayer2ElectionContext(service, ips, advertisements, endpoints, view, shared)
   const [ip] = context.ips
-  const precedence = { ...context.preferred, ...getExtraLayer2ElectionCriteria(ip, policies) }
+  const precedence = { ...context.preferred, ...getElectionPolicyRankingCriteria(ip, policies) }
   const rank = (nodes: readonly string[]) =>
     rankElectionCandidates(nodes, ip, (node) => computeNodePreferenceScore(node, advertisements), precedence)
   const { speakers } = view
   const checked = listNodesInLayer2Election(view, speakers, scope).map(
-    (node): NodeLayer2ElectionEligibility => ({ node, reason: findElectionExclusion(node, context, speakers) }),
+    (node): NodeLayer2ElectionEligibility => ({
+      node,
+      reason: findReasonNodeCannotBeLayer2Leader(node, context, speakers),
+    }),
   )
   const { candidates, reasons } = selectElectionCandidates(
     checked,
@@ -100,7 +103,7 @@ export function decideLayer2Announcement(
   if (services !== undefined) reasons.push({ rule: "shared-address", services })
   const own = findNodeIneligibleReason(view, me)
   const withdrawal =
-    own !== undefined && isIneligibleReasonIgnoredByMetallb(own) ? withdrawalReasonByIneligibility[own] : "notOwner"
+    own !== undefined && wouldMetallbStillElectNode(own) ? withdrawalReasonByIneligibility[own] : "notOwner"
   if (candidates.length === 0) return withhold(withdrawal, ...reasons, { rule: "no-candidates" })
 
   const ranked = rank(candidates)
@@ -131,7 +134,7 @@ export function decideLayer2Announcement(
 /** Returns the elected node, or undefined if no election was held. */
 export const findLayer2Leader = ({
   reasons,
-}: Verdict<Layer2AnnouncementDecision, Layer2AnnouncementReason>): string | undefined =>
+}: DecisionWithReasons<Layer2AnnouncementDecision, Layer2AnnouncementReason>): string | undefined =>
   reasons.find((reason) => reason.rule === "election")?.candidates[0]?.node
 
 /**
@@ -139,19 +142,19 @@ export const findLayer2Leader = ({
  * this node cannot keep answering ARP and NDP until the takeover.
  */
 export function findNodeToHandAddressTo(
-  verdict: Verdict<Layer2AnnouncementDecision, Layer2AnnouncementReason>,
+  verdict: DecisionWithReasons<Layer2AnnouncementDecision, Layer2AnnouncementReason>,
   nodeName: string,
 ): string | undefined {
   const leader = findLayer2Leader(verdict)
   if (leader === undefined || leader === nodeName) return undefined
   const own = verdict.reasons.find((reason) => reason.rule === "candidate-excluded" && reason.node === nodeName)
   if (own?.rule !== "candidate-excluded") return leader
-  return isIneligibleReason(own.reason) && isIneligibleNodeStillOperational(own.reason) ? leader : undefined
+  return isIneligibleReason(own.reason) && canNodeAnswerUntilReplaced(own.reason) ? leader : undefined
 }
 
 /** Returns true if this node is excluded from the layer 2 election by a drain, the out-of-service taint or a shutdown. */
 export function isExcludedOnlyByDrain(
-  { reasons }: Verdict<Layer2AnnouncementDecision, Layer2AnnouncementReason>,
+  { reasons }: DecisionWithReasons<Layer2AnnouncementDecision, Layer2AnnouncementReason>,
   nodeName: string,
 ): boolean {
   return reasons.some(
@@ -159,16 +162,16 @@ export function isExcludedOnlyByDrain(
       reason.rule === "candidate-excluded" &&
       reason.node === nodeName &&
       isIneligibleReason(reason.reason) &&
-      isIneligibleReasonIgnoredByMetallb(reason.reason),
+      wouldMetallbStillElectNode(reason.reason),
   )
 }
 
-const isIneligibleReason = (reason: ElectionExclusionReason): reason is NodeIneligibleReason =>
+const isIneligibleReason = (reason: ReasonNodeCannotBeLayer2Leader): reason is ReasonNodeCannotAnnounce =>
   typeof reason === "string" && Object.hasOwn(withdrawalReasonByIneligibility, reason)
 
 function withhold(
   reason: WithdrawalReason,
   ...reasons: readonly Layer2AnnouncementReason[]
-): Verdict<Layer2AnnouncementDecision, Layer2AnnouncementReason> {
+): DecisionWithReasons<Layer2AnnouncementDecision, Layer2AnnouncementReason> {
   return { decision: { kind: "withhold", reason }, reasons }
 }

@@ -1,5 +1,5 @@
 import { apiGroup } from "../../common/api-group.ts"
-import type { NodeFacts } from "../../config/facts.ts"
+import type { ParsedNode } from "../../config/facts.ts"
 import type { SpeakerClusterView } from "./cluster-view.ts"
 import type { WithdrawalReason } from "./withdrawal.ts"
 
@@ -12,7 +12,7 @@ const outOfServiceTaint = "node.kubernetes.io/out-of-service"
 export const drainTaint = `${apiGroup}/drain`
 
 /** The reason why a node may not announce any Service. */
-export type NodeIneligibleReason =
+export type ReasonNodeCannotAnnounce =
   | "network-unavailable"
   | "exclude-label"
   | "out-of-service"
@@ -23,7 +23,7 @@ export type NodeIneligibleReason =
 type NodesView = Pick<SpeakerClusterView, "nodes" | "nodeName" | "ignoreExcludeLoadBalancer" | "drained" | "leaving">
 
 /** Returns the reason why a node may not announce any Service, or undefined. An unknown Node is eligible. */
-export function findNodeIneligibleReason(view: NodesView, node: string): NodeIneligibleReason | undefined {
+export function findNodeIneligibleReason(view: NodesView, node: string): ReasonNodeCannotAnnounce | undefined {
   const facts = view.nodes.get(node)
   if (facts?.networkUnavailable === true) return "network-unavailable"
   if (
@@ -39,23 +39,23 @@ export function findNodeIneligibleReason(view: NodesView, node: string): NodeIne
   return undefined
 }
 
-const isTainted = (facts: NodeFacts | undefined, taint: string): boolean =>
+const isTainted = (facts: ParsedNode | undefined, taint: string): boolean =>
   facts?.taints?.some(({ key }) => key === taint) === true
 
 /** Returns true if the node has the drain or out-of-service taint. MetalLB ignores both. */
-export const hasDrainingTaint = (facts: NodeFacts): boolean =>
+export const hasDrainingTaint = (facts: ParsedNode): boolean =>
   isTainted(facts, outOfServiceTaint) || isTainted(facts, drainTaint)
 
 /** Returns true if MetalLB has no such reason for ineligibility, so that its speakers would still elect the node. */
-export const isIneligibleReasonIgnoredByMetallb = (reason: NodeIneligibleReason): boolean =>
+export const wouldMetallbStillElectNode = (reason: ReasonNodeCannotAnnounce): boolean =>
   reason !== "network-unavailable" && reason !== "exclude-label"
 
 /** Returns true if a node that is ineligible for this reason still works, and can answer until another takes over. */
-export const isIneligibleNodeStillOperational = (reason: NodeIneligibleReason): boolean =>
+export const canNodeAnswerUntilReplaced = (reason: ReasonNodeCannotAnnounce): boolean =>
   reason !== "network-unavailable" && reason !== "out-of-service"
 
 /** Maps each reason why a node may not announce Services to the reason that is logged when it withdraws an announcement. */
-export const withdrawalReasonByIneligibility: Readonly<Record<NodeIneligibleReason, WithdrawalReason>> = {
+export const withdrawalReasonByIneligibility: Readonly<Record<ReasonNodeCannotAnnounce, WithdrawalReason>> = {
   "network-unavailable": "nodeNetworkUnavailable",
   "exclude-label": "nodeLabeledExcludeBalancers",
   "out-of-service": "nodeOutOfService",
@@ -65,7 +65,7 @@ export const withdrawalReasonByIneligibility: Readonly<Record<NodeIneligibleReas
 }
 
 /** Formats the reason as a clause about the node, such as "its speaker is stopping". */
-export function describeNodeIneligibleReason(reason: NodeIneligibleReason): string {
+export function describeNodeIneligibleReason(reason: ReasonNodeCannotAnnounce): string {
   switch (reason) {
     case "network-unavailable":
       return "its condition NetworkUnavailable is True"

@@ -1,11 +1,11 @@
 import { omitUndefined } from "../../common/omit-undefined.ts"
-import { hashIpAddress, hashInterfaceName, type NodeMeta } from "../../cluster/node-meta.ts"
+import { hashIpAddress, hashInterfaceName, type GossipNodeMeta } from "../../cluster/node-meta.ts"
 import type { Layer2ElectionPolicy } from "../../config/election-policy.ts"
 import type { L2Advertisement } from "../../config/snapshot.ts"
 import type { Ip } from "../../protocols/ip.ts"
 import { parsePrefix, type Prefix, prefixContains } from "../../protocols/prefix.ts"
-import type { ExtraLayer2ElectionCriteria } from "./election.ts"
-import type { NodeAssignmentBySpreadPolicy } from "./spread.ts"
+import type { ElectionPolicyRankingCriteria } from "./election.ts"
+import type { AddressSpreadOverNodes } from "./spread.ts"
 
 /** The data that the election policies `sticky`, `spread` and `subnet-aware` need. All speakers get the same data by gossip. */
 export type Layer2ElectionPolicyInputs =
@@ -17,7 +17,7 @@ export type Layer2ElectionPolicyInputs =
        * sequence number of each claim, keyed by `hashIpAddress` and then by node.
        */
       readonly claims: ReadonlyMap<number, ReadonlyMap<string, number>>
-      readonly spread: NodeAssignmentBySpreadPolicy
+      readonly spread: AddressSpreadOverNodes
     }
   /** The election policies, such as `sticky`, are off. Either a speaker does not support them, or fast failover is off. */
   | { readonly kind: "off"; readonly reason: string }
@@ -30,7 +30,7 @@ export interface NodeSubnets {
 }
 
 /** How an election policy, such as `sticky` or `spread`, affected the election, or why it had no effect. */
-export type Layer2ElectionPolicyReason =
+export type EffectOfPolicyOnLayer2Election =
   | { readonly rule: "policies-off"; readonly policies: readonly Layer2ElectionPolicy[]; readonly reason: string }
   /** Policies such as `sticky` have an unknown effect: they need gossip data, which `troupe explain` and `troupe plan` lack. */
   | { readonly rule: "policies-unknown"; readonly policies: readonly Layer2ElectionPolicy[] }
@@ -44,7 +44,7 @@ export type Layer2ElectionPolicyReason =
   | { readonly rule: "spread"; readonly ip: Ip; readonly node: string; readonly has: number; readonly of: number }
 
 /** The reason why the election policy `subnet-aware` excludes a node from announcing an address. */
-export type SubnetAwareExclusionReason =
+export type NodeSubnetMismatch =
   | { readonly kind: "not-in-subnet"; readonly ip: Ip; readonly interfaces: "all" | readonly string[] }
   | { readonly kind: "subnets-unknown" }
 
@@ -64,7 +64,7 @@ export function resolveLayer2ElectionPolicies(
   facts: Layer2ElectionPolicyInputs | undefined,
 ): {
   readonly policies: ServiceLayer2ElectionPolicies | undefined
-  readonly reasons: readonly Layer2ElectionPolicyReason[]
+  readonly reasons: readonly EffectOfPolicyOnLayer2Election[]
 } {
   const named = [...new Set(advertisements.flatMap(({ election }) => election ?? []))].sort()
   if (named.length === 0) return { policies: undefined, reasons: [] }
@@ -72,7 +72,7 @@ export function resolveLayer2ElectionPolicies(
   if (facts.kind === "off") {
     return { policies: undefined, reasons: [{ rule: "policies-off", policies: named, reason: facts.reason }] }
   }
-  const reasons: Layer2ElectionPolicyReason[] = []
+  const reasons: EffectOfPolicyOnLayer2Election[] = []
   const isSetByAll = (policy: Layer2ElectionPolicy): boolean => {
     if (!named.includes(policy)) return false
     const without = advertisements.filter(({ election }) => election?.includes(policy) !== true)
@@ -87,10 +87,10 @@ export function resolveLayer2ElectionPolicies(
  * Returns the data by which the layer 2 election policies rank the nodes for an address. The policy `sticky` uses the nodes'
  * claims to the address, and the policy `spread` uses a precomputed order of nodes.
  */
-export function getExtraLayer2ElectionCriteria(
+export function getElectionPolicyRankingCriteria(
   ip: Ip,
   policies: ServiceLayer2ElectionPolicies | undefined,
-): ExtraLayer2ElectionCriteria {
+): ElectionPolicyRankingCriteria {
   if (policies === undefined) return {}
   const { facts } = policies
   const claims = policies.isSticky ? facts.claims.get(hashIpAddress(ip)) : undefined
@@ -103,7 +103,7 @@ export function explainLeaderChoiceByElectionPolicy(
   ip: Ip,
   leader: { readonly node: string; readonly claim?: number; readonly place?: number } | undefined,
   policies: ServiceLayer2ElectionPolicies | undefined,
-): readonly Layer2ElectionPolicyReason[] {
+): readonly EffectOfPolicyOnLayer2Election[] {
   if (leader === undefined || policies === undefined) return []
   const { node, claim, place } = leader
   if (claim !== undefined) return [{ rule: "kept", ip, node, epoch: claim }]
@@ -113,12 +113,12 @@ export function explainLeaderChoiceByElectionPolicy(
 }
 
 /** Returns why an L2Advertisement's election policy `subnet-aware` excludes the node, or undefined if it does not. */
-export function findSubnetAwareExclusionReason(
+export function findNodeSubnetMismatch(
   { election, interfaces }: L2Advertisement,
   node: string,
   ips: readonly Ip[],
   policies: ServiceLayer2ElectionPolicies | undefined,
-): SubnetAwareExclusionReason | undefined {
+): NodeSubnetMismatch | undefined {
   if (policies === undefined || election?.includes("subnet-aware") !== true) return undefined
   const subnets = policies.facts.subnets.get(node)
   if (subnets === undefined) return { kind: "subnets-unknown" }
@@ -133,8 +133,8 @@ export function findSubnetAwareExclusionReason(
 
 /** Builds the inputs of the election policies from the metadata that all speakers publish by gossip. */
 export function buildLayer2ElectionPolicyInputs(
-  gossipMetadataByNode: ReadonlyMap<string, NodeMeta>,
-  spread: NodeAssignmentBySpreadPolicy,
+  gossipMetadataByNode: ReadonlyMap<string, GossipNodeMeta>,
+  spread: AddressSpreadOverNodes,
 ): Layer2ElectionPolicyInputs {
   const claims = new Map<number, Map<string, number>>()
   const subnets = new Map<string, NodeSubnets>()
@@ -159,13 +159,14 @@ const rules: readonly string[] = [
   "policy-not-shared",
   "kept",
   "spread",
-] satisfies readonly Layer2ElectionPolicyReason["rule"][]
+] satisfies readonly EffectOfPolicyOnLayer2Election["rule"][]
 /** Returns true if `reason` describes how an election policy, such as `sticky` or `spread`, affected a layer 2 election. */
-export const isLayer2ElectionPolicyReason = (reason: { readonly rule: string }): reason is Layer2ElectionPolicyReason =>
-  rules.includes(reason.rule)
+export const isLayer2ElectionPolicyReason = (reason: {
+  readonly rule: string
+}): reason is EffectOfPolicyOnLayer2Election => rules.includes(reason.rule)
 
 /** Describes how an election policy, such as `sticky` or `spread`, affected an election. */
-export function describeLayer2ElectionPolicyReason(reason: Layer2ElectionPolicyReason): string {
+export function describeLayer2ElectionPolicyReason(reason: EffectOfPolicyOnLayer2Election): string {
   switch (reason.rule) {
     case "policies-off":
       return `election policy ${reason.policies.join(", ")} is off: ${reason.reason}`
@@ -181,7 +182,7 @@ export function describeLayer2ElectionPolicyReason(reason: Layer2ElectionPolicyR
 }
 
 /** Describes why the election policy `subnet-aware` excludes a node. The text does not name the node. */
-export function describeSubnetAwareExclusionReason(mismatch: SubnetAwareExclusionReason): string {
+export function describeNodeSubnetMismatch(mismatch: NodeSubnetMismatch): string {
   if (mismatch.kind === "subnets-unknown") return "the node's speaker has not published the node's subnets yet"
   const { ip, interfaces } = mismatch
   const subject = interfaces === "all" ? "no interface" : `none of the interfaces ${interfaces.join(", ")}`

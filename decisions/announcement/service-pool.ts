@@ -4,7 +4,7 @@ import { getIpFamily, type Ip } from "../../protocols/ip.ts"
 import { prefixContains } from "../../protocols/prefix.ts"
 
 /** The pool of a Service. If the Service has addresses from pools `a` and `b`, this is a merged pool named `a,b`. */
-export interface EffectivePoolOfService extends ValidatedAddressPool {
+export interface PoolContainingServiceAddresses extends ValidatedAddressPool {
   /** The only address to announce by layer 2. Set if the Service has addresses from two pools and just one pool uses layer 2. */
   readonly layer2Ips?: readonly [Ip]
 }
@@ -17,7 +17,7 @@ export function findPoolForServiceAddresses(
   ips: readonly Ip[],
   { pools }: ConfigurationSnapshot,
   labels: Readonly<Record<string, string>>,
-): EffectivePoolOfService | undefined {
+): PoolContainingServiceAddresses | undefined {
   const parts = ips.flatMap((ip) => {
     const pool = pools.values().find(({ blocks }) => blocks.some((block) => prefixContains(block, ip)))
     return pool === undefined ? [] : { ip, pool }

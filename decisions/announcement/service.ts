@@ -1,8 +1,8 @@
 import { omitUndefined } from "../../common/omit-undefined.ts"
-import type { EndpointFacts, ServiceFacts } from "../../config/facts.ts"
+import type { ServiceEndpoints, ParsedService } from "../../config/facts.ts"
 import type { ValidatedAddressPool } from "../../config/snapshot.ts"
 import { type Ip, parseIp } from "../../protocols/ip.ts"
-import type { Verdict } from "../verdict.ts"
+import type { DecisionWithReasons } from "../verdict.ts"
 import { type BgpAnnouncementDecision, type BgpAnnouncementReason, decideBgpAnnouncement } from "./bgp.ts"
 import type { Layer2ElectionOptions } from "./candidates.ts"
 import type { SpeakerClusterView } from "./cluster-view.ts"
@@ -20,8 +20,8 @@ export type AnnouncementDecision =
       readonly ips: readonly Ip[]
       /** The addresses to announce by layer 2, if only one of the Service's two pools uses layer 2. The default is `ips`. */
       readonly layer2Ips?: readonly Ip[]
-      readonly bgp: Verdict<BgpAnnouncementDecision, BgpAnnouncementReason>
-      readonly layer2: Verdict<Layer2AnnouncementDecision, Layer2AnnouncementReason>
+      readonly bgp: DecisionWithReasons<BgpAnnouncementDecision, BgpAnnouncementReason>
+      readonly layer2: DecisionWithReasons<Layer2AnnouncementDecision, Layer2AnnouncementReason>
     }
   /** The Service is not announced by any protocol. */
   | { readonly kind: "stopped"; readonly reason: WithdrawalReason }
@@ -39,12 +39,12 @@ export type BgpAndLayer2DecisionReason =
   | { readonly rule: "pool"; readonly pool: string; readonly ips: readonly Ip[] }
 
 /** Whether and how a node announces a Service, together with the reasons. */
-export type ServiceAnnouncementVerdict = Verdict<AnnouncementDecision, BgpAndLayer2DecisionReason>
+export type ServiceAnnouncementVerdict = DecisionWithReasons<AnnouncementDecision, BgpAndLayer2DecisionReason>
 
 /** Decides whether this node announces a Service by BGP and by layer 2. `service` is undefined if it was deleted. */
 export function decideServiceAnnouncement(
-  service: ServiceFacts | undefined,
-  endpoints: EndpointFacts | undefined,
+  service: ParsedService | undefined,
+  endpoints: ServiceEndpoints | undefined,
   view: SpeakerClusterView,
   electionOptions: Layer2ElectionOptions = {},
 ): ServiceAnnouncementVerdict {
@@ -87,7 +87,7 @@ export function decideServiceAnnouncement(
 
 /** Returns a managed Service's pool and the IPs to announce by layer 2. Undefined unless all its IPs are valid and in a pool. */
 export function findLayer2AddressesAndPool(
-  service: ServiceFacts,
+  service: ParsedService,
   { snapshot, loadBalancerClass }: SpeakerClusterView,
 ): { readonly ips: readonly [Ip, ...Ip[]]; readonly pool: ValidatedAddressPool } | undefined {
   if (service.type !== "LoadBalancer" || !matchesLoadBalancerClass(service, loadBalancerClass)) return undefined
@@ -98,7 +98,7 @@ export function findLayer2AddressesAndPool(
 }
 
 /** Returns true if the Service has this load-balancer class. Undefined matches a Service without a class. */
-export const matchesLoadBalancerClass = (service: ServiceFacts, ownClass: string | undefined): boolean =>
+export const matchesLoadBalancerClass = (service: ParsedService, ownClass: string | undefined): boolean =>
   service.loadBalancerClass === ownClass
 
 function stop(reason: WithdrawalReason, cause: BgpAndLayer2DecisionReason): ServiceAnnouncementVerdict {

@@ -1,4 +1,4 @@
-import type { EndpointFacts, ServiceFacts, ServiceKey } from "../../config/facts.ts"
+import type { ServiceEndpoints, ParsedService, ServiceKey } from "../../config/facts.ts"
 import type { Ip } from "../../protocols/ip.ts"
 import {
   selectL2AdvertisementsForService,
@@ -11,8 +11,8 @@ import { findLayer2AddressesAndPool } from "./service.ts"
 
 /** A Service with its endpoints, which are undefined if it has no EndpointSlice. */
 export interface ServiceWithEndpoints {
-  readonly service: ServiceFacts
-  readonly endpoints: EndpointFacts | undefined
+  readonly service: ParsedService
+  readonly endpoints: ServiceEndpoints | undefined
 }
 
 const maxNamedServices = 5

@@ -1,5 +1,5 @@
 import { omitUndefined } from "../../common/omit-undefined.ts"
-import type { EndpointFacts, ServiceFacts } from "../../config/facts.ts"
+import type { ServiceEndpoints, ParsedService } from "../../config/facts.ts"
 import {
   selectL2AdvertisementsForService,
   type Layer2ElectionContext,
@@ -10,9 +10,9 @@ import {
 } from "./candidates.ts"
 import type { SpeakerClusterView } from "./cluster-view.ts"
 import { compareElectionCandidates, type RankedElectionCandidate, toRankedElectionCandidate } from "./election.ts"
-import { getExtraLayer2ElectionCriteria } from "./policies.ts"
+import { getElectionPolicyRankingCriteria } from "./policies.ts"
 import { findLayer2AddressesAndPool } from "./service.ts"
-import { maxDeadSpeakersInFailoverRanking, maxLiveSpeakersOutrankingStandby } from "./failover-rank.ts"
+import { maxDeadSpeakersTrackedPerAddress, maxStandbyNodesPerAddress } from "./failover-rank.ts"
 
 /**
  * The few best-ranked nodes in a layer 2 election of a large cluster. An election among them gives the same leader and standbys
@@ -27,8 +27,8 @@ export interface TopLayer2ElectionCandidates {
 
 /** The Service, endpoints and cluster state from which a speaker elects the node that announces the Service. */
 export interface Layer2ElectionInput {
-  readonly service: ServiceFacts | undefined
-  readonly endpoints: EndpointFacts | undefined
+  readonly service: ParsedService | undefined
+  readonly endpoints: ServiceEndpoints | undefined
   readonly view: SpeakerClusterView
   readonly shared?: SharedAddressElectionInput | undefined
 }
@@ -51,17 +51,16 @@ export function selectTopLayer2ElectionCandidates(input: Layer2ElectionInput): T
   const considered = speakers === "off" ? nodes.keys() : (speakerNodes ?? speakers.union(nodes))
   for (const node of context.local?.isRequired === true ? context.local.byNode.keys() : considered) {
     const ranked = rankNode(context, node)
-    if (!isBefore(ranked, candidates[maxLiveSpeakersOutrankingStandby]) || !doesNodeHaveSpeaker(node, input.view))
-      continue
+    if (!isBefore(ranked, candidates[maxStandbyNodesPerAddress]) || !doesNodeHaveSpeaker(node, input.view)) continue
     const reason = findExclusionReasonIgnoringLiveness(node, context)
-    if (reason === "drain-command") insert(drained, ranked, maxDeadSpeakersInFailoverRanking)
+    if (reason === "drain-command") insert(drained, ranked, maxDeadSpeakersTrackedPerAddress)
     else if (reason !== undefined) continue
-    else if (speakers === "off" || speakers.has(node)) insert(candidates, ranked, maxLiveSpeakersOutrankingStandby + 1)
-    else insert(dead, ranked, maxDeadSpeakersInFailoverRanking)
+    else if (speakers === "off" || speakers.has(node)) insert(candidates, ranked, maxStandbyNodesPerAddress + 1)
+    else insert(dead, ranked, maxDeadSpeakersTrackedPerAddress)
   }
-  const cutoff = candidates[maxLiveSpeakersOutrankingStandby]
+  const cutoff = candidates[maxStandbyNodesPerAddress]
   const listed = [...candidates, ...[...dead, ...drained].filter((ranked) => isBefore(ranked, cutoff))]
-  const { claims, spread = [] } = getExtraLayer2ElectionCriteria(context.ips[0], context.policies)
+  const { claims, spread = [] } = getElectionPolicyRankingCriteria(context.ips[0], context.policies)
   const names = new Set([nodeName, ...listed.map(({ node }) => node), ...(claims?.keys() ?? []), ...spread])
   return omitUndefined({ nodes: [...names].sort(), cutoff })
 }

@@ -6,7 +6,7 @@ import { type ImageLayerFile, buildLayerTar } from "./layer.ts"
 import { fetchNpmFiles } from "./npm-package.ts"
 import { type OciPlatform, type SinglePlatformOciImage, writeOciArchive } from "./oci.ts"
 import {
-  bundleTroupeProgram,
+  bundleJavaScriptForImage,
   imageEntrypoint,
   fetchNativeFfiAddonFiles,
   nodeJsArchitectureNames,
@@ -42,7 +42,7 @@ export async function buildContainerImage(
   targetPlatforms: readonly OciPlatform[] = supportedImagePlatforms,
   name = getImageName(),
 ): Promise<BuiltContainerImage> {
-  const program = [...(await bundleTroupeProgram(project)), ...buildImageLauncherScripts()]
+  const program = [...(await bundleJavaScriptForImage(project)), ...buildImageLauncherScripts()]
   const images: SinglePlatformOciImage[] = []
   for (const platform of targetPlatforms) {
     images.push({

@@ -72,7 +72,7 @@ const nodeModules: Plugin = {
 }
 
 /** Bundles Troupe and its libraries, which saves 60 MB over running the sources. Identifiers are kept for stack traces. */
-export async function bundleTroupeProgram(project: string): Promise<ImageLayerFile[]> {
+export async function bundleJavaScriptForImage(project: string): Promise<ImageLayerFile[]> {
   const options = {
     absWorkingDir: project,
     outdir: bundleDirectory,

@@ -4,7 +4,7 @@ import { promisify } from "node:util"
 import { gzip } from "node:zlib"
 import { parse } from "yaml"
 import { type ImageLayerFile, buildLayerTar } from "../image/layer.ts"
-import { bundleTroupeProgram, imageLicensesFilePath } from "../image/program.ts"
+import { bundleJavaScriptForImage, imageLicensesFilePath } from "../image/program.ts"
 import { placeholderImageRepository } from "../image/repository.ts"
 
 interface Package {
@@ -91,7 +91,7 @@ export async function buildCliNpmPackage(project: string): Promise<Buffer> {
       content: Buffer.from(content),
       isExecutable: programs.includes(file),
     })),
-    ...(await bundleTroupeProgram(project)).map((file) => ({
+    ...(await bundleJavaScriptForImage(project)).map((file) => ({
       ...file,
       path: `package/${file.path === imageLicensesFilePath ? "THIRD-PARTY-LICENSES.txt" : file.path}`,
     })),

@@ -2,12 +2,12 @@ import { readFileSync, writeFileSync } from "node:fs"
 import path from "node:path"
 import { omitUndefined } from "../../common/omit-undefined.ts"
 import { getObjectAt, asString } from "../../kubernetes/client/json.ts"
-import { labInstallNamespace } from "../../lab/objects.ts"
+import { testLabInstallNamespace } from "../../lab/objects.ts"
 import type { KubernetesApiCall } from "../roles.ts"
 
 const policyFile = "audit-policy.json"
 const logFile = "audit.log"
-const accountPrefix = `system:serviceaccount:${labInstallNamespace}:`
+const accountPrefix = `system:serviceaccount:${testLabInstallNamespace}:`
 
 /** Writes the audit policy into the API server's directory, and returns the flags that enable it. */
 export function prepareApiServerAuditFlags(directory: string): readonly string[] {

@@ -10,11 +10,11 @@ import type { FailureCauseExplanation, DiagnosisFinding, ServiceDiagnosticCheck 
 import { findCompetingStatusWriter } from "../flapping.ts"
 import { findResourceInWrongNamespace } from "../misplaced.ts"
 import { buildFailedCheck, buildPassedCheck } from "../checks.ts"
-import type { DiagnosisInput } from "../input.ts"
+import type { ServiceDiagnosisInput } from "../input.ts"
 import { listServiceAddresses, formatList, deduplicate, selectSingularOrPlural } from "../text.ts"
 
 /** Checks that the Service has usable addresses, and explains why the controller assigns none. */
-export function checkAddressAssignment(input: DiagnosisInput): readonly ServiceDiagnosticCheck[] {
+export function checkAddressAssignment(input: ServiceDiagnosisInput): readonly ServiceDiagnosticCheck[] {
   const { allocation } = input
   const conflict = findCompetingStatusWriter(input)
   if (conflict !== undefined) return [buildFailedCheck({}, conflict)]
@@ -29,7 +29,7 @@ export function checkAddressAssignment(input: DiagnosisInput): readonly ServiceD
 
 /** Checks whether the address belongs to a node. Such an address works only while that node announces the Service. */
 function checkNodeAddress(
-  { nodes, pool, announced, installNamespace }: DiagnosisInput,
+  { nodes, pool, announced, installNamespace }: ServiceDiagnosisInput,
   address: string,
 ): ServiceDiagnosticCheck {
   const owner = nodes
@@ -58,7 +58,7 @@ function checkNodeAddress(
 
 const effect = "has no address"
 
-function explainInvalidPools({ installNamespace }: DiagnosisInput, errors: readonly string[]): DiagnosisFinding {
+function explainInvalidPools({ installNamespace }: ServiceDiagnosisInput, errors: readonly string[]): DiagnosisFinding {
   return {
     cause: "pools-invalid",
     effect,
@@ -70,7 +70,7 @@ function explainInvalidPools({ installNamespace }: DiagnosisInput, errors: reado
 }
 
 function explainUnwrittenStatus(
-  { installNamespace, controller }: DiagnosisInput,
+  { installNamespace, controller }: ServiceDiagnosisInput,
   wanted: readonly string[],
 ): DiagnosisFinding {
   const measured = `the controller should have assigned ${formatList(wanted)}, but the Service's status has no address`
@@ -100,7 +100,7 @@ function explainUnwrittenStatus(
   }
 }
 
-function explainUnassigned(input: DiagnosisInput, reasons: readonly AllocationReason[]): DiagnosisFinding {
+function explainUnassigned(input: ServiceDiagnosisInput, reasons: readonly AllocationReason[]): DiagnosisFinding {
   const last = reasons.findLast(({ kind }) => kind !== "pool-skipped")
   const explanation = last === undefined ? undefined : explainReason(input, last, reasons)
   const skipped = reasons.filter((reason) => reason.kind === "pool-skipped")
@@ -119,7 +119,7 @@ function explainUnassigned(input: DiagnosisInput, reasons: readonly AllocationRe
 }
 
 function explainReason(
-  input: DiagnosisInput,
+  input: ServiceDiagnosisInput,
   last: AllocationReason,
   reasons: readonly AllocationReason[],
 ): FailureCauseExplanation | undefined {
@@ -179,14 +179,14 @@ function explainReason(
   }
 }
 
-const explainInvalidRequest = ({ service }: DiagnosisInput): FailureCauseExplanation => ({
+const explainInvalidRequest = ({ service }: ServiceDiagnosisInput): FailureCauseExplanation => ({
   cause: "request-invalid",
   reason: "the Service's address request is invalid",
   fix: [{ text: "Correct the request", run: `kubectl -n ${service.namespace} edit service ${service.name}` }],
 })
 
 /** Explains why a requested address or pool was refused. */
-function explainRefusal(input: DiagnosisInput, refusal: AddressAllocationError): FailureCauseExplanation {
+function explainRefusal(input: ServiceDiagnosisInput, refusal: AddressAllocationError): FailureCauseExplanation {
   const { installNamespace, service } = input
   const edit = `kubectl -n ${service.namespace} edit service ${service.name}`
   switch (refusal.kind) {
@@ -287,7 +287,7 @@ function explainRefusal(input: DiagnosisInput, refusal: AddressAllocationError):
 
 /** Explains why the pools have no address for the Service: they are full, or they have no range of a required IP family. */
 function explainExhaustedPools(
-  { installNamespace, pools, service }: DiagnosisInput,
+  { installNamespace, pools, service }: ServiceDiagnosisInput,
   refusals: readonly Extract<AddressAllocationError, { kind: "pool-exhausted" }>[],
 ): FailureCauseExplanation {
   const lacking = refusals.map(({ pool, wanted }) => {
@@ -317,7 +317,7 @@ function explainExhaustedPools(
 }
 
 /** Explains why no pool assigned an address automatically. */
-function explainNoPool(input: DiagnosisInput, reasons: readonly AllocationReason[]): FailureCauseExplanation {
+function explainNoPool(input: ServiceDiagnosisInput, reasons: readonly AllocationReason[]): FailureCauseExplanation {
   const skipped = reasons.filter((reason) => reason.kind === "pool-skipped")
   const full = skipped.flatMap(({ cause }) =>
     cause !== "auto-assign-off" && cause.kind === "pool-exhausted" ? [cause] : [],

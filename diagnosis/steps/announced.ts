@@ -1,6 +1,6 @@
 import { serviceReachableCondition } from "../../decisions/service-conditions.ts"
 import type { ServiceDiagnosticCheck } from "../diagnosis.ts"
-import type { DiagnosisInput } from "../input.ts"
+import type { ServiceDiagnosisInput } from "../input.ts"
 import type { DiagnosisProbePlan } from "../plan.ts"
 import { buildFailedCheck, buildPassedCheck } from "../checks.ts"
 import { listServiceAddresses, formatList, describeUnreachableAddresses, deduplicate } from "../text.ts"
@@ -11,7 +11,7 @@ import { explainBgpSessionDownCondition, explainBgpSessionsDown } from "./sessio
 
 /** Checks that a node announces the Service. Layer 2 and BGP must both work, because they serve different clients. */
 export function checkServiceAnnounced(
-  input: DiagnosisInput,
+  input: ServiceDiagnosisInput,
   plan: DiagnosisProbePlan,
 ): readonly ServiceDiagnosticCheck[] {
   const { layer2, bgp, verdicts } = input.announced
@@ -37,7 +37,7 @@ export function checkServiceAnnounced(
   ]
 }
 
-function checkSessions(input: DiagnosisInput, { nextHops }: DiagnosisProbePlan): ServiceDiagnosticCheck {
+function checkSessions(input: ServiceDiagnosisInput, { nextHops }: DiagnosisProbePlan): ServiceDiagnosticCheck {
   const { sessions = [], service, announced } = input
   const [first] = sessions
   if (nextHops.length === 0 && first !== undefined) return buildFailedCheck({}, explainBgpSessionsDown(input, first))

@@ -1,6 +1,6 @@
 import type { FailureCauseExplanation, DiagnosisFinding } from "../diagnosis.ts"
 import { getNeighborProtocol } from "../summary-line.ts"
-import type { DiagnosisInput } from "../input.ts"
+import type { ServiceDiagnosisInput } from "../input.ts"
 import type { ObservedArpNdpReply } from "../observations.ts"
 import { getDataCollectedByDiagnosticProbe } from "../checks.ts"
 import { listNodeInterfaces } from "../subnets.ts"
@@ -9,7 +9,7 @@ import type { NeighborResolutionAttempt } from "./unanswered.ts"
 
 /** Finds a host other than the announcing node that answers ARP or NDP for the address. */
 export function findAddressConflict(
-  input: DiagnosisInput,
+  input: ServiceDiagnosisInput,
   leader: string,
   resolutions: readonly NeighborResolutionAttempt[],
 ): DiagnosisFinding | undefined {
@@ -31,7 +31,7 @@ export function findAddressConflict(
   }
 }
 
-function explainOtherHost(input: DiagnosisInput, address: string, mac: string): FailureCauseExplanation {
+function explainOtherHost(input: ServiceDiagnosisInput, address: string, mac: string): FailureCauseExplanation {
   const neighbors = input.speakers.flatMap(
     (node) => getDataCollectedByDiagnosticProbe(input, node, "interfaces")?.neighbors ?? [],
   )
@@ -55,7 +55,7 @@ function explainOtherHost(input: DiagnosisInput, address: string, mac: string): 
 }
 
 function explainOtherNode(
-  input: DiagnosisInput,
+  input: ServiceDiagnosisInput,
   address: string,
   other: string,
   leader: string,

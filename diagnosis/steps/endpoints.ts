@@ -1,5 +1,5 @@
 import type { DiagnosisFinding, ServiceDiagnosticCheck } from "../diagnosis.ts"
-import type { DiagnosisInput } from "../input.ts"
+import type { ServiceDiagnosisInput } from "../input.ts"
 import type { EndpointConnectionResult } from "../observations.ts"
 import type { DiagnosisProbePlan } from "../plan.ts"
 import {
@@ -20,8 +20,8 @@ import {
 } from "../text.ts"
 
 /** Checks that each announcing node can connect to each endpoint that it forwards to, on each TCP target port. */
-export function checkEndpoints(
-  input: DiagnosisInput,
+export function checkEndpointConnectivity(
+  input: ServiceDiagnosisInput,
   { announcers }: DiagnosisProbePlan,
 ): readonly ServiceDiagnosticCheck[] {
   const { ports, externalTrafficPolicy } = input.service
@@ -56,7 +56,7 @@ export function checkEndpoints(
 }
 
 function explainEndpointFailure(
-  input: DiagnosisInput,
+  input: ServiceDiagnosisInput,
   from: string,
   port: number,
   all: readonly EndpointConnectionResult[],

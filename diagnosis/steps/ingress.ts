@@ -5,7 +5,7 @@ import type {
   ServiceDiagnosticCheck,
   DiagnosticCheckTarget,
 } from "../diagnosis.ts"
-import type { DiagnosisInput } from "../input.ts"
+import type { ServiceDiagnosisInput } from "../input.ts"
 import type { PortProbeResult, ServicePort } from "../observations.ts"
 import type { DiagnosisProbePlan } from "../plan.ts"
 import {
@@ -15,7 +15,7 @@ import {
   buildPassedCheck,
   getDataCollectedByDiagnosticProbe,
   buildInconclusiveCheck,
-  buildUntestableFromClusterResult,
+  buildCannotBeTestedResult,
 } from "../checks.ts"
 import { findInterfacesInSubnet, listNodeInterfaces, isSameIpFamily, findSubnet } from "../subnets.ts"
 import {
@@ -41,13 +41,13 @@ interface Path {
 }
 
 /** Returns true if `loadBalancerSourceRanges` admits the source. As in kube-proxy, only ranges of the same IP family count. */
-function isAllowed({ sourceRanges }: DiagnosisInput, source: string): boolean {
+function isAllowed({ sourceRanges }: ServiceDiagnosisInput, source: string): boolean {
   const ranges = sourceRanges.filter((range) => isSameIpFamily(range, source))
   return ranges.length === 0 || findSubnet(source, ranges) !== undefined
 }
 
 /** Checks that `loadBalancerSourceRanges` admits the client that the user named. */
-export function checkLoadBalancerSourceRanges(input: DiagnosisInput): readonly ServiceDiagnosticCheck[] {
+export function checkLoadBalancerSourceRanges(input: ServiceDiagnosisInput): readonly ServiceDiagnosticCheck[] {
   const { client, sourceRanges, service } = input
   if (client === undefined || isAllowed(input, client)) return []
   return [
@@ -68,7 +68,7 @@ export function checkLoadBalancerSourceRanges(input: DiagnosisInput): readonly S
 
 /** Checks each port of each address on each announcing node and through each router. */
 export function checkServicePortsReachable(
-  input: DiagnosisInput,
+  input: ServiceDiagnosisInput,
   plan: DiagnosisProbePlan,
 ): readonly ServiceDiagnosticCheck[] {
   const { leader, resolvers, nextHops } = plan
@@ -79,7 +79,7 @@ export function checkServicePortsReachable(
     const untestable = "traffic to a node that has no other node on its layer 2 segment"
     if (probers.length === 0)
       return [
-        buildUntestableFromClusterResult(
+        buildCannotBeTestedResult(
           subject,
           untestable,
           `${node} cannot be probed because no other node is on its segment`,
@@ -116,15 +116,15 @@ export function checkServicePortsReachable(
 
 const describePath = ({ kind, name }: Path): string => `${kind === "router" ? "through" : "on"} ${name}`
 
-function checkPort(input: DiagnosisInput, path: Path, { protocol, port }: ServicePort): ServiceDiagnosticCheck {
+function checkPort(input: ServiceDiagnosisInput, path: Path, { protocol, port }: ServicePort): ServiceDiagnosticCheck {
   const subject = { ...path.subject, protocol, port }
   const [name, place] = [formatPorts([subject]), describePath(path)]
   if (protocol !== "TCP" && protocol !== "UDP")
-    return buildUntestableFromClusterResult(subject, name, `${protocol} is not probed`)
+    return buildCannotBeTestedResult(subject, name, `${protocol} is not probed`)
   const all = path.probes.filter((probe) => probe.protocol === protocol && probe.port === port)
   if (all.length === 0) return buildInconclusiveCheck(subject, `${name} was not probed ${place}`)
   const reportUntestable = (reason: string) =>
-    buildUntestableFromClusterResult(subject, `${name} (${reason})`, `${name} cannot be probed because ${reason}`)
+    buildCannotBeTestedResult(subject, `${name} (${reason})`, `${name} cannot be probed because ${reason}`)
   const sent = all.filter(({ source }) => source !== undefined)
   if (sent.length === 0)
     return reportUntestable("the probing nodes have no usable source address in the IP family of the Service's address")
@@ -134,20 +134,16 @@ function checkPort(input: DiagnosisInput, path: Path, { protocol, port }: Servic
   const bad = probes.find(({ outcome }) => outcome !== "accepted" && (protocol === "TCP" || outcome !== "silent"))
   if (bad !== undefined) return buildFailedCheck(subject, explainPortFailure(input, path, bad))
   if (protocol === "UDP")
-    return buildUntestableFromClusterResult(
-      subject,
-      name,
-      `${name} returned no ICMP error, so the port is open or filtered`,
-    )
+    return buildCannotBeTestedResult(subject, name, `${name} returned no ICMP error, so the port is open or filtered`)
   if (probes.length > 0) return buildPassedCheck(subject, `${name} accepts connections ${place}`)
-  return buildUntestableFromClusterResult(
+  return buildCannotBeTestedResult(
     subject,
     `connections ${place}`,
     `the Service port could not be tested because the router ${path.name} forwarded every test packet back to the sending node`,
   )
 }
 
-function explainPortFailure(input: DiagnosisInput, path: Path, probe: Probe): DiagnosisFinding {
+function explainPortFailure(input: ServiceDiagnosisInput, path: Path, probe: Probe): DiagnosisFinding {
   const { address, protocol, port, from, outcome, unreachable } = probe
   const { namespace, name: service } = input.service
   const [name, place] = [formatPorts([probe]), describePath(path)]
@@ -219,7 +215,7 @@ function explainPortFailure(input: DiagnosisInput, path: Path, probe: Probe): Di
  * only some work. Or the Service address may be outside the nodes' subnets.
  */
 function findSegmentProblem(
-  input: DiagnosisInput,
+  input: ServiceDiagnosisInput,
   { name: node, probes }: Path,
   probe: Probe,
 ): FailureCauseExplanation | undefined {

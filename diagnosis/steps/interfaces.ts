@@ -1,14 +1,14 @@
 import { ipFromNumber } from "../../protocols/ip.ts"
 import { getPrefixBounds } from "../../protocols/ip-range.ts"
 import type { FailureCauseExplanation, DiagnosisFinding } from "../diagnosis.ts"
-import type { DiagnosisInput } from "../input.ts"
+import type { ServiceDiagnosisInput } from "../input.ts"
 import type { ObservedInterface } from "../observations.ts"
 import { findInterfacesInSubnet, listNodeInterfaces, findAttachedSubnet } from "../subnets.ts"
 import { formatList, describeUnreachableAddresses } from "../text.ts"
 
 /** Checks the announcing node's network interfaces for a problem that keeps it from answering ARP or NDP for the address. */
 export function findInterfaceProblem(
-  input: DiagnosisInput,
+  input: ServiceDiagnosisInput,
   node: string,
   address: string,
 ): DiagnosisFinding | undefined {
@@ -17,7 +17,7 @@ export function findInterfaceProblem(
 }
 
 function explainBroadcastAddress(
-  input: DiagnosisInput,
+  input: ServiceDiagnosisInput,
   node: string,
   address: string,
 ): FailureCauseExplanation | undefined {
@@ -37,7 +37,7 @@ function explainBroadcastAddress(
 }
 
 function explainUnusableInterface(
-  input: DiagnosisInput,
+  input: ServiceDiagnosisInput,
   node: string,
   address: string,
 ): FailureCauseExplanation | undefined {
@@ -90,7 +90,7 @@ function explainUnusableInterface(
 
 /** Builds the finding for an elected node that has none of the interfaces in `names`. */
 export const buildMissingInterfaceFinding = (
-  { installNamespace }: DiagnosisInput,
+  { installNamespace }: ServiceDiagnosisInput,
   node: string,
   names: readonly string[],
 ): FailureCauseExplanation => ({

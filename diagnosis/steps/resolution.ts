@@ -1,8 +1,8 @@
 import { serviceReachableCondition } from "../../decisions/service-conditions.ts"
-import { listRecentArpNdpClients } from "../client.ts"
+import { listRecentArpNdpRequestSenders } from "../client.ts"
 import type { ServiceDiagnosticCheck } from "../diagnosis.ts"
 import { getNeighborProtocol } from "../summary-line.ts"
-import type { DiagnosisInput } from "../input.ts"
+import type { ServiceDiagnosisInput } from "../input.ts"
 import type { DiagnosisProbePlan } from "../plan.ts"
 import {
   buildFailedCheck,
@@ -10,7 +10,7 @@ import {
   buildPassedCheck,
   getDataCollectedByDiagnosticProbe,
   buildInconclusiveCheck,
-  buildUntestableFromClusterResult,
+  buildCannotBeTestedResult,
 } from "../checks.ts"
 import { findInterfacesInSubnet, listNodeInterfaces, findSubnet, findAttachedSubnet } from "../subnets.ts"
 import { listServiceAddresses, formatList, deduplicate, isProtocolApplicableToAddress } from "../text.ts"
@@ -18,14 +18,14 @@ import { findAddressConflict } from "./conflicts.ts"
 import { findInterfaceProblem } from "./interfaces.ts"
 import { explainNoLayer2Announcement } from "./unannounced/layer2.ts"
 import {
-  explainFalseReachableCondition,
+  explainWhyServiceIsUnreachable,
   type NeighborResolutionAttempt,
   explainUnansweredArpNdpRequests,
 } from "./unanswered.ts"
 
 /** Checks for each address that clients on its segment can resolve it by ARP or NDP. */
-export function checkNeighborResolution(
-  input: DiagnosisInput,
+export function checkArpNdpResolution(
+  input: ServiceDiagnosisInput,
   { leader, resolvers }: DiagnosisProbePlan,
 ): readonly ServiceDiagnosticCheck[] {
   return listServiceAddresses(input).flatMap((address) => {
@@ -46,7 +46,7 @@ export function checkNeighborResolution(
 const isAnswered = ({ byBroadcast }: NeighborResolutionAttempt): boolean => byBroadcast.replies.length > 0
 
 function checkLayer2(
-  input: DiagnosisInput,
+  input: ServiceDiagnosisInput,
   node: string,
   address: string,
   all: readonly NeighborResolutionAttempt[],
@@ -68,7 +68,7 @@ function checkLayer2(
             subject,
             `${protocol} was not tested because no other speaker on the segment responded`,
           )
-        : buildUntestableFromClusterResult(
+        : buildCannotBeTestedResult(
             subject,
             `whether a node that is alone on its segment answers ${protocol} requests`,
             `${protocol} cannot be tested because no other node is on the segment of ${node}`,
@@ -104,9 +104,13 @@ function checkLayer2(
  * Checks a Service address that is announced by layer 2 but lies outside the nodes' subnets. It is reachable only if other hosts
  * on the segment treat it as on-link. A recent ARP or NDP request for the address shows that a host does.
  */
-function checkForeignSubnet(input: DiagnosisInput, node: string, address: string): readonly ServiceDiagnosticCheck[] {
+function checkForeignSubnet(
+  input: ServiceDiagnosisInput,
+  node: string,
+  address: string,
+): readonly ServiceDiagnosticCheck[] {
   const { layer2, bgp } = input.announced
-  if (bgp.length > 0 || listRecentArpNdpClients(input).some((client) => client.address === address)) return []
+  if (bgp.length > 0 || listRecentArpNdpRequestSenders(input).some((client) => client.address === address)) return []
   const message = `pool ${input.pool?.name ?? ""} is outside all subnets of the nodes, and no client or router has sent an ${getNeighborProtocol(address)} request for the address recently`
   const isIntended = listNodeInterfaces(input, node).some(
     ({ name, addresses }) =>
@@ -116,7 +120,7 @@ function checkForeignSubnet(input: DiagnosisInput, node: string, address: string
   )
   return [
     isIntended
-      ? buildUntestableFromClusterResult({ address }, "whether the pool's subnet exists on the nodes' segment", message)
+      ? buildCannotBeTestedResult({ address }, "whether the pool's subnet exists on the nodes' segment", message)
       : buildInconclusiveCheck({ address }, message),
   ]
 }
@@ -125,7 +129,10 @@ function checkForeignSubnet(input: DiagnosisInput, node: string, address: string
  * Checks that an address that only BGP announces is not in the nodes' subnet. Clients in that subnet would use ARP or NDP instead
  * of the BGP route, and get no answer.
  */
-function checkBgpOnly(input: DiagnosisInput, resolution: NeighborResolutionAttempt): readonly ServiceDiagnosticCheck[] {
+function checkBgpOnly(
+  input: ServiceDiagnosisInput,
+  resolution: NeighborResolutionAttempt,
+): readonly ServiceDiagnosticCheck[] {
   const { address, node } = resolution
   const subnet = findAttachedSubnet(input, node, address)?.text
   if (subnet === undefined) return [buildCheckForIncompleteProbe(input, node, "interfaces", { address })]
@@ -166,12 +173,12 @@ function checkBgpOnly(input: DiagnosisInput, resolution: NeighborResolutionAttem
  * Returns a failed check if the Service's `Reachable` condition says that another node gets no ARP or NDP replies from the
  * announcing node. The diagnosis uses this check if it ran no network probes.
  */
-export function checkServiceReachableCondition(input: DiagnosisInput): readonly ServiceDiagnosticCheck[] {
+export function checkServiceReachableCondition(input: ServiceDiagnosisInput): readonly ServiceDiagnosticCheck[] {
   const condition = input.service.conditions?.[serviceReachableCondition.type]
   const node = input.announced.layer2?.node
   if (node === undefined || condition?.status !== serviceReachableCondition.status || condition.reason === "NoSession")
     return []
   const addresses = listServiceAddresses(input)
   const address = addresses.find((candidate) => condition.message.includes(` ${candidate}:`)) ?? addresses[0] ?? ""
-  return [buildFailedCheck({ address, node }, explainFalseReachableCondition(input, node, address, condition.reason))]
+  return [buildFailedCheck({ address, node }, explainWhyServiceIsUnreachable(input, node, address, condition.reason))]
 }

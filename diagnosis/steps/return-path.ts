@@ -1,10 +1,10 @@
 import { apiGroup } from "../../common/api-group.ts"
-import { type ClientForReturnPathCheck, selectClientForReturnPathCheck } from "../client.ts"
+import { type ExternalClientToRouteBackTo, selectClientForReturnPathCheck } from "../client.ts"
 import type { DiagnosisFinding, ServiceDiagnosticCheck } from "../diagnosis.ts"
-import type { DiagnosisInput } from "../input.ts"
+import type { ServiceDiagnosisInput } from "../input.ts"
 import type {
-  InboundInterfaceWithReturnRoutes,
-  ClientReturnPathObservation,
+  InterfaceWithRoutesBackToClients,
+  ObservedRoutesBackToClients,
   ReturnRouteToClientPrefix,
 } from "../observations.ts"
 import type { DiagnosisProbePlan } from "../plan.ts"
@@ -15,7 +15,7 @@ import {
   buildPassedCheck,
   getDataCollectedByDiagnosticProbe,
   buildInconclusiveCheck,
-  buildUntestableFromClusterResult,
+  buildCannotBeTestedResult,
 } from "../checks.ts"
 import { findInterfacesInSubnet, isSameIpFamily, findSubnet } from "../subnets.ts"
 import { listServiceAddresses, formatList, formatSysctlName } from "../text.ts"
@@ -23,8 +23,8 @@ import { listServiceAddresses, formatList, formatSysctlName } from "../text.ts"
 const outsidePath = "the path from outside clients"
 
 /** Checks that each announcing node accepts the client's packets and has a route back to the client. Covers IPv4 only. */
-export function checkReturnPath(
-  input: DiagnosisInput,
+export function checkRouteBackToClient(
+  input: ServiceDiagnosisInput,
   { announcers, leader }: DiagnosisProbePlan,
 ): readonly ServiceDiagnosticCheck[] {
   const client = selectClientForReturnPathCheck(input)
@@ -51,15 +51,15 @@ export function checkReturnPath(
     client === undefined
       ? "no client address is known for the return path check. Pass one with --from"
       : "the network path outside the cluster cannot be probed"
-  return [...checks, buildUntestableFromClusterResult({}, outsidePath, message)]
+  return [...checks, buildCannotBeTestedResult({}, outsidePath, message)]
 }
 
 /** Selects a node's interfaces that receive the Service's traffic: those in the subnet of its address or facing BGP peers. */
 function selectIngressLinks(
-  input: DiagnosisInput,
+  input: ServiceDiagnosisInput,
   node: string,
-  { arriving }: ClientReturnPathObservation,
-): readonly InboundInterfaceWithReturnRoutes[] {
+  { arriving }: ObservedRoutesBackToClients,
+): readonly InterfaceWithRoutesBackToClients[] {
   const { layer2, bgp } = input.announced
   const peers = bgp.flatMap((route) => (route.node === node ? route.peers : []))
   const routed = (getDataCollectedByDiagnosticProbe(input, node, "routers") ?? []).flatMap((probe) =>
@@ -76,13 +76,13 @@ function selectIngressLinks(
 }
 
 const findRoute = (
-  { sources }: InboundInterfaceWithReturnRoutes,
+  { sources }: InterfaceWithRoutesBackToClients,
   client: string,
 ): ReturnRouteToClientPrefix | undefined => sources.find(({ prefix }) => findSubnet(client, [prefix]) !== undefined)
 
 /** Returns true if strict reverse path filtering (`rp_filter`) on the node's interface drops packets from `source`. */
 export const isDroppedByRpFilter = (
-  input: DiagnosisInput,
+  input: ServiceDiagnosisInput,
   node: string,
   interfaceName: string,
   source: string,
@@ -92,13 +92,13 @@ export const isDroppedByRpFilter = (
   )
 
 function checkClient(
-  input: DiagnosisInput,
+  input: ServiceDiagnosisInput,
   node: string,
-  links: readonly InboundInterfaceWithReturnRoutes[],
-  { address, origin }: ClientForReturnPathCheck,
+  links: readonly InterfaceWithRoutesBackToClients[],
+  { address, origin }: ExternalClientToRouteBackTo,
 ): ServiceDiagnosticCheck {
   if (links.some(({ omittedSources }) => omittedSources > 0))
-    return buildUntestableFromClusterResult(
+    return buildCannotBeTestedResult(
       { node },
       "the route back to the client on nodes whose routing table is too large",
       `the routing table of ${node} is too large to check the route back to the client`,
@@ -134,10 +134,10 @@ function checkClient(
  * `rp_filter` is reported as a problem only if the kernel has actually dropped packets.
  */
 function checkRoutedClients(
-  input: DiagnosisInput,
+  input: ServiceDiagnosisInput,
   node: string,
-  links: readonly InboundInterfaceWithReturnRoutes[],
-  observation: ClientReturnPathObservation,
+  links: readonly InterfaceWithRoutesBackToClients[],
+  observation: ObservedRoutesBackToClients,
 ): readonly ServiceDiagnosticCheck[] {
   const link = links.find(({ rpFilter }) => rpFilter === 1)
   const route = link?.sources.find(
@@ -160,7 +160,7 @@ function checkRoutedClients(
 
 function explainReversePathFilter(
   node: string,
-  { interface: name }: InboundInterfaceWithReturnRoutes,
+  { interface: name }: InterfaceWithRoutesBackToClients,
   route: ReturnRouteToClientPrefix,
   source: string,
 ): Omit<DiagnosisFinding, "effect"> {

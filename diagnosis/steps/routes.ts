@@ -1,7 +1,7 @@
 import { icmpErrorTexts } from "../../protocols/tcp/answer.ts"
 import type { DiagnosisFinding, ServiceDiagnosticCheck } from "../diagnosis.ts"
-import type { DiagnosisInput } from "../input.ts"
-import type { PortProbeViaRouterResult } from "../observations.ts"
+import type { ServiceDiagnosisInput } from "../input.ts"
+import type { ServicePortTestThroughRouter } from "../observations.ts"
 import type { DiagnosisProbePlan } from "../plan.ts"
 import {
   buildFailedCheck,
@@ -9,7 +9,7 @@ import {
   buildCheckForIncompleteProbe,
   buildPassedCheck,
   getDataCollectedByDiagnosticProbe,
-  buildUntestableFromClusterResult,
+  buildCannotBeTestedResult,
 } from "../checks.ts"
 import {
   listServiceAddresses,
@@ -19,10 +19,10 @@ import {
 } from "../text.ts"
 
 /** The results of probing the ports of one Service address through one BGP router. */
-export interface AddressProbeResultsViaRouter {
+export interface ServiceIpTestsThroughRouter {
   readonly address: string
   readonly peer: string
-  readonly probes: readonly (PortProbeViaRouterResult & { readonly from: string })[]
+  readonly probes: readonly (ServicePortTestThroughRouter & { readonly from: string })[]
 }
 
 const listRouterProbers = ({ probeNames }: DiagnosisProbePlan): readonly string[] =>
@@ -30,9 +30,9 @@ const listRouterProbers = ({ probeNames }: DiagnosisProbePlan): readonly string[
 
 /** Collects the results of the probes that were sent through BGP routers, grouped by Service address and router. */
 export function groupDiagnosticProbesByBgpRouter(
-  input: DiagnosisInput,
+  input: ServiceDiagnosisInput,
   plan: DiagnosisProbePlan,
-): readonly AddressProbeResultsViaRouter[] {
+): readonly ServiceIpTestsThroughRouter[] {
   const { sessions = [], announced } = input
   const isDown = (node: string, peer: string) =>
     sessions.some((session) => session.node === node && session.peer === peer && session.state !== "established")
@@ -60,7 +60,7 @@ export function groupDiagnosticProbesByBgpRouter(
 
 /** Checks that each router has a route to each address. An established session does not prove that. */
 export function checkRoutesOnRouters(
-  input: DiagnosisInput,
+  input: ServiceDiagnosisInput,
   plan: DiagnosisProbePlan,
 ): readonly ServiceDiagnosticCheck[] {
   const missing = listRouterProbers(plan)
@@ -79,7 +79,7 @@ export function checkRoutesOnRouters(
     )
     if (rejected !== undefined) return buildFailedCheck({ address }, explainMissingRoute(rejected))
     // The router may have a route to the address even if no probe is answered. `checkServicePortsReachable` reports TCP timeouts.
-    return buildUntestableFromClusterResult(
+    return buildCannotBeTestedResult(
       { address },
       `the route on ${peer}`,
       `probing from the nodes could not confirm that router ${peer} has a route to ${address}`,
@@ -88,7 +88,7 @@ export function checkRoutesOnRouters(
   return [...missing, ...checks]
 }
 
-function explainMissingRoute({ address, peer, router, unreachable }: PortProbeViaRouterResult): DiagnosisFinding {
+function explainMissingRoute({ address, peer, router, unreachable }: ServicePortTestThroughRouter): DiagnosisFinding {
   const isCertain = unreachable?.by === router && unreachable.reason === icmpErrorTexts.noRoute
   return {
     cause: "router-has-no-route",

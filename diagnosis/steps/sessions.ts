@@ -1,7 +1,7 @@
 import { formatElapsedTime } from "../../common/elapsed.ts"
 import { icmpErrorTexts } from "../../protocols/tcp/answer.ts"
 import type { DiagnosisAdvice, DiagnosisFinding } from "../diagnosis.ts"
-import type { DiagnosisInput, NodeBgpSession } from "../input.ts"
+import type { ServiceDiagnosisInput, NodeBgpSession } from "../input.ts"
 import { getDataCollectedByDiagnosticProbe } from "../checks.ts"
 import {
   classifyBgpConnectionError,
@@ -16,7 +16,7 @@ type SessionFinding = BgpSessionDownCause &
   Partial<Pick<DiagnosisFinding, "evidence" | "candidates" | "fix" | "commands">>
 
 /** Builds the finding for a Service whose BGP sessions are all down. The cause is derived from `firstSession` alone. */
-export function explainBgpSessionsDown(input: DiagnosisInput, firstSession: NodeBgpSession): DiagnosisFinding {
+export function explainBgpSessionsDown(input: ServiceDiagnosisInput, firstSession: NodeBgpSession): DiagnosisFinding {
   const { sessions = [], nowMs, installNamespace, announced } = input
   const probed = getDataCollectedByDiagnosticProbe(input, firstSession.node, "sessions")?.sessions.find(
     ({ peer }) => peer === firstSession.peer,
@@ -54,7 +54,10 @@ export function explainBgpSessionsDown(input: DiagnosisInput, firstSession: Node
  * Explains a BGP outage using only the Service's status condition. Used if the state of the BGP sessions is not available,
  * for example because the user may not read it.
  */
-export const explainBgpSessionDownCondition = (input: DiagnosisInput, conditionMessage: string): DiagnosisFinding => ({
+export const explainBgpSessionDownCondition = (
+  input: ServiceDiagnosisInput,
+  conditionMessage: string,
+): DiagnosisFinding => ({
   cause: "bgp-session-down",
   certainty: "probable",
   effect: describeUnreachableAddresses(listServiceAddresses(input)),

@@ -5,7 +5,7 @@ import {
   summarizeArpNdpRepliesLostInTransit,
   summarizeArpNdpRequestsLostInTransit,
 } from "../summary-line.ts"
-import type { DiagnosisInput } from "../input.ts"
+import type { ServiceDiagnosisInput } from "../input.ts"
 import type { NeighborResolutionObservation } from "../observations.ts"
 import { getDataCollectedByDiagnosticProbe } from "../checks.ts"
 import { findInterfacesInSubnet } from "../subnets.ts"
@@ -18,7 +18,7 @@ type Loss = Omit<DiagnosisFinding, "measured">
 
 /** Explains why the announcing node did not answer the ARP or NDP requests in `attempts`. */
 export function explainUnansweredArpNdpRequests(
-  input: DiagnosisInput,
+  input: ServiceDiagnosisInput,
   leader: string,
   address: string,
   attempts: readonly NeighborResolutionAttempt[],
@@ -82,7 +82,7 @@ export function explainUnansweredArpNdpRequests(
 }
 
 function explainWrongSegment(
-  input: DiagnosisInput,
+  input: ServiceDiagnosisInput,
   leader: string,
   address: string,
   attempts: readonly NeighborResolutionAttempt[],
@@ -106,8 +106,8 @@ function explainWrongSegment(
 }
 
 /** Builds a diagnosis from the `reason` of a Service's Reachable condition. The unverified cause is marked as `probable`. */
-export function explainFalseReachableCondition(
-  input: DiagnosisInput,
+export function explainWhyServiceIsUnreachable(
+  input: ServiceDiagnosisInput,
   leader: string,
   address: string,
   reason: string,
@@ -127,7 +127,7 @@ const suggestCapture = (node: string, address: string): DiagnosisAdvice => ({
 })
 
 /** Returns possible causes of unanswered ARP or NDP requests, keyed by the `reason` of the Service's `Reachable` condition. */
-function describeLosses({ installNamespace }: DiagnosisInput, leader: string, address: string) {
+function describeLosses({ installNamespace }: ServiceDiagnosisInput, leader: string, address: string) {
   const protocol = getNeighborProtocol(address)
   const firewall = { text: `A firewall on ${leader} filters ${protocol}`, run: "nft list ruleset; ebtables -L" }
   const antiSpoofing = {

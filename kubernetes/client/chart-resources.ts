@@ -1,7 +1,7 @@
 import { apiGroup } from "../../common/api-group.ts"
 import { err, ok, type Result } from "../../common/result.ts"
 import { compileConfiguration } from "../../config/compile.ts"
-import type { ConfigurationFacts } from "../../config/facts.ts"
+import type { MetallbConfigResources } from "../../config/facts.ts"
 import type { ConfigurationKind } from "../../config/validation-error.ts"
 import type { ApiRequest, ApiServerClient } from "./cluster.ts"
 import { type ApiResourceCollection, secretCollection, withNameFieldSelector } from "./collections.ts"
@@ -15,7 +15,7 @@ import { getUid, getResourceVersion, getObjectName } from "./metadata.ts"
 import { toReconcileResult, type ReconcileResult, type Reconciler, startReconciler } from "./reconciler.ts"
 import { type ApiClientClock, formatTimestamp } from "./time.ts"
 
-export interface HelmResourceReconcilerOptions {
+export interface HelmValuesReconcilerOptions {
   readonly cluster: ApiServerClient
   readonly namespace: string
   /** The name of the Secret in which the Helm chart lists the configuration resources to create, under `resources.json`. */
@@ -49,8 +49,8 @@ const leaderPollMs = 1_000
  * Kubernetes deletes them together with the Secret. Resources from other sources are never changed. Problems are logged, and
  * recorded as Events on the Secret.
  */
-export class HelmResourceReconciler {
-  readonly #options: HelmResourceReconcilerOptions
+export class HelmValuesToResourcesReconciler {
+  readonly #options: HelmValuesReconcilerOptions
   readonly #collections: ReturnType<typeof getMetallbConfigApiCollections>
   readonly #secret: Informer<JsonObject>
   readonly #reconciler: Reconciler
@@ -61,7 +61,7 @@ export class HelmResourceReconciler {
   readonly #writtenVersions = new Map<string, string>()
   #lastReport = ""
 
-  constructor(options: HelmResourceReconcilerOptions) {
+  constructor(options: HelmValuesReconcilerOptions) {
     const { cluster, namespace, secretName, log, time } = options
     this.#options = options
     this.#collections = getMetallbConfigApiCollections(namespace)
@@ -189,7 +189,7 @@ export class HelmResourceReconciler {
       ...Object.fromEntries(lists),
       nodes: [],
       namespaces: [],
-    } as ConfigurationFacts)
+    } as MetallbConfigResources)
     for (const { object, other, text, isTransient } of compiled.ok ? [] : compiled.error)
       if (isTransient !== true && [object.name, other].some((name) => desired.has(`${object.kind} ${name}`)))
         errors.push(`${object.kind} ${object.name}: ${text}`)

@@ -1,9 +1,13 @@
-import type { ClusterApi, ClusterWatchHandlers, KubernetesResourcesToWatch } from "../../config/cluster-api.ts"
+import type {
+  KubernetesWatchAndWriteApi,
+  ClusterWatchHandlers,
+  KubernetesResourcesToWatch,
+} from "../../config/cluster-api.ts"
 import type { FrrBackendApi } from "../../config/frr-host.ts"
 import type { ApiServerClient } from "./cluster.ts"
-import { createServiceReportWriter, parseServiceReport } from "./service-reports.ts"
+import { createServiceProblemsReportWriter, parseServiceProblemsReport } from "./service-reports.ts"
 import {
-  serviceReportCollection,
+  serviceProblemsReportCollection,
   type ApiResourceCollection,
   endpointSliceCollection,
   namespaceCollection,
@@ -11,34 +15,34 @@ import {
   podCollection,
   secretCollection,
   serviceCollection,
-  silentNodeReportCollection,
+  unresponsiveNodesReportCollection,
 } from "./collections.ts"
 import { createConfigurationStateWriter } from "./configuration-state.ts"
 import { getObjectCacheKey } from "./object-cache.ts"
 import { type KubernetesEventCountsByOutcome, createEventRecorder } from "./events.ts"
-import { toNamespaceFacts, toNodeFacts, toSpeakerPodFacts } from "./facts/cluster.ts"
+import { parseKubernetesNamespace, parseKubernetesNode, getSpeakerPodNameAndIp } from "./facts/cluster.ts"
 import {
   getMetallbConfigApiCollections,
-  collectConfigurationFacts,
+  collectMetallbConfigResources,
   createCustomResourceParser,
   type ConfigurationInformers,
 } from "./facts/configuration.ts"
-import { toEndpointSliceFacts } from "./facts/endpoints.ts"
+import { parseEndpointSlice } from "./facts/endpoints.ts"
 import { createPasswordSecretParser } from "./facts/secret.ts"
-import { toServiceFacts } from "./facts/service.ts"
+import { parseKubernetesService } from "./facts/service.ts"
 import { watchBgpExtrasConfigMap } from "./extras.ts"
 import { createFrrK8sBackend } from "./frr-k8s.ts"
 import { type Informer, type InformerOptions, startInformer } from "./informer.ts"
 import { type JsonObject, getObjectAt, asString } from "./json.ts"
 import type { ApiClientLogger } from "./log.ts"
 import { createPodOwnerReferenceGetter } from "./own-pod.ts"
-import { type ServiceFactsForPodReadiness, createPodReadinessWriter } from "./pod-readiness.ts"
+import { type ServiceWithPublishNotReadyFlag, createPodReadinessWriter } from "./pod-readiness.ts"
 import { createPoolStatusWriter } from "./pool-status.ts"
 import type { ReconcilerMetrics } from "./reconciler.ts"
 import { createServiceConditionWriter } from "./service-conditions.ts"
 import { createAnnouncementStatusWriter } from "./service-statuses.ts"
 import { createBgpSessionStateWriter } from "./session-states.ts"
-import { parseSilentNodeReport, createSilentNodeReportWriter } from "./silent-node-reports.ts"
+import { parseUnresponsiveNodesReport, createUnresponsiveNodesReportWriter } from "./silent-node-reports.ts"
 import { createLoadBalancerStatusWriter } from "./status-write.ts"
 import { systemClock, type ApiClientClock } from "./time.ts"
 import {
@@ -50,7 +54,7 @@ import {
 import { subscribeToChangeFeeds } from "./watch.ts"
 import type { KubernetesObjectWriterDependencies } from "./writer.ts"
 
-export interface KubernetesClusterApiOptions {
+export interface KubernetesWatchAndWriteApiOptions {
   /** The namespace in which Troupe is installed. */
   readonly namespace: string
   /** The name of the Pod in which this process runs. It is used in the owner references of objects that this process writes. */
@@ -63,7 +67,7 @@ export interface KubernetesClusterApiOptions {
   readonly time?: ApiClientClock
 }
 
-export interface KubernetesClusterApi extends ClusterApi {
+export interface WatchAndWriteApiWithMetrics extends KubernetesWatchAndWriteApi {
   eventCounts(): KubernetesEventCountsByOutcome
   /** Relists all Services. The cache can be stale if a watch connection has died unnoticed. */
   relistServices(): Promise<void>
@@ -88,19 +92,19 @@ type WrittenResource =
   | "pods/status"
   | "services/status"
 
-interface CachedService extends ServiceFactsForPodReadiness {
+interface CachedService extends ServiceWithPublishNotReadyFlag {
   /** The complete Service object, kept for status updates. If undefined, the Service is fetched before an update. */
   readonly object: JsonObject | undefined
 }
 
 /**
- * Creates the `ClusterApi` through which Troupe watches and writes Kubernetes objects. Each collection has a single watch, which
+ * Creates the `KubernetesWatchAndWriteApi` through which Troupe watches and writes Kubernetes objects. Each collection has a single watch, which
  * runs from its first use until `stop`. A component that restarts and subscribes again gets the cached objects.
  */
-export function createKubernetesClusterApi(
+export function createKubernetesWatchAndWriteApi(
   cluster: ApiServerClient,
-  { namespace, podName, readExtras, isSpeaker = false, log, time = systemClock }: KubernetesClusterApiOptions,
-): KubernetesClusterApi {
+  { namespace, podName, readExtras, isSpeaker = false, log, time = systemClock }: KubernetesWatchAndWriteApiOptions,
+): WatchAndWriteApiWithMetrics {
   const informers: { stop(): Promise<void> }[] = []
   const events = createEventRecorder(cluster, time)
   const getCachedService = (key: string) => started.service?.values.get(key)?.object
@@ -124,8 +128,8 @@ export function createKubernetesClusterApi(
     bgp: createAnnouncementStatusWriter("bgp", context),
   }
   const sessions = createBgpSessionStateWriter(context)
-  const findings = createServiceReportWriter(context)
-  const silentNodes = createSilentNodeReportWriter(context)
+  const findings = createServiceProblemsReportWriter(context)
+  const silentNodes = createUnresponsiveNodesReportWriter(context)
   const conditions = createServiceConditionWriter(writer, log, time)
   const readiness = createPodReadinessWriter(cluster, getCachedServices, log, time)
   const reports = [findings, silentNodes]
@@ -143,7 +147,7 @@ export function createKubernetesClusterApi(
       // A speaker adds only LoadBalancer Services to its cache. It keeps a cached Service whose type changes later, so that the
       // change is not mistaken for a deletion.
       if (isSpeaker && !isLoadBalancer && previous === undefined) return undefined
-      const facts = toServiceFacts(object)
+      const facts = parseKubernetesService(object)
       const isWritten =
         !isSpeaker &&
         (isLoadBalancer || "conditions" in getObjectAt(object, "status") || previous?.object !== undefined)
@@ -158,7 +162,7 @@ export function createKubernetesClusterApi(
   const startEndpointsTopic = () =>
     createEndpointsChangeFeed(
       addInformer(endpointSliceCollection, (object) => {
-        const facts = toEndpointSliceFacts(object)
+        const facts = parseEndpointSlice(object)
         if (facts === undefined)
           log.error(`EndpointSlice ${getObjectCacheKey(object)} has no label kubernetes.io/service-name and is ignored`)
         return facts
@@ -166,7 +170,7 @@ export function createKubernetesClusterApi(
       isSpeaker ? started.service : undefined,
     )
 
-  const getNodeInformer = once(() => addInformer(nodeCollection, toNodeFacts))
+  const getNodeInformer = once(() => addInformer(nodeCollection, parseKubernetesNode))
 
   const getResourceInformers = once(() => {
     const collections = Object.entries(getMetallbConfigApiCollections(namespace))
@@ -181,7 +185,7 @@ export function createKubernetesClusterApi(
     })
     return Object.fromEntries(informers) as ConfigurationInformers
   })
-  const getNamespaceInformer = once(() => addInformer(namespaceCollection, toNamespaceFacts))
+  const getNamespaceInformer = once(() => addInformer(namespaceCollection, parseKubernetesNamespace))
   const getSecretInformer = once(() => {
     // Start the watch of the ConfigMap `bgpextras` together with the Secret watch, because only speakers need either of them.
     watchBgpExtrasConfigMap(context, readExtras)
@@ -195,7 +199,7 @@ export function createKubernetesClusterApi(
     return createDebouncedInformerSnapshotFeed(
       [...Object.values(resources), ...others],
       () => {
-        const facts = collectConfigurationFacts(resources, getNodeInformer(), getNamespaceInformer(), secrets)
+        const facts = collectMetallbConfigResources(resources, getNodeInformer(), getNamespaceInformer(), secrets)
         return (on) => on.configuration?.(facts)
       },
       time,
@@ -219,11 +223,15 @@ export function createKubernetesClusterApi(
     )
   }
   const startPodTopic = (labelSelector: string) =>
-    startListTopic(podCollection(namespace, labelSelector), toSpeakerPodFacts, (on, all) => on.speakerPods?.(all))
+    startListTopic(podCollection(namespace, labelSelector), getSpeakerPodNameAndIp, (on, all) => on.speakerPods?.(all))
   const startServiceReportTopic = () =>
-    startListTopic(serviceReportCollection(namespace), parseServiceReport, (on, all) => on.serviceReports?.(all))
+    startListTopic(serviceProblemsReportCollection(namespace), parseServiceProblemsReport, (on, all) =>
+      on.serviceReports?.(all),
+    )
   const startSilentNodeTopic = () =>
-    startListTopic(silentNodeReportCollection(namespace), parseSilentNodeReport, (on, all) => on.silentNodes?.(all))
+    startListTopic(unresponsiveNodesReportCollection(namespace), parseUnresponsiveNodesReport, (on, all) =>
+      on.silentNodes?.(all),
+    )
 
   async function readKubeletRenewTime(node: string): Promise<string | undefined> {
     const path = `/apis/coordination.k8s.io/v1/namespaces/kube-node-lease/leases/${node}`

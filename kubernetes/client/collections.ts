@@ -79,11 +79,11 @@ const troupeVersion = `${apiGroup}/v1beta1`
 export const bgpSessionStateCollection = (namespace: string): ApiResourceCollection =>
   defineApiCollection(troupeVersion, "bgpsessionstates", "BGPSessionState", namespace)
 
-export const serviceReportCollection = (namespace: string): ApiResourceCollection =>
+export const serviceProblemsReportCollection = (namespace: string): ApiResourceCollection =>
   defineApiCollection(troupeVersion, "servicereports", "ServiceReport", namespace)
 
 /** The SilentNodeReport objects of one namespace, in which speakers report unreachable nodes. */
-export const silentNodeReportCollection = (namespace: string): ApiResourceCollection =>
+export const unresponsiveNodesReportCollection = (namespace: string): ApiResourceCollection =>
   defineApiCollection(troupeVersion, "silentnodereports", "SilentNodeReport", namespace)
 
 const defineFrrK8sCollection = (resource: string, kind: string, namespace?: string): ApiResourceCollection => ({

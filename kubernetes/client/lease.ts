@@ -55,16 +55,14 @@ export function startLeaderElection(
   handlers: LeaderElectionHandlers,
   log: ApiClientLogger,
   time: ApiClientClock = systemClock,
-): Result<Election, string> {
+): Result<LeaseLeaderElector, string> {
   const complete = { leaseDurationMs: 15_000, renewDeadlineMs: 10_000, retryPeriodMs: 2_000, ...options }
   const error = validate(complete)
-  return error === undefined ? ok(new Election(cluster, complete, handlers, log, time)) : err(error)
+  return error === undefined ? ok(new LeaseLeaderElector(cluster, complete, handlers, log, time)) : err(error)
 }
 
-export type { Election }
-
 /** Takes part in the leader election for one Lease. It tries to become or remain the leader until `stop` is called. */
-class Election {
+export class LeaseLeaderElector {
   readonly #cluster: Pick<ApiServerClient, "request">
   readonly #options: Required<LeaderElectionOptions>
   readonly #on: LeaderElectionHandlers

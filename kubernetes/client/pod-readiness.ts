@@ -1,5 +1,5 @@
 import { matchesLabelSelector } from "../../config/selector.ts"
-import type { ServiceFacts } from "../../config/facts.ts"
+import type { ParsedService } from "../../config/facts.ts"
 import type { ApiServerClient } from "./cluster.ts"
 import { setEndpointReadiness } from "./endpoint-readiness.ts"
 import { isNotFound } from "./failure.ts"
@@ -19,8 +19,8 @@ const maxParallelWrites = 16
 const headStartMs = 250
 
 /** The fields of a Service that are needed to remove the Pods of a dead node from its endpoints. */
-export interface ServiceFactsForPodReadiness {
-  readonly facts: ServiceFacts
+export interface ServiceWithPublishNotReadyFlag {
+  readonly facts: ParsedService
   readonly publishNotReadyAddresses: boolean
 }
 
@@ -33,7 +33,7 @@ type Change = (pod: JsonObject) => JsonObject | undefined
  */
 export function createPodReadinessWriter(
   cluster: ApiServerClient,
-  services: () => ReadonlyMap<string, ServiceFactsForPodReadiness>,
+  services: () => ReadonlyMap<string, ServiceWithPublishNotReadyFlag>,
   log: ApiClientLogger,
   time: ApiClientClock,
 ) {
@@ -127,7 +127,7 @@ export function createPodReadinessWriter(
 }
 
 /** Returns true if a LoadBalancer Service selects the Pod. */
-function isBehindLoadBalancer(pod: JsonObject, services: readonly ServiceFacts[]): boolean {
+function isBehindLoadBalancer(pod: JsonObject, services: readonly ParsedService[]): boolean {
   const { namespace, labels } = getObjectAt(pod, "metadata")
   const own = asStringMap(labels)
   return services.some(

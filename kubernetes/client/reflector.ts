@@ -6,7 +6,7 @@ import { type ObjectCache, type ObjectCacheEntry, createObjectCache, getObjectCa
 import type { ApiFailure } from "./failure.ts"
 import { isObject, type JsonObject, asNumber, getObjectAt, parseJson, asString } from "./json.ts"
 import { readLines } from "./lines.ts"
-import { isApiConnectionReplacedError } from "./shared-connection.ts"
+import { isStalledApiConnectionError } from "./shared-connection.ts"
 import { computeBackoffMs, sleep, type ApiClientClock } from "./time.ts"
 
 export interface ReflectorEventHandlers<T> {
@@ -282,7 +282,7 @@ export class Reflector<T> {
     } catch (error) {
       // This client aborted the watch or replaced its connection. The watch restarts at once from the last resourceVersion, so no
       // event is lost.
-      if (watch.signal.aborted || isApiConnectionReplacedError(error)) return { kind: "ended", isHealthy: true }
+      if (watch.signal.aborted || isStalledApiConnectionError(error)) return { kind: "ended", isHealthy: true }
       return this.#fail(`the watch connection to ${this.#cluster.server} broke`)
     } finally {
       cancelIdleTimer()

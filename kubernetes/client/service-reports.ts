@@ -1,8 +1,12 @@
-import type { ServiceProblemReason, ServiceReportWithRenewTime, ServiceReport } from "../../config/cluster-api.ts"
-import { validateSchema } from "../../config/resources/check.ts"
+import type {
+  ServiceProblemReason,
+  ReceivedServiceProblemsReport,
+  ServiceProblemsReport,
+} from "../../config/cluster-api.ts"
+import { validateValueAgainstSchema } from "../../config/resources/check.ts"
 import { omitUndefined } from "../../common/omit-undefined.ts"
-import { serviceReportSpecSchema } from "../resources/service-report.ts"
-import { serviceReportCollection } from "./collections.ts"
+import { serviceProblemsReportSpecSchema } from "../resources/service-report.ts"
+import { serviceProblemsReportCollection } from "./collections.ts"
 import type { JsonObject } from "./json.ts"
 import { createPerNodeReportResourceWriter } from "./speaker-reports.ts"
 import { formatMicroTimestamp } from "./time.ts"
@@ -11,10 +15,10 @@ import type { KubernetesObjectWriterDependencies } from "./writer.ts"
 const maxMessageLength = 1024
 
 /** Writes this node's ServiceReport. */
-export const createServiceReportWriter = (context: KubernetesObjectWriterDependencies) =>
-  createPerNodeReportResourceWriter(serviceReportCollection(context.namespace), buildSpec, context)
+export const createServiceProblemsReportWriter = (context: KubernetesObjectWriterDependencies) =>
+  createPerNodeReportResourceWriter(serviceProblemsReportCollection(context.namespace), buildSpec, context)
 
-function buildSpec({ nodeName, findings }: ServiceReport, wallMs: number): JsonObject {
+function buildSpec({ nodeName, findings }: ServiceProblemsReport, wallMs: number): JsonObject {
   const named = findings.map(({ service, uid, reason, message, nodes }) => {
     const [namespace, name] = service.split("/")
     return omitUndefined({ namespace, name, uid, reason, message: message.slice(0, maxMessageLength), nodes })
@@ -23,8 +27,8 @@ function buildSpec({ nodeName, findings }: ServiceReport, wallMs: number): JsonO
 }
 
 /** Parses a ServiceReport. Returns undefined if it violates the schema. */
-export function parseServiceReport(object: JsonObject): ServiceReportWithRenewTime | undefined {
-  const spec = validateSchema(serviceReportSpecSchema, object["spec"], "spec")
+export function parseServiceProblemsReport(object: JsonObject): ReceivedServiceProblemsReport | undefined {
+  const spec = validateValueAgainstSchema(serviceProblemsReportSpecSchema, object["spec"], "spec")
   if (!spec.ok) return undefined
   const { node, renewTime, findings } = spec.value
   return {

@@ -1,11 +1,11 @@
-import type { DesiredServiceStatuses } from "../../config/cluster-api.ts"
+import type { DesiredL2OrBgpStatusObjects } from "../../config/cluster-api.ts"
 import type { ServiceKey } from "../../config/facts.ts"
 import { type JsonObject, asArray, getObjectAt, asStringMap, asString, asStringArray, asObjectArray } from "./json.ts"
 import { replacePodOwnerReference, type OwnerReference, getUid, getResourceVersion } from "./metadata.ts"
 
 /** The kind of a status object: `layer2` for ServiceL2Status, and `bgp` for ServiceBGPStatus. */
 
-export type L2OrBgpStatusKind = DesiredServiceStatuses["kind"]
+export type L2OrBgpStatusKind = DesiredL2OrBgpStatusObjects["kind"]
 
 export const announcementStatusLabelKeys = {
   node: "metallb.io/node",
@@ -14,7 +14,7 @@ export const announcementStatusLabelKeys = {
 } as const
 
 /** A parsed ServiceL2Status or ServiceBGPStatus. */
-export interface ServiceL2OrBgpStatus {
+export interface ServiceAnnouncementStatusObject {
   readonly name: string
   readonly uid: string
   readonly resourceVersion: string
@@ -26,9 +26,9 @@ export interface ServiceL2OrBgpStatus {
 }
 
 export interface AnnouncementStatusWritePlan {
-  readonly delete: readonly ServiceL2OrBgpStatus[]
+  readonly delete: readonly ServiceAnnouncementStatusObject[]
   /** The existing status object to keep. Undefined if a new one must be created, or if the Service needs none from this node. */
-  readonly keep: ServiceL2OrBgpStatus | undefined
+  readonly keep: ServiceAnnouncementStatusObject | undefined
   readonly shouldCreate: boolean
   readonly ownerReferences: readonly unknown[] | undefined
   readonly shouldWriteStatus: boolean
@@ -48,7 +48,7 @@ export interface DesiredServiceL2OrBgpStatus {
  */
 export function planAnnouncementStatusWrites(
   desired: DesiredServiceL2OrBgpStatus,
-  objects: readonly ServiceL2OrBgpStatus[],
+  objects: readonly ServiceAnnouncementStatusObject[],
   owner: OwnerReference | undefined,
 ): AnnouncementStatusWritePlan {
   const { kind, nodeName, list } = desired
@@ -71,11 +71,15 @@ export function planAnnouncementStatusWrites(
 export const isAnnouncementStatusUpToDate = (plan: AnnouncementStatusWritePlan): boolean =>
   plan.delete.length === 0 && !plan.shouldCreate && plan.ownerReferences === undefined && !plan.shouldWriteStatus
 
-const mayBecome = ({ node, service }: ServiceL2OrBgpStatus["status"], desired: DesiredServiceL2OrBgpStatus) =>
-  (node === "" || node === desired.nodeName) && (service === "" || service === desired.service)
+const mayBecome = (
+  { node, service }: ServiceAnnouncementStatusObject["status"],
+  desired: DesiredServiceL2OrBgpStatus,
+) => (node === "" || node === desired.nodeName) && (service === "" || service === desired.service)
 
-const matches = ({ node, service, list }: ServiceL2OrBgpStatus["status"], desired: DesiredServiceL2OrBgpStatus) =>
-  node === desired.nodeName && service === desired.service && areStringListsEqual(list, desired.list ?? [])
+const matches = (
+  { node, service, list }: ServiceAnnouncementStatusObject["status"],
+  desired: DesiredServiceL2OrBgpStatus,
+) => node === desired.nodeName && service === desired.service && areStringListsEqual(list, desired.list ?? [])
 
 export const areStringListsEqual = (a: readonly string[], b: readonly string[]) =>
   a.length === b.length && a.every((item, i) => item === b[i])
@@ -105,10 +109,10 @@ export function buildAnnouncementStatusFields({
 }
 
 /** Parses a ServiceL2Status or ServiceBGPStatus. Returns undefined if the label for the node or the Service is missing. */
-export function parseServiceL2OrBgpStatus(
+export function parseServiceAnnouncementStatus(
   kind: L2OrBgpStatusKind,
   object: JsonObject,
-): ServiceL2OrBgpStatus | undefined {
+): ServiceAnnouncementStatusObject | undefined {
   const metadata = getObjectAt(object, "metadata")
   const labels = asStringMap(metadata["labels"])
   const [node, name, namespace] = [

@@ -1,4 +1,4 @@
-import type { DesiredServiceStatuses } from "../../config/cluster-api.ts"
+import type { DesiredL2OrBgpStatusObjects } from "../../config/cluster-api.ts"
 import type { ServiceKey } from "../../config/facts.ts"
 import { omitUndefined } from "../../common/omit-undefined.ts"
 import { ok, type Result } from "../../common/result.ts"
@@ -18,8 +18,8 @@ import {
   buildAnnouncementStatusFields,
   type L2OrBgpStatusKind,
   announcementStatusLabelKeys,
-  type ServiceL2OrBgpStatus,
-  parseServiceL2OrBgpStatus,
+  type ServiceAnnouncementStatusObject,
+  parseServiceAnnouncementStatus,
   type DesiredServiceL2OrBgpStatus,
 } from "./service-status-plan.ts"
 import { mergePatchContentType, type KubernetesObjectWriterDependencies } from "./writer.ts"
@@ -43,10 +43,10 @@ export function createAnnouncementStatusWriter(kind: L2OrBgpStatusKind, context:
   const { path, resource, apiVersion } = collection
   const reconciler = startReconciler({ description: `${names.kind} objects`, workers: 4, reconcile, log, time })
   let desired: { readonly nodeName: string; readonly services: Map<ServiceKey, readonly string[]> } | undefined
-  let informer: Informer<ServiceL2OrBgpStatus> | undefined
-  const objectsByService = new Map<ServiceKey, Map<string, ServiceL2OrBgpStatus>>()
+  let informer: Informer<ServiceAnnouncementStatusObject> | undefined
+  const objectsByService = new Map<ServiceKey, Map<string, ServiceAnnouncementStatusObject>>()
   const serviceByName = new Map<string, ServiceKey>()
-  const written = new Map<ServiceKey, Map<string, ServiceL2OrBgpStatus & { readonly readMs: number }>>()
+  const written = new Map<ServiceKey, Map<string, ServiceAnnouncementStatusObject & { readonly readMs: number }>>()
 
   // The UIDs of status objects that this speaker has deleted, but that are still in the informer's cache.
   const deleted = new Set<string>()
@@ -84,7 +84,7 @@ export function createAnnouncementStatusWriter(kind: L2OrBgpStatusKind, context:
    * Returns the ServiceL2Status or ServiceBGPStatus objects of a Service. It uses the informer's cache, plus the writes and
    * deletions by this speaker that the cache does not show yet.
    */
-  function getKnownObjects(service: ServiceKey): readonly ServiceL2OrBgpStatus[] {
+  function getKnownObjects(service: ServiceKey): readonly ServiceAnnouncementStatusObject[] {
     const objects = new Map([...(objectsByService.get(service) ?? []), ...(written.get(service) ?? [])])
     return [...objects.values()].filter(({ uid }) => !deleted.has(uid))
   }
@@ -140,7 +140,7 @@ export function createAnnouncementStatusWriter(kind: L2OrBgpStatusKind, context:
   }
 
   async function remove(
-    { name, uid, service }: ServiceL2OrBgpStatus,
+    { name, uid, service }: ServiceAnnouncementStatusObject,
     send: (request: Omit<ApiRequest, "signal">) => Promise<Result<unknown, ApiFailure>>,
   ): Promise<Result<void, ApiFailure>> {
     const body = { apiVersion: "v1", kind: "DeleteOptions", preconditions: { uid } }
@@ -153,13 +153,13 @@ export function createAnnouncementStatusWriter(kind: L2OrBgpStatusKind, context:
     return ok(undefined)
   }
 
-  function rememberWritten(service: ServiceKey, response: unknown): ServiceL2OrBgpStatus | undefined {
-    const object = parseServiceL2OrBgpStatus(kind, getObjectAt(response))
+  function rememberWritten(service: ServiceKey, response: unknown): ServiceAnnouncementStatusObject | undefined {
+    const object = parseServiceAnnouncementStatus(kind, getObjectAt(response))
     if (object === undefined) return undefined
     const current = objectsByService.get(service)?.get(object.name)
     if (current?.uid === object.uid && isResourceVersionAtLeast(current.resourceVersion, object.resourceVersion))
       return object
-    const own = written.get(service) ?? new Map<string, ServiceL2OrBgpStatus & { readonly readMs: number }>()
+    const own = written.get(service) ?? new Map<string, ServiceAnnouncementStatusObject & { readonly readMs: number }>()
     written.set(service, own.set(object.name, { ...object, readMs: time.monotonicMs() }))
     return object
   }
@@ -170,12 +170,12 @@ export function createAnnouncementStatusWriter(kind: L2OrBgpStatusKind, context:
     if (own?.size === 0) written.delete(service)
   }
 
-  function start(nodeName: string): Informer<ServiceL2OrBgpStatus> {
+  function start(nodeName: string): Informer<ServiceAnnouncementStatusObject> {
     // Watch the ServiceL2Status objects of all nodes, because the announcing node also deletes other nodes' stale ones.
     const labelSelector = kind === "bgp" ? `${announcementStatusLabelKeys.node}=${nodeName}` : undefined
     const started = startInformer(omitUndefined({ ...collection, labelSelector }), (object) => {
       if (asString(getObjectAt(object, "metadata")["deletionTimestamp"]) !== "") return undefined
-      const found = parseServiceL2OrBgpStatus(kind, object)
+      const found = parseServiceAnnouncementStatus(kind, object)
       if (found === undefined)
         log.error(
           `${names.kind} ${getObjectName(object)} is ignored because it lacks a label that identifies its node or Service`,
@@ -189,7 +189,7 @@ export function createAnnouncementStatusWriter(kind: L2OrBgpStatusKind, context:
     return started
   }
 
-  function onCacheChange(key: string, object: ServiceL2OrBgpStatus | undefined): void {
+  function onCacheChange(key: string, object: ServiceAnnouncementStatusObject | undefined): void {
     const name = key.slice(key.indexOf("/") + 1)
     const before = serviceByName.get(name)
     if (before !== undefined && before !== object?.service) {
@@ -206,7 +206,7 @@ export function createAnnouncementStatusWriter(kind: L2OrBgpStatusKind, context:
     serviceByName.set(name, service)
     objectsByService.set(
       service,
-      (objectsByService.get(service) ?? new Map<string, ServiceL2OrBgpStatus>()).set(name, object),
+      (objectsByService.get(service) ?? new Map<string, ServiceAnnouncementStatusObject>()).set(name, object),
     )
     const own = written.get(service)?.get(name)
     // This speaker keeps a copy of each status object that it writes. Drop the copy once the watch has caught up with it.
@@ -222,7 +222,7 @@ export function createAnnouncementStatusWriter(kind: L2OrBgpStatusKind, context:
 
   return {
     reconciler,
-    desire(next: DesiredServiceStatuses): void {
+    desire(next: DesiredL2OrBgpStatusObjects): void {
       const isFirst = desired === undefined
       // Ignore incremental updates until the first complete list of Services has arrived. Otherwise the status objects of all
       // Services that the update does not mention would be deleted.

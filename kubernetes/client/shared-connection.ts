@@ -53,7 +53,7 @@ export class SharedHttp2Connection {
         return await session?.send(request, headers)
       } catch (error) {
         if (request.signal.aborted) this.check()
-        const isRepeatable = wasNotProcessed(error) || (isApiConnectionReplacedError(error) && request.method === "GET")
+        const isRepeatable = wasNotProcessed(error) || (isStalledApiConnectionError(error) && request.method === "GET")
         if (repeats === maxRepeats || request.signal.aborted || !isRepeatable) throw error
       }
     }
@@ -234,7 +234,7 @@ function wasNotProcessed(error: unknown): boolean {
 }
 
 /** Returns true if a request failed because its connection to the API server stopped responding and was replaced. */
-export const isApiConnectionReplacedError = (error: unknown): boolean =>
+export const isStalledApiConnectionError = (error: unknown): boolean =>
   (error as NodeJS.ErrnoException).code === "FAILOVER"
 
 const createFailoverError = (): Error =>

@@ -1,19 +1,19 @@
-import type { ReceivedSilentNodeReport, SilentNodeReport } from "../../config/cluster-api.ts"
-import { validateSchema } from "../../config/resources/check.ts"
-import { silentNodeReportSpecSchema } from "../resources/silent-node-report.ts"
-import { silentNodeReportCollection } from "./collections.ts"
+import type { ReceivedUnresponsiveNodesReport, UnresponsiveNodesReport } from "../../config/cluster-api.ts"
+import { validateValueAgainstSchema } from "../../config/resources/check.ts"
+import { unresponsiveNodesReportSpecSchema } from "../resources/silent-node-report.ts"
+import { unresponsiveNodesReportCollection } from "./collections.ts"
 import type { JsonObject } from "./json.ts"
 import { createPerNodeReportResourceWriter } from "./speaker-reports.ts"
 import { formatMicroTimestamp } from "./time.ts"
 import type { KubernetesObjectWriterDependencies } from "./writer.ts"
 
 /** Creates the writer of this node's SilentNodeReport, the object that tells the controller which nodes do not answer probes. */
-export const createSilentNodeReportWriter = (context: KubernetesObjectWriterDependencies) =>
-  createPerNodeReportResourceWriter(silentNodeReportCollection(context.namespace), buildSpec, context, {
+export const createUnresponsiveNodesReportWriter = (context: KubernetesObjectWriterDependencies) =>
+  createPerNodeReportResourceWriter(unresponsiveNodesReportCollection(context.namespace), buildSpec, context, {
     isUrgent: true,
   })
 
-function buildSpec({ nodeName, silentForMs, answered, wallMs }: SilentNodeReport, nowMs: number): JsonObject {
+function buildSpec({ nodeName, silentForMs, answered, wallMs }: UnresponsiveNodesReport, nowMs: number): JsonObject {
   const sinceMs = Math.max(0, nowMs - wallMs)
   return {
     node: nodeName,
@@ -24,8 +24,8 @@ function buildSpec({ nodeName, silentForMs, answered, wallMs }: SilentNodeReport
 }
 
 /** Parses a SilentNodeReport, in which a speaker lists unresponsive nodes. Returns undefined if it violates the schema. */
-export function parseSilentNodeReport(object: JsonObject): ReceivedSilentNodeReport | undefined {
-  const spec = validateSchema(silentNodeReportSpecSchema, object["spec"], "spec")
+export function parseUnresponsiveNodesReport(object: JsonObject): ReceivedUnresponsiveNodesReport | undefined {
+  const spec = validateValueAgainstSchema(unresponsiveNodesReportSpecSchema, object["spec"], "spec")
   if (!spec.ok) return undefined
   const { node, renewTime, silent, answered } = spec.value
   const silentForMs = new Map(silent.map(({ node, forMilliseconds }) => [node, forMilliseconds]))

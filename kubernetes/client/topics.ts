@@ -1,6 +1,6 @@
 import type { ClusterWatchHandlers } from "../../config/cluster-api.ts"
 import type { ServiceKey } from "../../config/facts.ts"
-import type { EndpointSliceFacts } from "./facts/endpoints.ts"
+import type { ParsedEndpointSlice } from "./facts/endpoints.ts"
 import type { InformerConnectionState, Informer } from "./informer.ts"
 import type { ApiClientClock } from "./time.ts"
 
@@ -11,15 +11,15 @@ export interface ClusterChangeFeed {
   isReady(): boolean
   getConnections(): readonly InformerConnectionState[]
   /** Returns the notifications that give a new subscriber the current state of the watched objects. */
-  replay(): Iterable<WatchEventNotifier>
+  replay(): Iterable<PendingWatchNotification>
   listeners: Set<ChangeFeedListener>
 }
 
 /** A function that delivers one change to a subscriber's handlers. */
-export type WatchEventNotifier = (handlers: ClusterWatchHandlers) => void
+export type PendingWatchNotification = (handlers: ClusterWatchHandlers) => void
 
 interface ChangeFeedListener {
-  notify(notification: WatchEventNotifier): void
+  notify(notification: PendingWatchNotification): void
   onReady(): void
   onConnectionChange(): void
 }
@@ -27,7 +27,7 @@ interface ChangeFeedListener {
 /** Creates a `ClusterChangeFeed` that sends one notification for each changed object of the informer. */
 export function createInformerObjectChangeFeed<T>(
   informer: Informer<T>,
-  toNotification: (key: string, value: T | undefined) => WatchEventNotifier,
+  toNotification: (key: string, value: T | undefined) => PendingWatchNotification,
 ): ClusterChangeFeed {
   const topic: ClusterChangeFeed = {
     isReady: () => informer.isListed,
@@ -48,7 +48,7 @@ export function createInformerObjectChangeFeed<T>(
  * EndpointSlices. If `services` is set, only the Services in that informer are included.
  */
 export function createEndpointsChangeFeed(
-  informer: Informer<EndpointSliceFacts>,
+  informer: Informer<ParsedEndpointSlice>,
   services?: Informer<unknown>,
 ): ClusterChangeFeed {
   const slicesByService = new Map<ServiceKey, Set<string>>()
@@ -66,7 +66,7 @@ export function createEndpointsChangeFeed(
     listeners: new Set(),
   }
 
-  function toNotification(key: ServiceKey): WatchEventNotifier {
+  function toNotification(key: ServiceKey): PendingWatchNotification {
     const slices = [...(slicesByService.get(key) ?? [])].sort()
     const endpoints = slices.flatMap((slice) => informer.values.get(slice)?.endpoints ?? [])
     return (on) => on.endpoints?.(key, { key, endpoints })
@@ -128,10 +128,10 @@ const burstMs = 25
  */
 export function createDebouncedInformerSnapshotFeed(
   informers: readonly Informer<unknown>[],
-  toNotification: () => WatchEventNotifier,
+  toNotification: () => PendingWatchNotification,
   time: ApiClientClock,
 ): ClusterChangeFeed {
-  let latest: WatchEventNotifier | undefined
+  let latest: PendingWatchNotification | undefined
   let cancel: (() => void) | undefined
   const areAllListed = () => informers.every((informer) => informer.isListed)
   const topic: ClusterChangeFeed = {
@@ -165,7 +165,7 @@ export function createDebouncedInformerSnapshotFeed(
   return topic
 }
 
-function notifyAll(topic: ClusterChangeFeed, notification: WatchEventNotifier): void {
+function notifyAll(topic: ClusterChangeFeed, notification: PendingWatchNotification): void {
   for (const listener of topic.listeners) listener.notify(notification)
 }
 function notifyReady(topic: ClusterChangeFeed): void {

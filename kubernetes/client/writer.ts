@@ -16,7 +16,7 @@ export interface KubernetesObjectWriterDependencies {
   readonly cluster: ApiServerClient
   readonly namespace: string
   readonly getOwnPod: PodOwnerReferenceGetter
-  /** Starts an informer. It is stopped when the `ClusterApi` is stopped. */
+  /** Starts an informer. It is stopped when the `KubernetesWatchAndWriteApi` is stopped. */
   readonly startInformer: <T>(
     collection: ApiResourceCollection,
     keep: (object: JsonObject) => T | undefined,

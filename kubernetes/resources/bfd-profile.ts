@@ -1,8 +1,8 @@
 import { bfdProfileSchema as spec } from "../../config/resources/bfd-profile.ts"
 import { emptyStatusSchema } from "./fields.ts"
-import type { CrdDescription } from "./kind.ts"
+import type { CrdGeneratorInput } from "./kind.ts"
 
-export const bfdProfileCrdDescription: CrdDescription = {
+export const bfdProfileCrd: CrdGeneratorInput = {
   kind: "BFDProfile",
   plural: "bfdprofiles",
   versions: [

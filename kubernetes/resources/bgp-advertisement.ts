@@ -1,8 +1,8 @@
 import { bgpAdvertisementSchema as spec } from "../../config/resources/bgp-advertisement.ts"
 import { emptyStatusSchema } from "./fields.ts"
-import type { CrdDescription } from "./kind.ts"
+import type { CrdGeneratorInput } from "./kind.ts"
 
-export const bgpAdvertisementCrdDescription: CrdDescription = {
+export const bgpAdvertisementCrd: CrdGeneratorInput = {
   kind: "BGPAdvertisement",
   plural: "bgpadvertisements",
   versions: [

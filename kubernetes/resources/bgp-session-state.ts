@@ -1,7 +1,7 @@
 import { apiGroup } from "../../common/api-group.ts"
 import { objectSchema, stringSchema } from "../../config/resources/schema.ts"
 import { emptyObjectSchema } from "./fields.ts"
-import type { CrdDescription } from "./kind.ts"
+import type { CrdGeneratorInput } from "./kind.ts"
 
 /** The schema of a BGPSessionState's status. The first five fields match those of frr-k8s's kind of the same name. */
 const status = objectSchema("The state of the BGP session.", {
@@ -18,7 +18,7 @@ const status = objectSchema("The state of the BGP session.", {
   lastError: stringSchema("Why the BGP session is not established, or why it last went down."),
 })
 
-export const bgpSessionStateCrdDescription: CrdDescription = {
+export const bgpSessionStateCrd: CrdGeneratorInput = {
   group: apiGroup,
   kind: "BGPSessionState",
   plural: "bgpsessionstates",

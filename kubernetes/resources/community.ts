@@ -1,8 +1,8 @@
 import { communitySchema as spec } from "../../config/resources/community.ts"
 import { emptyStatusSchema } from "./fields.ts"
-import type { CrdDescription } from "./kind.ts"
+import type { CrdGeneratorInput } from "./kind.ts"
 
-export const communityCrdDescription: CrdDescription = {
+export const communityCrd: CrdGeneratorInput = {
   kind: "Community",
   plural: "communities",
   versions: [

@@ -1,5 +1,5 @@
 import { enumSchema, integerSchema, arraySchema, objectSchema, stringSchema } from "../../config/resources/schema.ts"
-import type { CrdDescription } from "./kind.ts"
+import type { CrdGeneratorInput } from "./kind.ts"
 
 /** The schema of a `metav1.Condition`. */
 const condition = objectSchema(
@@ -43,7 +43,7 @@ const status = objectSchema("Whether the controller or speaker accepted the conf
   result: enumSchema({ enum: ["Valid", "Invalid", "Unknown"], description: "The verdict." }),
 })
 
-export const configurationStateCrdDescription: CrdDescription = {
+export const configurationStateCrd: CrdGeneratorInput = {
   kind: "ConfigurationState",
   plural: "configurationstates",
   versions: [

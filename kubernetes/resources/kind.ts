@@ -2,7 +2,7 @@ import { objectSchema, type TypedOpenApiSchema, stringSchema } from "../../confi
 import { omitUndefined } from "../../common/omit-undefined.ts"
 
 /** The input from which the CRD of a custom resource is generated. */
-export interface CrdDescription {
+export interface CrdGeneratorInput {
   /** The API group. It defaults to `metallb.io`. */
   readonly group?: string
   readonly kind: string
@@ -104,7 +104,7 @@ const conversion = {
 }
 
 /** Builds the CustomResourceDefinition of a kind. */
-export function buildCrd(resource: CrdDescription): CustomResourceDefinition {
+export function buildCrd(resource: CrdGeneratorInput): CustomResourceDefinition {
   const { kind, plural, group = metallbApiGroup } = resource
   return {
     apiVersion: "apiextensions.k8s.io/v1",

@@ -1,7 +1,7 @@
 import { apiGroup } from "../../common/api-group.ts"
 import { serviceProblemReasons, maxServiceProblemsPerReport } from "../../config/cluster-api.ts"
 import { enumSchema, integerSchema, arraySchema, objectSchema, stringSchema } from "../../config/resources/schema.ts"
-import type { CrdDescription } from "./kind.ts"
+import type { CrdGeneratorInput } from "./kind.ts"
 
 const finding = objectSchema(
   {},
@@ -28,7 +28,7 @@ const finding = objectSchema(
 )
 
 /** The schema of a ServiceReport's `spec`. The kind has no status, so a speaker can write its report with one request. */
-export const serviceReportSpecSchema = objectSchema(
+export const serviceProblemsReportSpecSchema = objectSchema(
   {},
   {
     node: stringSchema("The node whose speaker wrote this report."),
@@ -45,7 +45,7 @@ export const serviceReportSpecSchema = objectSchema(
   ["node", "renewTime", "findings"],
 )
 
-export const serviceReportCrdDescription: CrdDescription = {
+export const serviceProblemsReportCrd: CrdGeneratorInput = {
   group: apiGroup,
   kind: "ServiceReport",
   plural: "servicereports",
@@ -54,7 +54,7 @@ export const serviceReportCrdDescription: CrdDescription = {
       name: "v1beta1",
       description: `Lists the Service problems that one node's speaker has found. The controller turns them into the Service conditions ${apiGroup}/SplitBrain and ${apiGroup}/Reachable.`,
       isStorage: true,
-      properties: { spec: serviceReportSpecSchema },
+      properties: { spec: serviceProblemsReportSpecSchema },
       required: ["spec"],
       columns: [{ name: "Renewed", path: ".spec.renewTime", type: "date" }],
     },

@@ -1,7 +1,7 @@
 import { apiGroup } from "../../common/api-group.ts"
-import { maxNodesPerSilentNodeReport } from "../../config/cluster-api.ts"
+import { maxUnresponsiveNodesPerReport } from "../../config/cluster-api.ts"
 import { integerSchema, arraySchema, objectSchema, stringSchema } from "../../config/resources/schema.ts"
-import type { CrdDescription } from "./kind.ts"
+import type { CrdGeneratorInput } from "./kind.ts"
 
 const silent = objectSchema(
   {},
@@ -16,7 +16,7 @@ const silent = objectSchema(
 )
 
 /** The `spec` of a SilentNodeReport, a speaker's list of unresponsive nodes. A `status` would need a second write request. */
-export const silentNodeReportSpecSchema = objectSchema(
+export const unresponsiveNodesReportSpecSchema = objectSchema(
   {},
   {
     node: stringSchema("The node whose speaker wrote this report."),
@@ -26,18 +26,18 @@ export const silentNodeReportSpecSchema = objectSchema(
         "When the speaker last wrote this SilentNodeReport. It renews the report while any node is unresponsive.",
     }),
     silent: arraySchema(silent, {
-      maxItems: maxNodesPerSilentNodeReport,
+      maxItems: maxUnresponsiveNodesPerReport,
       description: "The nodes that do not answer the speaker's reachability probes. Empty if all nodes answer.",
     }),
     answered: arraySchema(stringSchema(), {
-      maxItems: maxNodesPerSilentNodeReport,
+      maxItems: maxUnresponsiveNodesPerReport,
       description: "The nodes that still answer the speaker's reachability probes.",
     }),
   },
   ["node", "renewTime", "silent", "answered"],
 )
 
-export const silentNodeReportCrdDescription: CrdDescription = {
+export const unresponsiveNodesReportCrd: CrdGeneratorInput = {
   group: apiGroup,
   kind: "SilentNodeReport",
   plural: "silentnodereports",
@@ -47,7 +47,7 @@ export const silentNodeReportCrdDescription: CrdDescription = {
       description:
         "Lists the nodes that do not answer one speaker's probes. The controller uses these reports to detect dead nodes.",
       isStorage: true,
-      properties: { spec: silentNodeReportSpecSchema },
+      properties: { spec: unresponsiveNodesReportSpecSchema },
       required: ["spec"],
       columns: [{ name: "Renewed", path: ".spec.renewTime", type: "date" }],
     },

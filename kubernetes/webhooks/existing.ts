@@ -1,13 +1,13 @@
-import type { ConfigurationFacts, CustomResourceFacts } from "../../config/facts.ts"
+import type { MetallbConfigResources, ParsedCustomResource } from "../../config/facts.ts"
 import type { ConfigurationKind } from "../../config/validation-error.ts"
 import { err, ok, type Result } from "../../common/result.ts"
 import type { ApiServerClient } from "../client/cluster.ts"
 import { type ApiResourceCollection, nodeCollection } from "../client/collections.ts"
-import { toNodeFacts } from "../client/facts/cluster.ts"
+import { parseKubernetesNode } from "../client/facts/cluster.ts"
 import { getMetallbConfigApiCollections } from "../client/facts/configuration.ts"
 import { parseConfigurationResource } from "../client/facts/resource.ts"
 import { type JsonObject, getObjectAt, asString, getListItems } from "../client/json.ts"
-import type { ExistingResourceListName } from "./review.ts"
+import type { ResourceKindNeededForAdmission } from "./review.ts"
 
 // The timeout for listing the configuration. The API server waits only ten seconds for a webhook.
 const listTimeoutMs = 8_000
@@ -21,24 +21,25 @@ const maxPages = 200
 export async function listExistingConfiguration(
   cluster: ApiServerClient,
   namespace: string,
-  needed: readonly ExistingResourceListName[],
-): Promise<Result<Partial<ConfigurationFacts>, string>> {
+  needed: readonly ResourceKindNeededForAdmission[],
+): Promise<Result<Partial<MetallbConfigResources>, string>> {
   const collections = { ...getMetallbConfigApiCollections(namespace), nodes: nodeCollection }
   const lists = await Promise.all(needed.map((name) => list(cluster, collections[name])))
-  const found: Partial<Record<ExistingResourceListName, unknown>> = {}
+  const found: Partial<Record<ResourceKindNeededForAdmission, unknown>> = {}
   for (const [index, name] of needed.entries()) {
     const listed = lists[index]
     if (listed === undefined) continue
     if (!listed.ok) return err(formatListError(name, needed, collections[name].kind, listed.error))
-    found[name] = name === "nodes" ? listed.value.map(toNodeFacts) : toValidFacts(listed.value, collections[name])
+    found[name] =
+      name === "nodes" ? listed.value.map(parseKubernetesNode) : toValidFacts(listed.value, collections[name])
   }
   // The cast is safe, because each spec was validated against the schema of its kind.
-  return ok(found as Partial<ConfigurationFacts>)
+  return ok(found as Partial<MetallbConfigResources>)
 }
 
 function formatListError(
-  name: ExistingResourceListName,
-  needed: readonly ExistingResourceListName[],
+  name: ResourceKindNeededForAdmission,
+  needed: readonly ResourceKindNeededForAdmission[],
   kind: string,
   inner: string,
 ): string {
@@ -49,7 +50,7 @@ function formatListError(
 function toValidFacts(
   objects: readonly JsonObject[],
   { kind }: ApiResourceCollection<ConfigurationKind>,
-): readonly CustomResourceFacts[] {
+): readonly ParsedCustomResource[] {
   return objects.flatMap((object) => {
     const facts = parseConfigurationResource(object, kind)
     return facts.ok ? [facts.value] : []

@@ -1,5 +1,10 @@
 import { compileConfiguration } from "../../config/compile.ts"
-import type { BGPAdvertisementSpec, BGPPeerSpec, ConfigurationFacts, CustomResourceFacts } from "../../config/facts.ts"
+import type {
+  BGPAdvertisementSpec,
+  BGPPeerSpec,
+  MetallbConfigResources,
+  ParsedCustomResource,
+} from "../../config/facts.ts"
 import type { ConfigurationKind } from "../../config/validation-error.ts"
 import { type BgpMode, findBgpModeWarnings } from "../../config/modes.ts"
 import { omitUndefined } from "../../common/omit-undefined.ts"
@@ -11,7 +16,7 @@ export interface WebhookValidationRequest {
   readonly operation: AdmissionOperation
   readonly namespace: string
   /** The object to write or, for DELETE, the existing object. */
-  readonly object: CustomResourceFacts
+  readonly object: ParsedCustomResource
 }
 
 export type AdmissionDecision =
@@ -20,8 +25,8 @@ export type AdmissionDecision =
   | { readonly decision: "denied"; readonly text: string }
 
 /** A kind of resource, such as `pools`, whose existing objects the admission webhook may have to list to validate a request. */
-export type ExistingResourceListName = Exclude<
-  keyof ConfigurationFacts,
+export type ResourceKindNeededForAdmission = Exclude<
+  keyof MetallbConfigResources,
   "bfdProfiles" | "passwordSecrets" | "namespaces"
 >
 
@@ -30,7 +35,7 @@ const deny = (text: string): AdmissionDecision => ({ decision: "denied", text })
 const maxErrorsShown = 10
 const deprecated = "disable mp is deprecated and has no effect since it's the default behavior now"
 
-type ListNames = readonly [ExistingResourceListName, ...ExistingResourceListName[]]
+type ListNames = readonly [ResourceKindNeededForAdmission, ...ResourceKindNeededForAdmission[]]
 
 /** For each kind, the resources that the webhook must list to validate an object of that kind. The kind itself comes first. */
 const listsByKind: Readonly<Record<Exclude<ConfigurationKind, "BFDProfile">, ListNames>> = {
@@ -48,7 +53,7 @@ const listsByKind: Readonly<Record<Exclude<ConfigurationKind, "BFDProfile">, Lis
 export function precheckAdmissionRequest(
   { kind, operation, namespace }: WebhookValidationRequest,
   installNamespace: string,
-): { readonly review: AdmissionDecision } | { readonly needed: readonly ExistingResourceListName[] } {
+): { readonly review: AdmissionDecision } | { readonly needed: readonly ResourceKindNeededForAdmission[] } {
   // Troupe ignores objects in other namespaces. Deny their creation, but still allow updating and deleting them.
   if (operation === "CREATE" && namespace !== installNamespace)
     return { review: deny(`resource must be created in ${installNamespace} namespace`) }
@@ -59,7 +64,7 @@ export function precheckAdmissionRequest(
 /** Allows or denies an admission request by validating the whole configuration as it would be after the change. */
 export function validateAdmissionRequest(
   request: WebhookValidationRequest,
-  existing: Partial<ConfigurationFacts>,
+  existing: Partial<MetallbConfigResources>,
   installNamespace: string,
   mode: BgpMode = "native",
 ): AdmissionDecision {
@@ -70,7 +75,7 @@ export function validateAdmissionRequest(
   }
   const [own] = listsByKind[kind]
   const others = (existing[own] ?? []).filter(({ name }) => name !== object.name)
-  const facts: ConfigurationFacts = { ...emptyFacts, ...existing, [own]: [...others, object] }
+  const facts: MetallbConfigResources = { ...emptyFacts, ...existing, [own]: [...others, object] }
   const compiled = compileConfiguration(withoutForwardReferences(facts), { namespace: installNamespace, mode })
   if (!compiled.ok) {
     const texts = compiled.error.slice(0, maxErrorsShown).map(({ text }) => text)
@@ -84,7 +89,7 @@ export function validateAdmissionRequest(
   return { decision: "allowed", warnings: [...(isDeprecated ? [deprecated] : []), ...notes.map(({ text }) => text)] }
 }
 
-const emptyFacts: ConfigurationFacts = {
+const emptyFacts: MetallbConfigResources = {
   pools: [],
   l2Advertisements: [],
   bgpAdvertisements: [],
@@ -98,14 +103,14 @@ const emptyFacts: ConfigurationFacts = {
  * Returns the configuration without its references to BFD profiles, Secrets and community aliases. The webhook does not check
  * these references, because the user may create the referenced objects later.
  */
-function withoutForwardReferences(facts: ConfigurationFacts): ConfigurationFacts {
+function withoutForwardReferences(facts: MetallbConfigResources): MetallbConfigResources {
   return {
     ...facts,
-    peers: facts.peers.map((peer): CustomResourceFacts<BGPPeerSpec> => {
+    peers: facts.peers.map((peer): ParsedCustomResource<BGPPeerSpec> => {
       const { bfdProfile: _, passwordSecret: __, ...spec } = peer.spec
       return { ...peer, spec }
     }),
-    bgpAdvertisements: facts.bgpAdvertisements.map((advertisement): CustomResourceFacts<BGPAdvertisementSpec> => {
+    bgpAdvertisements: facts.bgpAdvertisements.map((advertisement): ParsedCustomResource<BGPAdvertisementSpec> => {
       const communities = advertisement.spec.communities?.filter((text) => text.includes(":"))
       return { ...advertisement, spec: omitUndefined({ ...advertisement.spec, communities }) }
     }),

@@ -5,8 +5,8 @@ import { formatMac } from "../../protocols/ethernet/mac.ts"
 import { getIpFamily, parseIp } from "../../protocols/ip.ts"
 import { decodeNdpIpMacBinding, buildNeighborSolicitationFrame } from "../../protocols/ndp/claim.ts"
 import type { ActorEnvironment } from "../../supervision/environment.ts"
-import type { LabClient } from "../client.ts"
-import type { LabHost } from "../layout.ts"
+import type { TestLabHttpClient } from "../client.ts"
+import type { TestLabHost } from "../layout.ts"
 
 const retransmitMs = 25
 
@@ -28,9 +28,9 @@ export function getSimulatedHostInterface({ packets }: ActorEnvironment): Networ
  */
 export function createSimulatedClient(
   environment: ActorEnvironment,
-  host: LabHost,
+  host: TestLabHost,
   macs: ReadonlyMap<string, string>,
-): LabClient {
+): TestLabHttpClient {
   const { index: interfaceIndex, mac } = getSimulatedHostInterface(environment)
   const neighbors = new Map<string, string>()
   const protocols = {

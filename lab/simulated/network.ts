@@ -1,12 +1,12 @@
 import { randomInt } from "node:crypto"
 import { setTimeout } from "node:timers/promises"
-import type { Endpoint } from "../../common/host-network.ts"
+import type { IpAndPort } from "../../common/host-network.ts"
 import { formatMac } from "../../protocols/ethernet/mac.ts"
 import type { ActorEnvironment, SocketApi } from "../../supervision/environment.ts"
 import { createSimulator } from "../../supervision/simulator/environment.ts"
-import type { LabClient } from "../client.ts"
-import { gossipPort, type LabHost, type LabLayout } from "../layout.ts"
-import type { LabNetwork } from "../network.ts"
+import type { TestLabHttpClient } from "../client.ts"
+import { gossipPort, type TestLabHost, type TestLabLayout } from "../layout.ts"
+import type { TestLabNetwork } from "../network.ts"
 import { getSimulatedHostInterface, createSimulatedClient } from "./client.ts"
 
 const tickMs = 5
@@ -17,19 +17,19 @@ const tickMs = 5
 const maxCatchUpMs = 1_000
 
 /** A lab network that runs in the network simulator instead of network namespaces. The simulated clock follows real time. */
-export class SimulatedNetwork implements LabNetwork {
+export class SimulatedNetwork implements TestLabNetwork {
   readonly kind = "simulated"
   readonly macs = new Map<string, string>()
-  readonly client: LabClient
+  readonly client: TestLabHttpClient
   readonly #simulator = createSimulator(randomInt(2 ** 31), { maxSteps: Number.POSITIVE_INFINITY })
-  readonly #layout: LabLayout
+  readonly #layout: TestLabLayout
   /** The IPv4 addresses of the nodes whose link was taken down by fault injection. */
   readonly #cutLinks = new Set<string>()
   readonly #cutGossip = new Set<string>()
   readonly #clock: Promise<void>
   #isStopped = false
 
-  constructor(layout: LabLayout) {
+  constructor(layout: TestLabLayout) {
     this.#layout = layout
     for (const node of layout.nodes) this.macs.set(formatMac(getSimulatedHostInterface(this.boot(node)).mac), node.name)
     this.client = createSimulatedClient(this.boot(layout.client), layout.client, this.macs)
@@ -37,7 +37,7 @@ export class SimulatedNetwork implements LabNetwork {
   }
 
   /** Boots a simulated host, and returns the clock, timers and sockets for a new process on that host. */
-  boot(host: LabHost): ActorEnvironment {
+  boot(host: TestLabHost): ActorEnvironment {
     const linkLocal = host.address6.replace(/^.*::/, "fe80::")
     const environment = this.#simulator.environment(host.name, { addresses: [host.address, host.address6, linkLocal] })
     if (this.#cutLinks.has(host.address)) this.#simulator.network.setLink(host.name, "eth0", false)
@@ -49,11 +49,11 @@ export class SimulatedNetwork implements LabNetwork {
   }
 
   /** Ends the host's process as SIGKILL would. Its kernel keeps running. */
-  killProcess({ name }: LabHost): void {
+  killProcess({ name }: TestLabHost): void {
     this.#simulator.network.killProcess(name)
   }
 
-  async cutLink({ name, address }: LabHost, isCut: boolean): Promise<void> {
+  async cutLink({ name, address }: TestLabHost, isCut: boolean): Promise<void> {
     const { network } = this.#simulator
     this.#cutLinks[isCut ? "add" : "delete"](address)
     network.setLink(name, "eth0", !isCut)
@@ -61,7 +61,7 @@ export class SimulatedNetwork implements LabNetwork {
     else network.heal(name)
   }
 
-  async cutGossip({ address }: LabHost, isCut: boolean): Promise<void> {
+  async cutGossip({ address }: TestLabHost, isCut: boolean): Promise<void> {
     this.#cutGossip[isCut ? "add" : "delete"](address)
   }
 
@@ -81,8 +81,8 @@ export class SimulatedNetwork implements LabNetwork {
   }
 
   /** Wraps a host's sockets so that blocked gossip traffic is sent to an unused address, where it is lost. */
-  #filterGossip(host: LabHost, network: SocketApi): SocketApi {
-    const route = <T extends Endpoint>(to: T): T =>
+  #filterGossip(host: TestLabHost, network: SocketApi): SocketApi {
+    const route = <T extends IpAndPort>(to: T): T =>
       to.port === gossipPort && (this.#cutGossip.has(host.address) || this.#cutGossip.has(to.address))
         ? { ...to, address: this.#layout.switch.address }
         : to

@@ -13,8 +13,8 @@ import { createJsonLogger } from "../../daemon/logging.ts"
 import type { ShutdownCause } from "../../daemon/signals.ts"
 import { runSpeaker } from "../../daemon/speaker.ts"
 import type { Actor, ThreadEntryPoint } from "../../supervision/actor.ts"
-import type { LabHost } from "../layout.ts"
-import type { LabProgramHandle } from "../processes.ts"
+import type { TestLabHost } from "../layout.ts"
+import type { ChildProcessHandle } from "../processes.ts"
 import type { SimulatedNetwork } from "./network.ts"
 
 /**
@@ -23,10 +23,10 @@ import type { SimulatedNetwork } from "./network.ts"
  */
 export function startSimulatedSpeaker(
   network: SimulatedNetwork,
-  host: LabHost,
+  host: TestLabHost,
   args: readonly string[],
   logFile: string,
-): LabProgramHandle {
+): ChildProcessHandle {
   const flags = parseFlags(speakerFlags, [...args, "--port=0", "--capture=false"], {})
   if (!flags.ok) throw new Error(flags.error)
   const tls = parseTlsSettings("", "", "")

@@ -69,7 +69,7 @@ const flag = {
  * Decodes a Control packet and applies the session-independent checks of RFC 5880 §6.8.6. Ignores trailing bytes. Never
  * throws.
  */
-export function decode(bytes: Uint8Array): Result<BfdPacket, BfdDecodeError> {
+export function decodeBfdPacket(bytes: Uint8Array): Result<BfdPacket, BfdDecodeError> {
   if (bytes.length < bfdControlPacketLength)
     return err({ kind: "truncated", need: bfdControlPacketLength, actual: bytes.length })
   const view = new DataView(bytes.buffer, bytes.byteOffset, bytes.byteLength)
@@ -109,7 +109,7 @@ export function decode(bytes: Uint8Array): Result<BfdPacket, BfdDecodeError> {
 }
 
 /** Encodes a Control packet without authentication (RFC 5880 §4.1). */
-export function encode(packet: BfdPacket): Uint8Array {
+export function encodeBfdPacket(packet: BfdPacket): Uint8Array {
   const bytes = new Uint8Array(bfdControlPacketLength)
   const view = new DataView(bytes.buffer)
   view.setUint8(0, (version << 5) | packet.diagnostic)

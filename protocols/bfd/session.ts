@@ -35,7 +35,7 @@ export type BfdFsmEvent =
 /** The timers of a session: transmission and detection, for Control and for Echo packets. */
 export type BfdTimerName = "transmit" | "detect" | "echo" | "echo-detect"
 
-/** An action that the caller of `step` must perform. */
+/** An action that the caller of `stepBfdStateMachine` must perform. */
 export type BfdFsmEffect =
   | { readonly kind: "send"; readonly packet: BfdPacket }
   | { readonly kind: "send-echo"; readonly sequence: number }
@@ -76,7 +76,7 @@ export const createBfdSession = (settings: BfdSettings, localDiscriminator: numb
  * Applies an event to the BFD state machine. Returns the updated session and the actions that the caller must perform. `random`
  * is a random unsigned 32-bit integer, used for timer jitter.
  */
-export function step(session: BfdSession, event: BfdFsmEvent, random: number): BfdFsmStepResult {
+export function stepBfdStateMachine(session: BfdSession, event: BfdFsmEvent, random: number): BfdFsmStepResult {
   switch (event.kind) {
     case "enable":
       return session.state === "admin-down"

@@ -1,5 +1,5 @@
 import { type IpFamily, type Ip, ipFromBytes } from "../ip.ts"
-import { getAddressBits, type Prefix } from "../prefix.ts"
+import { getAddressLengthInBits, type Prefix } from "../prefix.ts"
 import { ok, type Result } from "../../common/result.ts"
 import { bgpErrorCode, bgpUpdateErrorSubcode } from "./iana.ts"
 import { type BgpProtocolError, type BgpErrorResult, toBgpErrorResult } from "./notification.ts"
@@ -99,7 +99,7 @@ const none = -1
 /** Decodes a sequence of prefixes, and clears their host bits (RFC 4271 §4.3). */
 export function decodeNlri(bytes: Uint8Array, family: IpFamily): Result<readonly Prefix[], BgpProtocolError> {
   const prefixes: Prefix[] = []
-  const bits = getAddressBits(family)
+  const bits = getAddressLengthInBits(family)
   let at = 0
   while (at < bytes.length) {
     const length = bytes[at] ?? 0
@@ -114,7 +114,7 @@ export function decodeNlri(bytes: Uint8Array, family: IpFamily): Result<readonly
 }
 
 function readPrefix(bytes: Uint8Array, at: number, length: number, family: IpFamily): Prefix {
-  const octets = Uint8Array.from({ length: getAddressBits(family) / 8 }, (_, index) => {
+  const octets = Uint8Array.from({ length: getAddressLengthInBits(family) / 8 }, (_, index) => {
     const bits = Math.min(8, Math.max(0, length - index * 8))
     return (bytes[at + index] ?? 0) & (0xff00 >> bits)
   })

@@ -45,7 +45,7 @@ export const bgpHeaderLength = 19
 /** The maximum message length in octets (RFC 4271 §4.1). */
 export const maxBgpMessageLength = 4096
 /** The maximum length with extended messages (RFC 8654 §3). It does not apply to OPEN and KEEPALIVE. */
-export const maxExtendedMessageLength = 65_535
+export const maxExtendedBgpMessageBytes = 65_535
 
 /** Encodes a message with its header (RFC 4271 §4). */
 export function encode(message: OutgoingBgpMessage, context: PathAttributeEncodingOptions): Uint8Array {
@@ -147,7 +147,7 @@ export function validateBgpHeader(bytes: Uint8Array): Result<number, BgpProtocol
   const length = toDataView(bytes).getUint16(16)
   const type = bytes[18]
   const limit =
-    type === bgpMessageType.open || type === bgpMessageType.keepalive ? maxBgpMessageLength : maxExtendedMessageLength
+    type === bgpMessageType.open || type === bgpMessageType.keepalive ? maxBgpMessageLength : maxExtendedBgpMessageBytes
   return length < bgpHeaderLength || length > limit ? rejectLength(length) : ok(length)
 }
 

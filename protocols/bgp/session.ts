@@ -65,7 +65,7 @@ export type ConfiguredBgpCapabilities = Omit<OfferedBgpCapabilities, "gracefulRe
   readonly gracefulRestart?: { readonly seconds: number }
 }
 
-/** The state of the BGP finite state machine (RFC 4271 §8). `step` returns a new value for each event. */
+/** The state of the BGP finite state machine (RFC 4271 §8). `stepBgpStateMachine` returns a new value for each event. */
 export interface BgpSession {
   readonly config: BgpSessionConfig
   readonly state: BgpFsmState
@@ -115,7 +115,7 @@ function buildOffer({ config, wasEstablished }: BgpSession): OfferedBgpCapabilit
 /** The timers of a BGP session. `stable` fires when the session has been up long enough to reset the reconnect back-off. */
 export type BgpSessionTimerName = "retry" | "hold" | "keepalive" | "stable"
 
-/** An action that the caller of `step` must perform. */
+/** An action that the caller of `stepBgpStateMachine` must perform. */
 export type BgpFsmEffect =
   | { readonly kind: "connect" }
   | { readonly kind: "send"; readonly message: OutgoingBgpMessage }
@@ -161,7 +161,7 @@ export const createBgpSession = (config: BgpSessionConfig): BgpSession => ({
  * Applies an event to the BGP state machine. Returns the updated session and the actions that the caller must perform. `random`
  * is a random unsigned 32-bit integer, used for timer jitter.
  */
-export function step(session: BgpSession, event: BgpFsmEvent, random: number): Step {
+export function stepBgpStateMachine(session: BgpSession, event: BgpFsmEvent, random: number): Step {
   const cell = table[session.state][event.kind] as (session: BgpSession, event: BgpFsmEvent, random: number) => Step
   return cell(session, event, random)
 }

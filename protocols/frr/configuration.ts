@@ -41,11 +41,11 @@ export interface FrrNeighborConfig {
   /** The BGPPeer's `disableMP`. It has no effect in FRR, but frr-k8s still has the field. */
   readonly disableMP: boolean
   /** The routes to advertise in the neighbor's address families, grouped by path attributes. Each prefix appears only once. */
-  readonly routes: readonly FrrRouteGroup[]
+  readonly routes: readonly FrrRoutesWithSameAttributes[]
 }
 
 /** A group of prefixes that FRR advertises with the same BGP path attributes. */
-export interface FrrRouteGroup {
+export interface FrrRoutesWithSameAttributes {
   /** The LOCAL_PREF of the routes. 0 selects FRR's default. */
   readonly localPref: number
   /** Standard communities such as `65000:1`, and large ones such as `65000:1:2`. */
@@ -108,8 +108,8 @@ export const listFrrRouterPrefixes = ({ neighbors }: FrrRouter): readonly string
 
 /** Groups prefixes by an attribute value, such as a community. */
 export function groupPrefixesByAttribute<K>(
-  routes: readonly FrrRouteGroup[],
-  getAttributeValues: (group: FrrRouteGroup) => readonly K[],
+  routes: readonly FrrRoutesWithSameAttributes[],
+  getAttributeValues: (group: FrrRoutesWithSameAttributes) => readonly K[],
 ) {
   const byValue = new Map<K, string[]>()
   for (const group of routes)
@@ -123,5 +123,5 @@ export function groupPrefixesByAttribute<K>(
 
 export const isLargeCommunity = (community: string): boolean => community.split(":").length === 3
 /** Adds the prefix `large:` to a large BGP community. FRRConfigurations and the names of FRR prefix lists use this form. */
-export const formatCommunityName = (community: string): string =>
+export const formatCommunityForFrr = (community: string): string =>
   isLargeCommunity(community) ? `large:${community}` : community

@@ -1,11 +1,11 @@
 import { omitUndefined } from "../../common/omit-undefined.ts"
 import {
   type FrrBfdProfile,
-  formatCommunityName,
+  formatCommunityForFrr,
   type FrrConfiguration,
   sortByKey,
   type FrrNeighborConfig,
-  type FrrRouteGroup,
+  type FrrRoutesWithSameAttributes,
   groupPrefixesByAttribute,
   listFrrRouterPrefixes,
   sortFrrRouters,
@@ -104,9 +104,9 @@ function buildNeighborSpec(neighbor: FrrNeighborConfig): NeighborSpec {
   })
 }
 
-function toAdvertise(routes: readonly FrrRouteGroup[]): NonNullable<NeighborSpec["toAdvertise"]> {
+function toAdvertise(routes: readonly FrrRoutesWithSameAttributes[]): NonNullable<NeighborSpec["toAdvertise"]> {
   const preferences = groupPrefixesByAttribute(routes, ({ localPref }) => (localPref === 0 ? [] : [localPref]))
-  const communities = groupPrefixesByAttribute(routes, (group) => group.communities.map(formatCommunityName))
+  const communities = groupPrefixesByAttribute(routes, (group) => group.communities.map(formatCommunityForFrr))
   const withLocalPref = [...preferences].sort(([a], [b]) => a - b)
   const withCommunity = sortByKey(communities, ([community]) => community)
   return omitUndefined({

@@ -1,7 +1,7 @@
 import type { IpFamily } from "../ip.ts"
 import {
   type FrrBfdProfile,
-  formatCommunityName,
+  formatCommunityForFrr,
   listFrrNeighborIpFamilies,
   getPrefixFamily,
   type FrrConfiguration,
@@ -10,7 +10,7 @@ import {
   isLargeCommunity,
   type FrrNeighborConfig,
   formatFrrNeighborId,
-  type FrrRouteGroup,
+  type FrrRoutesWithSameAttributes,
   groupPrefixesByAttribute,
   listFrrRouterPrefixes,
   sortFrrRouters,
@@ -113,7 +113,7 @@ function renderFilters(neighbor: FrrNeighborConfig, name: string, routerAsn: num
       routes,
       ({ communities }) => communities,
       (community, word) => ({
-        list: `${name}-${formatCommunityName(community)}-${word}-community-prefixes`,
+        list: `${name}-${formatCommunityForFrr(community)}-${word}-community-prefixes`,
         set: `${isLargeCommunity(community) ? "large-community" : "community"} ${wellKnownNames.get(community) ?? community} additive`,
       }),
     ),
@@ -166,8 +166,8 @@ function renderFilters(neighbor: FrrNeighborConfig, name: string, routerAsn: num
  * sorted by the name of their prefix list.
  */
 function buildRouteMapEntries<K>(
-  routes: readonly FrrRouteGroup[],
-  values: (group: FrrRouteGroup) => readonly K[],
+  routes: readonly FrrRoutesWithSameAttributes[],
+  values: (group: FrrRoutesWithSameAttributes) => readonly K[],
   format: (value: K, word: string) => Pick<RouteMapEntry, "list" | "set">,
 ): readonly RouteMapEntry[] {
   const entries = [...groupPrefixesByAttribute(routes, values)].flatMap(([value, prefixes]) =>

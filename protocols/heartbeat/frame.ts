@@ -7,7 +7,7 @@ import { getIpFamily, type Ip, ipFromBytes, ipToBytes } from "../ip.ts"
 import {
   type ServiceIpClaimInHeartbeat,
   nodeFailureCauses,
-  type Heartbeat,
+  type SpeakerHeartbeatMessage,
   heartbeatKinds,
   serviceIpClaimPrecedencesLowToHigh,
   type SuspectedNodeInHeartbeat,
@@ -62,7 +62,7 @@ const countNameBytes = (name: string): number => fieldHeaderBytes + Buffer.byteL
 const countAddressBytes = (ip: Ip): number => fieldHeaderBytes + (getIpFamily(ip) === "ipv4" ? 4 : 16)
 
 /** Returns how many heartbeats from the start of `messages` fit into one Ethernet frame. The first heartbeat always fits. */
-export function countHeartbeatsPerFrame(messages: readonly Heartbeat[]): number {
+export function countHeartbeatsPerFrame(messages: readonly SpeakerHeartbeatMessage[]): number {
   let length = fixedBytes + countNameBytes(messages[0]?.from ?? "")
   for (const [i, { to, sample, addresses, suspects }] of messages.entries()) {
     length += fieldHeaderBytes + messageBytes + countNameBytes(to)
@@ -79,7 +79,7 @@ export function countHeartbeatsPerFrame(messages: readonly Heartbeat[]): number 
  * Pass at most `countHeartbeatsPerFrame` messages. The frame is signed with every key, so a receiver needs only one of them.
  */
 export function encodeHeartbeats(
-  messages: readonly Heartbeat[],
+  messages: readonly SpeakerHeartbeatMessage[],
   destinationMac: string | undefined,
   keys: HeartbeatHmacKeys,
 ): Uint8Array {
@@ -123,7 +123,7 @@ export function encodeHeartbeats(
 export function decodeHeartbeats(
   frame: Uint8Array,
   keys: HeartbeatHmacKeys,
-): Result<readonly Heartbeat[], HeartbeatDecodeError> {
+): Result<readonly SpeakerHeartbeatMessage[], HeartbeatDecodeError> {
   if (frame.length < ethernetHeaderLength + fixedBytes) return err("foreign")
   const payload = Buffer.from(
     frame.buffer,
@@ -144,12 +144,12 @@ export function decodeHeartbeats(
   return err("unauthenticated")
 }
 
-type Decoded = { -readonly [Key in keyof Heartbeat]: Heartbeat[Key] } & {
+type Decoded = { -readonly [Key in keyof SpeakerHeartbeatMessage]: SpeakerHeartbeatMessage[Key] } & {
   suspects: SuspectedNodeInHeartbeat[]
   addresses: ServiceIpClaimInHeartbeat[]
 }
 
-function decodeBody(body: Buffer): Result<readonly Heartbeat[], HeartbeatDecodeError> {
+function decodeBody(body: Buffer): Result<readonly SpeakerHeartbeatMessage[], HeartbeatDecodeError> {
   const mac = formatMac(body.subarray(7, fixedBytes))
   const messages: Decoded[] = []
   let from = ""

@@ -20,7 +20,7 @@ export type NodeFailureCause = (typeof nodeFailureCauses)[number]
 export const maxServiceIpsPerHeartbeat = 32
 
 /** A liveness message between speakers on the same layer 2 segment. `cluster/liveness/README.md` describes the protocol. */
-export interface Heartbeat {
+export interface SpeakerHeartbeatMessage {
   readonly kind: (typeof heartbeatKinds)[number]
   /** The sender's node name. */
   readonly from: string

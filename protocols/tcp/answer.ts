@@ -41,7 +41,7 @@ interface Packet {
 }
 
 /** Decodes a frame with a TCP segment, or with an ICMP error about a TCP or UDP packet. Never throws. */
-export function decodePortProbeResponse(bytes: Uint8Array): Result<PortProbeResponse, PortProbeDecodeError> {
+export function decodeTcpOrIcmpProbeResponse(bytes: Uint8Array): Result<PortProbeResponse, PortProbeDecodeError> {
   const frame = decodeEthernetFrame(bytes)
   if (!frame.ok) return frame
   const { etherType, source: mac, payload } = frame.value

@@ -29,7 +29,11 @@ export function buildTcpFrame(destinationMac: Uint8Array, sourceMac: Uint8Array,
 }
 
 /** Encodes a frame with a UDP datagram without data (RFC 768), between the addresses and ports of `flow`. */
-export function buildEmptyUdpFrame(destinationMac: Uint8Array, sourceMac: Uint8Array, flow: TcpSegment): Uint8Array {
+export function buildUdpFrameWithoutPayload(
+  destinationMac: Uint8Array,
+  sourceMac: Uint8Array,
+  flow: TcpSegment,
+): Uint8Array {
   return buildIpFrame(destinationMac, sourceMac, flow, "udp")
 }
 

@@ -3,7 +3,7 @@ import type {
   DatagramHandlers,
   DatagramSocket,
   DatagramSocketApi,
-  Endpoint,
+  IpAndPort,
   NetworkInterface,
 } from "../../common/host-network.ts"
 import {
@@ -61,7 +61,7 @@ export class SimulatedDatagramSockets {
     }
   }
 
-  #send(from: Socket, bytes: Uint8Array, source: Endpoint, to: Endpoint): void {
+  #send(from: Socket, bytes: Uint8Array, source: IpAndPort, to: IpAndPort): void {
     const { schedule } = this.#fabric
     const target = this.#fabric.findHost(to.address)
     const out = this.#findNic(from.host, source.address)
@@ -86,7 +86,7 @@ export class SimulatedDatagramSockets {
       : undefined
   }
 
-  #find(host: SimulatedHost, to: Endpoint, nic: string): Socket | undefined {
+  #find(host: SimulatedHost, to: IpAndPort, nic: string): Socket | undefined {
     for (const address of [to.address, getWildcardAddress(to.address)]) {
       for (const name of [nic, ""]) {
         const socket = this.#sockets.get(`${host.name} ${address} ${to.port} ${name}`)

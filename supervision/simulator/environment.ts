@@ -1,4 +1,4 @@
-import { type SimulatedDelayAndLoss, SimulatedNetworkTopology, type SimulatedFaultControl } from "./network.ts"
+import { type SimulatedDelayAndLoss, SimulatedNetworkTopology, type SimulatedFaultInjector } from "./network.ts"
 import { SimulatedDatagramSockets } from "./datagrams.ts"
 import { SimulationScheduler } from "./schedule.ts"
 import { type SimulatedInterface, SimulatedEthernetSegments } from "./segment.ts"
@@ -17,7 +17,7 @@ interface SimulatedHostOptions {
   readonly interfaces?: readonly SimulatedInterface[]
 }
 
-export interface SimulatorOptions {
+export interface NetworkSimulatorOptions {
   readonly network?: Partial<SimulatedDelayAndLoss>
   /** The wall clock at the start of the simulation, in Unix milliseconds. */
   readonly startMs?: number
@@ -30,7 +30,7 @@ export interface NetworkSimulator {
   readonly seed: number
   /** Boots a host and returns its environment. An existing host of that name is power-cycled. */
   environment(host: string, options?: SimulatedHostOptions): ActorEnvironment
-  readonly network: SimulatedFaultControl
+  readonly network: SimulatedFaultInjector
   /** Advances virtual time until the condition holds. On timeout, rejects with an error that names the seed. */
   runUntil(condition: () => boolean | Promise<boolean>, within: { readonly withinMs: number }): Promise<void>
   /** Runs the simulation until the promise settles, and returns its value. */
@@ -42,7 +42,7 @@ export interface NetworkSimulator {
 }
 
 /** Creates a deterministic simulator. Simulators are independent of each other. */
-export function createSimulator(seed: number, options: SimulatorOptions = {}): NetworkSimulator {
+export function createSimulator(seed: number, options: NetworkSimulatorOptions = {}): NetworkSimulator {
   const schedule = new SimulationScheduler(seed, options.maxSteps)
   const fabric = new SimulatedNetworkTopology(schedule, { delayMs: [0.2, 2], loss: 0, ...options.network })
   const udp = new SimulatedUdp(fabric)

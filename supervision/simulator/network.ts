@@ -1,5 +1,5 @@
 import { isIPv6 } from "node:net"
-import type { Endpoint, NetworkError } from "../../common/host-network.ts"
+import type { IpAndPort, NetworkError } from "../../common/host-network.ts"
 import type { SimulatedProcess, SimulationScheduler } from "./schedule.ts"
 import { err, ok, type Result } from "../../common/result.ts"
 
@@ -25,7 +25,7 @@ export interface SimulatedHost {
 export type SimulatedTrafficKind = "sockets" | "frames"
 
 /** Injects host and network failures. */
-export interface SimulatedFaultControl {
+export interface SimulatedFaultInjector {
   /** Blocks traffic between `a` and `b`, or between `a` and all hosts. `plane` limits it to one class of traffic. */
   partition(a: string, b?: string, plane?: SimulatedTrafficKind): void
   /** Ends the partition between `a` and `b`, or all partitions of `a`. Without arguments, ends all partitions. */
@@ -169,7 +169,7 @@ export class SimulatedPortBindings<Handlers> {
   }
 
   /** Binds a port. Port 0 selects a free one. */
-  bind(host: SimulatedHost, { address, port }: Endpoint, on: Handlers): Result<BoundPort<Handlers>, NetworkError> {
+  bind(host: SimulatedHost, { address, port }: IpAndPort, on: Handlers): Result<BoundPort<Handlers>, NetworkError> {
     if (this.#fabric.selectSource(host, address) === undefined)
       return createNetworkErrorResult("EADDRNOTAVAIL", `${address} is not an address of ${host.name}`)
     const local = { address, port: port === 0 ? host.nextPort++ : port }
@@ -184,7 +184,7 @@ export class SimulatedPortBindings<Handlers> {
   }
 
   /** Returns the open socket that receives packets for this destination, if any. */
-  find({ address, port }: Endpoint): BoundPort<Handlers> | undefined {
+  find({ address, port }: IpAndPort): BoundPort<Handlers> | undefined {
     const host = this.#fabric.findHost(address)
     if (host === undefined) return undefined
     const socket =
@@ -196,7 +196,7 @@ export class SimulatedPortBindings<Handlers> {
 
 interface BoundPort<Handlers> {
   readonly host: SimulatedHost
-  readonly local: Endpoint
+  readonly local: IpAndPort
   readonly on: Handlers
   readonly isOpen: () => boolean
   readonly close: () => void

@@ -1,4 +1,4 @@
-import type { Endpoint, NetworkError } from "../../common/host-network.ts"
+import type { IpAndPort, NetworkError } from "../../common/host-network.ts"
 import {
   type SimulatedNetworkTopology,
   type SimulatedHost,
@@ -54,7 +54,7 @@ export class SimulatedTcp {
   }
 
   /** Sends the SYN, and retransmits it until the peer responds or the connection is closed. */
-  #sendSyn(side: Side, to: Endpoint): void {
+  #sendSyn(side: Side, to: IpAndPort): void {
     const { schedule } = this.#fabric
     const target = this.#fabric.findHost(to.address)
     const delayMs = target === undefined ? retryMs : this.#fabric.delayMs(side.host, target)
@@ -73,7 +73,7 @@ export class SimulatedTcp {
     })
   }
 
-  #accept(side: Side, to: Endpoint, target: SimulatedHost): void {
+  #accept(side: Side, to: IpAndPort, target: SimulatedHost): void {
     const listener = this.#listeners.find(to)
     const reply = (run: () => void) =>
       this.#fabric.schedule.after(side.process, this.#fabric.delayMs(target, side.host), "tcp answer", run)
@@ -98,8 +98,8 @@ type Segment = { readonly kind: "data"; readonly bytes: Uint8Array } | { readonl
 class Side implements TcpConnection {
   readonly host: SimulatedHost
   readonly process: SimulatedProcess
-  readonly remote: Endpoint
-  readonly local: Endpoint
+  readonly remote: IpAndPort
+  readonly local: IpAndPort
   on: TcpHandlers | undefined
   peer: Side | undefined
   cancelConnectTimeout: (() => void) | undefined
@@ -111,7 +111,7 @@ class Side implements TcpConnection {
   readonly #out: Segment[] = []
   #isSending = false
 
-  constructor(fabric: SimulatedNetworkTopology, host: SimulatedHost, local: Endpoint, remote: Endpoint) {
+  constructor(fabric: SimulatedNetworkTopology, host: SimulatedHost, local: IpAndPort, remote: IpAndPort) {
     this.#fabric = fabric
     this.host = host
     this.process = host.process

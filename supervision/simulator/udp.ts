@@ -1,4 +1,4 @@
-import type { Endpoint } from "../../common/host-network.ts"
+import type { IpAndPort } from "../../common/host-network.ts"
 import { type SimulatedNetworkTopology, type SimulatedHost, SimulatedPortBindings } from "./network.ts"
 import type { SocketApi, UdpHandlers } from "../environment.ts"
 import { ok } from "../../common/result.ts"
@@ -18,7 +18,7 @@ export class SimulatedUdp {
       const bound = this.#ports.bind(host, at, on)
       if (!bound.ok) return Promise.resolve(bound)
       const { local, isOpen, close } = bound.value
-      const send = (bytes: Uint8Array, to: Endpoint) => {
+      const send = (bytes: Uint8Array, to: IpAndPort) => {
         const address = this.#fabric.selectSource(host, at.address, to.address)
         if (isOpen() && address !== undefined) this.#send(host, bytes.slice(), { address, port: local.port }, to)
       }
@@ -26,7 +26,7 @@ export class SimulatedUdp {
     }
   }
 
-  #send(from: SimulatedHost, bytes: Uint8Array, source: Endpoint, to: Endpoint): void {
+  #send(from: SimulatedHost, bytes: Uint8Array, source: IpAndPort, to: IpAndPort): void {
     const { schedule } = this.#fabric
     const target = this.#fabric.findHost(to.address)
     if (target === undefined || this.#fabric.shouldDrop(from, target)) return

@@ -2,9 +2,9 @@
 import fs from "node:fs"
 import { setTimeout as sleep } from "node:timers/promises"
 import test, { type ExecutionContext } from "ava"
-import { createDualStackLabService, waitForGossipConvergence } from "../../lab/actions.ts"
-import { getLabNode, type Lab, startLab } from "../../lab/lab.ts"
-import { type LabHost, createLabLayout as layoutOf } from "../../lab/layout.ts"
+import { createDualStackTestLabService, waitForGossipConvergence } from "../../lab/actions.ts"
+import { getTestLabNode, type TestLab, startTestLab } from "../../lab/lab.ts"
+import { type TestLabHost, createTestLabLayout as layoutOf } from "../../lab/layout.ts"
 import { setSysctls } from "../../lab/network.ts"
 import { buildPoolWithL2Advertisement } from "../../lab/objects.ts"
 import { pollUntil } from "../../lab/wait.ts"
@@ -20,13 +20,13 @@ const announcementsMs = 6_000
 interface Service {
   readonly ips: readonly string[]
   /** The elected node while all nodes are healthy. */
-  readonly leader: LabHost
+  readonly leader: TestLabHost
 }
-let lab: Lab
+let lab: TestLab
 let web: Service
 
 test.before(async () => {
-  lab = await startLab(layout, { report: () => {} })
+  lab = await startTestLab(layout, { report: () => {} })
   // Linux's defaults. The lab's client would repair a stale neighbor entry within two seconds.
   for (const family of ["ipv4", "ipv6"])
     await setSysctls(layout.client, {
@@ -48,12 +48,12 @@ async function addService(name: string, pool: readonly string[], device: string)
   const spec = { ipAddressPools: [name], interfaces: [device] }
   for (const object of buildPoolWithL2Advertisement(name, pool))
     await lab.kube.apply(object.kind === "L2Advertisement" ? { ...object, spec } : object)
-  const { ipv4, ipv6 } = await createDualStackLabService(lab, name, name)
+  const { ipv4, ipv6 } = await createDualStackTestLabService(lab, name, name)
   await sleep(announcementsMs)
   const leader = await pollUntil(`waiting for an answer from ${ipv4}`, 30_000, async () =>
     (await servingNodes(layout, [ipv4])).find((node) => node !== "none"),
   )
-  return { ips: [ipv4, ipv6], leader: getLabNode(layout, leader) }
+  return { ips: [ipv4, ipv6], leader: getTestLabNode(layout, leader) }
 }
 
 /** Waits until the client's cache points to the leader, without flushing it. */

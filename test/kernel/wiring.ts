@@ -1,8 +1,8 @@
-import type { LabHost, LabLayout } from "../../lab/layout.ts"
+import type { TestLabHost, TestLabLayout } from "../../lab/layout.ts"
 import { runIpCommandsInNamespace, runProgram } from "../../lab/run.ts"
 
 /** Runs a shell script in the network namespace of `host` and returns its output. @throws if a command fails. */
-export async function shell(host: LabHost, script: string): Promise<string> {
+export async function shell(host: TestLabHost, script: string): Promise<string> {
   const result = await runProgram("ip", ["netns", "exec", host.namespace, "sh", "-ec", script], { timeoutMs: 60_000 })
   if (result.code !== 0) throw new Error(`${host.name}: ${script}: ${result.error}`)
   return result.out.trim()
@@ -12,7 +12,7 @@ export async function shell(host: LabHost, script: string): Promise<string> {
 export const cards = ["a", "b"] as const
 
 /** Replaces `eth0` of every node by a bond of two cards with the same name and addresses. */
-export async function bondNodes(layout: LabLayout, options: string): Promise<void> {
+export async function bondNodes(layout: TestLabLayout, options: string): Promise<void> {
   const { lan } = layout.subnets
   for (const node of layout.nodes) {
     await shell(node, "for link in eth0 a b; do ip link del dev $link || true; done")
@@ -38,8 +38,8 @@ export async function bondNodes(layout: LabLayout, options: string): Promise<voi
 
 /** Unplugs or plugs in cables of a bonded node at the switch. */
 export function setCables(
-  layout: LabLayout,
-  node: LabHost,
+  layout: TestLabLayout,
+  node: TestLabHost,
   names: readonly string[],
   state: "up" | "down",
 ): Promise<void> {
@@ -53,7 +53,7 @@ export function setCables(
 export const vlanPool = ["203.0.113.200/32", "2001:db8:100::200/128"]
 
 /** Adds `eth0.100` to the client and to every node. */
-export async function addVlan(layout: LabLayout): Promise<void> {
+export async function addVlan(layout: TestLabLayout): Promise<void> {
   const link = "link add link eth0 name eth0.100 up type vlan id 100"
   await runIpCommandsInNamespace(layout.client.namespace, [
     link,
@@ -70,7 +70,7 @@ export async function addVlan(layout: LabLayout): Promise<void> {
 }
 
 /** Sets `eth0.100` up and adds the routes to the client, which the kernel removes when the link goes down. */
-export function raiseVlan(node: LabHost): Promise<void> {
+export function raiseVlan(node: TestLabHost): Promise<void> {
   return runIpCommandsInNamespace(node.namespace, [
     "link set eth0.100 up",
     "route add 203.0.113.128/25 dev eth0.100",

@@ -1,5 +1,5 @@
 import fc from "fast-check"
-import type { ServiceFacts } from "../../config/facts.ts"
+import type { ParsedService } from "../../config/facts.ts"
 import { compileConfiguration } from "../../config/compile.ts"
 import { omitUndefined } from "../../common/omit-undefined.ts"
 import { nothing } from "./configuration.ts"
@@ -32,7 +32,7 @@ export const arbitraryPools: fc.Arbitrary<PoolSpecs> = fc
 
 export const serviceKeys = ["x/1", "x/2", "y/1", "y/2", "y/3"]
 
-const families: fc.Arbitrary<Partial<ServiceFacts>> = fc.constantFrom<Partial<ServiceFacts>>(
+const families: fc.Arbitrary<Partial<ParsedService>> = fc.constantFrom<Partial<ParsedService>>(
   {},
   {},
   { clusterIPs: ["fd00::1"], ipFamilies: ["IPv6"] },
@@ -41,7 +41,7 @@ const families: fc.Arbitrary<Partial<ServiceFacts>> = fc.constantFrom<Partial<Se
   { ...dualStack, ipFamilyPolicy: "RequireDualStack" },
 )
 
-export const arbitraryService: fc.Arbitrary<ServiceFacts> = fc
+export const arbitraryService: fc.Arbitrary<ParsedService> = fc
   .record({
     key: fc.constantFrom(...serviceKeys),
     family: families,

@@ -2,14 +2,14 @@ import type {
   BGPAdvertisementSpec,
   BGPPeerSpec,
   CommunitySpec,
-  ConfigurationFacts,
+  MetallbConfigResources,
   IPAddressPoolSpec,
   L2AdvertisementSpec,
-  NodeFacts,
-  CustomResourceFacts,
+  ParsedNode,
+  ParsedCustomResource,
 } from "../../config/facts.ts"
 
-export const nothing: ConfigurationFacts = {
+export const nothing: MetallbConfigResources = {
   pools: [],
   l2Advertisements: [],
   bgpAdvertisements: [],
@@ -21,7 +21,7 @@ export const nothing: ConfigurationFacts = {
 
 const resource =
   <S>() =>
-  (name: string, spec: S, labels: Readonly<Record<string, string>> = {}): CustomResourceFacts<S> => ({
+  (name: string, spec: S, labels: Readonly<Record<string, string>> = {}): ParsedCustomResource<S> => ({
     name,
     labels,
     spec,
@@ -33,7 +33,7 @@ export const bgpNamed = resource<BGPAdvertisementSpec>()
 export const peerNamed = resource<BGPPeerSpec>()
 export const communityNamed = resource<CommunitySpec>()
 
-export const node = (name: string, labels: Readonly<Record<string, string>> = {}): NodeFacts => ({
+export const node = (name: string, labels: Readonly<Record<string, string>> = {}): ParsedNode => ({
   name,
   labels,
   networkUnavailable: false,

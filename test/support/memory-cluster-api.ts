@@ -1,41 +1,41 @@
 import type {
-  ServiceReport,
-  ClusterApi,
+  ServiceProblemsReport,
+  KubernetesWatchAndWriteApi,
   ClusterWatchHandlers,
   ConfigurationStateReport,
   DesiredServiceConditions,
-  DesiredServiceStatuses,
+  DesiredL2OrBgpStatusObjects,
   DesiredBgpSessionStates,
-  ServiceReportWithRenewTime,
-  ReceivedSilentNodeReport,
+  ReceivedServiceProblemsReport,
+  ReceivedUnresponsiveNodesReport,
   KubernetesNodeEvent,
   IpAddressPoolStatusCounters,
   KubernetesServiceEvent,
   ServiceStatusUpdateRequest,
-  SilentNodeReport,
+  UnresponsiveNodesReport,
   KubernetesResourcesToWatch,
   ServiceStatusWriteResult,
 } from "../../config/cluster-api.ts"
 import type {
-  ConfigurationFacts,
-  EndpointFacts,
-  NodeFacts,
-  ServiceFacts,
+  MetallbConfigResources,
+  ServiceEndpoints,
+  ParsedNode,
+  ParsedService,
   ServiceKey,
-  SpeakerPodFacts,
+  SpeakerPodNameAndIp,
 } from "../../config/facts.ts"
 import { nothing } from "./configuration.ts"
 
 /**
- * An in-memory `ClusterApi`. It notifies watchers asynchronously, rejects stale resource versions, and can be
+ * An in-memory `KubernetesWatchAndWriteApi`. It notifies watchers asynchronously, rejects stale resource versions, and can be
  * disconnected. A new watch starts with all existing objects.
  */
-export class MemoryClusterApi implements ClusterApi {
-  readonly services = new Map<ServiceKey, ServiceFacts>()
-  readonly endpoints = new Map<ServiceKey, EndpointFacts>()
-  readonly nodes = new Map<string, NodeFacts>()
-  configuration: ConfigurationFacts = nothing
-  speakerPods: readonly SpeakerPodFacts[] = []
+export class MemoryClusterApi implements KubernetesWatchAndWriteApi {
+  readonly services = new Map<ServiceKey, ParsedService>()
+  readonly endpoints = new Map<ServiceKey, ServiceEndpoints>()
+  readonly nodes = new Map<string, ParsedNode>()
+  configuration: MetallbConfigResources = nothing
+  speakerPods: readonly SpeakerPodNameAndIp[] = []
 
   /** All attempted status writes, in order. */
   readonly writes: (ServiceStatusUpdateRequest & { readonly outcome: ServiceStatusWriteResult["kind"] })[] = []
@@ -44,19 +44,19 @@ export class MemoryClusterApi implements ClusterApi {
   /** The latest desired state of each object. */
   readonly poolStatuses = new Map<string, IpAddressPoolStatusCounters>()
   readonly configurationReports = new Map<string, ConfigurationStateReport>()
-  readonly serviceStatuses = new Map<string, DesiredServiceStatuses>()
+  readonly serviceStatuses = new Map<string, DesiredL2OrBgpStatusObjects>()
   /** Every desired set of Service statuses, oldest first. */
-  readonly serviceStatusSets: DesiredServiceStatuses[] = []
+  readonly serviceStatusSets: DesiredL2OrBgpStatusObjects[] = []
   /** Every desired set of session states, oldest first. */
   readonly sessionStateSets: DesiredBgpSessionStates[] = []
   /** Every desired set of conditions, oldest first. Each is applied immediately. */
   readonly conditionSets: DesiredServiceConditions[] = []
   /** Every report of split brains, oldest first. */
-  readonly serviceReports: ServiceReport[] = []
-  readonly #latestServiceReports = new Map<string, ServiceReportWithRenewTime>()
+  readonly serviceReports: ServiceProblemsReport[] = []
+  readonly #latestServiceReports = new Map<string, ReceivedServiceProblemsReport>()
   /** Every report of silent nodes, oldest first. */
-  readonly silentNodeReports: SilentNodeReport[] = []
-  readonly #latestSilentNodes = new Map<string, ReceivedSilentNodeReport>()
+  readonly silentNodeReports: UnresponsiveNodesReport[] = []
+  readonly #latestSilentNodes = new Map<string, ReceivedUnresponsiveNodesReport>()
   /** The desired Pod readiness, by node. */
   readonly podReadiness = new Map<string, "not-ready" | "restored">()
   /** The time at which each node's kubelet renewed its Lease. */
@@ -68,20 +68,20 @@ export class MemoryClusterApi implements ClusterApi {
   /** Can delay the response to a write, so that the watch event arrives first. */
   beforeAnswer: () => void | Promise<void> = () => {}
   /** Sees every change of a Service, as soon as it is made. */
-  onService: (key: ServiceKey, service: ServiceFacts | undefined) => void = () => {}
+  onService: (key: ServiceKey, service: ParsedService | undefined) => void = () => {}
 
   readonly #watchers = new Set<Watcher>()
   #resourceVersion = 1
   #connected = true
 
   /** Creates or updates a Service. An existing one keeps its `uid` and status unless they are set. */
-  putService(service: ServiceFacts): void {
+  putService(service: ParsedService): void {
     const existing = this.services.get(service.key)
     const ingress = existing && service.ingress.length === 0 ? existing.ingress : service.ingress
     this.#store({ ...service, uid: existing?.uid ?? `${service.uid}-${this.#resourceVersion}`, ingress })
   }
 
-  changeService(key: ServiceKey, change: Partial<ServiceFacts>): void {
+  changeService(key: ServiceKey, change: Partial<ParsedService>): void {
     const existing = this.services.get(key)
     if (existing !== undefined) this.#store({ ...existing, ...change })
   }
@@ -90,12 +90,12 @@ export class MemoryClusterApi implements ClusterApi {
     if (this.services.delete(key)) this.#changed(`service ${key}`, () => this.onService(key, undefined))
   }
 
-  putEndpoints(endpoints: EndpointFacts): void {
+  putEndpoints(endpoints: ServiceEndpoints): void {
     this.endpoints.set(endpoints.key, endpoints)
     this.#changed(`endpoints ${endpoints.key}`)
   }
 
-  putNode(node: NodeFacts): void {
+  putNode(node: ParsedNode): void {
     this.nodes.set(node.name, node)
     this.#changed(`node ${node.name}`)
   }
@@ -105,12 +105,12 @@ export class MemoryClusterApi implements ClusterApi {
     this.#changed(`node ${name}`)
   }
 
-  configure(change: Partial<ConfigurationFacts>): void {
+  configure(change: Partial<MetallbConfigResources>): void {
     this.configuration = { ...this.configuration, ...change }
     this.#changed("configuration")
   }
 
-  putSpeakerPods(pods: readonly SpeakerPodFacts[]): void {
+  putSpeakerPods(pods: readonly SpeakerPodNameAndIp[]): void {
     this.speakerPods = pods
     this.#changed("speaker-pods")
   }
@@ -172,7 +172,7 @@ export class MemoryClusterApi implements ClusterApi {
   }
 
   /** By `<kind> <node>`. */
-  setDesiredServiceStatuses({ removed, ...update }: DesiredServiceStatuses): void {
+  setDesiredServiceStatuses({ removed, ...update }: DesiredL2OrBgpStatusObjects): void {
     const before = removed && this.serviceStatuses.get(`${update.kind} ${update.nodeName}`)?.services
     const desired = { ...update, services: new Map([...(before ?? []), ...update.services]) }
     for (const key of removed ?? []) desired.services.delete(key)
@@ -192,13 +192,13 @@ export class MemoryClusterApi implements ClusterApi {
     }
   }
 
-  reportServices(report: ServiceReport): void {
+  reportServices(report: ServiceProblemsReport): void {
     const renewed = String(this.serviceReports.push(report))
     this.#latestServiceReports.set(report.nodeName, { ...report, renewed })
     this.#changed("service-reports")
   }
 
-  reportSilentNodes(report: SilentNodeReport): void {
+  reportSilentNodes(report: UnresponsiveNodesReport): void {
     const renewed = String(this.silentNodeReports.push(report))
     this.#latestSilentNodes.set(report.nodeName, { ...report, renewed })
     this.#changed("silent-nodes")
@@ -239,7 +239,7 @@ export class MemoryClusterApi implements ClusterApi {
     return { kind: "written", resourceVersion: String(this.#resourceVersion) }
   }
 
-  #store(service: ServiceFacts): void {
+  #store(service: ParsedService): void {
     const stored = { ...service, resourceVersion: String(++this.#resourceVersion) }
     this.services.set(service.key, stored)
     this.#changed(`service ${service.key}`, () => this.onService(service.key, stored))
@@ -273,7 +273,7 @@ export class MemoryClusterApi implements ClusterApi {
     watcher.handlers.synced()
   }
 
-  #configurationFor({ passwordSecrets }: KubernetesResourcesToWatch): ConfigurationFacts {
+  #configurationFor({ passwordSecrets }: KubernetesResourcesToWatch): MetallbConfigResources {
     const { passwordSecrets: secrets, ...others } = this.configuration
     const nodes = this.nodes.size > 0 ? [...this.nodes.values()] : others.nodes
     return { ...others, nodes, ...(passwordSecrets && { passwordSecrets: secrets ?? [] }) }

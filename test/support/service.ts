@@ -1,9 +1,9 @@
 import { buildDesiredServiceStatus, applyPendingServiceStatusWrite } from "../../decisions/allocation/pending-write.ts"
 import type { AllocationDecision } from "../../decisions/allocation/outcome.ts"
-import type { ServiceFacts } from "../../config/facts.ts"
+import type { ParsedService } from "../../config/facts.ts"
 
 /** Returns a LoadBalancer Service, by default single-stack IPv4. */
-export function service(key: string, overrides: Partial<ServiceFacts> = {}): ServiceFacts {
+export function service(key: string, overrides: Partial<ParsedService> = {}): ParsedService {
   const [namespace = "", name = ""] = key.split("/")
   return {
     key,
@@ -31,12 +31,12 @@ export const dualStack = {
   ipFamilyPolicy: "PreferDualStack",
 } as const
 
-export const holding = (...addresses: string[]): Pick<ServiceFacts, "ingress"> => ({
+export const holding = (...addresses: string[]): Pick<ParsedService, "ingress"> => ({
   ingress: addresses.map((ip) => ({ ip })),
 })
 
 /** Returns the Service after the decision has been written. */
-export function asWritten(facts: ServiceFacts, decision: AllocationDecision): ServiceFacts {
+export function asWritten(facts: ParsedService, decision: AllocationDecision): ParsedService {
   const desired = buildDesiredServiceStatus(facts, facts, decision, false)
   return desired === undefined ? facts : applyPendingServiceStatusWrite(facts, { desired })
 }

@@ -5,7 +5,7 @@ import {
   findNodeIneligibleReason,
 } from "../../decisions/announcement/node-eligibility.ts"
 import { selectDaemonPods } from "../../admin/connect/pods.ts"
-import { type ClusterFacts, buildClusterFacts } from "../../admin/manifests/facts.ts"
+import { type ParsedClusterObjects, parseClusterObjects } from "../../admin/manifests/facts.ts"
 import { createKubernetesObjectMap, type KubernetesObjectMap } from "../../admin/manifests/objects.ts"
 import {
   type NodesReportingServiceAnnouncement,
@@ -15,10 +15,10 @@ import { isBgpSessionEstablished, parseBgpSessionState } from "../../admin/statu
 import type { ServiceKey } from "../../config/facts.ts"
 import { isObject, type JsonObject, asArray, getObjectAt, asString } from "../../kubernetes/client/json.ts"
 import { getMetallbConfigApiCollections } from "../../kubernetes/client/facts/configuration.ts"
-import { parseSilentNodeReport } from "../../kubernetes/client/silent-node-reports.ts"
+import { parseUnresponsiveNodesReport } from "../../kubernetes/client/silent-node-reports.ts"
 import { omitUndefined } from "../../common/omit-undefined.ts"
 import type { Ip } from "../../protocols/ip.ts"
-import { getAddressBits, parsePrefix, prefixContains } from "../../protocols/prefix.ts"
+import { getAddressLengthInBits, parsePrefix, prefixContains } from "../../protocols/prefix.ts"
 import type { Layer2AnnouncingNode } from "./takeovers.ts"
 import type {
   ClusterViewModel,
@@ -30,7 +30,7 @@ import type {
 } from "./view-model.ts"
 import { buildPoolViewModels } from "./pools.ts"
 import { assessClusterHealth } from "./health.ts"
-import { getIngressAddresses } from "../../admin/connect/select-services.ts"
+import { getLoadBalancerIngressIps } from "../../admin/connect/select-services.ts"
 import { memoize } from "../../common/collections.ts"
 
 export interface ClusterViewModelOptions {
@@ -66,7 +66,7 @@ export function buildClusterViewModel(
     ...Object.values(getMetallbConfigApiCollections(installNamespace)).map(({ kind }) => kind),
   ]
   const configuration = configurationKinds.flatMap(listKind)
-  const facts = buildClusterFacts(createKubernetesObjectMap(configuration, installNamespace), installNamespace)
+  const facts = parseClusterObjects(createKubernetesObjectMap(configuration, installNamespace), installNamespace)
   const silent = findSilentNodes(listKind("SilentNodeReport"), atMs)
   const isMissing = (kind: string) => readErrors.has(kind) && listKind(kind).length === 0
   const speakers = getReadinessByNode(listKind("Pod"), "speaker")
@@ -161,7 +161,7 @@ function getReadinessByNode(
 }
 
 function buildNodeModels(
-  { nodes }: ClusterFacts,
+  { nodes }: ParsedClusterObjects,
   getSpeakerState: (node: string) => NodeViewModel["speaker"],
   subnets: ClusterViewModelOptions["subnets"],
 ): readonly NodeViewModel[] {
@@ -192,7 +192,7 @@ const freshMs = 60_000
  */
 function findSilentNodes(reports: readonly JsonObject[], atMs: number): ReadonlySet<string> {
   const freshReports = reports
-    .flatMap((report) => parseSilentNodeReport(report) ?? [])
+    .flatMap((report) => parseUnresponsiveNodesReport(report) ?? [])
     .filter(({ renewed }) => Math.abs(atMs - Date.parse(renewed)) < freshMs)
   const silent = new Set(
     freshReports.flatMap(({ silentForMs, answered }) => (answered.length > 0 ? [...silentForMs.keys()] : [])),
@@ -206,7 +206,7 @@ function findSilentNodes(reports: readonly JsonObject[], atMs: number): Readonly
 const findSegment = (addresses: readonly Ip[], subnets: readonly string[]): string | undefined =>
   subnets.find((text) => {
     const subnet = parsePrefix(text)
-    if (subnet === undefined || subnet.length === getAddressBits(subnet.family)) return false
+    if (subnet === undefined || subnet.length === getAddressLengthInBits(subnet.family)) return false
     return addresses.some((ip) => prefixContains(subnet, ip))
   })
 
@@ -237,7 +237,7 @@ const readServiceFields = memoize((object: JsonObject): ServiceFields => {
     isLoadBalancer: type === "LoadBalancer",
     loadBalancerClass: asString(loadBalancerClass),
     key: `${asString(namespace)}/${asString(name)}`,
-    addresses: getIngressAddresses(object),
+    addresses: getLoadBalancerIngressIps(object),
     ports: asArray(ports)
       .filter(isObject)
       .map(({ port, protocol }) => `${Number(port)}/${asString(protocol) || "TCP"}`),
@@ -325,7 +325,7 @@ function findAnnouncementProblem(
   return bgp > 0 ? "all BGP sessions of the announcing nodes are down" : "not announced by any node"
 }
 
-const buildRouterModels = ({ configuration: { peers } }: ClusterFacts): readonly BgpRouterViewModel[] =>
+const buildRouterModels = ({ configuration: { peers } }: ParsedClusterObjects): readonly BgpRouterViewModel[] =>
   peers
     .map(({ name, spec }) => ({
       name,

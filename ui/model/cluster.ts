@@ -9,9 +9,9 @@ import { watchClusterObjects } from "./follow.ts"
 import { watchEventHistory, type MergedDaemonEventHistory } from "./history.ts"
 import type { ClusterViewModel } from "./view-model.ts"
 import { buildClusterViewModel, type ClusterViewModelOptions } from "./build-view-model.ts"
-import { formatLabTitle } from "../../admin/connect/local-labs.ts"
+import { formatTestLabDisplayName } from "../../admin/connect/local-labs.ts"
 import {
-  getIngressAddresses,
+  getLoadBalancerIngressIps,
   type ServiceFilterOptions,
   createServiceFilter,
 } from "../../admin/connect/select-services.ts"
@@ -46,7 +46,7 @@ export function watchClusterState(
   { place, scope, installNamespace, lbClass }: WatchClusterOptions,
   onChange: () => void,
 ): WatchedClusterState {
-  const name = place.lab === undefined ? cluster.context || cluster.server : formatLabTitle(place.lab)
+  const name = place.lab === undefined ? cluster.context || cluster.server : formatTestLabDisplayName(place.lab)
   const filters = [scope.namespace && `-n ${scope.namespace}`, scope.selector && `-l ${scope.selector}`].filter(Boolean)
   const title = [name, ...filters].join(" ")
   const isInScope = filters.length > 0 ? createServiceFilter(scope) : undefined
@@ -94,5 +94,5 @@ export function watchClusterState(
 function findServiceAddresses(objects: KubernetesObjectMap, status: JsonObject): readonly string[] {
   const { serviceNamespace, serviceName } = getObjectAt(status, "status")
   const id = { kind: "Service", namespace: asString(serviceNamespace), name: asString(serviceName) }
-  return getIngressAddresses(objects.get(toKubernetesObjectKey(id)))
+  return getLoadBalancerIngressIps(objects.get(toKubernetesObjectKey(id)))
 }

@@ -1,22 +1,22 @@
-import type { HistoryEntryWithSourceDaemon } from "../../actors/history/merge.ts"
-import { describeHistoryEntry, formatHistoryEntrySource } from "../../actors/history/describe.ts"
+import type { EventHistoryEntryWithSource } from "../../actors/history/merge.ts"
+import { describeEventHistoryEntry, formatHistoryEntrySource } from "../../actors/history/describe.ts"
 import { omitUndefined } from "../../common/omit-undefined.ts"
 import { formatList, pluralize } from "../../diagnosis/text.ts"
-import type { TimelineEvent } from "./view-model.ts"
+import type { DashboardTimelineEvent } from "./view-model.ts"
 
 /** History entries of the same type that occur within this time are shown as one event in the timeline. */
 const groupWithinMs = 2_000
 const maxDetails = 50
 
 /** The types of history entries that are shown with the severity `good`. */
-const good = new Set<HistoryEntryWithSourceDaemon["type"]>([
+const good = new Set<EventHistoryEntryWithSource["type"]>([
   "address-assigned",
   "announcement-started",
   "session-up",
   "path-up",
   "configuration-adopted",
 ])
-const bad = new Set<HistoryEntryWithSourceDaemon["type"]>([
+const bad = new Set<EventHistoryEntryWithSource["type"]>([
   "address-refused",
   "conflict",
   "split-brain",
@@ -26,10 +26,10 @@ const bad = new Set<HistoryEntryWithSourceDaemon["type"]>([
   "actor-crashed",
 ])
 
-type Group = [HistoryEntryWithSourceDaemon, ...HistoryEntryWithSourceDaemon[]]
+type Group = [EventHistoryEntryWithSource, ...EventHistoryEntryWithSource[]]
 
 /** Converts history entries to timeline events, oldest first. All entries of one failover become a single event. */
-export function toTimelineEvents(entries: readonly HistoryEntryWithSourceDaemon[]): readonly TimelineEvent[] {
+export function toTimelineEvents(entries: readonly EventHistoryEntryWithSource[]): readonly DashboardTimelineEvent[] {
   const groups: Group[] = []
   const open = new Map<string, Group>()
   for (const entry of entries) {
@@ -50,7 +50,7 @@ export function toTimelineEvents(entries: readonly HistoryEntryWithSourceDaemon[
   return groups.map(toEvent).sort((a, b) => a.atMs - b.atMs)
 }
 
-function toEvent(group: Group): TimelineEvent {
+function toEvent(group: Group): DashboardTimelineEvent {
   const [first] = group
   const isSingle = group.length === 1
   return omitUndefined({
@@ -65,8 +65,8 @@ function toEvent(group: Group): TimelineEvent {
   })
 }
 
-const describe = (entry: HistoryEntryWithSourceDaemon): string =>
-  `${formatHistoryEntrySource(entry)} ${describeHistoryEntry(entry)}`
+const describe = (entry: EventHistoryEntryWithSource): string =>
+  `${formatHistoryEntrySource(entry)} ${describeEventHistoryEntry(entry)}`
 
 function describeGroup(group: Group): string {
   const [first] = group
@@ -79,7 +79,7 @@ function describeGroup(group: Group): string {
   const services = keys.length === 1 ? keys.join() : pluralize(keys.length, "Service")
   const protocol = "protocol" in first && first.protocol === "bgp" ? "BGP" : "layer 2"
   const peer = "peer" in first ? first.peer : ""
-  const texts: Partial<Record<HistoryEntryWithSourceDaemon["type"], string>> = {
+  const texts: Partial<Record<EventHistoryEntryWithSource["type"], string>> = {
     "taken-over": `${addresses} failed over from ${"from" in first ? first.from : ""} to ${sources}`,
     "handed-back": `${sources} returned ${addresses}`,
     "handed-over": `${sources} handed over ${addresses}`,

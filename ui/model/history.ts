@@ -1,14 +1,14 @@
-import { doesHistoryEntryMentionAny } from "../../actors/history/entry.ts"
-import { mergeHistories, type HistoryEntryWithSourceDaemon } from "../../actors/history/merge.ts"
+import { doesEventMentionAnyName } from "../../actors/history/entry.ts"
+import { mergeHistories, type EventHistoryEntryWithSource } from "../../actors/history/merge.ts"
 import { reconstructStateFromHistory } from "../../actors/history/historical-state.ts"
 import { toTimelineEvents } from "./events.ts"
 import {
-  listHistorySearchTerms,
-  tryFetchHistory,
-  type HistoryFetchedFromDaemon,
+  listEventHistorySearchTerms,
+  tryFetchDaemonEventHistory,
+  type EventHistoryFetchedFromDaemon,
   filterHistoryByService,
 } from "../../admin/history.ts"
-import type { Daemon, SelectedControllersAndSpeakers } from "../../admin/connect/daemons.ts"
+import type { ControllerOrSpeakerProcess, SelectedControllersAndSpeakers } from "../../admin/connect/daemons.ts"
 import { omitUndefined } from "../../common/omit-undefined.ts"
 import { estimatePoolExhaustionMs } from "./forecast.ts"
 import type { EventTimeline, ClusterViewModel, BgpSessionHistory } from "./view-model.ts"
@@ -17,7 +17,7 @@ import { buildHistoricalClusterViewModel } from "./past-view-model.ts"
 /** The event histories of all controllers and speakers, merged and kept up to date. */
 export interface MergedDaemonEventHistory {
   /** Returns the latest `count` entries of the event history, oldest first. */
-  readonly newest: (count: number) => readonly HistoryEntryWithSourceDaemon[]
+  readonly newest: (count: number) => readonly EventHistoryEntryWithSource[]
   /** Returns the events that concern the named address, Service, node or router. If the name is empty, returns all events. */
   readonly getTimeline: (name: string) => EventTimeline
   /** Returns the cluster's view model as it was at `atMs`, a past time in Unix milliseconds. */
@@ -47,7 +47,7 @@ const discoveryRetryMs = 2_000
 /** Long-polls the histories of all daemons, and calls `onEntries` with each batch of new entries. */
 export function watchEventHistory(
   find: () => Promise<SelectedControllersAndSpeakers>,
-  onEntries: (pending: readonly HistoryEntryWithSourceDaemon[]) => void,
+  onEntries: (pending: readonly EventHistoryEntryWithSource[]) => void,
 ): MergedDaemonEventHistory {
   const startMs = Date.now()
   const following = new Set<string>()
@@ -56,8 +56,8 @@ export function watchEventHistory(
   const errors = new Map<string, string>()
   const subnets = new Map<string, readonly string[]>()
   let missing: readonly string[] = []
-  let entries: readonly HistoryEntryWithSourceDaemon[] = []
-  let pending: HistoryFetchedFromDaemon[] = []
+  let entries: readonly EventHistoryEntryWithSource[] = []
+  let pending: EventHistoryFetchedFromDaemon[] = []
   let timer: NodeJS.Timeout | undefined
   /** Stops polling the daemons for their event histories, and aborts pending requests, which would keep the process alive. */
   const stopped = new AbortController()
@@ -77,12 +77,12 @@ export function watchEventHistory(
     for (const daemon of found.daemons.slice(0, maxFollowed)) if (!following.has(daemon.name)) void follow(daemon)
   }
 
-  async function follow(daemon: Daemon): Promise<void> {
+  async function follow(daemon: ControllerOrSpeakerProcess): Promise<void> {
     const { name } = daemon
     following.add(name)
     while (!stopped.signal.aborted) {
       const after = next.get(name)
-      const response = await tryFetchHistory(
+      const response = await tryFetchDaemonEventHistory(
         daemon,
         omitUndefined({
           subjects: [],
@@ -142,15 +142,15 @@ export function watchEventHistory(
 
 function findEntries(
   name: string,
-  entries: readonly HistoryEntryWithSourceDaemon[],
-): readonly HistoryEntryWithSourceDaemon[] {
-  const names = listHistorySearchTerms(name, entries)
+  entries: readonly EventHistoryEntryWithSource[],
+): readonly EventHistoryEntryWithSource[] {
+  const names = listEventHistorySearchTerms(name, entries)
   return filterHistoryByService(name, entries).filter(
-    (entry) => entry.by === name || doesHistoryEntryMentionAny(entry, names),
+    (entry) => entry.by === name || doesEventMentionAnyName(entry, names),
   )
 }
 
-function buildSessionHistories(entries: readonly HistoryEntryWithSourceDaemon[]): readonly BgpSessionHistory[] {
+function buildSessionHistories(entries: readonly EventHistoryEntryWithSource[]): readonly BgpSessionHistory[] {
   const sessions = new Map<string, { node: string; router: string; changes: { atMs: number; up: boolean }[] }>()
   for (const { atMs, by: node, ...entry } of entries) {
     if (entry.type === "session-up" || entry.type === "session-down") {

@@ -1,6 +1,6 @@
 import { countPoolCapacity } from "../../decisions/allocation/capacity.ts"
 import { findConfigurationWarnings } from "../../admin/manifests/warnings.ts"
-import type { ConfigurationFacts } from "../../config/facts.ts"
+import type { MetallbConfigResources } from "../../config/facts.ts"
 import type { ValidationError } from "../../config/validation-error.ts"
 import { type ParsedPool, parseIpAddressPools } from "../../config/pools.ts"
 import { type Ip, ipToNumber, parseIp } from "../../protocols/ip.ts"
@@ -10,7 +10,7 @@ import type { PoolViewModel, AddressRangeViewModel, ServiceViewModel } from "./v
 
 /** Returns the pools with their assigned addresses, in name order. */
 export function buildPoolViewModels(
-  configuration: ConfigurationFacts,
+  configuration: MetallbConfigResources,
   services: readonly ServiceViewModel[],
 ): readonly PoolViewModel[] {
   const errors: ValidationError[] = []

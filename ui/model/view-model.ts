@@ -12,7 +12,7 @@ export interface ClusterViewModel {
   readonly sessions: readonly BgpSessionViewModel[]
   readonly health: ClusterHealth
   /** The faults that the user can inject from the dashboard. Present only in `troupe lab`. */
-  readonly experiments?: readonly LabFaultToggle[]
+  readonly experiments?: readonly InjectableFault[]
 }
 
 /** The overall health that the dashboard and `troupe top` show. It is derived from API objects, without network tests. */
@@ -137,7 +137,7 @@ export interface BgpSessionViewModel {
 }
 
 /** An event in the cluster's past, such as a failover, as the dashboard's timeline shows it. */
-export interface TimelineEvent {
+export interface DashboardTimelineEvent {
   /** The time of the event, in Unix milliseconds. */
   readonly atMs: number
   readonly severity: DisplaySeverity
@@ -152,7 +152,7 @@ export interface TimelineEvent {
 /** The past events of the cluster, or of one object. */
 export interface EventTimeline {
   /** The events, newest first. */
-  readonly events: readonly TimelineEvent[]
+  readonly events: readonly DashboardTimelineEvent[]
   /** The total number of matching events. It can exceed the length of `events`, which is limited. */
   readonly count: number
   /** One error for each daemon whose history could not be read. */
@@ -168,7 +168,7 @@ export interface BgpSessionHistory {
 }
 
 /** A fault that can be injected in a lab. */
-export interface LabFaultToggle {
+export interface InjectableFault {
   readonly target: "speaker" | "link" | "gossip"
   readonly node: string
   readonly isBroken: boolean

@@ -11,13 +11,13 @@ import { openTerminal } from "./terminal.ts"
 import { initialTerminalViewState, applyKeyPressToTerminalView } from "./view-state.ts"
 
 /** The flags of `troupe top`. */
-export interface TopCommandOptions extends ClusterSelectionOptions, ServiceFilterOptions {
+export interface TerminalUiOptions extends ClusterSelectionOptions, ServiceFilterOptions {
   readonly troupeNamespace: string
   readonly lbClass?: string
 }
 
 /** The additional content and keyboard shortcuts that `troupe lab` adds to the `troupe top` screen. */
-export interface LabAdditionsToTerminalUi {
+export interface ExtraTerminalUiContentAndKeys {
   /** Returns the lab client's latest HTTP results and the lab router's routes. It is called twice a second. */
   readonly observe: () => Promise<Pick<TerminalDashboardData, "client" | "routes">>
   readonly keys: Readonly<Record<string, KeyboardShortcut>>
@@ -44,9 +44,9 @@ const maxEventAgeMs = 3_600_000
 
 /** Shows the `troupe top` screen until the user quits or the signal `stopped` is aborted. */
 export async function runTerminalUi(
-  options: TopCommandOptions,
+  options: TerminalUiOptions,
   stopped: AbortSignal,
-  lab?: LabAdditionsToTerminalUi,
+  lab?: ExtraTerminalUiContentAndKeys,
 ): Promise<void> {
   const { troupeNamespace: installNamespace, lbClass } = options
   const place = await selectCluster(options)
@@ -82,7 +82,7 @@ export async function runTerminalUi(
       isStale = true
       update({})
     }
-    async function keepObserving({ observe }: LabAdditionsToTerminalUi): Promise<void> {
+    async function keepObserving({ observe }: ExtraTerminalUiContentAndKeys): Promise<void> {
       while (!ended.aborted) {
         update(await observe().catch(() => ({})))
         await setTimeout(observeIntervalMs)

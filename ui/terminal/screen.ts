@@ -1,7 +1,12 @@
 import { styleText } from "node:util"
 import { wrapText } from "../../common/plain-text.ts"
 import { type TableColumnLayout, formatTable, truncateLine } from "../../admin/table.ts"
-import type { ServiceViewModel, DisplaySeverity, TimelineEvent, ClusterViewModel } from "../model/view-model.ts"
+import type {
+  ServiceViewModel,
+  DisplaySeverity,
+  DashboardTimelineEvent,
+  ClusterViewModel,
+} from "../model/view-model.ts"
 import { formatServiceAge, formatAnnouncingNodes, getServiceStatus } from "./service-text.ts"
 import { matchesTerminalSearchFilter, type TerminalViewState } from "./view-state.ts"
 
@@ -10,7 +15,7 @@ export interface TerminalDashboardData {
   /** The state of the cluster. Undefined until the cluster has been read. */
   readonly model: ClusterViewModel | undefined
   /** The recent events, oldest first. */
-  readonly events: readonly TimelineEvent[]
+  readonly events: readonly DashboardTimelineEvent[]
   /** The result of the lab client's last HTTP request to each Service address. */
   readonly client?: ReadonlyMap<string, ClientResult>
   /** The routes of the lab's router, each as a prefix and its next hops. */
@@ -140,7 +145,7 @@ function renderOverview(
   return { lines: [...lines, ...newest.map((event) => renderEvent(event, columns))], from: table.from }
 }
 
-function renderEvent({ atMs, severity, text, reason }: TimelineEvent, width: number): string {
+function renderEvent({ atMs, severity, text, reason }: DashboardTimelineEvent, width: number): string {
   const time = `${new Date(atMs).toTimeString().slice(0, 8)}  `
   return (
     dim(time) +

@@ -5,7 +5,7 @@ import { type HttpHandlerResponse, type HttpRequestHead, textResponse } from "..
  * Checks a request to the dashboard. Returns an error response if the Host header is wrong (DNS rebinding), if the Origin is
  * another site, or if an API request lacks the access token. Returns undefined if the request is allowed.
  */
-export function authorizeDashboardRequest(
+export function rejectUnauthorizedDashboardRequest(
   { path, header }: HttpRequestHead,
   port: number,
   token: string,

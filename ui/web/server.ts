@@ -8,22 +8,22 @@ import {
   textResponse,
 } from "../../daemon/http/serve.ts"
 import type { ManifestFileError } from "../../admin/manifests/parse.ts"
-import type { ServiceExplanation } from "../../admin/planning/explain.ts"
+import type { ServiceIpAndAnnouncementExplanation } from "../../admin/planning/explain.ts"
 import type { ManifestChangePlan } from "../../admin/planning/plan.ts"
-import type { Diagnosis } from "../../diagnosis/diagnosis.ts"
+import type { ServiceReachabilityDiagnosis } from "../../diagnosis/diagnosis.ts"
 import { getObjectAt, parseJson } from "../../kubernetes/client/json.ts"
-import { authorizeDashboardRequest } from "./guard.ts"
+import { rejectUnauthorizedDashboardRequest } from "./guard.ts"
 import { loadDashboardAssets } from "./page-files.ts"
-import type { LabFaultToggle, EventTimeline, ClusterViewModel, BgpSessionHistory } from "../model/view-model.ts"
+import type { InjectableFault, EventTimeline, ClusterViewModel, BgpSessionHistory } from "../model/view-model.ts"
 
 /** The functions that answer the requests of the dashboard's HTTP API. */
 export interface DashboardApiHandlers {
   /** Waits until the view model's version differs from `known`, and returns the update as JSON. Returns undefined on timeout. */
   readonly model: (known: string) => Promise<string | undefined>
   /** Explains why a Service has its addresses and announcing nodes. Returns undefined if the Service does not exist. */
-  readonly explanation: (service: string) => ServiceExplanation | undefined
+  readonly explanation: (service: string) => ServiceIpAndAnnouncementExplanation | undefined
   /** Runs network tests for a Service. If `client` is not empty, also tests the return path to that IP address. */
-  readonly diagnosis: (service: string, client: string) => Promise<Diagnosis | undefined>
+  readonly diagnosis: (service: string, client: string) => Promise<ServiceReachabilityDiagnosis | undefined>
   /** Returns the timeline of past events for the named address, Service, node or router. An empty name selects all events. */
   readonly past: (subject: string) => EventTimeline
   /** Returns the cluster's view model as it was at `atMs`, a past time in Unix milliseconds. */
@@ -35,7 +35,7 @@ export interface DashboardApiHandlers {
   /** Returns the estimated milliseconds until a pool has no free address, for each pool whose usage is growing. */
   readonly fullInMs: () => Readonly<Record<string, number>>
   /** Injects or repairs a fault in a lab, and describes the result. */
-  readonly experiment: (wanted: LabFaultToggle) => Promise<string>
+  readonly experiment: (wanted: InjectableFault) => Promise<string>
   /** Computes the effect of applying the manifests. */
   readonly plan: (manifests: string) => ManifestChangePlan | { readonly errors: readonly ManifestFileError[] }
 }
@@ -82,7 +82,7 @@ export async function serveDashboard(content: DashboardApiHandlers, port: number
       bodies: {
         limitBytes: maxPlanBytes,
         budgetBytes: 2 * maxPlanBytes,
-        refuse: (head) => authorizeDashboardRequest(head, boundPort, token),
+        refuse: (head) => rejectUnauthorizedDashboardRequest(head, boundPort, token),
       },
     },
     [
@@ -139,7 +139,7 @@ async function handleApiRequest(
   }
 }
 
-function parseExperiment(body: string): LabFaultToggle {
+function parseExperiment(body: string): InjectableFault {
   const { target, node, isBroken } = getObjectAt(parseJson(body))
   if (
     (target !== "speaker" && target !== "link" && target !== "gossip") ||

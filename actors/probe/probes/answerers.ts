@@ -2,7 +2,7 @@ import { omitUndefined } from "../../../common/omit-undefined.ts"
 import type {
   NeighborResolutionObservation,
   ArpNdpRequestsAndReplies,
-  ProbeResult,
+  DiagnosticProbeResult,
 } from "../../../diagnosis/observations.ts"
 import { formatMac } from "../../../protocols/ethernet/mac.ts"
 import { getIpFamily, type Ip, parseIp } from "../../../protocols/ip.ts"
@@ -13,7 +13,7 @@ import {
   sleepOnActorClock,
   convertErrnoToProbeFailure,
   toProbeSuccess,
-  roundMs,
+  roundToTenthOfMs,
   combineDiagnosticProbeResults,
 } from "../context.ts"
 import {
@@ -30,15 +30,18 @@ const proxyDelayMs = 850
 const promptMs = 20
 const replyTimeoutMs = 400
 
-const results = new WeakMap<DiagnosticProbeContext, Promise<ProbeResult<readonly NeighborResolutionObservation[]>>>()
+const results = new WeakMap<
+  DiagnosticProbeContext,
+  Promise<DiagnosticProbeResult<readonly NeighborResolutionObservation[]>>
+>()
 
 /**
  * Finds the hosts that answer ARP or NDP for the Service's addresses. Sends more than one request per address and interface only
- * if the first gets no timely reply. The result is cached per `DiagnosticProbeContext`, so that `probePortsViaLayer2` reuses it.
+ * if the first gets no timely reply. The result is cached per `DiagnosticProbeContext`, so that `probeServicePortsAtResolvedMacs` reuses it.
  */
 export function probeAddressResolution(
   context: DiagnosticProbeContext,
-): Promise<ProbeResult<readonly NeighborResolutionObservation[]>> {
+): Promise<DiagnosticProbeResult<readonly NeighborResolutionObservation[]>> {
   const result = results.get(context) ?? probeAll(context)
   results.set(context, result)
   return result
@@ -46,7 +49,7 @@ export function probeAddressResolution(
 
 async function probeAll(
   context: DiagnosticProbeContext,
-): Promise<ProbeResult<readonly NeighborResolutionObservation[]>> {
+): Promise<DiagnosticProbeResult<readonly NeighborResolutionObservation[]>> {
   const { addresses, leader } = context.subject
   // The announcing node must not probe its own address. It would treat any reply as an address conflict (RFC 5227 §2.4).
   if (leader?.isThisNode === true)
@@ -55,7 +58,7 @@ async function probeAll(
     .flatMap((text) => parseIp(text) ?? [])
     .flatMap((address) =>
       selectDiagnosticProbeInterfaces(address, context.links, leader).map(
-        async (link): Promise<ProbeResult<NeighborResolutionObservation[]>> => {
+        async (link): Promise<DiagnosticProbeResult<NeighborResolutionObservation[]>> => {
           const opened = openNeighborResolver(link, getIpFamily(address), context)
           if (!opened.ok) return convertErrnoToProbeFailure(opened.error)
           try {
@@ -83,7 +86,7 @@ async function probeLink(
     await sleepOnActorClock(environment, waitMs)
     const replies = resolver.replies
       .filter(({ ip, to, atMs }) => ip === target && to === sent.sender && atMs >= sent.atMs)
-      .map(({ mac, atMs }) => ({ mac, afterMs: roundMs(atMs - sent.atMs) }))
+      .map(({ mac, atMs }) => ({ mac, afterMs: roundToTenthOfMs(atMs - sent.atMs) }))
     return { requestsSent: 1, replies }
   }
   const request = async (target: Ip, to?: string) => collect(target, await resolver.request(target, to))

@@ -3,20 +3,20 @@ import type {
   ConnectionProbeResult,
   EndpointConnectionResult,
   EndpointConnectivityObservation,
-  ProbeResult,
+  DiagnosticProbeResult,
 } from "../../../diagnosis/observations.ts"
 import type { ActorEnvironment } from "../../../supervision/environment.ts"
-import { toProbeFailure, type DiagnosticProbeContext, toProbeSuccess, roundMs } from "../context.ts"
+import { toProbeFailure, type DiagnosticProbeContext, toProbeSuccess, roundToTenthOfMs } from "../context.ts"
 import type { ServiceEndpointToProbe } from "../messages.ts"
 
 /** The timeout for connecting to an endpoint. One retry follows, which is faster than the kernel's SYN retransmission (1 s). */
 const attemptTimeoutMs = 500
 
 /** Connects to each endpoint, and closes the connection at once. */
-export async function probeEndpoints({
+export async function probeServiceEndpointsByTcp({
   environment,
   subject,
-}: DiagnosticProbeContext): Promise<ProbeResult<EndpointConnectivityObservation>> {
+}: DiagnosticProbeContext): Promise<DiagnosticProbeResult<EndpointConnectivityObservation>> {
   const { endpoints, omittedEndpoints } = subject
   if (!subject.ports.some(({ protocol }) => protocol === "TCP"))
     return toProbeFailure("not-applicable", "the Service has no TCP port")
@@ -24,7 +24,7 @@ export async function probeEndpoints({
     const first = await connect(environment, endpoint)
     if (first.outcome !== "silent") return { ...endpoint, ...first }
     const second = await connect(environment, endpoint)
-    const afterMs = second.outcome === "silent" ? roundMs(first.afterMs + second.afterMs) : second.afterMs
+    const afterMs = second.outcome === "silent" ? roundToTenthOfMs(first.afterMs + second.afterMs) : second.afterMs
     return { ...endpoint, ...second, afterMs }
   })
   return toProbeSuccess({ endpoints: await Promise.all(running), omitted: omittedEndpoints })
@@ -38,7 +38,7 @@ function connect(
   return new Promise((resolve) => {
     const end = (outcome: Pick<ConnectionProbeResult, "outcome" | "unreachable">) => {
       cancel()
-      resolve({ ...outcome, afterMs: roundMs(clock.monotonicMs() - fromMs) })
+      resolve({ ...outcome, afterMs: roundToTenthOfMs(clock.monotonicMs() - fromMs) })
       connection.destroy()
     }
     // Do not rely on the socket's timeout: in the diagnostic probe thread, `timers.after` is more accurate than Node.js timers.

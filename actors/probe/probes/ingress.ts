@@ -1,7 +1,7 @@
-import type { PortProbeResult, ProbeResult } from "../../../diagnosis/observations.ts"
+import type { PortProbeResult, DiagnosticProbeResult } from "../../../diagnosis/observations.ts"
 import { formatMac, parseMac } from "../../../protocols/ethernet/mac.ts"
 import { getIpFamily, type Ip, parseIp } from "../../../protocols/ip.ts"
-import { probePorts } from "../handshakes.ts"
+import { probeServicePortsAtMac } from "../handshakes.ts"
 import {
   toProbeFailure,
   type InterfaceWithAnnounceEligibility,
@@ -22,9 +22,9 @@ interface NextHop {
 }
 
 /** Probes each port of the Service through each MAC that answers ARP or NDP, because a client may cache any of them. */
-export async function probePortsViaLayer2(
+export async function probeServicePortsAtResolvedMacs(
   context: DiagnosticProbeContext,
-): Promise<ProbeResult<readonly PortProbeResult[]>> {
+): Promise<DiagnosticProbeResult<readonly PortProbeResult[]>> {
   const answerers = await probeAddressResolution(context)
   if (!("observation" in answerers)) return answerers
   const nextHops = answerers.observation.flatMap((answer): NextHop[] => {
@@ -43,7 +43,7 @@ export async function probePortsViaLayer2(
  */
 export async function probeServicePortsViaBgpNextHop(
   context: DiagnosticProbeContext,
-): Promise<ProbeResult<readonly PortProbeResult[]>> {
+): Promise<DiagnosticProbeResult<readonly PortProbeResult[]>> {
   const { sessions, nextHopAddresses, addresses } = context.subject
   // Probe only through the interfaces of BGP sessions. Other interfaces carry no client traffic and may drop the probe.
   const links = sessions
@@ -71,13 +71,15 @@ export async function probeServicePortsViaBgpNextHop(
 async function probeThrough(
   nextHops: readonly NextHop[],
   context: DiagnosticProbeContext,
-): Promise<ProbeResult<readonly PortProbeResult[]>> {
-  const probes = nextHops.map(async ({ address, link, mac }): Promise<ProbeResult<readonly PortProbeResult[]>> => {
-    const source = selectSourceAddress(link, getIpFamily(address), address)
-    const probed = await probePortsWithRetry(link, { source, destination: address, mac }, context)
-    if (!("observation" in probed)) return probed
-    return toProbeSuccess(probed.observation.map((attempt) => ({ ...attempt, mac: formatMac(mac) })))
-  })
+): Promise<DiagnosticProbeResult<readonly PortProbeResult[]>> {
+  const probes = nextHops.map(
+    async ({ address, link, mac }): Promise<DiagnosticProbeResult<readonly PortProbeResult[]>> => {
+      const source = selectSourceAddress(link, getIpFamily(address), address)
+      const probed = await probeServicePortsAtMacWithRetry(link, { source, destination: address, mac }, context)
+      if (!("observation" in probed)) return probed
+      return toProbeSuccess(probed.observation.map((attempt) => ({ ...attempt, mac: formatMac(mac) })))
+    },
+  )
   return combineDiagnosticProbeResults(probes)
 }
 
@@ -87,15 +89,15 @@ async function probeThrough(
  * The probed node needs this node's MAC to reply, and may fail to resolve it. Its ARP request may have the Service address as the
  * sender IP. This node's kernel drops such a request if the Service address is also configured on this node.
  */
-export const probePortsWithRetry: typeof probePorts = async (link, target, context) => {
+export const probeServicePortsAtMacWithRetry: typeof probeServicePortsAtMac = async (link, target, context) => {
   const { source } = target
-  const probed = await probePorts(link, target, context)
+  const probed = await probeServicePortsAtMac(link, target, context)
   if (!("observation" in probed)) return probed
   const isSilent = probed.observation.some(({ outcome }) => outcome === "silent")
   if (!isSilent || source === undefined || getIpFamily(source) !== "ipv4") return probed
   const opened = openNeighborResolver(link, "ipv4", context)
   if (opened.ok) await opened.value.request(source, undefined, true).finally(() => opened.value.close())
-  const retried = await probePorts(link, target, context)
+  const retried = await probeServicePortsAtMac(link, target, context)
   if (!("observation" in retried)) return retried
   // Use the retry's result only for ports that gave no response the first time. Keep an ICMP error from the first attempt, as
   // hosts rate-limit these errors and may not send another.

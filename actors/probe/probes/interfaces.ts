@@ -1,7 +1,7 @@
 import type {
   ObservedInterface,
   ObservedInterfacesAndNeighbors,
-  ProbeResult,
+  DiagnosticProbeResult,
   ObservedNeighborCacheEntry,
 } from "../../../diagnosis/observations.ts"
 import { formatMac } from "../../../protocols/ethernet/mac.ts"
@@ -26,7 +26,7 @@ export function probeInterfacesAndNeighbors({
   host,
   links,
   subject,
-}: DiagnosticProbeContext): ProbeResult<ObservedInterfacesAndNeighbors> {
+}: DiagnosticProbeContext): DiagnosticProbeResult<ObservedInterfacesAndNeighbors> {
   const own = new Set(subject.addresses)
   const ips = subject.addresses.flatMap((text) => parseIp(text) ?? [])
   const relevant = links.filter(

@@ -1,9 +1,9 @@
 import type { HostRoutingTableEntry } from "../../../common/host-network.ts"
 import type {
-  InboundInterfaceWithReturnRoutes,
-  ProbeResult,
+  InterfaceWithRoutesBackToClients,
+  DiagnosticProbeResult,
   ReturnRouteToClientPrefix,
-  ClientReturnPathObservation,
+  ObservedRoutesBackToClients,
 } from "../../../diagnosis/observations.ts"
 import { omitUndefined } from "../../../common/omit-undefined.ts"
 import { parsePrefix } from "../../../protocols/prefix.ts"
@@ -31,7 +31,7 @@ export async function probeReversePathFilter({
   host,
   links,
   subject,
-}: DiagnosticProbeContext): Promise<ProbeResult<ClientReturnPathObservation>> {
+}: DiagnosticProbeContext): Promise<DiagnosticProbeResult<ObservedRoutesBackToClients>> {
   if (subject.addresses.every((address) => address.includes(":")))
     return toProbeFailure("not-applicable", "rp_filter applies only to IPv4, and the Service has no IPv4 address")
   const before = host.tcpCounters().get(dropCounter) ?? 0
@@ -40,7 +40,7 @@ export async function probeReversePathFilter({
   const names = new Map(links.map(({ index, name }) => [index, name]))
   // Do not test `rp_filter` with this node's own addresses as the source. In IPVS mode, every Service address is one of them.
   const ownAddresses = new Set(links.flatMap((link) => link.addresses.map(({ address }) => address)))
-  const arriving: InboundInterfaceWithReturnRoutes[] = []
+  const arriving: InterfaceWithRoutesBackToClients[] = []
   for (const link of links.filter((link) => isIngressLink(link, subject)).slice(0, maxInterfaces)) {
     const settings = host.settings(link.name)
     const own = link.addresses.find(({ address }) => !address.includes(":"))

@@ -1,6 +1,6 @@
 import type {
   ConnectionProbeResult,
-  ProbeResult,
+  DiagnosticProbeResult,
   BgpConnectionAttempts,
   ObservedBgpSession,
   BgpSessionsObservation,
@@ -9,7 +9,7 @@ import { omitUndefined } from "../../../common/omit-undefined.ts"
 import { getIpFamily } from "../../../protocols/ip.ts"
 import type { ActorEnvironment } from "../../../supervision/environment.ts"
 import type { BgpSessionReport } from "../../session/messages.ts"
-import { openRawFramePortProber, type RawFramePortProbeTarget } from "../handshakes.ts"
+import { openTcpUdpPortProber, type TcpUdpPortProbeTarget } from "../handshakes.ts"
 import {
   toProbeFailure,
   type InterfaceWithAnnounceEligibility,
@@ -18,14 +18,16 @@ import {
   toProbeSuccess,
 } from "../context.ts"
 import { resolveNextHopMac, findNextHopToBgpPeer, type NextHopToBgpPeer, selectSourceAddress } from "../router-path.ts"
-import { findIpsForUnauthenticatedBgpProbe, type SourceAndDestinationIps } from "../alternate-source.ts"
+import { findIpsToTestBgpPortWithoutPassword, type SourceAndDestinationIps } from "../alternate-source.ts"
 
 const maxSessions = 16
 /** A TCP port that should be closed on any BGP peer. It is probed for comparison with the BGP port. */
 const closedPort = 1790
 
 /** Reports each BGP session, and probes the peers of those that are down. */
-export async function probeBgpSessions(context: DiagnosticProbeContext): Promise<ProbeResult<BgpSessionsObservation>> {
+export async function probeBgpSessions(
+  context: DiagnosticProbeContext,
+): Promise<DiagnosticProbeResult<BgpSessionsObservation>> {
   const { sessions } = context.subject
   if (sessions.length === 0) return toProbeFailure("not-applicable", "this node has no BGP peer")
   const observed = await Promise.all(sessions.slice(0, maxSessions).map((session) => probeSession(session, context)))
@@ -51,11 +53,11 @@ async function probeSession(session: BgpSessionReport, context: DiagnosticProbeC
 }
 
 async function probePeer(
-  path: ProbeResult<NextHopToBgpPeer>,
+  path: DiagnosticProbeResult<NextHopToBgpPeer>,
   port: number,
   context: DiagnosticProbeContext,
 ): Promise<BgpConnectionAttempts> {
-  const failAll = (reason: ProbeResult<never>): BgpConnectionAttempts => ({
+  const failAll = (reason: DiagnosticProbeResult<never>): BgpConnectionAttempts => ({
     unsigned: reason,
     fromOtherAddress: reason,
     toClosedPort: reason,
@@ -74,7 +76,7 @@ async function probePeer(
   const [unsigned, toClosedPort, fromOtherAddress] = await Promise.all([
     tryPort({ source, destination: peer }, port),
     tryPort({ source, destination: peer }, closedPort),
-    findIpsForUnauthenticatedBgpProbe(path.observation, { source, mac: mac.observation }, context).then(
+    findIpsToTestBgpPortWithoutPassword(path.observation, { source, mac: mac.observation }, context).then(
       async (pair) => {
         if (pair === undefined)
           return toProbeFailure(
@@ -96,10 +98,10 @@ async function probePeer(
 
 async function tryHandshake(
   link: InterfaceWithAnnounceEligibility,
-  target: RawFramePortProbeTarget,
+  target: TcpUdpPortProbeTarget,
   environment: ActorEnvironment,
-): Promise<ProbeResult<ConnectionProbeResult>> {
-  const handshakes = openRawFramePortProber(link, getIpFamily(target.destination), environment)
+): Promise<DiagnosticProbeResult<ConnectionProbeResult>> {
+  const handshakes = openTcpUdpPortProber(link, getIpFamily(target.destination), environment)
   if (!handshakes.ok) return convertErrnoToProbeFailure(handshakes.error)
   const { mac: _, outcome, ...rest } = await handshakes.value.probe(target)
   handshakes.value.close()

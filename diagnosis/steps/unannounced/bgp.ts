@@ -1,8 +1,8 @@
 import { type BgpAnnouncementReason, describeBgpAnnouncementReason } from "../../../decisions/announcement/bgp.ts"
-import type { ElectionExclusionReason } from "../../../decisions/announcement/candidates.ts"
+import type { ReasonNodeCannotBeLayer2Leader } from "../../../decisions/announcement/candidates.ts"
 import type { ServiceAnnouncementVerdict } from "../../../decisions/announcement/service.ts"
 import type { FailureCauseExplanation, DiagnosisFinding } from "../../diagnosis.ts"
-import type { DiagnosisInput } from "../../input.ts"
+import type { ServiceDiagnosisInput } from "../../input.ts"
 import { findResourceInWrongNamespace } from "../../misplaced.ts"
 import { formatList } from "../../text.ts"
 import { explainIneligibleNodes } from "./nodes.ts"
@@ -10,7 +10,7 @@ import { listBgpAnnouncementReasons } from "./reasons.ts"
 
 /** Explains why no node announces the Service by BGP. Returns undefined if the nodes' announcement verdicts give no reason. */
 export function explainNoBgpAnnouncement(
-  input: DiagnosisInput,
+  input: ServiceDiagnosisInput,
   verdicts: readonly ServiceAnnouncementVerdict[],
 ): Omit<DiagnosisFinding, "effect"> | undefined {
   const { installNamespace, pool, announced } = input
@@ -28,7 +28,7 @@ export function explainNoBgpAnnouncement(
       measured: describeBgpAnnouncementReason(conflict),
       fix: [{ text: "Set the conflicting attribute to the same value in both BGPAdvertisements", run: edit }],
     }
-  const ineligible = new Map<string, ElectionExclusionReason>()
+  const ineligible = new Map<string, ReasonNodeCannotBeLayer2Leader>()
   for (const [node, verdict] of announced.verdicts)
     for (const reason of listBgpAnnouncementReasons(verdict))
       if (reason.rule === "node-ineligible") ineligible.set(node, reason.reason)
@@ -46,7 +46,7 @@ export function explainNoBgpAnnouncement(
   return ineligible.size > 0 ? explainIneligibleNodes(input, ineligible, "bgpadvertisements") : undefined
 }
 
-function explainMissingPeer(input: DiagnosisInput): FailureCauseExplanation {
+function explainMissingPeer(input: ServiceDiagnosisInput): FailureCauseExplanation {
   const { pool, peers, installNamespace } = input
   const [dangling] = (pool?.bgpAdvertisements ?? []).flatMap(({ name, peers: named }) =>
     named.filter((peer) => !peers.includes(peer)).map((peer) => ({ name, peer })),

@@ -4,14 +4,14 @@ import {
   type ServiceAnnouncementVerdict,
 } from "../../../decisions/announcement/service.ts"
 import type { DiagnosisFinding } from "../../diagnosis.ts"
-import type { DiagnosisInput } from "../../input.ts"
+import type { ServiceDiagnosisInput } from "../../input.ts"
 import { findResourceInWrongNamespace } from "../../misplaced.ts"
 import { pluralize, deduplicate } from "../../text.ts"
 import { explainNoBgpAnnouncement } from "./bgp.ts"
 import { explainMissingInterface, explainNoLayer2Announcement } from "./layer2.ts"
 
 /** Explains why no node announces the Service. Of several causes, returns the one to fix first. */
-export function explainUnannouncedService(input: DiagnosisInput): Omit<DiagnosisFinding, "effect"> {
+export function explainUnannouncedService(input: ServiceDiagnosisInput): Omit<DiagnosisFinding, "effect"> {
   const { announced, endpoints, installNamespace, pool, configurationErrors, silentSpeakers, service } = input
   const verdicts = [...announced.verdicts.values()]
   if (verdicts.length === 0) {
@@ -64,7 +64,7 @@ export function explainUnannouncedService(input: DiagnosisInput): Omit<Diagnosis
 const explainInvalidConfiguration = ({
   configurationErrors,
   installNamespace,
-}: DiagnosisInput): Omit<DiagnosisFinding, "effect"> => ({
+}: ServiceDiagnosisInput): Omit<DiagnosisFinding, "effect"> => ({
   cause: "configuration-not-in-force",
   reason: "the configuration is invalid, and the last valid configuration does not advertise the address",
   measured: "the speakers still use the last valid configuration",
@@ -73,7 +73,7 @@ const explainInvalidConfiguration = ({
 })
 
 function explainForeignAddress(
-  input: DiagnosisInput,
+  input: ServiceDiagnosisInput,
   stopped: ServiceAnnouncementVerdict,
 ): Omit<DiagnosisFinding, "effect"> {
   if (input.configurationErrors.length > 0) return explainInvalidConfiguration(input)
@@ -85,7 +85,7 @@ function explainForeignAddress(
   }
 }
 
-function explainMissingEndpoints({ endpoints, service }: DiagnosisInput): Omit<DiagnosisFinding, "effect"> {
+function explainMissingEndpoints({ endpoints, service }: ServiceDiagnosisInput): Omit<DiagnosisFinding, "effect"> {
   const selector = Object.entries(service.selector).map(([key, value]) => `${key}=${value}`)
   const pods = `kubectl -n ${service.namespace} get pods${selector.length === 0 ? "" : ` -l ${selector.join(",")}`}`
   if (endpoints.length === 0)

@@ -4,14 +4,14 @@ import {
 } from "../../../decisions/announcement/layer2-reasons.ts"
 import type { ServiceAnnouncementVerdict } from "../../../decisions/announcement/service.ts"
 import type { DiagnosisFinding } from "../../diagnosis.ts"
-import type { DiagnosisInput } from "../../input.ts"
+import type { ServiceDiagnosisInput } from "../../input.ts"
 import { formatList } from "../../text.ts"
 import { buildMissingInterfaceFinding } from "../interfaces.ts"
 import { explainIneligibleNodes } from "./nodes.ts"
 import { listLayer2AnnouncementReasons } from "./reasons.ts"
 
 /** Explains the failure if the node elected for layer 2 has none of the interfaces that the L2Advertisements name. */
-export function explainMissingInterface(input: DiagnosisInput): Omit<DiagnosisFinding, "effect"> | undefined {
+export function explainMissingInterface(input: ServiceDiagnosisInput): Omit<DiagnosisFinding, "effect"> | undefined {
   const found = [...input.announced.verdicts].flatMap(([node, verdict]) =>
     listLayer2AnnouncementReasons(verdict).flatMap((reason) =>
       reason.rule === "interfaces-missing" ? [{ node, missing: reason.interfaces }] : [],
@@ -27,7 +27,7 @@ export function explainMissingInterface(input: DiagnosisInput): Omit<DiagnosisFi
 
 /** Explains why no node announces the Service by layer 2. Returns undefined if the nodes' `verdicts` show no cause. */
 export function explainNoLayer2Announcement(
-  input: DiagnosisInput,
+  input: ServiceDiagnosisInput,
   verdicts: readonly ServiceAnnouncementVerdict[],
 ): Omit<DiagnosisFinding, "effect"> | undefined {
   const { installNamespace, pool } = input

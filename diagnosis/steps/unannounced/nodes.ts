@@ -1,14 +1,17 @@
-import { describeElectionExclusion, type ElectionExclusionReason } from "../../../decisions/announcement/candidates.ts"
+import {
+  describeElectionExclusion,
+  type ReasonNodeCannotBeLayer2Leader,
+} from "../../../decisions/announcement/candidates.ts"
 import {
   isEndpointReadyOrServing,
   hasLocalTrafficPolicy,
   listEndpointNodes,
 } from "../../../decisions/announcement/endpoints.ts"
 import type { DiagnosisCause, DiagnosisFinding } from "../../diagnosis.ts"
-import type { DiagnosisInput } from "../../input.ts"
+import type { ServiceDiagnosisInput } from "../../input.ts"
 import { formatList, deduplicate, selectSingularOrPlural } from "../../text.ts"
 
-const getReasonKind = (exclusion: ElectionExclusionReason): string =>
+const getReasonKind = (exclusion: ReasonNodeCannotBeLayer2Leader): string =>
   typeof exclusion === "string" ? exclusion : exclusion.kind
 
 type NodeCause = Extract<
@@ -43,8 +46,8 @@ const causeByExclusion: Readonly<Record<string, NodeCause>> = {
  * resource that selects the nodes.
  */
 export function explainIneligibleNodes(
-  input: DiagnosisInput,
-  exclusionByNode: ReadonlyMap<string, ElectionExclusionReason>,
+  input: ServiceDiagnosisInput,
+  exclusionByNode: ReadonlyMap<string, ReasonNodeCannotBeLayer2Leader>,
   advertisements: "l2advertisements" | "bgpadvertisements",
 ): Omit<DiagnosisFinding, "effect"> {
   const excluded = selectRelevantNodes(input, exclusionByNode)
@@ -68,9 +71,9 @@ export function explainIneligibleNodes(
  * `externalTrafficPolicy: Local`, these are the nodes that have an endpoint.
  */
 function selectRelevantNodes(
-  { service, endpoints }: DiagnosisInput,
-  all: ReadonlyMap<string, ElectionExclusionReason>,
-): ReadonlyMap<string, ElectionExclusionReason> {
+  { service, endpoints }: ServiceDiagnosisInput,
+  all: ReadonlyMap<string, ReasonNodeCannotBeLayer2Leader>,
+): ReadonlyMap<string, ReasonNodeCannotBeLayer2Leader> {
   if (!hasLocalTrafficPolicy(service)) return all
   const hosts = [...listEndpointNodes(endpoints.filter(isEndpointReadyOrServing))]
     .map((node) => [node, all.get(node) ?? "not-a-member"] as const)
@@ -79,7 +82,7 @@ function selectRelevantNodes(
 }
 
 function describeCause(
-  { service, installNamespace }: DiagnosisInput,
+  { service, installNamespace }: ServiceDiagnosisInput,
   cause: NodeCause,
   nodes: readonly string[],
   advertisements: string,

@@ -1,11 +1,11 @@
 import { omitUndefined } from "../../../common/omit-undefined.ts"
-import type { NamespaceFacts, NodeFacts, SpeakerPodFacts, Taint } from "../../../config/facts.ts"
+import type { ParsedNamespace, ParsedNode, SpeakerPodNameAndIp, Taint } from "../../../config/facts.ts"
 import { parseIp } from "../../../protocols/ip.ts"
 import { type JsonObject, getObjectAt, asStringMap, asString, asObjectArray } from "../json.ts"
 import { getObjectName } from "../metadata.ts"
 
 /** Extracts the fields that Troupe uses from a Node. Missing or malformed fields become empty values. */
-export function toNodeFacts(node: JsonObject): NodeFacts {
+export function parseKubernetesNode(node: JsonObject): ParsedNode {
   const metadata = getObjectAt(node, "metadata")
   const status = getObjectAt(node, "status")
   const getAddresses = (wanted: string) =>
@@ -38,13 +38,13 @@ function readTaints(spec: JsonObject): readonly Taint[] {
 }
 
 /** Extracts the fields that Troupe uses from a Namespace. */
-export function toNamespaceFacts(namespace: JsonObject): NamespaceFacts {
+export function parseKubernetesNamespace(namespace: JsonObject): ParsedNamespace {
   const metadata = getObjectAt(namespace, "metadata")
   return { name: asString(metadata["name"]), labels: asStringMap(metadata["labels"]) }
 }
 
 /** Extracts the name and the IP address of a speaker Pod. Returns undefined if the Pod has no IP address yet. */
-export function toSpeakerPodFacts(pod: JsonObject): SpeakerPodFacts | undefined {
+export function getSpeakerPodNameAndIp(pod: JsonObject): SpeakerPodNameAndIp | undefined {
   const podIP = asString(getObjectAt(pod, "status")["podIP"])
   return podIP === "" ? undefined : { name: getObjectName(pod), podIP }
 }

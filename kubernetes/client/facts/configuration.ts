@@ -1,9 +1,9 @@
 import type {
-  ConfigurationFacts,
-  NamespaceFacts,
-  NodeFacts,
-  CustomResourceFacts,
-  KubernetesSecretFacts,
+  MetallbConfigResources,
+  ParsedNamespace,
+  ParsedNode,
+  ParsedCustomResource,
+  ParsedSecret,
 } from "../../../config/facts.ts"
 import type { ConfigurationKind } from "../../../config/validation-error.ts"
 import { omitUndefined } from "../../../common/omit-undefined.ts"
@@ -13,7 +13,7 @@ import type { JsonObject } from "../json.ts"
 import type { ApiClientLogger } from "../log.ts"
 import { parseConfigurationResource } from "./resource.ts"
 
-/** Returns the API collections of MetalLB's configuration resources. The keys match the fields of `ConfigurationFacts`. */
+/** Returns the API collections of MetalLB's configuration resources. The keys match the fields of `MetallbConfigResources`. */
 export const getMetallbConfigApiCollections = (namespace: string) =>
   ({
     pools: metallbCollection(namespace, "ipaddresspools", "IPAddressPool"),
@@ -23,20 +23,20 @@ export const getMetallbConfigApiCollections = (namespace: string) =>
     communities: metallbCollection(namespace, "communities", "Community"),
     bfdProfiles: metallbCollection(namespace, "bfdprofiles", "BFDProfile"),
   }) satisfies Record<
-    Exclude<keyof ConfigurationFacts, "nodes" | "namespaces" | "passwordSecrets">,
+    Exclude<keyof MetallbConfigResources, "nodes" | "namespaces" | "passwordSecrets">,
     ApiResourceCollection<ConfigurationKind>
   >
 
 type Resources = ReturnType<typeof getMetallbConfigApiCollections>
 /** An informer for each kind of configuration resource, such as IPAddressPool. */
-export type ConfigurationInformers = { readonly [K in keyof Resources]: Informer<CustomResourceFacts> }
+export type ConfigurationInformers = { readonly [K in keyof Resources]: Informer<ParsedCustomResource> }
 
 /**
  * Returns a function that parses a custom resource for the informer cache. If an object violates the schema, the function logs
  * the errors and returns the last valid version.
  */
 export function createCustomResourceParser({ kind }: ApiResourceCollection<ConfigurationKind>, log: ApiClientLogger) {
-  return (object: JsonObject, previous: CustomResourceFacts | undefined): CustomResourceFacts | undefined => {
+  return (object: JsonObject, previous: ParsedCustomResource | undefined): ParsedCustomResource | undefined => {
     const facts = parseConfigurationResource(object, kind)
     if (facts.ok) return facts.value
     for (const { path, rule } of facts.error.slice(0, 10))
@@ -48,12 +48,12 @@ export function createCustomResourceParser({ kind }: ApiResourceCollection<Confi
 }
 
 /** Collects the cached objects into one configuration. `secrets` is undefined if Secrets are not watched. */
-export function collectConfigurationFacts(
+export function collectMetallbConfigResources(
   resources: ConfigurationInformers,
-  nodes: Informer<NodeFacts>,
-  namespaces: Informer<NamespaceFacts>,
-  secrets: Informer<KubernetesSecretFacts> | undefined,
-): ConfigurationFacts {
+  nodes: Informer<ParsedNode>,
+  namespaces: Informer<ParsedNamespace>,
+  secrets: Informer<ParsedSecret> | undefined,
+): MetallbConfigResources {
   return omitUndefined({
     pools: listFacts(resources.pools),
     l2Advertisements: listFacts(resources.l2Advertisements),
@@ -68,5 +68,5 @@ export function collectConfigurationFacts(
 }
 
 /** Returns an informer's cached resources. The cast is safe, because each spec was validated against its schema. */
-const listFacts = <Spec>(informer: Informer<CustomResourceFacts>) =>
-  [...informer.values.values()] as CustomResourceFacts<unknown>[] as CustomResourceFacts<Spec>[]
+const listFacts = <Spec>(informer: Informer<ParsedCustomResource>) =>
+  [...informer.values.values()] as ParsedCustomResource<unknown>[] as ParsedCustomResource<Spec>[]

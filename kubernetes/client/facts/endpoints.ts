@@ -3,13 +3,13 @@ import type { EndpointSliceEntry, ServiceKey } from "../../../config/facts.ts"
 import { type JsonObject, getObjectAt, asString, asStringArray, asObjectArray } from "../json.ts"
 
 /** The fields that Troupe uses from an EndpointSlice. */
-export interface EndpointSliceFacts {
+export interface ParsedEndpointSlice {
   readonly service: ServiceKey
   readonly endpoints: readonly EndpointSliceEntry[]
 }
 
 /** Extracts the fields that Troupe uses from an EndpointSlice. Returns undefined if it lacks the service-name label. */
-export function toEndpointSliceFacts(slice: JsonObject): EndpointSliceFacts | undefined {
+export function parseEndpointSlice(slice: JsonObject): ParsedEndpointSlice | undefined {
   const metadata = getObjectAt(slice, "metadata")
   const service = asString(getObjectAt(metadata, "labels")["kubernetes.io/service-name"])
   if (service === "") return undefined

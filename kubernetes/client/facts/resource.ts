@@ -1,9 +1,9 @@
 import { apiGroup } from "../../../common/api-group.ts"
 import { omitUndefined } from "../../../common/omit-undefined.ts"
 import { ok } from "../../../common/result.ts"
-import type { CustomResourceFacts } from "../../../config/facts.ts"
+import type { ParsedCustomResource } from "../../../config/facts.ts"
 import type { ConfigurationKind } from "../../../config/validation-error.ts"
-import { type SchemaViolation, validateSchema } from "../../../config/resources/check.ts"
+import { type SchemaViolation, validateValueAgainstSchema } from "../../../config/resources/check.ts"
 import { specSchemasByKind } from "../../../config/resources/specs.ts"
 import { type JsonObject, getObjectAt, asStringMap, asString } from "../json.ts"
 
@@ -15,16 +15,16 @@ export function parseConfigurationResource(
   object: JsonObject,
   kind: ConfigurationKind,
 ):
-  | { readonly ok: true; readonly value: CustomResourceFacts }
+  | { readonly ok: true; readonly value: ParsedCustomResource }
   | { readonly ok: false; readonly name: string; readonly error: readonly SchemaViolation[] } {
   const metadata = getObjectAt(object, "metadata")
   const name = asString(metadata["name"])
-  const spec = validateSchema(specSchemasByKind[kind], object["spec"] ?? {}, "spec")
+  const spec = validateValueAgainstSchema(specSchemasByKind[kind], object["spec"] ?? {}, "spec")
   if (!spec.ok) return { ...spec, name }
   const own = Object.entries(asStringMap(metadata["annotations"])).filter(([key]) => key.startsWith(`${apiGroup}/`))
   const annotations = own.length > 0 ? Object.fromEntries(own) : undefined
   return ok(
-    omitUndefined<CustomResourceFacts>({
+    omitUndefined<ParsedCustomResource>({
       name,
       labels: asStringMap(metadata["labels"]),
       annotations,

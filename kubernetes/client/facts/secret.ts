@@ -1,5 +1,5 @@
 import { setLruEntry } from "../../../common/collections.ts"
-import type { KubernetesSecretFacts } from "../../../config/facts.ts"
+import type { ParsedSecret } from "../../../config/facts.ts"
 import { SecretText } from "../../../config/secret-text.ts"
 import { type JsonObject, getObjectAt, asString } from "../json.ts"
 import { getObjectName } from "../metadata.ts"
@@ -10,7 +10,7 @@ const maxCachedPasswords = 1000
  * Returns a function that reduces a Secret to its name, its type and, for `kubernetes.io/basic-auth`, its password. The function
  * reuses the `SecretText` instance of an unchanged password, so that recreating the Secret does not reset BGP sessions.
  */
-export function createPasswordSecretParser(): (secret: JsonObject) => KubernetesSecretFacts {
+export function createPasswordSecretParser(): (secret: JsonObject) => ParsedSecret {
   const last = new Map<string, SecretText>()
   return (secret) => {
     const name = getObjectName(secret)

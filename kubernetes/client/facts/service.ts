@@ -1,5 +1,5 @@
 import { omitUndefined } from "../../../common/omit-undefined.ts"
-import type { ServiceCondition, ServiceFacts } from "../../../config/facts.ts"
+import type { ServiceCondition, ParsedService } from "../../../config/facts.ts"
 import {
   type JsonObject,
   asArray,
@@ -12,7 +12,7 @@ import {
 } from "../json.ts"
 
 /** Extracts the fields that Troupe uses from a Service. Missing or malformed fields become empty values. */
-export function toServiceFacts(service: JsonObject): ServiceFacts {
+export function parseKubernetesService(service: JsonObject): ParsedService {
   const metadata = getObjectAt(service, "metadata")
   const spec = getObjectAt(service, "spec")
   const namespace = asString(metadata["namespace"])

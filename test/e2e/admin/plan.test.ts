@@ -2,13 +2,13 @@ import { execFile } from "node:child_process"
 import fs from "node:fs"
 import path from "node:path"
 import { stringify } from "yaml"
-import type { ServiceExplanation } from "../../../admin/planning/explain.ts"
+import type { ServiceIpAndAnnouncementExplanation } from "../../../admin/planning/explain.ts"
 import type { ManifestChangePlan } from "../../../admin/planning/plan.ts"
 import * as actions from "../../../lab/actions.ts"
-import type { LabKubernetesObject } from "../../../lab/kube.ts"
-import { startLab } from "../../../lab/lab.ts"
-import { getKubeconfigPath, createLabLayout } from "../../../lab/layout.ts"
-import { buildLabConfiguration } from "../../../lab/objects.ts"
+import type { KubernetesManifestJson } from "../../../lab/kube.ts"
+import { startTestLab } from "../../../lab/lab.ts"
+import { getKubeconfigPath, createTestLabLayout } from "../../../lab/layout.ts"
+import { buildDemoPoolsAndBgpPeer } from "../../../lab/objects.ts"
 import { pollUntil } from "../../../lab/wait.ts"
 import { labTest } from "../../support/lab/support.ts"
 
@@ -24,24 +24,22 @@ const troupe = <T>(...args: readonly string[]): Promise<T> =>
 
 test("real speakers and a real router behave as explain and plan predict", async (t) => {
   t.timeout(300_000)
-  const lab = await startLab(createLabLayout(`plan${process.pid}`, 3), { report: (line) => t.log(line) })
+  const lab = await startTestLab(createTestLabLayout(`plan${process.pid}`, 3), { report: (line) => t.log(line) })
   try {
-    await actions.applyLabMetalLbResources(lab)
+    await actions.applyTestLabMetalLbResources(lab)
     await actions.waitForGossipConvergence(lab)
-    const web = await actions.createLabService(lab, "web")
-    const shop = await actions.createLabService(lab, "shop", "routed")
+    const web = await actions.createTestLabService(lab, "web")
+    const shop = await actions.createTestLabService(lab, "shop", "routed")
     const names = lab.layout.nodes.map(({ name }) => name)
     const leader = await actions.waitForArpReply(lab, web)
     await actions.waitForBgpRoute(lab, `${shop}/32`, names)
 
     const explain = (name: string) =>
-      troupe<ServiceExplanation & { readonly live: readonly { node: string; layer2: boolean; bgp: boolean }[] }>(
-        "explain",
-        "service",
-        `default/${name}`,
-        "--lab",
-        lab.layout.name,
-      )
+      troupe<
+        ServiceIpAndAnnouncementExplanation & {
+          readonly live: readonly { node: string; layer2: boolean; bgp: boolean }[]
+        }
+      >("explain", "service", `default/${name}`, "--lab", lab.layout.name)
     const explained = await explain("web")
     t.is(explained.announcements.layer2, leader)
     t.deepEqual(
@@ -56,7 +54,7 @@ test("real speakers and a real router behave as explain and plan predict", async
 
     // Halve the pool, and stop announcing from two nodes.
     const [gone = "", ...rest] = names
-    const changed = buildLabConfiguration(lab.layout).flatMap((object): LabKubernetesObject[] => {
+    const changed = buildDemoPoolsAndBgpPeer(lab.layout).flatMap((object): KubernetesManifestJson[] => {
       const { kind, metadata } = object
       if (kind === "IPAddressPool" && metadata.name === "segment")
         return [{ ...object, spec: { addresses: ["192.0.2.207-192.0.2.219"] } }]

@@ -1,13 +1,13 @@
 import { spawnSync } from "node:child_process"
 import fs from "node:fs"
 import {
-  createLabService,
-  applyLabMetalLbResources,
+  createTestLabService,
+  applyTestLabMetalLbResources,
   waitForArpReply,
   waitForGossipConvergence,
 } from "../../../lab/actions.ts"
-import { startLab } from "../../../lab/lab.ts"
-import { createLabLayout } from "../../../lab/layout.ts"
+import { startTestLab } from "../../../lab/lab.ts"
+import { createTestLabLayout } from "../../../lab/layout.ts"
 import { pollUntil } from "../../../lab/wait.ts"
 import { labTest, troupe } from "../../support/lab/support.ts"
 
@@ -15,10 +15,10 @@ const live = labTest("tcpdump", "tshark")
 
 live("capture records an ARP request and reply on the announcing node, and BGP messages with a peer", async (t) => {
   t.timeout(180_000)
-  const lab = await startLab(createLabLayout(`capture-${process.pid}`, 2), { report: () => undefined })
+  const lab = await startTestLab(createTestLabLayout(`capture-${process.pid}`, 2), { report: () => undefined })
   t.teardown(() => lab.stop())
-  await applyLabMetalLbResources(lab)
-  const ip = await createLabService(lab, "web")
+  await applyTestLabMetalLbResources(lab)
+  const ip = await createTestLabService(lab, "web")
   await waitForGossipConvergence(lab)
   const leader = await waitForArpReply(lab, ip)
   const read = (file: string, filter: string): string =>
@@ -69,7 +69,7 @@ live("capture records an ARP request and reply on the announcing node, and BGP m
     await capture(
       "router",
       (bgp) => read(bgp, "tcp port 179").includes("BGP"),
-      () => createLabService(lab, "shop", "routed"),
+      () => createTestLabService(lab, "shop", "routed"),
     )
 })
 

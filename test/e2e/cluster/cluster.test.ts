@@ -1,7 +1,7 @@
 import ava, { type ExecutionContext } from "ava"
 import * as actions from "../../../lab/actions.ts"
-import { labInstallNamespace } from "../../../lab/objects.ts"
-import { buildTroupeCommand } from "../../../lab/processes.ts"
+import { testLabInstallNamespace } from "../../../lab/objects.ts"
+import { buildCommandLineToRunCli } from "../../../lab/processes.ts"
 import { runProgram } from "../../../lab/run.ts"
 import { pollUntil } from "../../../lab/wait.ts"
 import { UserError } from "../../../common/user-error.ts"
@@ -23,10 +23,10 @@ import {
 import {
   createDemoService,
   buildDemoDeployment,
-  applyLabConfiguration,
-  installTroupe,
+  applyDemoPoolsAndBgpPeer,
+  installHelmChartAndWait,
   restartSpeakers,
-  runTroupeCliInSpeakerPod,
+  runCliInSpeakerPod,
 } from "../../../dev-cluster/troupe.ts"
 
 // All tests share one cluster and run in order. Each depends on the state that the previous one left.
@@ -63,10 +63,10 @@ test("on a real cluster, the Pods of every node serve a Service over IPv4 and IP
   const began = performance.now()
   const log = (line: string) => t.log(`${((performance.now() - began) / 1000).toFixed(1)} s  ${line}`)
   cluster = await startDevCluster({ name: `test${process.pid}`, frr: true, onProgress: log })
-  await installTroupe(cluster, "--set", "controller.deadNodes=fence")
+  await installHelmChartAndWait(cluster, "--set", "controller.deadNodes=fence")
   log("Troupe is installed")
   await cluster.apply([buildDemoDeployment(cluster.layout.nodes.length)])
-  await applyLabConfiguration(cluster)
+  await applyDemoPoolsAndBgpPeer(cluster)
   web = await createDemoService(cluster, "web")
   for (const ip of [web.ipv4, web.ipv6]) await waitForHttpResponseFromEveryNode(cluster, ip)
   log(`${web.ipv4} and ${web.ipv6} are answered`)
@@ -77,7 +77,7 @@ test("the webhook rejects a pool that overlaps another", 1, async (t) => {
   const pool = {
     apiVersion: "metallb.io/v1beta1",
     kind: "IPAddressPool",
-    metadata: { name: "twice", namespace: labInstallNamespace },
+    metadata: { name: "twice", namespace: testLabInstallNamespace },
     spec: { addresses: ["192.0.2.200/32"] },
   }
   const refused = await t.throwsAsync(cluster.apply([pool]), { instanceOf: UserError })
@@ -90,12 +90,12 @@ test("the router has a route to each node, and `troupe status` in a speaker's Po
   await actions.waitForBgpRoute(cluster, `${shop.ipv4}/32`, names)
   await actions.waitForBgpRoute(cluster, `${shop.ipv6}/128`, names)
   for (const ip of [shop.ipv4, shop.ipv6]) await waitForHttpResponseFromEveryNode(cluster, ip)
-  t.regex(await runTroupeCliInSpeakerPod(cluster, "status", "bgp"), /192\.0\.2\.1\b.*established/i)
+  t.regex(await runCliInSpeakerPod(cluster, "status", "bgp"), /192\.0\.2\.1\b.*established/i)
 })
 
 test("a speaker's token writes only its own node's report, and capture needs an RBAC permission", 2, async (t) => {
   const kubectl = async (line: string) =>
-    (await cluster.kubectl([`--namespace=${labInstallNamespace}`, ...line.split(" ")])).trim()
+    (await cluster.kubectl([`--namespace=${testLabInstallNamespace}`, ...line.split(" ")])).trim()
   const pod = await kubectl(
     "get pods -l app.kubernetes.io/component=speaker --field-selector=spec.nodeName=node-1 -o jsonpath={.items[0].metadata.name}",
   )
@@ -105,7 +105,7 @@ test("a speaker's token writes only its own node's report, and capture needs an 
     const input = JSON.stringify({
       apiVersion: "troupe.dev/v1beta1",
       kind: "SilentNodeReport",
-      metadata: { name, namespace: labInstallNamespace },
+      metadata: { name, namespace: testLabInstallNamespace },
       spec,
     })
     return cluster
@@ -123,8 +123,8 @@ test("a speaker's token writes only its own node's report, and capture needs an 
       /^Unauthorized/,
     )
   const capture = ["capture", web.ipv4, "--packets=1", "--write=/dev/null"]
-  await runTroupeCliInSpeakerPod(cluster, ...capture)
-  const { command, args } = buildTroupeCommand(...capture, "--nodes=node-1", `--kubeconfig=${cluster.kubeconfig}`)
+  await runCliInSpeakerPod(cluster, ...capture)
+  const { command, args } = buildCommandLineToRunCli(...capture, "--nodes=node-1", `--kubeconfig=${cluster.kubeconfig}`)
   const captured = await runProgram(command, args, { timeoutMs: 60_000 })
   t.is(captured.code, 0, captured.error)
 })
@@ -160,7 +160,7 @@ test("open connections survive a crash of the announcing speaker", 2, async (t) 
   await pollUntil("waiting for a new speaker", 60_000, async () => ((await findSpeaker()) ?? pid) !== pid)
   await actions.waitForArpReplyFromNode(cluster, web.ipv4, leader)
   await pollUntil("waiting for a healthy cluster", 60_000, () =>
-    didCommandSucceed(runTroupeCliInSpeakerPod(cluster, "status")),
+    didCommandSucceed(runCliInSpeakerPod(cluster, "status")),
   )
 })
 
@@ -175,7 +175,7 @@ async function switchBackendAndBack(t: ExecutionContext, ...values: readonly [st
   const names = cluster.layout.nodes.map(({ name }) => name)
   for (const value of values) {
     const [client] = await underLoad([shop.ipv4], async () => {
-      await installTroupe(cluster, "--reset-then-reuse-values", "--set", value)
+      await installHelmChartAndWait(cluster, "--reset-then-reuse-values", "--set", value)
       for (const prefix of [`${shop.ipv4}/32`, `${shop.ipv6}/128`])
         await actions.waitForBgpRoute(cluster, prefix, names, 60_000)
     })
@@ -183,7 +183,7 @@ async function switchBackendAndBack(t: ExecutionContext, ...values: readonly [st
     t.deepEqual(client?.failed(), [])
     // FRR reports its routes to frr-k8s every 30 seconds.
     await pollUntil("waiting for a session with all its routes", 60_000, () =>
-      didCommandSucceed(runTroupeCliInSpeakerPod(cluster, "status", "bgp")),
+      didCommandSucceed(runCliInSpeakerPod(cluster, "status", "bgp")),
     )
   }
 }

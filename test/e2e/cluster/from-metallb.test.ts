@@ -4,7 +4,7 @@ import path from "node:path"
 import ava, { type ExecutionContext } from "ava"
 import { excludeFromLoadBalancersLabel } from "../../../decisions/announcement/node-eligibility.ts"
 import { getImageName } from "../../../deploy/image/image.ts"
-import { labInstallNamespace } from "../../../lab/objects.ts"
+import { testLabInstallNamespace } from "../../../lab/objects.ts"
 import { pollUntil } from "../../../lab/wait.ts"
 import { didCommandSucceed } from "../../../dev-cluster/administrator.ts"
 import { type DevCluster, startDevCluster } from "../../../dev-cluster/cluster.ts"
@@ -14,7 +14,7 @@ import { startHttpPollingClient } from "../../../dev-cluster/polling-client.ts"
 import {
   createDemoService,
   buildDemoDeployment,
-  applyLabConfiguration,
+  applyDemoPoolsAndBgpPeer,
   waitForSpeakerRollout,
 } from "../../../dev-cluster/troupe.ts"
 import { kubernetesBuild, namespaces } from "../../support/prerequisites.ts"
@@ -27,7 +27,7 @@ import { troupe } from "../../support/lab/support.ts"
 
 const deploy = new URL("../../../deploy/", import.meta.url).pathname
 const chart = `${deploy}chart`
-const release = ["metallb", "--namespace", labInstallNamespace]
+const release = ["metallb", "--namespace", testLabInstallNamespace]
 const waiting = ["--wait", "--timeout=150s"]
 /** The user's resources, which an install, an upgrade or an uninstall must not change. */
 const kept = "ipaddresspools,l2advertisements,bgppeers,bgpadvertisements,frrconfigurations"
@@ -55,7 +55,7 @@ ava.after.always("the cluster is taken down", () => cluster?.stop())
 const helm = (command: string, ...args: readonly string[]) =>
   cluster.helm([command, ...release, ...args], { timeoutMs: 180_000 })
 
-const inSystem = (...args: readonly string[]) => cluster.kubectl(["--namespace", labInstallNamespace, ...args])
+const inSystem = (...args: readonly string[]) => cluster.kubectl(["--namespace", testLabInstallNamespace, ...args])
 const runTroupe = (...args: readonly string[]) => troupe([...args, `--kubeconfig=${cluster.kubeconfig}`]).ended
 
 /** Returns the names and contents of the user's objects, without server-managed counters. */
@@ -96,11 +96,11 @@ test("a release with MetalLB's names, labels, selectors and definitions is insta
     {
       apiVersion: "frrk8s.metallb.io/v1beta1",
       kind: "FRRConfiguration",
-      metadata: { name: "own", namespace: labInstallNamespace },
+      metadata: { name: "own", namespace: testLabInstallNamespace },
       spec: { bgp: { routers: [{ asn: 64_512 }] } },
     },
   ])
-  await applyLabConfiguration(cluster)
+  await applyDemoPoolsAndBgpPeer(cluster)
   web = await createDemoService(cluster, "web")
   for (const ip of [web.ipv4, web.ipv6]) await waitForHttpResponseFromEveryNode(cluster, ip)
   objects = await objectsOfTheUser()
@@ -186,7 +186,13 @@ test("--reuse-values would leave out our defaults: the chart says what to use in
 test("helm upgrade puts Troupe in its place: no request and no object is lost", async (t) => {
   await nothingIsLost(t, () => helm("upgrade", chart, "--reset-then-reuse-values", ...waiting))
   const output = "--output=jsonpath={..metadata.labels.helm\\.sh/chart}"
-  const charts = await cluster.kubectl(["--namespace", labInstallNamespace, "get", "daemonsets,deployments", output])
+  const charts = await cluster.kubectl([
+    "--namespace",
+    testLabInstallNamespace,
+    "get",
+    "daemonsets,deployments",
+    output,
+  ])
   t.regex(charts, /^troupe-\S+ troupe-\S+$/)
 })
 
@@ -230,7 +236,7 @@ test("as a subchart: migrate check says to change the dependency, and nothing is
     await helm("upgrade", parentChart("troupe", chart), ...waiting)
     await waitForSpeakerRollout(cluster)
     t.regex(
-      await cluster.kubectl(["--namespace", labInstallNamespace, "get", "daemonsets", "--output=yaml"]),
+      await cluster.kubectl(["--namespace", testLabInstallNamespace, "get", "daemonsets", "--output=yaml"]),
       /--ignore-exclude-lb/,
     )
     await helm("rollback", ...waiting)

@@ -1,6 +1,6 @@
 import fs from "node:fs"
 import { fileURLToPath } from "node:url"
-import { labInstallNamespace } from "../../../lab/objects.ts"
+import { testLabInstallNamespace } from "../../../lab/objects.ts"
 import { pollUntil } from "../../../lab/wait.ts"
 import type { DevCluster } from "../../../dev-cluster/cluster.ts"
 import { startTcpProxyIntoNetworkNamespace } from "../../../dev-cluster/proxy.ts"
@@ -28,7 +28,7 @@ export async function startPrometheus(cluster: DevCluster, token: string): Promi
   const directory = `${cluster.layout.directory}/prometheus`
   fs.mkdirSync(directory)
   fs.writeFileSync(`${directory}/token`, token)
-  const pods = ["--namespace", labInstallNamespace, "get", "pods", "--output=jsonpath={.items[*].status.podIP}"]
+  const pods = ["--namespace", testLabInstallNamespace, "get", "pods", "--output=jsonpath={.items[*].status.podIP}"]
   const addresses = (await cluster.kubectl(pods)).trim().split(" ")
   const configuration = {
     global: { scrape_interval: "1s", evaluation_interval: "1s" },

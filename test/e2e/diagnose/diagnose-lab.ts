@@ -1,12 +1,16 @@
 import { diagnoseServices } from "../../../admin/diagnose/diagnose-services.ts"
-import type { Diagnosis } from "../../../diagnosis/diagnosis.ts"
-import type { Lab } from "../../../lab/lab.ts"
-import { labInstallNamespace } from "../../../lab/objects.ts"
+import type { ServiceReachabilityDiagnosis } from "../../../diagnosis/diagnosis.ts"
+import type { TestLab } from "../../../lab/lab.ts"
+import { testLabInstallNamespace } from "../../../lab/objects.ts"
 
 /** Diagnoses one Service of a lab, or all. `from` is a client's address. */
-export const diagnoseLab = (lab: Lab, service?: string, from?: string): Promise<readonly Diagnosis[]> =>
+export const diagnoseLab = (
+  lab: TestLab,
+  service?: string,
+  from?: string,
+): Promise<readonly ServiceReachabilityDiagnosis[]> =>
   diagnoseServices(service, {
     lab: lab.layout.name,
-    troupeNamespace: labInstallNamespace,
+    troupeNamespace: testLabInstallNamespace,
     ...(from !== undefined && { from }),
   })

@@ -1,11 +1,11 @@
 // Injects faults into a lab. `troupe diagnose` must name each one, and pass after the repair.
 import type { ExecutionContext } from "ava"
 import { serviceReachableCondition } from "../../../decisions/service-conditions.ts"
-import type { Diagnosis } from "../../../diagnosis/diagnosis.ts"
+import type { ServiceReachabilityDiagnosis } from "../../../diagnosis/diagnosis.ts"
 import { isObject, asArray, getObjectAt, asString } from "../../../kubernetes/client/json.ts"
 import * as actions from "../../../lab/actions.ts"
-import { getLabNode, type Lab, startLab } from "../../../lab/lab.ts"
-import { createLabLayout } from "../../../lab/layout.ts"
+import { getTestLabNode, type TestLab, startTestLab } from "../../../lab/lab.ts"
+import { createTestLabLayout } from "../../../lab/layout.ts"
 import { pollUntil } from "../../../lab/wait.ts"
 import { labTest } from "../../support/lab/support.ts"
 import { brokenServices } from "./broken-services.ts"
@@ -18,12 +18,12 @@ const only = process.env["FAULTS"]
 
 test("diagnose names each injected fault", async (t) => {
   t.timeout(300_000)
-  const lab = await startLab(createLabLayout(`diagnose${process.pid}`, 3), { report: (line) => t.log(line) })
+  const lab = await startTestLab(createTestLabLayout(`diagnose${process.pid}`, 3), { report: (line) => t.log(line) })
   try {
-    await actions.applyLabMetalLbResources(lab)
+    await actions.applyTestLabMetalLbResources(lab)
     await actions.waitForGossipConvergence(lab)
-    const web = await actions.createLabService(lab, "web")
-    const shop = await actions.createLabService(lab, "shop", "routed")
+    const web = await actions.createTestLabService(lab, "web")
+    const shop = await actions.createTestLabService(lab, "shop", "routed")
     const nodes = lab.layout.nodes.map(({ name }) => name)
     await actions.waitForBgpRoute(lab, `${shop}/32`, nodes)
     const withoutReply = await withoutReplies(lab)
@@ -35,8 +35,8 @@ test("diagnose names each injected fault", async (t) => {
 })
 
 /** Creates a Service whose ARP replies are dropped. Returns a function that waits for its Reachable condition. */
-async function withoutReplies(lab: Lab): Promise<() => Promise<string>> {
-  const address = await actions.createLabService(lab, "unheard")
+async function withoutReplies(lab: TestLab): Promise<() => Promise<string>> {
+  const address = await actions.createTestLabService(lab, "unheard")
   await actions.waitForArpReply(lab, address)
   const drops = `arp operation reply arp saddr ip ${address} drop`
   await rule(lab.layout.switch, "bridge", "forward", drops, "unheard").inject()
@@ -53,11 +53,11 @@ async function withoutReplies(lab: Lab): Promise<() => Promise<string>> {
 }
 
 /** Diagnoses all broken Services at once. Each must get its own cause. */
-async function sideBySide(t: ExecutionContext, lab: Lab): Promise<void> {
+async function sideBySide(t: ExecutionContext, lab: TestLab): Promise<void> {
   const broken = brokenServices(lab.layout)
   for (const { objects } of Object.values(broken)) for (const object of objects) await lab.kube.apply(object)
   const expected = Object.entries(broken).map(([name, { cause }]) => `${name}: ${cause}`)
-  let found: readonly Diagnosis[] = []
+  let found: readonly ServiceReachabilityDiagnosis[] = []
   const causes = () =>
     Object.keys(broken).map((name) => `${name}: ${found.find(({ service }) => service === `default/${name}`)?.cause}`)
   await pollUntil("waiting for every fault to be named", 20_000, async () => {
@@ -76,12 +76,12 @@ async function sideBySide(t: ExecutionContext, lab: Lab): Promise<void> {
 /** Injects and repairs each network fault in turn. */
 async function oneByOne(
   t: ExecutionContext,
-  lab: Lab,
+  lab: TestLab,
   web: string,
   withoutReply: () => Promise<string>,
 ): Promise<void> {
   const name = await actions.waitForArpReply(lab, web)
-  const leader = getLabNode(lab.layout, name)
+  const leader = getTestLabNode(lab.layout, name)
   const other = lab.layout.nodes.find((node) => node !== leader) ?? leader
   const wrong: string[] = []
   const faults = Object.entries(injectedFaults({ lab, web, leader, other }))
@@ -92,7 +92,7 @@ async function oneByOne(
       t.regex(await withoutReply(), /^default\/unheard does not answer at [\d.]+: the ARP replies from node-\d are /)
     const began = performance.now()
     const known = wrong.length
-    let found: Diagnosis | undefined
+    let found: ServiceReachabilityDiagnosis | undefined
     const isNamed = async () => {
       found = (await diagnoseLab(lab, service, from))[0]
       return found?.cause === cause && line.test(found.line.replace(`default/${service} `, ""))

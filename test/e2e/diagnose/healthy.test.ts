@@ -2,13 +2,17 @@
 import fs from "node:fs"
 import type { ExecutionContext } from "ava"
 import { diagnoseServices } from "../../../admin/diagnose/diagnose-services.ts"
-import type { Diagnosis } from "../../../diagnosis/diagnosis.ts"
+import type { ServiceReachabilityDiagnosis } from "../../../diagnosis/diagnosis.ts"
 import * as actions from "../../../lab/actions.ts"
-import type { LabKubernetesObject } from "../../../lab/kube.ts"
-import { type Lab, startLab } from "../../../lab/lab.ts"
-import { getLabDebugSocketPath } from "../../../admin/connect/local-labs.ts"
-import { createLabLayout } from "../../../lab/layout.ts"
-import { buildPoolWithL2Advertisement, buildLabServiceManifest, labInstallNamespace } from "../../../lab/objects.ts"
+import type { KubernetesManifestJson } from "../../../lab/kube.ts"
+import { type TestLab, startTestLab } from "../../../lab/lab.ts"
+import { getTestLabDebugSocketPath } from "../../../admin/connect/local-labs.ts"
+import { createTestLabLayout } from "../../../lab/layout.ts"
+import {
+  buildPoolWithL2Advertisement,
+  buildTestLabServiceManifest,
+  testLabInstallNamespace,
+} from "../../../lab/objects.ts"
 import { runIpCommandsInNamespace, runProgram } from "../../../lab/run.ts"
 import { pollUntil } from "../../../lab/wait.ts"
 import { podGateway } from "../../support/cli/pod-gateway.ts"
@@ -23,11 +27,11 @@ const test = labTest("bird", "birdc")
 
 test("diagnose raises no alarm on a healthy single node", async (t) => {
   t.timeout(60_000)
-  const lab = await startLab(createLabLayout(`alone${process.pid}`, 1), { report: (line) => t.log(line) })
+  const lab = await startTestLab(createTestLabLayout(`alone${process.pid}`, 1), { report: (line) => t.log(line) })
   try {
-    await actions.applyLabMetalLbResources(lab)
-    await actions.waitForArpReply(lab, await actions.createLabService(lab, "web"))
-    await actions.waitForBgpRoute(lab, `${await actions.createLabService(lab, "shop", "routed")}/32`, ["node-1"])
+    await actions.applyTestLabMetalLbResources(lab)
+    await actions.waitForArpReply(lab, await actions.createTestLabService(lab, "web"))
+    await actions.waitForBgpRoute(lab, `${await actions.createTestLabService(lab, "shop", "routed")}/32`, ["node-1"])
     await isQuiet(t, lab, 2)
   } finally {
     await lab.stop()
@@ -36,13 +40,13 @@ test("diagnose raises no alarm on a healthy single node", async (t) => {
 
 test("diagnose raises no alarm for varied Services on three nodes, before and after a failover, and finds the one broken Service of 43", async (t) => {
   t.timeout(180_000)
-  const lab = await startLab(createLabLayout(`healthy${process.pid}`, 3), { report: (line) => t.log(line) })
+  const lab = await startTestLab(createTestLabLayout(`healthy${process.pid}`, 3), { report: (line) => t.log(line) })
   try {
-    await actions.applyLabMetalLbResources(lab)
+    await actions.applyTestLabMetalLbResources(lab)
     await actions.waitForGossipConvergence(lab)
-    const web = await actions.createLabService(lab, "web")
-    const shop = await actions.createLabService(lab, "shop", "routed")
-    await actions.createDualStackLabService(lab, "pair")
+    const web = await actions.createTestLabService(lab, "web")
+    const shop = await actions.createTestLabService(lab, "shop", "routed")
+    await actions.createDualStackTestLabService(lab, "pair")
     await actions.waitForArpReply(lab, web)
     const nodes = lab.layout.nodes.map(({ name }) => name)
     await actions.waitForBgpRoute(lab, `${shop}/32`, nodes)
@@ -68,7 +72,7 @@ test("diagnose raises no alarm for varied Services on three nodes, before and af
     for (const { namespace } of lab.layout.nodes) await runIpCommandsInNamespace(namespace, ours)
     for (const object of buildPoolWithL2Advertisement("wide", wide)) await lab.kube.apply(object)
     await Promise.all(
-      Array.from({ length: 42 - all }, (_, i) => lab.kube.apply(buildLabServiceManifest(`many-${i}`, "wide"))),
+      Array.from({ length: 42 - all }, (_, i) => lab.kube.apply(buildTestLabServiceManifest(`many-${i}`, "wide"))),
     )
     await lastIsDead(t, lab)
   } finally {
@@ -81,11 +85,11 @@ const wide = ["192.0.2.20-192.0.2.99", "192.0.2.101-192.0.2.199", "192.0.2.220-1
 
 async function isQuiet(
   t: ExecutionContext,
-  lab: Lab,
+  lab: TestLab,
   services: number,
   warnings: readonly string[] = [],
 ): Promise<void> {
-  let found: readonly Diagnosis[] = []
+  let found: readonly ServiceReachabilityDiagnosis[] = []
   const alarms = () => found.flatMap(({ state, line }) => (state === "works" ? [] : line))
   await pollUntil("waiting for no alarm", 20_000, async () => {
     found = await diagnoseLab(lab)
@@ -103,10 +107,10 @@ async function isQuiet(
 const command = fileURLToPath(new URL("../../../cli/main.ts", import.meta.url))
 
 /** All Services are tested. Untested ones give exit code 1. */
-async function lastIsDead(t: ExecutionContext, lab: Lab): Promise<void> {
+async function lastIsDead(t: ExecutionContext, lab: TestLab): Promise<void> {
   const troupe = (...args: readonly string[]) =>
     runProgram(process.execPath, [command, ...args, "--lab", lab.layout.name], { timeoutMs: 90_000 })
-  const dead = await actions.createLabService(lab, "zulu")
+  const dead = await actions.createTestLabService(lab, "zulu")
   await actions.waitForArpReply(lab, dead)
   for (const node of lab.layout.nodes) await rule(node, "inet", "input", `ip daddr ${dead} drop`).inject()
   const runs = [
@@ -129,21 +133,21 @@ async function lastIsDead(t: ExecutionContext, lab: Lab): Promise<void> {
     t.regex(ran.out + ran.error, text)
     t.is(ran.code, code, args.join(" "))
   }
-  await lab.kube.apply(buildLabServiceManifest("pending", "missing"))
+  await lab.kube.apply(buildTestLabServiceManifest("pending", "missing"))
   const status = await troupe("status")
   t.regex(status.out, /^1 problem found:\n {2}default\/pending has no address/)
   t.is(status.code, 2)
 }
 
 /** Returns two Services that share an address, and one with the traffic policy Local. */
-function otherShapes(): readonly LabKubernetesObject[] {
-  const sharing = (name: string, protocol: "TCP" | "UDP"): LabKubernetesObject => {
-    const one = buildLabServiceManifest(name)
+function otherShapes(): readonly KubernetesManifestJson[] {
+  const sharing = (name: string, protocol: "TCP" | "UDP"): KubernetesManifestJson => {
+    const one = buildTestLabServiceManifest(name)
     const annotations = { "metallb.io/allow-shared-ip": "one", "metallb.io/loadBalancerIPs": "192.0.2.219" }
     const ports = [{ name: "http", port: protocol === "TCP" ? 80 : 53, protocol }]
     return { ...one, metadata: { ...one.metadata, annotations }, spec: { ...(one["spec"] as object), ports } }
   }
-  const local = buildLabServiceManifest("local")
+  const local = buildTestLabServiceManifest("local")
   return [
     sharing("shares", "TCP"),
     sharing("shares-too", "UDP"),
@@ -152,12 +156,12 @@ function otherShapes(): readonly LabKubernetesObject[] {
 }
 
 /** Diagnoses through port forwarding, without and with permission for it. */
-async function throughTheApi(t: ExecutionContext, lab: Lab): Promise<void> {
+async function throughTheApi(t: ExecutionContext, lab: TestLab): Promise<void> {
   const gateway = await podGateway(lab.kube.url, "a-token")
   const kubeconfigFile = `${temporaryDirectory()}/kubeconfig`
   fs.writeFileSync(kubeconfigFile, kubeconfig(gateway.url, { user: { token: "a-token" } }))
   const runDiagnose = () =>
-    diagnoseServices("web", { kubeconfig: kubeconfigFile, troupeNamespace: labInstallNamespace })
+    diagnoseServices("web", { kubeconfig: kubeconfigFile, troupeNamespace: testLabInstallNamespace })
   try {
     const [without] = await runDiagnose()
     t.is(without?.state, "unknown")
@@ -166,7 +170,7 @@ async function throughTheApi(t: ExecutionContext, lab: Lab): Promise<void> {
       /the network was not probed .*you may not forward ports to Pods in namespace metallb-system/,
     )
     for (const { name } of lab.layout.nodes)
-      gateway.forwards.set(`speaker-${name}`, getLabDebugSocketPath(lab.layout, name))
+      gateway.forwards.set(`speaker-${name}`, getTestLabDebugSocketPath(lab.layout, name))
     const [found] = await runDiagnose()
     t.is(found?.state, "works", found?.line)
   } finally {

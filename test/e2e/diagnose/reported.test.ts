@@ -1,8 +1,8 @@
 // Faults from users' bug reports, side by side in one lab. None may be called healthy or get a wrong certain cause.
-import type { Diagnosis } from "../../../diagnosis/diagnosis.ts"
+import type { ServiceReachabilityDiagnosis } from "../../../diagnosis/diagnosis.ts"
 import * as actions from "../../../lab/actions.ts"
-import { type Lab, startLab } from "../../../lab/lab.ts"
-import { createLabLayout } from "../../../lab/layout.ts"
+import { type TestLab, startTestLab } from "../../../lab/lab.ts"
+import { createTestLabLayout } from "../../../lab/layout.ts"
 import { getServiceIps } from "../../../lab/observe.ts"
 import { pollUntil } from "../../../lab/wait.ts"
 import { labTest } from "../../support/lab/support.ts"
@@ -12,14 +12,14 @@ import { Fixture } from "./fixture.ts"
 
 const test = labTest("bird", "birdc", "nft")
 
-const verdictOf = (found: Diagnosis | undefined) =>
+const verdictOf = (found: ServiceReachabilityDiagnosis | undefined) =>
   found?.state === "broken" ? `${found.certainty} ${found.cause}` : found?.state
 
 test("each reported fault gets the right verdict in the first run", async (t) => {
   t.timeout(240_000)
-  const lab = await startLab(createLabLayout(`reported${process.pid}`, 3), { report: () => undefined })
+  const lab = await startTestLab(createTestLabLayout(`reported${process.pid}`, 3), { report: () => undefined })
   t.teardown(() => lab.stop())
-  await actions.applyLabMetalLbResources(lab)
+  await actions.applyTestLabMetalLbResources(lab)
   await actions.waitForGossipConvergence(lab)
   const faults = Object.entries(reportedFaults(lab.layout))
   t.true(faults.filter(([, { report }]) => report !== undefined).length >= 20)
@@ -29,7 +29,7 @@ test("each reported fault gets the right verdict in the first run", async (t) =>
     await build(scenario)
   }
   // The daemons handle changes in order, so they have seen all faults when they announce this Service.
-  const last = await actions.createLabService(lab, "contested", "routed")
+  const last = await actions.createTestLabService(lab, "contested", "routed")
   await actions.waitForBgpRoute(
     lab,
     `${last}/32`,
@@ -62,7 +62,7 @@ test("each reported fault gets the right verdict in the first run", async (t) =>
 })
 
 /** Writes a node's address into the status, as ServiceLB of k3s does. */
-const overwriteStatus = (lab: Lab, name: string) =>
+const overwriteStatus = (lab: TestLab, name: string) =>
   fetch(`${lab.kube.url}/api/v1/namespaces/default/services/${name}/status?fieldManager=k3s`, {
     method: "PATCH",
     headers: { "content-type": "application/merge-patch+json" },

@@ -1,13 +1,13 @@
 // The leader is killed three times while a client sends an ARP request every 10 ms.
 import { setTimeout } from "node:timers/promises"
 import type { ExecutionContext } from "ava"
-import type { HistoryEntryWithSourceDaemon } from "../../../actors/history/merge.ts"
+import type { EventHistoryEntryWithSource } from "../../../actors/history/merge.ts"
 import { reconstructStateFromHistory } from "../../../actors/history/historical-state.ts"
 import { debugStatus } from "../../support/lab/speaker-status.ts"
 import { monotonicMs, type Prober, probe } from "../../support/lab/arp-watch.ts"
-import { createLabService, applyLabMetalLbResources } from "../../../lab/actions.ts"
-import { type Lab, startLab } from "../../../lab/lab.ts"
-import { createLabLayout } from "../../../lab/layout.ts"
+import { createTestLabService, applyTestLabMetalLbResources } from "../../../lab/actions.ts"
+import { type TestLab, startTestLab } from "../../../lab/lab.ts"
+import { createTestLabLayout } from "../../../lab/layout.ts"
 import { pollUntil } from "../../../lab/wait.ts"
 import { labTest, troupe } from "../../support/lab/support.ts"
 
@@ -15,10 +15,10 @@ const live = labTest()
 
 live("the history records the node and time of three failovers, and survives killing all speakers", async (t) => {
   t.timeout(300_000)
-  const lab = await startLab(createLabLayout(`history-${process.pid}`, 3), { report: () => undefined })
+  const lab = await startTestLab(createTestLabLayout(`history-${process.pid}`, 3), { report: () => undefined })
   t.teardown(() => lab.stop())
-  await applyLabMetalLbResources(lab)
-  const ip = await createLabService(lab, "web")
+  await applyTestLabMetalLbResources(lab)
+  const ip = await createTestLabService(lab, "web")
   const client = probe(lab, ip)
   t.teardown(() => client.stop())
   await waitForSteadyState(lab)
@@ -45,7 +45,7 @@ live("the history records the node and time of three failovers, and survives kil
   t.regex(out, new RegExp(` takes over ${ip} from ${leader}: .*its speaker has died`))
 })
 
-async function waitForSteadyState(lab: Lab): Promise<void> {
+async function waitForSteadyState(lab: TestLab): Promise<void> {
   await pollUntil("waiting for all speakers to join the ring", 60_000, async () => {
     for (const { name } of lab.layout.nodes) {
       const status = await debugStatus(lab, name)
@@ -57,9 +57,9 @@ async function waitForSteadyState(lab: Lab): Promise<void> {
   await setTimeout(1500)
 }
 
-async function history(lab: Lab, ip: string): Promise<readonly HistoryEntryWithSourceDaemon[]> {
+async function history(lab: TestLab, ip: string): Promise<readonly EventHistoryEntryWithSource[]> {
   const { out } = await troupe(["history", ip, "--lab", lab.layout.name, "-o", "json"]).ended
-  return JSON.parse(out) as HistoryEntryWithSourceDaemon[]
+  return JSON.parse(out) as EventHistoryEntryWithSource[]
 }
 
 /**
@@ -70,7 +70,7 @@ function agrees(
   t: ExecutionContext,
   client: Prober,
   ip: string,
-  entries: readonly HistoryEntryWithSourceDaemon[],
+  entries: readonly EventHistoryEntryWithSource[],
 ): void {
   const wallMs = Date.now() - monotonicMs()
   const answers = (atMs: number) => reconstructStateFromHistory(entries, atMs).addresses.get(ip)?.layer2

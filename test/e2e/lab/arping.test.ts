@@ -1,6 +1,6 @@
 import * as actions from "../../../lab/actions.ts"
-import { type Lab, startLab } from "../../../lab/lab.ts"
-import { createLabLayout } from "../../../lab/layout.ts"
+import { type TestLab, startTestLab } from "../../../lab/lab.ts"
+import { createTestLabLayout } from "../../../lab/layout.ts"
 import { runProgram } from "../../../lab/run.ts"
 import { pollUntil } from "../../../lab/wait.ts"
 import { labTest } from "../../support/lab/support.ts"
@@ -9,13 +9,13 @@ const test = labTest("arping")
 
 test("arping gets exactly one MAC for each address; after kill -9 of the leader's speaker it gets the successor's", async (t) => {
   t.timeout(180_000)
-  const lab = await startLab(createLabLayout(`arping${process.pid}`, 3), { report: () => undefined })
+  const lab = await startTestLab(createTestLabLayout(`arping${process.pid}`, 3), { report: () => undefined })
   try {
-    await actions.applyLabMetalLbResources(lab)
+    await actions.applyTestLabMetalLbResources(lab)
     await actions.waitForGossipConvergence(lab)
     const leaders = new Map<string, string>()
     for (const name of ["web", "mail", "files"]) {
-      const ip = await actions.createLabService(lab, name)
+      const ip = await actions.createTestLabService(lab, name)
       const leader = await actions.waitForArpReply(lab, ip)
       // Each of three broadcasts gets one reply, all from the same node.
       t.deepEqual(await arping(lab, ip, 3), [leader, leader, leader], ip)
@@ -38,7 +38,7 @@ test("arping gets exactly one MAC for each address; after kill -9 of the leader'
 })
 
 /** Sends `count` broadcast requests, and returns the node of each reply. */
-async function arping(lab: Lab, ip: string, count: number): Promise<string[]> {
+async function arping(lab: TestLab, ip: string, count: number): Promise<string[]> {
   const command = [
     "netns",
     "exec",

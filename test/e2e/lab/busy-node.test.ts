@@ -3,14 +3,14 @@ import { once } from "node:events"
 import fs from "node:fs"
 import { setTimeout } from "node:timers/promises"
 import {
-  createLabService,
+  createTestLabService,
   waitForHttpResponse,
-  applyLabMetalLbResources,
+  applyTestLabMetalLbResources,
   waitForGossipConvergence,
 } from "../../../lab/actions.ts"
-import { startLab } from "../../../lab/lab.ts"
-import { createLabLayout } from "../../../lab/layout.ts"
-import { buildLabServiceManifest } from "../../../lab/objects.ts"
+import { startTestLab } from "../../../lab/lab.ts"
+import { createTestLabLayout } from "../../../lab/layout.ts"
+import { buildTestLabServiceManifest } from "../../../lab/objects.ts"
 import { labTest } from "../../support/lab/support.ts"
 
 const test = labTest("taskset")
@@ -33,10 +33,10 @@ test("three speakers and two busy programs share one CPU without starvation", as
   // Child processes inherit the CPU affinity.
   execFileSync("taskset", ["--all-tasks", "--cpu-list", "--pid", "0", `${process.pid}`], { stdio: "ignore" })
   const hogs: ChildProcess[] = []
-  const lab = await startLab(createLabLayout(`busy-${process.pid}`, 3), { report: () => undefined })
+  const lab = await startTestLab(createTestLabLayout(`busy-${process.pid}`, 3), { report: () => undefined })
   try {
-    await applyLabMetalLbResources(lab)
-    const ip = await createLabService(lab, "web")
+    await applyTestLabMetalLbResources(lab)
+    const ip = await createTestLabService(lab, "web")
     await waitForGossipConvergence(lab)
     await waitForHttpResponse(lab, ip)
     for (let i = 0; i < 2; i++)
@@ -46,7 +46,7 @@ test("three speakers and two busy programs share one CPU without starvation", as
     let maxMs = 0
     // Address churn causes announcements and garbage collection.
     for (let round = 0; performance.now() < fromMs + 15_000; round++) {
-      await lab.kube.apply(buildLabServiceManifest(`other-${round % 15}`))
+      await lab.kube.apply(buildTestLabServiceManifest(`other-${round % 15}`))
       const startedMs = performance.now()
       await once(spawn("true"), "exit")
       maxMs = Math.max(maxMs, performance.now() - startedMs)

@@ -1,9 +1,9 @@
 import { fetchSpeakerStatus } from "../../../admin/connect/debug-client.ts"
 import * as actions from "../../../lab/actions.ts"
-import { type Lab, startLab } from "../../../lab/lab.ts"
-import { getLabDebugSocketPath } from "../../../admin/connect/local-labs.ts"
-import { type LabHost, createLabLayout } from "../../../lab/layout.ts"
-import { speakerPodLabelSelector, labInstallNamespace } from "../../../lab/objects.ts"
+import { type TestLab, startTestLab } from "../../../lab/lab.ts"
+import { getTestLabDebugSocketPath } from "../../../admin/connect/local-labs.ts"
+import { type TestLabHost, createTestLabLayout } from "../../../lab/layout.ts"
+import { speakerPodLabelSelector, testLabInstallNamespace } from "../../../lab/objects.ts"
 import type { SupervisedProgram } from "../../../lab/processes.ts"
 import { runIpCommandsInNamespace, runProgram } from "../../../lab/run.ts"
 import { pollUntil } from "../../../lab/wait.ts"
@@ -28,11 +28,11 @@ const announcesOn: Readonly<Record<string, readonly Segment[]>> = {
 const titleSuffix = metallb === undefined ? "" : ", beside MetalLB's speakers"
 test(`after a take-over, the address is answered only on the interfaces of its advertisement${titleSuffix}`, async (t) => {
   t.timeout(420_000)
-  const lab = await startLab(createLabLayout(`interfaces${process.pid}`, 4), { report: () => undefined })
+  const lab = await startTestLab(createTestLabLayout(`interfaces${process.pid}`, 4), { report: () => undefined })
   try {
     await addSecondSegment(lab)
     const ours = lab.layout.nodes.slice(0, metallb === undefined ? 4 : 2)
-    const start = (host: LabHost) => {
+    const start = (host: TestLabHost) => {
       if (ours.includes(host) || metallb === undefined) lab.startSpeaker(host.name)
       else lab.processes.start(metallbSpeaker(lab, host, metallb))
     }
@@ -42,7 +42,7 @@ test(`after a take-over, the address is answered only on the interfaces of its a
       start(host)
     }
     await configure(lab)
-    const ips = await Promise.all(["a", "b", "c", "d", "e", "f"].map((name) => actions.createLabService(lab, name)))
+    const ips = await Promise.all(["a", "b", "c", "d", "e", "f"].map((name) => actions.createTestLabService(lab, name)))
     const macs = await macsOn(lab)
 
     /** Waits until each address is answered according to its leader's advertisement, three times in a row. */
@@ -90,8 +90,8 @@ test(`after a take-over, the address is answered only on the interfaces of its a
 })
 
 /** Returns the speakers that take part in the node's elections. */
-async function ringOf({ layout }: Lab, node: string): Promise<readonly string[]> {
-  const status = await fetchSpeakerStatus(getLabDebugSocketPath(layout, node)).catch(() => undefined)
+async function ringOf({ layout }: TestLab, node: string): Promise<readonly string[]> {
+  const status = await fetchSpeakerStatus(getTestLabDebugSocketPath(layout, node)).catch(() => undefined)
   return !status || typeof status.gossip === "string" ? [] : status.gossip.speakers
 }
 
@@ -105,7 +105,7 @@ function leaderBy(answers: Answers): string | undefined {
   return answers.map(({ node, segment }) => `${node} ${segment}`).join() === due ? leader : undefined
 }
 
-async function answersFor({ layout }: Lab, ip: string, macs: ReadonlyMap<string, string>): Promise<Answers> {
+async function answersFor({ layout }: TestLab, ip: string, macs: ReadonlyMap<string, string>): Promise<Answers> {
   const probes = segments.map(async (segment) => {
     const arping = ["arping", "-i", segment, "-c", "1", "-W", "0.3", ip]
     const { out } = await runProgram("ip", ["netns", "exec", layout.client.namespace, ...arping])
@@ -116,7 +116,7 @@ async function answersFor({ layout }: Lab, ip: string, macs: ReadonlyMap<string,
 }
 
 /** Adds `eth1` to the client and to each node. */
-async function addSecondSegment({ layout }: Lab): Promise<void> {
+async function addSecondSegment({ layout }: TestLab): Promise<void> {
   const { namespace } = layout.switch
   await runIpCommandsInNamespace(namespace, ["link add lan2 type bridge stp_state 0", "link set lan2 up"])
   for (const [i, host] of [layout.client, ...layout.nodes].entries()) {
@@ -129,7 +129,7 @@ async function addSecondSegment({ layout }: Lab): Promise<void> {
 }
 
 /** MAC address → node, on both segments. */
-async function macsOn({ layout }: Lab): Promise<ReadonlyMap<string, string>> {
+async function macsOn({ layout }: TestLab): Promise<ReadonlyMap<string, string>> {
   const macs = new Map<string, string>()
   for (const { name, namespace } of layout.nodes) {
     const { out } = await runProgram("ip", ["-n", namespace, "-j", "link", "show"])
@@ -138,12 +138,12 @@ async function macsOn({ layout }: Lab): Promise<ReadonlyMap<string, string>> {
   return macs
 }
 
-async function configure(lab: Lab): Promise<void> {
+async function configure(lab: TestLab): Promise<void> {
   const object = (kind: string, name: string, spec: object) =>
     lab.kube.apply({
       apiVersion: "metallb.io/v1beta1",
       kind,
-      metadata: { name, namespace: labInstallNamespace },
+      metadata: { name, namespace: testLabInstallNamespace },
       spec,
     })
   await object("IPAddressPool", "segment", { addresses: ["192.0.2.200-192.0.2.219"] })
@@ -153,7 +153,11 @@ async function configure(lab: Lab): Promise<void> {
   }
 }
 
-function metallbSpeaker({ layout }: Lab, { name, namespace, address }: LabHost, program: string): SupervisedProgram {
+function metallbSpeaker(
+  { layout }: TestLab,
+  { name, namespace, address }: TestLabHost,
+  program: string,
+): SupervisedProgram {
   return {
     name,
     namespace,
@@ -161,7 +165,7 @@ function metallbSpeaker({ layout }: Lab, { name, namespace, address }: LabHost, 
     args: [
       `KUBECONFIG=${layout.directory}/node.kubeconfig`,
       program,
-      `--namespace=${labInstallNamespace}`,
+      `--namespace=${testLabInstallNamespace}`,
       `--node-name=${name}`,
       `--pod-name=speaker-${name}`,
       `--ml-bindaddr=${address}`,

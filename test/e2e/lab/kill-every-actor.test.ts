@@ -2,9 +2,9 @@ import { UserError } from "../../../common/user-error.ts"
 import { fetchActorTree, killActor } from "../../../admin/connect/debug-client.ts"
 import * as actions from "../../../lab/actions.ts"
 import { listActorPaths } from "../../../lab/interact.ts"
-import { type Lab, startLab } from "../../../lab/lab.ts"
-import { getLabDebugSocketPath } from "../../../admin/connect/local-labs.ts"
-import { createLabLayout } from "../../../lab/layout.ts"
+import { type TestLab, startTestLab } from "../../../lab/lab.ts"
+import { getTestLabDebugSocketPath } from "../../../admin/connect/local-labs.ts"
+import { createTestLabLayout } from "../../../lab/layout.ts"
 import { watchRouterLog } from "../../../lab/router-log.ts"
 import { pollUntil } from "../../../lab/wait.ts"
 import { labTest } from "../../support/lab/support.ts"
@@ -13,12 +13,12 @@ const test = labTest("bird", "birdc")
 
 test("killing any actor or thread leaves every address where it was and traffic working, and the router notices nothing", async (t) => {
   t.timeout(400_000)
-  const lab = await startLab(createLabLayout(`kill${process.pid}`, 3), { report: (line) => t.log(line) })
+  const lab = await startTestLab(createTestLabLayout(`kill${process.pid}`, 3), { report: (line) => t.log(line) })
   try {
-    await actions.applyLabMetalLbResources(lab)
+    await actions.applyTestLabMetalLbResources(lab)
     await actions.waitForGossipConvergence(lab)
-    const web = await actions.createLabService(lab, "web")
-    const { ipv4: shop, ipv6: shop6 } = await actions.createDualStackLabService(lab, "shop", "routed")
+    const web = await actions.createTestLabService(lab, "web")
+    const { ipv4: shop, ipv6: shop6 } = await actions.createDualStackTestLabService(lab, "shop", "routed")
     const prefixes = [`${shop}/32`, `${shop6}/128`]
     const names = lab.layout.nodes.map(({ name }) => name)
     const leader = await actions.waitForArpReply(lab, web)
@@ -46,7 +46,7 @@ test("killing any actor or thread leaves every address where it was and traffic 
     t.true(killed > 25)
     t.true(atRouter().restarts >= 4, "session and thread, on two nodes")
     // Allocation still works: a new Service gets the next free address.
-    const late = await actions.createLabService(lab, "late")
+    const late = await actions.createTestLabService(lab, "late")
     t.is(late, "192.0.2.201")
     t.regex(await actions.waitForHttpResponse(lab, late), /answers at/)
     for (const process of ["controller", ...names])
@@ -56,9 +56,9 @@ test("killing any actor or thread leaves every address where it was and traffic 
   }
 })
 
-async function kill(lab: Lab, process: string, path: string): Promise<true | undefined> {
+async function kill(lab: TestLab, process: string, path: string): Promise<true | undefined> {
   try {
-    await killActor(getLabDebugSocketPath(lab.layout, process), path)
+    await killActor(getTestLabDebugSocketPath(lab.layout, process), path)
     return true
   } catch (error) {
     if (error instanceof UserError && error.message.startsWith("no actor at")) return undefined
@@ -66,6 +66,6 @@ async function kill(lab: Lab, process: string, path: string): Promise<true | und
   }
 }
 
-async function paths(lab: Lab, process: string): Promise<string[]> {
-  return listActorPaths((await fetchActorTree(getLabDebugSocketPath(lab.layout, process))).tree)
+async function paths(lab: TestLab, process: string): Promise<string[]> {
+  return listActorPaths((await fetchActorTree(getTestLabDebugSocketPath(lab.layout, process))).tree)
 }

@@ -1,7 +1,7 @@
 import * as actions from "../../../lab/actions.ts"
-import type { LabKubernetesObject } from "../../../lab/kube.ts"
-import { type Lab, startLab } from "../../../lab/lab.ts"
-import { createLabLayout } from "../../../lab/layout.ts"
+import type { KubernetesManifestJson } from "../../../lab/kube.ts"
+import { type TestLab, startTestLab } from "../../../lab/lab.ts"
+import { createTestLabLayout } from "../../../lab/layout.ts"
 import { pollUntil } from "../../../lab/wait.ts"
 import { labTest } from "../../support/lab/support.ts"
 
@@ -9,12 +9,12 @@ const test = labTest("bird", "birdc")
 
 test("status objects match the network, also after the leader is killed", async (t) => {
   t.timeout(240_000)
-  const lab = await startLab(createLabLayout(`status${process.pid}`, 3), { report: (line) => t.log(line) })
+  const lab = await startTestLab(createTestLabLayout(`status${process.pid}`, 3), { report: (line) => t.log(line) })
   try {
-    await actions.applyLabMetalLbResources(lab)
+    await actions.applyTestLabMetalLbResources(lab)
     await actions.waitForGossipConvergence(lab)
-    const web = await actions.createLabService(lab, "web")
-    const shop = await actions.createLabService(lab, "shop", "routed")
+    const web = await actions.createTestLabService(lab, "web")
+    const shop = await actions.createTestLabService(lab, "shop", "routed")
     const names = lab.layout.nodes.map(({ name }) => name)
     const leader = await actions.waitForArpReply(lab, web)
     await actions.waitForBgpRoute(lab, `${shop}/32`, names)
@@ -48,10 +48,10 @@ test("status objects match the network, also after the leader is killed", async 
   }
 })
 
-const objects = (lab: Lab, plural: string): Promise<readonly LabKubernetesObject[]> =>
+const objects = (lab: TestLab, plural: string): Promise<readonly KubernetesManifestJson[]> =>
   lab.kube.list(`/apis/metallb.io/v1beta1/namespaces/metallb-system/${plural}`)
 
-const owners = async (lab: Lab): Promise<string> =>
+const owners = async (lab: TestLab): Promise<string> =>
   (await objects(lab, "servicel2statuses"))
     .flatMap(({ metadata }) => (metadata as Owned).ownerReferences ?? [])
     .map(({ kind, name }) => `${kind} ${name}`)
@@ -67,13 +67,13 @@ interface ObjectStatus {
   readonly peers?: readonly string[]
 }
 
-const statuses = async (lab: Lab, plural: string): Promise<ObjectStatus[]> =>
+const statuses = async (lab: TestLab, plural: string): Promise<ObjectStatus[]> =>
   (await objects(lab, plural)).map(({ status }) => (status ?? {}) as ObjectStatus)
 
-const layer2 = async (lab: Lab): Promise<string> =>
+const layer2 = async (lab: TestLab): Promise<string> =>
   (await statuses(lab, "servicel2statuses")).map(({ node, serviceName }) => `${serviceName}@${node}`).join()
 
-const bgp = async (lab: Lab): Promise<string> =>
+const bgp = async (lab: TestLab): Promise<string> =>
   (await statuses(lab, "servicebgpstatuses"))
     .map(({ node, serviceName, peers }) => `${serviceName}@${node} ${peers?.join(" ")}`)
     .sort()

@@ -4,9 +4,9 @@ import { setTimeout } from "node:timers/promises"
 import test from "ava"
 import { debugStatus } from "../../support/lab/speaker-status.ts"
 import { monotonicMs, type Prober, probe } from "../../support/lab/arp-watch.ts"
-import { createLabService, applyLabMetalLbResources } from "../../../lab/actions.ts"
-import { getLabNode, type Lab, startLab } from "../../../lab/lab.ts"
-import { createLabLayout } from "../../../lab/layout.ts"
+import { createTestLabService, applyTestLabMetalLbResources } from "../../../lab/actions.ts"
+import { getTestLabNode, type TestLab, startTestLab } from "../../../lab/lab.ts"
+import { createTestLabLayout } from "../../../lab/layout.ts"
 import { runIpCommandsInNamespace } from "../../../lab/run.ts"
 import { pollUntil } from "../../../lab/wait.ts"
 import { labTest } from "../../support/lab/support.ts"
@@ -16,7 +16,7 @@ const minutes = 60_000
 /** Gossip alone needs more than five seconds. */
 const beforeGossipMs = 4500
 
-let lab: Lab
+let lab: TestLab
 let prober: Prober
 let leader: string
 
@@ -33,9 +33,9 @@ async function waitForSteadyState(): Promise<void> {
 
 async function ensureLab(): Promise<void> {
   if (lab !== undefined) return waitForSteadyState()
-  lab = await startLab(createLabLayout(`liveness-${process.pid}`, 3), { report: () => undefined })
-  await applyLabMetalLbResources(lab)
-  prober = probe(lab, await createLabService(lab, "web"))
+  lab = await startTestLab(createTestLabLayout(`liveness-${process.pid}`, 3), { report: () => undefined })
+  await applyTestLabMetalLbResources(lab)
+  prober = probe(lab, await createTestLabService(lab, "web"))
   await waitForSteadyState()
   leader = await pollUntil("waiting for an answer", 30_000, async () => prober.now())
 }
@@ -105,7 +105,7 @@ live(
     t.timeout(5 * minutes)
     await ensureLab()
     const taken = logged("takeOver").length
-    const { address } = getLabNode(lab.layout, leader)
+    const { address } = getTestLabNode(lab.layout, leader)
     for (const { name, namespace } of lab.layout.nodes) {
       const to = name === leader ? "" : `to ${address} `
       const rules = ["udp", "tcp"].map((protocol) => `rule add ${to}ipproto ${protocol} dport 7946 blackhole`)

@@ -2,9 +2,9 @@ import type { Page } from "playwright-core"
 import { stringify } from "yaml"
 import * as actions from "../../../lab/actions.ts"
 import { createFaultInjector } from "../../../lab/experiments.ts"
-import { type Lab, startLab } from "../../../lab/lab.ts"
-import { createLabLayout } from "../../../lab/layout.ts"
-import { buildPoolWithL2Advertisement, labInstallNamespace } from "../../../lab/objects.ts"
+import { type TestLab, startTestLab } from "../../../lab/lab.ts"
+import { createTestLabLayout } from "../../../lab/layout.ts"
+import { buildPoolWithL2Advertisement, testLabInstallNamespace } from "../../../lab/objects.ts"
 import { getServiceIps } from "../../../lab/observe.ts"
 import { pollUntil } from "../../../lab/wait.ts"
 import { runDashboard } from "../../../ui/web/run.ts"
@@ -20,21 +20,21 @@ test("the page shows an address move with its history, explains a Service, and f
   const closed = new AbortController()
   // Start both concurrently, because each takes several seconds.
   const [lab, browser] = await Promise.all([
-    startLab(createLabLayout(name, 3), { report: (line) => t.log(line) }),
+    startTestLab(createTestLabLayout(name, 3), { report: (line) => t.log(line) }),
     startBrowser(),
   ])
   try {
-    await actions.applyLabMetalLbResources(lab)
+    await actions.applyTestLabMetalLbResources(lab)
     await actions.waitForGossipConvergence(lab)
-    const { ipv4 } = await actions.createDualStackLabService(lab, "web")
-    for (const other of ["api", "mail"]) await actions.createDualStackLabService(lab, other)
-    await actions.createDualStackLabService(lab, "shop", "routed")
+    const { ipv4 } = await actions.createDualStackTestLabService(lab, "web")
+    for (const other of ["api", "mail"]) await actions.createDualStackTestLabService(lab, other)
+    await actions.createDualStackTestLabService(lab, "shop", "routed")
     const leader = await actions.waitForArpReply(lab, ipv4)
 
     const address = await new Promise<string>((resolve, reject) => {
       const options = {
         lab: name,
-        troupeNamespace: labInstallNamespace,
+        troupeNamespace: testLabInstallNamespace,
         port: 0,
         experiments: createFaultInjector(lab),
       }
@@ -116,7 +116,7 @@ async function drop(page: Page, text: string): Promise<void> {
   await page.dispatchEvent("textarea", "drop", { dataTransfer })
 }
 
-const addresses = async (lab: Lab): Promise<ReadonlyMap<string, string>> =>
+const addresses = async (lab: TestLab): Promise<ReadonlyMap<string, string>> =>
   new Map(
     (await lab.kube.list("/api/v1/services")).map((service) => [
       `${service.metadata.namespace}/${service.metadata.name}`,

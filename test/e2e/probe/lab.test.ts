@@ -1,11 +1,11 @@
 // Runs the speakers' probes on a layer 2 Service and a BGP Service, in a healthy lab and with one fault at a time.
 import fs from "node:fs"
-import type { ObservationsByDiagnosticProbeName, DiagnosticProbeName } from "../../../diagnosis/observations.ts"
+import type { ResultTypeOfEachDiagnosticProbe, DiagnosticProbeName } from "../../../diagnosis/observations.ts"
 import { requestServiceDiagnosticProbes } from "../../../admin/connect/debug-client.ts"
 import * as actions from "../../../lab/actions.ts"
-import { type Lab, startLab } from "../../../lab/lab.ts"
-import { getLabDebugSocketPath } from "../../../admin/connect/local-labs.ts"
-import { createLabLayout } from "../../../lab/layout.ts"
+import { type TestLab, startTestLab } from "../../../lab/lab.ts"
+import { getTestLabDebugSocketPath } from "../../../admin/connect/local-labs.ts"
+import { createTestLabLayout } from "../../../lab/layout.ts"
 import { runProgram } from "../../../lab/run.ts"
 import { pollUntil } from "../../../lab/wait.ts"
 import { labTest } from "../../support/lab/support.ts"
@@ -18,12 +18,12 @@ test("each probe gives the right result in a healthy cluster and with a fault", 
   t.timeout(240_000)
   // A take-over from the silent leader would hide the injected faults.
   const options = { speakerFlags: ["--layer2-liveness=false"] }
-  const lab = await startLab(createLabLayout(`probe${process.pid}`, 3), { report: () => undefined }, options)
+  const lab = await startTestLab(createTestLabLayout(`probe${process.pid}`, 3), { report: () => undefined }, options)
   try {
-    await actions.applyLabMetalLbResources(lab)
+    await actions.applyTestLabMetalLbResources(lab)
     await actions.waitForGossipConvergence(lab)
-    const { ipv4: web, ipv6: web6 } = await actions.createDualStackLabService(lab, "web", "segment")
-    const shop = await actions.createLabService(lab, "shop", "routed")
+    const { ipv4: web, ipv6: web6 } = await actions.createDualStackTestLabService(lab, "web", "segment")
+    const shop = await actions.createTestLabService(lab, "shop", "routed")
     await actions.waitForBgpRoute(lab, `${shop}/32`, ["node-1", "node-2", "node-3"])
     const leader = await actions.waitForArpReply(lab, web)
     const [requester = "", other = ""] = ["node-1", "node-2", "node-3"].filter((name) => name !== leader)
@@ -173,23 +173,23 @@ const neighborByIpv6 = `protocol bgp six {
 
 /** Runs one probe on a node. Throws if it returns an error. */
 async function see<Name extends DiagnosticProbeName>(
-  lab: Lab,
+  lab: TestLab,
   node: string,
   service: string,
   name: Name,
-): Promise<ObservationsByDiagnosticProbeName[Name]> {
-  const { answers } = await requestServiceDiagnosticProbes(getLabDebugSocketPath(lab.layout, node), service, [name])
+): Promise<ResultTypeOfEachDiagnosticProbe[Name]> {
+  const { answers } = await requestServiceDiagnosticProbes(getTestLabDebugSocketPath(lab.layout, node), service, [name])
   const result = answers[name]
   if (result !== undefined && "observation" in result) return result.observation
   throw new Error(`${node}, ${name}: ${JSON.stringify(result)}`)
 }
 
-async function inside(lab: Lab, host: string, ...command: readonly string[]): Promise<void> {
+async function inside(lab: TestLab, host: string, ...command: readonly string[]): Promise<void> {
   const ran = await runProgram("ip", ["netns", "exec", `troupe-${lab.layout.name}-${host}`, ...command])
   if (ran.code !== 0) throw new Error(`${command.join(" ")}: ${ran.error}`)
 }
 
-async function nft(lab: Lab, host: string, rules: string): Promise<void> {
+async function nft(lab: TestLab, host: string, rules: string): Promise<void> {
   const args = ["netns", "exec", `troupe-${lab.layout.name}-${host}`, filterProgram, "-f", "-"]
   const ran = await runProgram("ip", args, { input: `${rules}\n` })
   if (ran.code !== 0) throw new Error(`${rules}: ${ran.error}`)

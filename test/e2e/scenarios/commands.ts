@@ -1,5 +1,5 @@
 import type { ManifestChangePlan } from "../../../admin/planning/plan.ts"
-import type { ServiceExplanation } from "../../../admin/planning/explain.ts"
+import type { ServiceIpAndAnnouncementExplanation } from "../../../admin/planning/explain.ts"
 import { community, pool, service, team } from "./objects.ts"
 import type { Scenario } from "./scenario.ts"
 
@@ -83,7 +83,7 @@ export const commandScenarios: readonly Scenario[] = [
         const { code, out, error } = await troupe("explain", "service", `troupe-apps/${name}`, "--output", "json")
         // No speaker runs here, so the assigned address is not announced.
         t.is(code, 2, error)
-        return JSON.parse(out) as ServiceExplanation
+        return JSON.parse(out) as ServiceIpAndAnnouncementExplanation
       }
       const served = await explain("served")
       t.deepEqual([served.addresses, served.pool, served.allocation.state], [["192.0.2.1"], "full", "assigned"])

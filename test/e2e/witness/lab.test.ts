@@ -3,10 +3,10 @@ import http from "node:http"
 import fs from "node:fs"
 import test from "ava"
 import type { SpeakerStatus } from "../../../actors/announcer/messages.ts"
-import { createLabService, applyLabMetalLbResources } from "../../../lab/actions.ts"
-import { type Lab, startLab } from "../../../lab/lab.ts"
-import { getLabDebugSocketPath } from "../../../admin/connect/local-labs.ts"
-import { createLabLayout } from "../../../lab/layout.ts"
+import { createTestLabService, applyTestLabMetalLbResources } from "../../../lab/actions.ts"
+import { type TestLab, startTestLab } from "../../../lab/lab.ts"
+import { getTestLabDebugSocketPath } from "../../../admin/connect/local-labs.ts"
+import { createTestLabLayout } from "../../../lab/layout.ts"
 import { runIpCommandsInNamespace } from "../../../lab/run.ts"
 import { pollUntil } from "../../../lab/wait.ts"
 import { labTest } from "../../support/lab/support.ts"
@@ -15,7 +15,7 @@ import { RedisServer } from "../../support/witness/redis-server.ts"
 const live = labTest("redis-server", "redis-cli")
 const minute = 60_000
 
-let lab: Lab | undefined
+let lab: TestLab | undefined
 const redis = new RedisServer("--requirepass", "for-this-test")
 const password = `${redis.socket}.password`
 
@@ -24,10 +24,10 @@ test.after.always(async () => {
   await redis.remove()
 })
 
-function statusOf(of: Lab, node: string): Promise<SpeakerStatus | undefined> {
+function statusOf(of: TestLab, node: string): Promise<SpeakerStatus | undefined> {
   return new Promise((resolve) => {
     const at = {
-      socketPath: getLabDebugSocketPath(of.layout, node),
+      socketPath: getTestLabDebugSocketPath(of.layout, node),
       path: "/debug/status",
       timeout: 2000,
       agent: false,
@@ -49,10 +49,14 @@ live("in a partition both nodes announce and Events name them, and one is left a
   fs.writeFileSync(password, "for-this-test\n")
   await redis.start()
   const speakerFlags = [`--witness=${redis.url}`, `--witness-password-file=${password}`, "--witness-prefix=lab:"]
-  const it = await startLab(createLabLayout(`witness-${process.pid}`, 3), { report: () => undefined }, { speakerFlags })
+  const it = await startTestLab(
+    createTestLabLayout(`witness-${process.pid}`, 3),
+    { report: () => undefined },
+    { speakerFlags },
+  )
   lab = it
-  await applyLabMetalLbResources(it)
-  const address = await createLabService(it, "web")
+  await applyTestLabMetalLbResources(it)
+  const address = await createTestLabService(it, "web")
   const nodes = it.layout.nodes.map(({ name }) => name)
   const witnesses = async () =>
     (await Promise.all(nodes.map(async (name) => ({ name, status: await statusOf(it, name) })))).map(

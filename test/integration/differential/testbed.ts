@@ -6,7 +6,7 @@ import path from "node:path"
 import { fileURLToPath } from "node:url"
 import { promisify } from "node:util"
 import { buildFrrReloaderCommand } from "../../../lab/frr.ts"
-import { buildTroupeCommand } from "../../../lab/processes.ts"
+import { buildCommandLineToRunCli } from "../../../lab/processes.ts"
 import { installNamespace } from "../../support/cli/small-cluster.ts"
 import { until } from "../../support/session/system.ts"
 import { generateCases, type PeerCase, routerAsnFor, routerPort } from "./generate.ts"
@@ -63,7 +63,7 @@ export class Testbed {
       "--node-name=n1",
       "--port=0",
     ]
-    const { command, args } = buildTroupeCommand("speaker", ...flags, "--log-level=warn")
+    const { command, args } = buildCommandLineToRunCli("speaker", ...flags, "--log-level=warn")
     this.#pod.push(this.#spawn("node", "env", ...variables, command, ...args))
   }
 

@@ -1,4 +1,4 @@
-import type { DesiredBgpPeer, BgpRouteGroup, BgpPeerSettings } from "../../../actors/session/messages.ts"
+import type { DesiredBgpPeer, BgpRoutesWithSameAttributes, BgpPeerSettings } from "../../../actors/session/messages.ts"
 import { omitUndefined } from "../../../common/omit-undefined.ts"
 import { linkLocals, type Site } from "./network.ts"
 import type { Neighbor, Router, Variant } from "./router.ts"
@@ -110,7 +110,10 @@ export const prefixesOf = ({ index }: Neighbor) => {
   } as const
 }
 
-export function routesOf(one: Neighbor): { readonly stay: BgpRouteGroup; readonly go: BgpRouteGroup } {
+export function routesOf(one: Neighbor): {
+  readonly stay: BgpRoutesWithSameAttributes
+  readonly go: BgpRoutesWithSameAttributes
+} {
   const { stay, go } = prefixesOf(one)
   return {
     stay: { localPref: 250, communities: ["65000:1", "65000:1:2", "rt:65000:7"], prefixes: stay },
@@ -120,7 +123,11 @@ export function routesOf(one: Neighbor): { readonly stay: BgpRouteGroup; readonl
 
 export const keyOf = ({ name }: Router, { name: neighbor }: Neighbor): string => `${name}_${neighbor}`
 
-export const desiredPeer = (router: Router, one: Neighbor, routes: readonly BgpRouteGroup[]): DesiredBgpPeer => ({
+export const desiredPeer = (
+  router: Router,
+  one: Neighbor,
+  routes: readonly BgpRoutesWithSameAttributes[],
+): DesiredBgpPeer => ({
   name: keyOf(router, one),
   session: sessionOf(router, one),
   routes,

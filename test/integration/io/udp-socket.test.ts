@@ -1,6 +1,6 @@
 import { networkInterfaces } from "node:os"
 import ava from "ava"
-import type { DatagramMetadata, DatagramSocket, DatagramSocketApi, Endpoint } from "../../../common/host-network.ts"
+import type { DatagramMetadata, DatagramSocket, DatagramSocketApi, IpAndPort } from "../../../common/host-network.ts"
 import { createPollLoop } from "../../../io/poll-loop.ts"
 import { createDatagramSocketApi } from "../../../io/udp-socket.ts"
 import { linux } from "../../support/prerequisites.ts"
@@ -14,7 +14,7 @@ ava.after.always(() => loop.stop())
 
 interface Got {
   readonly text: string
-  readonly from: Endpoint
+  readonly from: IpAndPort
   readonly arrival: DatagramMetadata
 }
 

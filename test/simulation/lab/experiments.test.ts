@@ -1,22 +1,22 @@
 import test from "ava"
 import { fetchSpeakerStatus } from "../../../admin/connect/debug-client.ts"
-import { getLabDebugSocketPath } from "../../../admin/connect/local-labs.ts"
+import { getTestLabDebugSocketPath } from "../../../admin/connect/local-labs.ts"
 import * as actions from "../../../lab/actions.ts"
-import { getLabNode, startLab } from "../../../lab/lab.ts"
-import { createLabLayout } from "../../../lab/layout.ts"
+import { getTestLabNode, startTestLab } from "../../../lab/lab.ts"
+import { createTestLabLayout } from "../../../lab/layout.ts"
 import { pollUntil } from "../../../lab/wait.ts"
 
 test("links and gossip can be cut on the simulated network", async (t) => {
-  const lab = await startLab(
-    createLabLayout(`cut${process.pid}`, 3),
+  const lab = await startTestLab(
+    createTestLabLayout(`cut${process.pid}`, 3),
     { report: () => undefined },
     { isSimulated: true },
   )
   t.teardown(() => lab.stop())
-  await actions.applyLabMetalLbResources(lab)
+  await actions.applyTestLabMetalLbResources(lab)
   await actions.waitForGossipConvergence(lab)
-  const ip = await actions.createLabService(lab, "web")
-  const leader = getLabNode(lab.layout, await actions.waitForArpReply(lab, ip))
+  const ip = await actions.createTestLabService(lab, "web")
+  const leader = getTestLabNode(lab.layout, await actions.waitForArpReply(lab, ip))
 
   await lab.network.cutLink(leader, true)
   const successor = await actions.waitForArpReply(lab, ip)
@@ -26,7 +26,7 @@ test("links and gossip can be cut on the simulated network", async (t) => {
 
   await lab.network.cutGossip(leader, true)
   await pollUntil("waiting for gossip to suspect the leader", 30_000, async () => {
-    const gossip = (await fetchSpeakerStatus(getLabDebugSocketPath(lab.layout, successor)))?.gossip
+    const gossip = (await fetchSpeakerStatus(getTestLabDebugSocketPath(lab.layout, successor)))?.gossip
     return (
       typeof gossip === "object" && gossip.members.some(({ name, state }) => name === leader.name && state !== "alive")
     )

@@ -1,6 +1,6 @@
 import type { AllocatorMessage, AllocatorMetrics, LatestServiceAllocation } from "../../../actors/allocator/messages.ts"
 import { controllerActor, type ControllerConfig } from "../../../actors/controller.ts"
-import { type DaemonHistoryFileStore, historyActor, historyActorRef } from "../../../actors/history/history.ts"
+import { type EventHistoryFileStore, eventHistoryActor, eventHistoryActorRef } from "../../../actors/history/history.ts"
 import { omitUndefined } from "../../../common/omit-undefined.ts"
 import { createRealActorEnvironment } from "../../../supervision/real-environment.ts"
 import type { ActorRef } from "../../../supervision/reference.ts"
@@ -30,7 +30,7 @@ export interface RunOptions extends Pick<ControllerConfig, "retention" | "probeS
   readonly before?: (api: MemoryClusterApi) => void
   readonly environment?: ActorEnvironment
   /** Absent: no history is recorded. */
-  readonly history?: DaemonHistoryFileStore
+  readonly history?: EventHistoryFileStore
 }
 
 export function startController(pools: PoolSpecs, options: RunOptions = {}): RunningController {
@@ -46,11 +46,12 @@ export function startController(pools: PoolSpecs, options: RunOptions = {}): Run
     log,
   })
   const { loadBalancerClass, history: files, retention, probeStore } = options
-  if (files !== undefined) system.spawn({ id: "history", actor: historyActor, config: { maxEntries: 10_000, files } })
+  if (files !== undefined)
+    system.spawn({ id: "history", actor: eventHistoryActor, config: { maxEntries: 10_000, files } })
   system.spawn({
     id: "controller",
     actor: controllerActor,
-    config: omitUndefined({ api, loadBalancerClass, retention, probeStore, history: files && historyActorRef }),
+    config: omitUndefined({ api, loadBalancerClass, retention, probeStore, history: files && eventHistoryActorRef }),
   })
   const allocator = createActorRef<AllocatorMessage>("/controller/allocator")
   const query = async <R>(make: (replyTo: ActorRef<R>) => AllocatorMessage): Promise<R> => {

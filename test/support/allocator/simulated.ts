@@ -1,7 +1,7 @@
 import assert from "node:assert/strict"
 import type { ExecutionContext } from "ava"
-import { replayDecisionsFromHistory } from "../../../actors/history/replay.ts"
-import type { ServiceFacts } from "../../../config/facts.ts"
+import { recomputePastAllocationsAndAnnouncements } from "../../../actors/history/replay.ts"
+import type { ParsedService } from "../../../config/facts.ts"
 import { createSimulator } from "../../../supervision/simulator/environment.ts"
 import { disk } from "../history/disk.ts"
 import { MemoryConfigMap } from "../memory-config-map.ts"
@@ -35,7 +35,7 @@ export async function startSimulatedController(t: ExecutionContext, pools: PoolS
   t.teardown(async () => {
     await settle(system.stop())
     assert.deepEqual(running.duplicates, [])
-    assert.deepEqual(replayDecisionsFromHistory(history.recorded()).differences, [])
+    assert.deepEqual(recomputePastAllocationsAndAnnouncements(history.recorded()).differences, [])
   })
   await advance()
   return {
@@ -47,7 +47,7 @@ export async function startSimulatedController(t: ExecutionContext, pools: PoolS
     advance,
     addressOf,
     metrics: () => settle(running.metrics()),
-    create: async (name: string, facts: Partial<ServiceFacts> = {}) => {
+    create: async (name: string, facts: Partial<ParsedService> = {}) => {
       api.putService(service(`ns/${name}`, facts))
       await advance()
       return addressOf(name)

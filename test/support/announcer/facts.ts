@@ -1,5 +1,5 @@
 import type { SpeakerClusterView } from "../../../decisions/announcement/cluster-view.ts"
-import type { EndpointFacts, NodeFacts, ServiceFacts } from "../../../config/facts.ts"
+import type { ServiceEndpoints, ParsedNode, ParsedService } from "../../../config/facts.ts"
 import type {
   BGPAdvertisement,
   L2Advertisement,
@@ -17,7 +17,7 @@ export const ip = (text: string): Ip => {
   return parsed
 }
 
-export const service = (over: Partial<ServiceFacts> = {}): ServiceFacts => ({
+export const service = (over: Partial<ParsedService> = {}): ParsedService => ({
   key: "default/web",
   namespace: "default",
   name: "web",
@@ -36,12 +36,12 @@ export const service = (over: Partial<ServiceFacts> = {}): ServiceFacts => ({
   ...over,
 })
 
-export const endpoints = (...on: readonly string[]): EndpointFacts => ({
+export const endpoints = (...on: readonly string[]): ServiceEndpoints => ({
   key: "default/web",
   endpoints: on.map((nodeName, i) => ({ addresses: [`10.244.0.${i + 1}`], nodeName, ready: true })),
 })
 
-export const node = (name: string, over: Partial<NodeFacts> = {}): NodeFacts => ({
+export const node = (name: string, over: Partial<ParsedNode> = {}): ParsedNode => ({
   name,
   labels: { "kubernetes.io/hostname": name },
   networkUnavailable: false,

@@ -2,7 +2,7 @@ import { deadNodeDetectorActor } from "../../../actors/dead-nodes/dead-nodes.ts"
 import type { Layer2Command, NodeHeartbeatReport } from "../../../actors/layer2/messages.ts"
 import { unreachableNodeReporterActor } from "../../../actors/node-watch/node-watch.ts"
 import type { GossipCommand } from "../../../cluster/messages.ts"
-import type { ClusterApi, SilentNodeReport } from "../../../config/cluster-api.ts"
+import type { KubernetesWatchAndWriteApi, UnresponsiveNodesReport } from "../../../config/cluster-api.ts"
 import type { Actor, Log } from "../../../supervision/actor.ts"
 import type { ActorRef } from "../../../supervision/reference.ts"
 import { createSimulator } from "../../../supervision/simulator/environment.ts"
@@ -106,12 +106,12 @@ export async function fleet(
   })
 
   /** Reports that are delivered when the API server is reachable again. */
-  const pending = new Map<string, SilentNodeReport>()
-  const apiOf = (name: string): ClusterApi =>
+  const pending = new Map<string, UnresponsiveNodesReport>()
+  const apiOf = (name: string): KubernetesWatchAndWriteApi =>
     new Proxy(cluster, {
       get(target, property) {
         if (property === "reportSilentNodes")
-          return (report: SilentNodeReport) => {
+          return (report: UnresponsiveNodesReport) => {
             if (reachesApi(name)) target.reportSilentNodes(report)
             else pending.set(name, report)
           }

@@ -1,10 +1,10 @@
-import type { HistoryEntry } from "../../../actors/history/entry.ts"
-import type { DecisionInputSnapshot } from "../../../actors/history/facts.ts"
-import type { DaemonHistoryFileStore } from "../../../actors/history/history.ts"
+import type { EventHistoryEntry } from "../../../actors/history/entry.ts"
+import type { ClusterObjectSnapshot } from "../../../actors/history/facts.ts"
+import type { EventHistoryFileStore } from "../../../actors/history/history.ts"
 
 export interface Disk {
-  readonly files: DaemonHistoryFileStore
-  readonly recorded: () => readonly (HistoryEntry | DecisionInputSnapshot)[]
+  readonly files: EventHistoryFileStore
+  readonly recorded: () => readonly (EventHistoryEntry | ClusterObjectSnapshot)[]
 }
 
 /** In-memory history files that keep every line across restarts. */
@@ -18,6 +18,6 @@ export function disk(): Disk {
       flush: async () => undefined,
       lost: 0,
     },
-    recorded: () => lines.map((line) => JSON.parse(line) as HistoryEntry | DecisionInputSnapshot),
+    recorded: () => lines.map((line) => JSON.parse(line) as EventHistoryEntry | ClusterObjectSnapshot),
   }
 }

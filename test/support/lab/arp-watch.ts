@@ -2,7 +2,7 @@ import { spawn } from "node:child_process"
 import { createInterface } from "node:readline"
 import { setTimeout } from "node:timers/promises"
 import { fileURLToPath } from "node:url"
-import type { Lab } from "../../../lab/lab.ts"
+import type { TestLab } from "../../../lab/lab.ts"
 
 /** Returns CLOCK_MONOTONIC in milliseconds, as the prober uses it. */
 export const monotonicMs = (): number => Number(process.hrtime.bigint()) / 1e6
@@ -13,7 +13,7 @@ export interface Change {
 }
 
 /** Sends an ARP request every 10 ms, and records the responder. */
-export function probe(lab: Lab, ip: string) {
+export function probe(lab: TestLab, ip: string) {
   const program = fileURLToPath(new URL("./arp-prober.ts", import.meta.url))
   const args = ["netns", "exec", lab.layout.client.namespace, process.execPath, program, "eth0", ip, "10"]
   const child = spawn("ip", args, { stdio: ["pipe", "pipe", "inherit"] })

@@ -1,7 +1,7 @@
 import { execFileSync, spawn } from "node:child_process"
 import { once } from "node:events"
 import { fileURLToPath } from "node:url"
-import type { Lab } from "../../../lab/lab.ts"
+import type { TestLab } from "../../../lab/lab.ts"
 import type { Outcome } from "./requests.ts"
 
 export type { Outcome } from "./requests.ts"
@@ -18,7 +18,7 @@ export interface Load {
  * hide missing ARP replies. The client then sends only one ARP request, so a missing reply fails the connection.
  */
 export function load(
-  lab: Lab,
+  lab: TestLab,
   ip: string,
   { perSecond = 200, timeoutMs = 1000, forgetEveryMs }: LoadOptions = {},
 ): Load {

@@ -1,12 +1,12 @@
 import {
-  type DaemonHistoryFileStore,
-  historyActor,
-  historyActorMailboxLimits,
-  historyActorRef,
+  type EventHistoryFileStore,
+  eventHistoryActor,
+  eventHistoryMailboxLimits,
+  eventHistoryActorRef,
 } from "../../../actors/history/history.ts"
 import { layer2Actor, type Layer2Config, type Layer2ActorMessage } from "../../../actors/layer2/layer2.ts"
 import type { Layer2Command } from "../../../actors/layer2/messages.ts"
-import type { DrainStatus } from "../../../actors/announcer/drain-messages.ts"
+import type { NodeDrainStatus } from "../../../actors/announcer/drain-messages.ts"
 import type { SpeakerMetrics, SpeakerStatus } from "../../../actors/announcer/messages.ts"
 import { type SpeakerConfig, type SpeakerMessage, speakerActor } from "../../../actors/speaker.ts"
 import { gossipActor } from "../../../cluster/gossip.ts"
@@ -17,7 +17,7 @@ import { buildGratuitousArpFrames } from "../../../protocols/arp/gratuitous.ts"
 import { formatMac } from "../../../protocols/ethernet/mac.ts"
 import { omitUndefined } from "../../../common/omit-undefined.ts"
 import type { Ip } from "../../../protocols/ip.ts"
-import type { NodeFacts } from "../../../config/facts.ts"
+import type { ParsedNode } from "../../../config/facts.ts"
 import type { Actor, Log, ThreadEntryPoint } from "../../../supervision/actor.ts"
 import { createSimulator, type SimulatedInterface } from "../../../supervision/simulator/environment.ts"
 import type { ActorRef } from "../../../supervision/reference.ts"
@@ -72,7 +72,7 @@ export interface Options {
   /** Returns each speaker's witness, which uses the simulation's clock. */
   readonly witness?: (nowMs: () => number) => SpeakerConfig["witness"]
   /** Returns the host's history files. Omit to record no history. */
-  readonly history?: (host: string) => DaemonHistoryFileStore
+  readonly history?: (host: string) => EventHistoryFileStore
 }
 
 export function cluster(seed: number, { hosts: size = 3, loss = 0, addresses = [web], ...options }: Options = {}) {
@@ -80,7 +80,7 @@ export function cluster(seed: number, { hosts: size = 3, loss = 0, addresses = [
   const sim = createSimulator(seed, { network: { loss } })
   const api = new MemoryClusterApi()
   const addressOf = (host: string) => `10.0.0.${hosts.indexOf(host) + 1}`
-  const nodeOf = (host: string, over: Partial<NodeFacts> = {}) =>
+  const nodeOf = (host: string, over: Partial<ParsedNode> = {}) =>
     node(host, { internalIPs: [ip(addressOf(host))], ...over })
   for (const host of hosts) api.putNode(nodeOf(host))
   const addressesOf = (host: string) => [
@@ -139,11 +139,11 @@ export function cluster(seed: number, { hosts: size = 3, loss = 0, addresses = [
     if (files !== undefined) {
       system.spawn({
         id: "history",
-        actor: historyActor,
+        actor: eventHistoryActor,
         config: { maxEntries: 10_000, files },
-        mailbox: historyActorMailboxLimits,
+        mailbox: eventHistoryMailboxLimits,
       })
-      system.send(historyActorRef, {
+      system.send(eventHistoryActorRef, {
         kind: "entry",
         entry: { atMs: environment.clock.wallMs(), type: "started", version: "1" },
       })
@@ -157,7 +157,7 @@ export function cluster(seed: number, { hosts: size = 3, loss = 0, addresses = [
         memberlistLabels: "component=speaker",
         witness,
         nodeWatch: options.nodeWatch && { routine: 17_472, others: [7946, 10_250] },
-        history: files && historyActorRef,
+        history: files && eventHistoryActorRef,
         threads: {
           ...(options.gossip === false ? {} : { gossip }),
           layer2,
@@ -188,8 +188,8 @@ export function cluster(seed: number, { hosts: size = 3, loss = 0, addresses = [
   }
   const drain = (host: string, drained: boolean): void =>
     systems.get(host)?.send(createActorRef<SpeakerMessage>("/speaker"), { kind: "drain", isDrained: drained })
-  const drainStatus = async (host: string): Promise<DrainStatus> => {
-    const make = (replyTo: ActorRef<DrainStatus>): SpeakerMessage => ({ kind: "drain-status", replyTo })
+  const drainStatus = async (host: string): Promise<NodeDrainStatus> => {
+    const make = (replyTo: ActorRef<NodeDrainStatus>): SpeakerMessage => ({ kind: "drain-status", replyTo })
     const pending = systems.get(host)?.ask(createActorRef<SpeakerMessage>("/speaker"), make, 1000)
     const answer = pending && (await sim.settle(pending, { withinMs: 2000 }))
     if (answer?.ok !== true) throw new Error(`${host} reports no drain status`)

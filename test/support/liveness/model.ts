@@ -2,13 +2,13 @@
 // and heartbeats are not encoded. `cluster.ts` runs whole speakers instead, at many times the cost.
 import { SpeakerLivenessMonitor } from "../../../cluster/liveness/segment.ts"
 import type {
-  Layer2ElectionOverrides,
+  AddressesTakenOverOrGivenUp,
   ServiceIpOwnershipEvent,
   RemoteSpeakerGossipMember,
   SpeakerLivenessMonitorEnvironment,
   OwnElectionRankForAddress,
 } from "../../../cluster/liveness/state.ts"
-import type { Heartbeat } from "../../../protocols/heartbeat/message.ts"
+import type { SpeakerHeartbeatMessage } from "../../../protocols/heartbeat/message.ts"
 import type { Ip } from "../../../protocols/ip.ts"
 import {
   type ArpOrNdpPacket,
@@ -57,7 +57,9 @@ export class Model {
   readonly random: () => number
   nowMs = 0
   /** Observes every frame that a node sends. */
-  tap: ((from: ModelNode, frame: readonly Heartbeat[] | ArpOrNdpPacket, to: string | undefined) => void) | undefined
+  tap:
+    | ((from: ModelNode, frame: readonly SpeakerHeartbeatMessage[] | ArpOrNdpPacket, to: string | undefined) => void)
+    | undefined
   /** Tasks by millisecond. */
   readonly #agenda = new Map<number, (() => void)[]>()
   readonly #clientLoss = new Map<string, () => number>()
@@ -172,7 +174,7 @@ export class ModelNode implements SpeakerLivenessMonitorEnvironment {
   readonly dead = new Set<number>()
   readonly #model: Model
   #own = new Set<Ip>()
-  #answering: Layer2ElectionOverrides = { taken: new Set(), yielded: new Set() }
+  #answering: AddressesTakenOverOrGivenUp = { taken: new Set(), yielded: new Set() }
   /** The running burst of each announced address. */
   readonly #bursts = new Map<Ip, object>()
   #backlog: ((segment: SpeakerLivenessMonitor, node: ModelNode) => void)[] | undefined
@@ -274,7 +276,7 @@ export class ModelNode implements SpeakerLivenessMonitorEnvironment {
     return this.#model.nowMs
   }
 
-  send(messages: readonly Heartbeat[], mac: string | undefined): void {
+  send(messages: readonly SpeakerHeartbeatMessage[], mac: string | undefined): void {
     this.#model.tap?.(this, messages, mac)
     if (!this.canSend || this.blocksHeartbeats) return
     // Other nodes ignore a broadcast of pings and acks. Skipping them matters for speed on a large segment.

@@ -2,7 +2,7 @@ import test, { type ExecutionContext } from "ava"
 import type {
   BgpCommand,
   DesiredBgpPeer,
-  BgpRouteGroup,
+  BgpRoutesWithSameAttributes,
   AdvertisedRoutesReport,
 } from "../../../actors/session/messages.ts"
 import { createActorRef } from "../../../supervision/system.ts"
@@ -14,14 +14,14 @@ import { type Speaker, until as untilBy } from "./system.ts"
 export interface Backend {
   readonly speaker: Speaker
   /** Returns the router as a desired peer with these routes. */
-  readonly router: (...routes: BgpRouteGroup[]) => DesiredBgpPeer
+  readonly router: (...routes: BgpRoutesWithSameAttributes[]) => DesiredBgpPeer
   /** Makes the router drop all sessions. It accepts new ones. */
   readonly lose: () => void
   /** Returns the router's prefixes, sorted. */
   readonly routes: () => readonly string[]
 }
 
-const group = (localPref: number, communities: string[], ...prefixes: string[]): BgpRouteGroup => ({
+const group = (localPref: number, communities: string[], ...prefixes: string[]): BgpRoutesWithSameAttributes => ({
   localPref,
   communities,
   prefixes,

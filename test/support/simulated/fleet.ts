@@ -1,8 +1,8 @@
 import type { PacketSocketApi, PacketSocketHandlers } from "../../../common/host-network.ts"
 import { rankElectionCandidates } from "../../../decisions/announcement/election.ts"
 import { spreadAddressesOverNodes } from "../../../decisions/announcement/spread.ts"
-import type { DaemonHistoryFileStore } from "../../../actors/history/history.ts"
-import type { NodeFacts } from "../../../config/facts.ts"
+import type { EventHistoryFileStore } from "../../../actors/history/history.ts"
+import type { ParsedNode } from "../../../config/facts.ts"
 import { buildArpRequestFrame } from "../../../protocols/arp/claim.ts"
 import { getIpFamily, type Ip } from "../../../protocols/ip.ts"
 import { buildNeighborSolicitationFrame } from "../../../protocols/ndp/claim.ts"
@@ -39,7 +39,7 @@ const well: Condition = {
   isInformed: true,
 }
 
-const tainted = (key: string): Partial<NodeFacts> => ({ taints: [{ key, value: "", effect: "NoSchedule" }] })
+const tainted = (key: string): Partial<ParsedNode> => ({ taints: [{ key, value: "", effect: "NoSchedule" }] })
 const nodeChanges = {
   unavailable: { networkUnavailable: true },
   "drain-taint": tainted("troupe.dev/drain"),
@@ -71,7 +71,7 @@ export class Fleet {
   #pendingRequest: { answered: boolean } | undefined
 
   /** `history`: as in `cluster`. */
-  constructor(scenario: Scenario, history?: (host: string) => DaemonHistoryFileStore) {
+  constructor(scenario: Scenario, history?: (host: string) => EventHistoryFileStore) {
     this.scenario = scenario
     const { seed, hosts, loss, addresses, plainHosts, policy } = scenario
     this.it = cluster(seed, {

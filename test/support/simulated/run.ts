@@ -1,4 +1,4 @@
-import type { DaemonHistoryFileStore } from "../../../actors/history/history.ts"
+import type { EventHistoryFileStore } from "../../../actors/history/history.ts"
 import { Fleet } from "./fleet.ts"
 import { bounds, Invariants, type Observed, type Violation } from "./invariants.ts"
 import { settledMs, type Scenario, type TimedFault } from "./scenario.ts"
@@ -27,7 +27,7 @@ interface FaultStep {
  */
 export async function runScenario(
   scenario: Scenario,
-  history?: (host: string) => DaemonHistoryFileStore,
+  history?: (host: string) => EventHistoryFileStore,
 ): Promise<Outcome> {
   const fleet = new Fleet(scenario, history)
   const invariants = new Invariants(fleet)

@@ -5,9 +5,9 @@ import type { BgpCommand, BgpBackendStatusReport, BgpSessionReport } from "../..
 import type { DiagnosticProbeThreadRequest } from "../../../actors/probe/messages.ts"
 import { type SpeakerConfig, speakerActor } from "../../../actors/speaker.ts"
 import type { GossipCommand, GossipMember, GossipMemberList } from "../../../cluster/messages.ts"
-import type { SpeakerPodFacts } from "../../../config/facts.ts"
+import type { SpeakerPodNameAndIp } from "../../../config/facts.ts"
 import type { Actor, Log, ThreadEntryPoint } from "../../../supervision/actor.ts"
-import { DesiredStateReplica, type DesiredStateUpdate } from "../../../supervision/desired-state.ts"
+import { DesiredStateMapReplica, type DesiredStateMapUpdate } from "../../../supervision/desired-state.ts"
 import { createRealActorEnvironment } from "../../../supervision/real-environment.ts"
 import type { ActorRef } from "../../../supervision/reference.ts"
 import { startActorSystem } from "../../../supervision/system.ts"
@@ -176,7 +176,7 @@ export const plain = {
   peers: [peerNamed("router", { myASN: 64500, peerASN: 64501, peerAddress: "10.0.0.254" })],
 }
 
-export const pods = (...podIPs: readonly string[]): SpeakerPodFacts[] =>
+export const pods = (...podIPs: readonly string[]): SpeakerPodNameAndIp[] =>
   podIPs.map((podIP, i) => ({ name: `speaker-${i}`, podIP }))
 
 /** Adds a Service with its address and, by default, one ready endpoint on alpha. */
@@ -230,13 +230,13 @@ interface Subscribe<R> {
 function recorder<M extends { readonly kind: string }, R>(): Recorder<M, R> {
   const received: Received<M> = []
   const state: { subscriber: ActorRef<R> | undefined } = { subscriber: undefined }
-  let replica = new DesiredStateReplica()
+  let replica = new DesiredStateMapReplica()
   let lose: (() => void) | undefined
   const actor: Actor<unknown, unknown, M> = {
     kind: "recorder",
     start() {
       state.subscriber = undefined
-      replica = new DesiredStateReplica()
+      replica = new DesiredStateMapReplica()
       received.push([])
       return undefined
     },
@@ -247,7 +247,7 @@ function recorder<M extends { readonly kind: string }, R>(): Recorder<M, R> {
           return (lose = undefined)
         }
         // Requests the full state after a gap, as the real thread does.
-        replica.apply(message.update as DesiredStateUpdate<unknown, unknown, unknown>, context)
+        replica.apply(message.update as DesiredStateMapUpdate<unknown, unknown, unknown>, context)
       }
       if (!isVersionCheck(message)) received.at(-1)?.push(message)
       if (message.kind === "subscribe") state.subscriber = (message as M & Subscribe<R>).subscriber

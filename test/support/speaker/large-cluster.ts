@@ -1,6 +1,6 @@
 import type { GossipMember } from "../../../cluster/messages.ts"
-import { gossipNodeMetaVersion, type NodeMeta } from "../../../cluster/node-meta.ts"
-import type { EndpointFacts } from "../../../config/facts.ts"
+import { gossipNodeMetaVersion, type GossipNodeMeta } from "../../../cluster/node-meta.ts"
+import type { ServiceEndpoints } from "../../../config/facts.ts"
 import { poolNamed } from "../configuration.ts"
 import { member, plain } from "./harness.ts"
 
@@ -12,7 +12,7 @@ export const nodeNames = (count: number): readonly string[] =>
 export const troupeMember = (
   name: string,
   state: GossipMember["state"] = "alive",
-  meta: Partial<NodeMeta> = {},
+  meta: Partial<GossipNodeMeta> = {},
 ): GossipMember => ({
   ...member(name, state),
   nodeMeta: { version: gossipNodeMetaVersion, macs: ["02:00:00:00:00:01"], ...meta },
@@ -32,7 +32,7 @@ export const endpointsOn = (
   name: string,
   ready: readonly string[],
   terminating: readonly string[] = [],
-): EndpointFacts => ({
+): ServiceEndpoints => ({
   key: `default/${name}`,
   endpoints: [...ready, ...terminating].map((nodeName, i) => ({
     addresses: [`10.244.0.${i + 1}`],

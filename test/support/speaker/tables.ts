@@ -1,26 +1,26 @@
 import type {
-  LocalNodeRoleForLayer2Address,
+  ArpNdpResponderEntry,
   Layer2Command,
   GlobalLayer2Settings,
   Layer2AddressTableUpdate,
-  HeartbeatAndAddressConflictConfig,
+  Layer2FailureDetectionConfig,
 } from "../../../actors/layer2/messages.ts"
 import type { BgpCommand, DesiredBgpPeer } from "../../../actors/session/messages.ts"
 import { DesiredBgpPeerTable } from "../../../actors/session/peer-table.ts"
 import type { Ip } from "../../../protocols/ip.ts"
-import { DesiredStateReplica, type DesiredStateUpdate } from "../../../supervision/desired-state.ts"
+import { DesiredStateMapReplica, type DesiredStateMapUpdate } from "../../../supervision/desired-state.ts"
 import { createActorRef } from "../../../supervision/system.ts"
 
 /** An address of a layer 2 table. The role defaults to `own`. */
-export type Layer2Entry = Omit<LocalNodeRoleForLayer2Address, "role"> & {
+export type Layer2Entry = Omit<ArpNdpResponderEntry, "role"> & {
   readonly ip: string
-  readonly role?: LocalNodeRoleForLayer2Address["role"]
+  readonly role?: ArpNdpResponderEntry["role"]
 }
 
 /** Builds the command that replaces the whole table. */
 export const fullTable = (
   entries: readonly Layer2Entry[],
-  wire?: HeartbeatAndAddressConflictConfig,
+  wire?: Layer2FailureDetectionConfig,
 ): Layer2AddressTableUpdate => ({
   kind: "table",
   update: {
@@ -36,8 +36,8 @@ const noResync = { send() {} }
 
 /** Returns the table of a layer 2 thread after each update among `messages`, sorted by address. */
 export function tablesAfter(messages: readonly Layer2Command[]) {
-  const replica = new DesiredStateReplica<GlobalLayer2Settings, Ip, LocalNodeRoleForLayer2Address>()
-  const withRole = (wanted: LocalNodeRoleForLayer2Address["role"]): readonly Layer2Entry[] =>
+  const replica = new DesiredStateMapReplica<GlobalLayer2Settings, Ip, ArpNdpResponderEntry>()
+  const withRole = (wanted: ArpNdpResponderEntry["role"]): readonly Layer2Entry[] =>
     [...replica.entries]
       .flatMap(([ip, { role, ...address }]) => (role === wanted ? [{ ip, ...address }] : []))
       .sort((a, b) => (a.ip < b.ip ? -1 : 1))
@@ -72,5 +72,5 @@ export const isVersionCheck = ({
   update,
 }: {
   readonly kind: string
-  readonly update?: DesiredStateUpdate<unknown, unknown, unknown>
+  readonly update?: DesiredStateMapUpdate<unknown, unknown, unknown>
 }): boolean => update !== undefined && update.baseVersion === update.version

@@ -1,13 +1,13 @@
 import type {
-  SplitBrainWitnessResponse,
-  AddressClaimInSplitBrainWitness,
-  SplitBrainWitnessStore,
+  SplitBrainStoreResponse,
+  StoredAddressOwnershipClaim,
+  SplitBrainDetectionStore,
 } from "../../../cluster/witness/messages.ts"
 
 /** Implements the rules of the Redis script in memory, on the test's clock. `store.test.ts` runs the same tests on both. */
 export class MemoryWitness {
   readonly #nowMs: () => number
-  readonly #claims = new Map<string, Map<string, AddressClaimInSplitBrainWitness>>()
+  readonly #claims = new Map<string, Map<string, StoredAddressOwnershipClaim>>()
   readonly #epochs = new Map<string, number>()
   /** The behavior of an exchange. By default it is answered at once. */
   mode: "answers" | "refuses" | "hangs" = "answers"
@@ -26,7 +26,7 @@ export class MemoryWitness {
     return [...(this.#claims.get(ip)?.keys() ?? [])].sort()
   }
 
-  store(): SplitBrainWitnessStore {
+  store(): SplitBrainDetectionStore {
     return {
       displayUrl: "memory",
       close: () => undefined,
@@ -34,9 +34,9 @@ export class MemoryWitness {
         this.exchanges++
         if (this.mode === "refuses") throw new Error("ECONNREFUSED")
         if (this.mode === "hangs") return new Promise(() => undefined)
-        return requests.map(({ ip, operation }): SplitBrainWitnessResponse => {
+        return requests.map(({ ip, operation }): SplitBrainStoreResponse => {
           const nowMs = this.#nowMs()
-          const claims = this.#claims.get(ip) ?? new Map<string, AddressClaimInSplitBrainWitness>()
+          const claims = this.#claims.get(ip) ?? new Map<string, StoredAddressOwnershipClaim>()
           this.#claims.set(ip, claims)
           for (const [name, { renewedMs }] of claims) if (renewedMs + ttlMs < nowMs) claims.delete(name)
           const others = [...claims.values()].filter((claim) => claim.node !== node)

@@ -4,8 +4,8 @@ import test, { type ExecutionContext } from "ava"
 import { UserError } from "../../../common/user-error.ts"
 import { type ClusterSelectionOptions, selectCluster } from "../../../admin/connect/cluster.ts"
 import { withSelectedDaemons } from "../../../admin/connect/daemons.ts"
-import { acquireLabNameLock, cleanUpLabAndReleaseNameLock } from "../../../lab/lock.ts"
-import { createLabLayout } from "../../../lab/layout.ts"
+import { acquireTestLabLock, tearDownTestLab } from "../../../lab/lock.ts"
+import { createTestLabLayout } from "../../../lab/layout.ts"
 import { temporaryDirectory } from "../../support/kubernetes/client/fake-api.ts"
 import { runDrainCommand } from "../../../cli/commands/drain.ts"
 
@@ -15,9 +15,9 @@ delete process.env["KUBECONFIG"]
 
 /** Fakes a lab as other programs see it: its directory, and a process with its name. */
 async function fakeLab(t: ExecutionContext, name: string): Promise<string> {
-  const lab = createLabLayout(name, 2)
-  await acquireLabNameLock(lab)
-  t.teardown(() => cleanUpLabAndReleaseNameLock(lab))
+  const lab = createTestLabLayout(name, 2)
+  await acquireTestLabLock(lab)
+  t.teardown(() => tearDownTestLab(lab))
   for (const file of ["controller.debug.sock", "node-1.debug.sock", "node-2.debug.sock", "kubeconfig", "api.sock"])
     fs.writeFileSync(`${lab.directory}/${file}`, "")
   return lab.directory

@@ -3,14 +3,14 @@ import fc from "fast-check"
 import { allocatedFromPoolAnnotation } from "../../../decisions/allocation/request.ts"
 import { AllocationSimulator } from "../../../admin/planning/allocation.ts"
 import { planManifestChanges } from "../../../admin/planning/plan.ts"
-import type { ServiceFacts } from "../../../config/facts.ts"
+import type { ParsedService } from "../../../config/facts.ts"
 import type { JsonObject } from "../../../kubernetes/client/json.ts"
 import { arbitraryPools, arbitraryService, serviceKeys } from "../../support/arbitrary-cluster.ts"
 import { nothing } from "../../support/configuration.ts"
 import { type PoolSpecs, poolFactsOf } from "../../support/pools.ts"
 import { manifest, options, pool, service, set } from "../../support/cli/small-cluster.ts"
 
-const textOf = (addresses: ServiceFacts["ingress"]) => addresses.map(({ ip }) => ip).join(" ")
+const textOf = (addresses: ParsedService["ingress"]) => addresses.map(({ ip }) => ip).join(" ")
 
 /** Describes the addresses of all Services. */
 const held = (allocation: AllocationSimulator) =>
@@ -28,8 +28,8 @@ const held = (allocation: AllocationSimulator) =>
 test("a planned state is stable under further reconciles and a controller restart", (t) => {
   const simulation = { loadBalancerClass: "", namespace: options.installNamespace }
   const step = fc.oneof({ weight: 4, arbitrary: arbitraryService }, { weight: 1, arbitrary: arbitraryPools })
-  const isService = (one: ServiceFacts | PoolSpecs): one is ServiceFacts => typeof one["resourceVersion"] === "string"
-  const run = (first: PoolSpecs, steps: readonly (ServiceFacts | PoolSpecs)[], order: readonly string[]) => {
+  const isService = (one: ParsedService | PoolSpecs): one is ParsedService => typeof one["resourceVersion"] === "string"
+  const run = (first: PoolSpecs, steps: readonly (ParsedService | PoolSpecs)[], order: readonly string[]) => {
     const allocation = new AllocationSimulator(simulation)
     let configuration = { ...nothing, pools: poolFactsOf(first) }
     allocation.start([], configuration)

@@ -1,5 +1,5 @@
 import test from "ava"
-import type { NodeDrainProgressForService, DrainStatus } from "../../../actors/announcer/drain-messages.ts"
+import type { NodeDrainProgressForService, NodeDrainStatus } from "../../../actors/announcer/drain-messages.ts"
 import { createDrainHandler } from "../../../daemon/drain.ts"
 import { describeDrainStatus } from "../../../admin/status/drain.ts"
 
@@ -12,7 +12,7 @@ const service = (over: Partial<NodeDrainProgressForService> = {}): NodeDrainProg
   isOnlyCandidate: false,
   ...over,
 })
-const statusOf = (...services: readonly NodeDrainProgressForService[]): DrainStatus => ({
+const statusOf = (...services: readonly NodeDrainProgressForService[]): NodeDrainStatus => ({
   node: "alpha",
   command: false,
   services,
@@ -21,7 +21,7 @@ const statusOf = (...services: readonly NodeDrainProgressForService[]): DrainSta
 })
 const { to: _, ...lonely } = service({ isOnlyCandidate: true })
 
-function speaker(status: DrainStatus | undefined) {
+function speaker(status: NodeDrainStatus | undefined) {
   const drained: boolean[] = []
   const handler = createDrainHandler({ status: async () => status, drain: (on) => void drained.push(on) })
   const request = (method: string, query = "", path = "/debug/drain") =>

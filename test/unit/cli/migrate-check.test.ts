@@ -3,7 +3,7 @@ import fs from "node:fs"
 import path from "node:path"
 import test from "ava"
 import { describeMigrationCheck } from "../../../cli/commands/migrate-check.ts"
-import { checkMigration } from "../../../cli/migrate/check.ts"
+import { checkMigrationFromMetallb } from "../../../cli/migrate/check.ts"
 import { type JsonObject, getObjectAt } from "../../../kubernetes/client/json.ts"
 import { startEmbeddedApiServer } from "../../../api-server/index.ts"
 import { customResourceDefinitions } from "../../../kubernetes/resources/definitions.ts"
@@ -20,7 +20,7 @@ import {
   service,
 } from "../../support/cli/small-cluster.ts"
 
-const check = (...objects: readonly JsonObject[]) => checkMigration(objects, installNamespace, "1.2.3")
+const check = (...objects: readonly JsonObject[]) => checkMigrationFromMetallb(objects, installNamespace, "1.2.3")
 /** Returns the impact and subject of each finding other than `same`. */
 const changes = (...objects: readonly JsonObject[]) =>
   check(...objects).findings.flatMap(({ impact, subject }) => (impact === "same" ? [] : [`${impact} ${subject}`]))

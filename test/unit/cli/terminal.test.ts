@@ -2,7 +2,7 @@ import { type ChildProcess, spawn } from "node:child_process"
 import { once } from "node:events"
 import fs from "node:fs"
 import test from "ava"
-import type { TroupeCommand } from "../../../cli/command.ts"
+import type { CliCommand } from "../../../cli/command.ts"
 import { listShellCompletions } from "../../../cli/complete.ts"
 import { createCliCommandTree } from "../../../cli/program.ts"
 import { childEnvironment } from "../../support/child-environment.ts"
@@ -79,9 +79,9 @@ test("without a command, the help goes to standard output with exit code 0", asy
   }
 })
 
-const all = (command: TroupeCommand): readonly TroupeCommand[] => [
+const all = (command: CliCommand): readonly CliCommand[] => [
   command,
-  ...command.commands.flatMap((one) => all(one as TroupeCommand)),
+  ...command.commands.flatMap((one) => all(one as CliCommand)),
 ]
 const program = createCliCommandTree(() => undefined)
 

@@ -1,11 +1,11 @@
 import test from "ava"
 import { omitUndefined } from "../../../common/omit-undefined.ts"
 import { compileConfiguration } from "../../../config/compile.ts"
-import type { BGPPeerSpec, ConfigurationFacts, KubernetesSecretFacts } from "../../../config/facts.ts"
+import type { BGPPeerSpec, MetallbConfigResources, ParsedSecret } from "../../../config/facts.ts"
 import { SecretText } from "../../../config/secret-text.ts"
 import { bgpNamed, node, nothing, peerNamed, poolNamed } from "../../support/configuration.ts"
 
-const around: ConfigurationFacts = {
+const around: MetallbConfigResources = {
   ...nothing,
   pools: [poolNamed("p", { addresses: ["192.0.2.0/24"] })],
   nodes: [node("n")],
@@ -14,7 +14,7 @@ const advertisement = (name: string, annotations: Record<string, string>, spec =
   ...bgpNamed(name, spec),
   annotations,
 })
-const texts = (...bgpAdvertisements: ConfigurationFacts["bgpAdvertisements"]): string[] => {
+const texts = (...bgpAdvertisements: MetallbConfigResources["bgpAdvertisements"]): string[] => {
   const result = compileConfiguration({ ...around, bgpAdvertisements })
   return result.ok ? [] : result.error.map(({ object, field, text }) => `${object.name} ${field}: ${text}`)
 }
@@ -54,11 +54,7 @@ for (const name of ["troupe.dev/med", "troupe.dev/as-path-prepend"]) {
 }
 
 const peerSpec = { myASN: 64500, peerASN: 64501, peerAddress: "192.0.2.1" }
-const secret = (
-  name: string,
-  password: string | undefined,
-  type = "kubernetes.io/basic-auth",
-): KubernetesSecretFacts => ({
+const secret = (name: string, password: string | undefined, type = "kubernetes.io/basic-auth"): ParsedSecret => ({
   name,
   type,
   ...(password !== undefined && { password: new SecretText(password) }),
@@ -66,7 +62,7 @@ const secret = (
 const readPeer = (
   annotations: Record<string, string>,
   spec: Partial<BGPPeerSpec> = {},
-  passwordSecrets: readonly KubernetesSecretFacts[] | undefined = [secret("k", "geheim")],
+  passwordSecrets: readonly ParsedSecret[] | undefined = [secret("k", "geheim")],
 ) => {
   const peers = [{ ...peerNamed("p", { ...peerSpec, ...spec }), annotations }]
   return compileConfiguration(omitUndefined({ ...nothing, peers, passwordSecrets }))

@@ -1,15 +1,15 @@
 import test from "ava"
 import { compileConfiguration, type CompileConfigurationOptions } from "../../../config/compile.ts"
-import type { ConfigurationFacts } from "../../../config/facts.ts"
+import type { MetallbConfigResources } from "../../../config/facts.ts"
 import type { ConfigurationSnapshot } from "../../../config/snapshot.ts"
 import { bgpNamed, communityNamed, l2Named, node, nothing, peerNamed, poolNamed } from "../../support/configuration.ts"
 
-const errorsOf = (facts: Partial<ConfigurationFacts>, options: CompileConfigurationOptions = {}): string[] => {
+const errorsOf = (facts: Partial<MetallbConfigResources>, options: CompileConfigurationOptions = {}): string[] => {
   const result = compileConfiguration({ ...nothing, ...facts }, options)
   return result.ok ? [] : result.error.map(({ text }) => text)
 }
 const compiled = (
-  facts: Partial<ConfigurationFacts>,
+  facts: Partial<MetallbConfigResources>,
   options: CompileConfigurationOptions = {},
 ): ConfigurationSnapshot => {
   const result = compileConfiguration({ ...nothing, ...facts }, options)

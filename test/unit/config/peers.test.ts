@@ -2,7 +2,7 @@ import test from "ava"
 import { omitUndefined } from "../../../common/omit-undefined.ts"
 import { createPasswordSecretParser } from "../../../kubernetes/client/facts/secret.ts"
 import { compileConfiguration } from "../../../config/compile.ts"
-import type { BGPPeerSpec, KubernetesSecretFacts } from "../../../config/facts.ts"
+import type { BGPPeerSpec, ParsedSecret } from "../../../config/facts.ts"
 import { SecretText } from "../../../config/secret-text.ts"
 import type { ValidatedBgpPeer } from "../../../config/snapshot.ts"
 import { bgpNamed, nothing, peerNamed, poolNamed } from "../../support/configuration.ts"
@@ -10,7 +10,7 @@ import { bgpNamed, nothing, peerNamed, poolNamed } from "../../support/configura
 const good: BGPPeerSpec = { myASN: 64500, peerASN: 64501, peerAddress: "192.0.2.1" }
 const plain = { myASN: 64500, peerASN: 64501, address: "192.0.2.1", port: 179, holdSeconds: 90 }
 
-function read(spec: Partial<BGPPeerSpec>, secrets?: readonly KubernetesSecretFacts[]): ValidatedBgpPeer | undefined {
+function read(spec: Partial<BGPPeerSpec>, secrets?: readonly ParsedSecret[]): ValidatedBgpPeer | undefined {
   const peers = [peerNamed("p", { ...good, ...spec })]
   const result = compileConfiguration(omitUndefined({ ...nothing, peers, passwordSecrets: secrets }))
   if (!result.ok) throw new Error(result.error.map(({ text }) => text).join("; "))
@@ -104,7 +104,7 @@ test("a Secret with an empty password turns TCP MD5 off", (t) => {
 })
 
 test("a password from a Secret gives the same opaque object for the same text", (t) => {
-  const secret = (name: string, text: string): KubernetesSecretFacts => ({
+  const secret = (name: string, text: string): ParsedSecret => ({
     name,
     type: "kubernetes.io/basic-auth",
     password: new SecretText(text),

@@ -1,11 +1,11 @@
 import test from "ava"
 import { compileConfiguration } from "../../../config/compile.ts"
-import type { ConfigurationFacts, LabelSelector } from "../../../config/facts.ts"
+import type { MetallbConfigResources, LabelSelector } from "../../../config/facts.ts"
 import { bgpNamed, l2Named, nothing, peerNamed, poolNamed } from "../../support/configuration.ts"
 
 /** Rules that are rarely violated, because an API server or common sense prevents it. */
 
-const texts = (facts: Partial<ConfigurationFacts>): string[] => {
+const texts = (facts: Partial<MetallbConfigResources>): string[] => {
   const result = compileConfiguration({ ...nothing, ...facts })
   return result.ok ? [] : result.error.map(({ text }) => text)
 }

@@ -208,17 +208,18 @@ test.serial("the daemon waits for an API server that is down at start, and SIGTE
     definitions: customResourceDefinitions,
   })
   const cluster = createKubeClient(api.url)
-  for (const name of ["default", objects.labInstallNamespace]) await cluster.apply(objects.buildNamespaceManifest(name))
+  for (const name of ["default", objects.testLabInstallNamespace])
+    await cluster.apply(objects.buildNamespaceManifest(name))
   await cluster.apply({
     apiVersion: "metallb.io/v1beta1",
     kind: "IPAddressPool",
-    metadata: { name: "p", namespace: objects.labInstallNamespace },
+    metadata: { name: "p", namespace: objects.testLabInstallNamespace },
     spec: { addresses: ["192.0.2.0/30"] },
   })
   await pollUntil("waiting for readiness", 45_000, async () =>
     (await get({ socketPath: socket }, "/readyz")).status === 200 ? true : undefined,
   )
-  await cluster.apply(objects.buildLabServiceManifest("web"))
+  await cluster.apply(objects.buildTestLabServiceManifest("web"))
   await pollUntil("waiting for an address", 10_000, async () => {
     const { body } = await get({ socketPath: socket }, "/metrics")
     return body.includes('metallb_allocator_addresses_in_use_total{pool="p"} 1') ? true : undefined

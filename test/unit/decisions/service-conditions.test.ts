@@ -2,7 +2,7 @@
 import test from "ava"
 import {
   serviceSplitBrainCondition,
-  type SpeakerProblemReport,
+  type ServiceProblemReportedBySpeaker,
   decideServiceCondition,
   serviceReachableCondition,
 } from "../../../decisions/service-conditions.ts"
@@ -10,11 +10,20 @@ import type { ServiceCondition } from "../../../config/facts.ts"
 
 const byAlpha = 'split brain: gossip of node "alpha" calls "bravo" dead'
 const byBravo = 'split brain: gossip of node "bravo" calls "alpha" dead'
-const claim = (message: string, isFresh = true): SpeakerProblemReport => ({ reason: "GossipSplit", message, isFresh })
+const claim = (message: string, isFresh = true): ServiceProblemReportedBySpeaker => ({
+  reason: "GossipSplit",
+  message,
+  isFresh,
+})
 const conditionWith = (message: string): ServiceCondition => ({ status: "True", reason: "GossipSplit", message })
 const healed: ServiceCondition = { status: "False", reason: "Healed", message: "over" }
 
-type Row = readonly [string, ServiceCondition | undefined, readonly SpeakerProblemReport[], string | undefined]
+type Row = readonly [
+  string,
+  ServiceCondition | undefined,
+  readonly ServiceProblemReportedBySpeaker[],
+  string | undefined,
+]
 const rows: readonly Row[] = [
   ["there is no report", undefined, [], undefined],
   ["one node reports it", undefined, [claim(byAlpha)], byAlpha],
@@ -50,15 +59,19 @@ test("a condition with positive polarity is False during a problem", (t) => {
   t.deepEqual(wrong, { status: "False", reason: "NoReply", message })
   t.like(decideServiceCondition(serviceReachableCondition, wrong, []), { status: "True" })
   // The node's own report is more specific, but proves nothing alone.
-  const own: SpeakerProblemReport = { reason: "RequestsLost", message: "the ARP requests are lost", isFresh: true }
-  const both: readonly SpeakerProblemReport[] = [{ reason: "NoReply", message, isFresh: true }, own]
+  const own: ServiceProblemReportedBySpeaker = {
+    reason: "RequestsLost",
+    message: "the ARP requests are lost",
+    isFresh: true,
+  }
+  const both: readonly ServiceProblemReportedBySpeaker[] = [{ reason: "NoReply", message, isFresh: true }, own]
   t.like(decideServiceCondition(serviceReachableCondition, wrong, both), { status: "False", reason: "RequestsLost" })
   t.like(decideServiceCondition(serviceReachableCondition, wrong, [own]), { status: "True" })
 })
 
 test("identical reports of a thousand speakers are aggregated in one pass", (t) => {
   let reads = 0
-  const report: SpeakerProblemReport = {
+  const report: ServiceProblemReportedBySpeaker = {
     get reason() {
       reads++
       return "NoSession" as const

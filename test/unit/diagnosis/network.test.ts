@@ -2,12 +2,12 @@ import test from "ava"
 import fc from "fast-check"
 import { combineSuccessiveDiagnoses } from "../../../diagnosis/attempts.ts"
 import { planDiagnosisProbes } from "../../../diagnosis/plan.ts"
-import { buildServiceDiagnosisInputs } from "../../../admin/diagnose/diagnosis-index.ts"
+import { buildDiagnosisInputsForAllServices } from "../../../admin/diagnose/diagnosis-index.ts"
 import type { DiagnosisCause } from "../../../diagnosis/diagnosis.ts"
-import { diagnose } from "../../../diagnosis/diagnose.ts"
-import type { DiagnosisInput, NetworkProbeResults } from "../../../diagnosis/input.ts"
+import { diagnoseServiceReachability } from "../../../diagnosis/diagnose.ts"
+import type { ServiceDiagnosisInput, NetworkProbeResults } from "../../../diagnosis/input.ts"
 import type {
-  ObservationsByDiagnosticProbeName,
+  ResultTypeOfEachDiagnosticProbe,
   NeighborResolutionObservation,
   ConnectionProbeResult,
   EndpointConnectionResult,
@@ -64,7 +64,7 @@ const accepted: ConnectionProbeResult = { outcome: "accepted", afterMs: 0.4 }
 const refused: ConnectionProbeResult = { outcome: "refused", afterMs: 0.4 }
 const silent: ConnectionProbeResult = { outcome: "silent", afterMs: 500 }
 
-const pods = (outcomes: readonly ConnectionProbeResult[]): ObservationsByDiagnosticProbeName["endpoints"] => ({
+const pods = (outcomes: readonly ConnectionProbeResult[]): ResultTypeOfEachDiagnosticProbe["endpoints"] => ({
   endpoints: nodes.map(
     (node, i): EndpointConnectionResult => ({
       address: `10.1.0.${i + 1}`,
@@ -91,12 +91,12 @@ const eth0 = (more: Partial<ObservedInterface> = {}): ObservedInterface => ({
   ...more,
 })
 
-const interfaces = (...seen: ObservedInterface[]): ObservationsByDiagnosticProbeName["interfaces"] => ({
+const interfaces = (...seen: ObservedInterface[]): ResultTypeOfEachDiagnosticProbe["interfaces"] => ({
   interfaces: seen.length === 0 ? [eth0()] : seen,
   neighbors: [],
 })
 
-const returnPath = (accepts: boolean, drops = 0): ObservationsByDiagnosticProbeName["returnPath"] => ({
+const returnPath = (accepts: boolean, drops = 0): ResultTypeOfEachDiagnosticProbe["returnPath"] => ({
   arriving: [
     {
       interface: "eth0",
@@ -117,7 +117,7 @@ const returnPath = (accepts: boolean, drops = 0): ObservationsByDiagnosticProbeN
   reversePathDropsNow: drops,
 })
 
-type Seen = { readonly [Name in keyof ObservationsByDiagnosticProbeName]?: ObservationsByDiagnosticProbeName[Name] }
+type Seen = { readonly [Name in keyof ResultTypeOfEachDiagnosticProbe]?: ResultTypeOfEachDiagnosticProbe[Name] }
 const by = (node: string, seen: Seen): NodeDiagnosticProbeResults => ({
   service: "default/web",
   node,
@@ -127,13 +127,13 @@ const by = (node: string, seen: Seen): NodeDiagnosticProbeResults => ({
 })
 
 function verdictOf(objects: readonly JsonObject[], network: NetworkProbeResults, client?: string) {
-  return diagnose({ ...knownOf(objects, client), network })
+  return diagnoseServiceReachability({ ...knownOf(objects, client), network })
 }
 
 const http = { address, protocol: "TCP", port: 80, source: "192.0.2.11", interface: "eth0" }
 
-function knownOf(objects: readonly JsonObject[], client?: string): DiagnosisInput {
-  const index = buildServiceDiagnosisInputs({
+function knownOf(objects: readonly JsonObject[], client?: string): ServiceDiagnosisInput {
+  const index = buildDiagnosisInputsForAllServices({
     objects: set(...objects),
     installNamespace,
     loadBalancerClass: "",
@@ -169,9 +169,9 @@ function segment(
     readonly pods?: readonly ConnectionProbeResult[]
     readonly localPods?: readonly ConnectionProbeResult[]
     readonly received?: { readonly requests: number; readonly replies: number }
-    readonly interfaces?: ObservationsByDiagnosticProbeName["interfaces"]
-    readonly own?: ObservationsByDiagnosticProbeName["interfaces"]
-    readonly returnPath?: ObservationsByDiagnosticProbeName["returnPath"]
+    readonly interfaces?: ResultTypeOfEachDiagnosticProbe["interfaces"]
+    readonly own?: ResultTypeOfEachDiagnosticProbe["interfaces"]
+    readonly returnPath?: ResultTypeOfEachDiagnosticProbe["returnPath"]
     readonly clients?: readonly string[]
   } = {},
 ): NetworkProbeResults {
@@ -546,12 +546,12 @@ for (const [reason, cause, detail] of speakerReports)
 
 test("port 7946 is suspected only if gossip is cut, and a cut is mentioned for a Service that works", (t) => {
   const network = segment({ found: { byBroadcast: probeResult([reply(leader), reply(one)]) } })
-  const cut: DiagnosisInput = { ...knownOf(layer2), gossipPartitions: [[one, leader]] }
+  const cut: ServiceDiagnosisInput = { ...knownOf(layer2), gossipPartitions: [[one, leader]] }
   t.is(verdictOf(layer2, network).certainty, "probable")
   t.notRegex(JSON.stringify(verdictOf(layer2, network)), /7946/)
-  t.regex(JSON.stringify(diagnose({ ...cut, network }).candidates), /7946/)
+  t.regex(JSON.stringify(diagnoseServiceReachability({ ...cut, network }).candidates), /7946/)
   t.regex(
-    diagnose({ ...cut, network: segment() }).warnings.join(),
+    diagnoseServiceReachability({ ...cut, network: segment() }).warnings.join(),
     /^running speakers cannot reach each other by gossip/,
   )
 })
@@ -559,7 +559,7 @@ test("port 7946 is suspected only if gossip is cut, and a cut is mentioned for a
 test("a node that is cut off is not taken for a broken Pod network", (t) => {
   const network = segment({ pods: nodes.map((node) => (node === one ? silent : accepted)), localPods: [] })
   t.is(
-    diagnose({ ...knownOf(layer2), network, lostMembers: new Map([[leader, [one]]]) }).cause,
+    diagnoseServiceReachability({ ...knownOf(layer2), network, lostMembers: new Map([[leader, [one]]]) }).cause,
     "endpoint-node-unreachable",
   )
 })
@@ -640,11 +640,11 @@ for (const [name, objects, anyNetwork] of [
               answers: { [probeName]: answer },
             })),
           )
-        let before = diagnose({ ...known, network: { kind: "probed", observations: answers } })
+        let before = diagnoseServiceReachability({ ...known, network: { kind: "probed", observations: answers } })
         states.add(before.certainty ?? before.state)
         for (const index of removals) {
           answers = answers.toSpliced(index % answers.length, 1)
-          const after = diagnose({ ...known, network: { kind: "probed", observations: answers } })
+          const after = diagnoseServiceReachability({ ...known, network: { kind: "probed", observations: answers } })
           if (after.state === "works" && before.state !== "works") return false
           if (after.certainty === "certain" && (before.certainty !== "certain" || before.cause !== after.cause))
             return false

@@ -1,9 +1,12 @@
 import test from "ava"
-import { type ObservedClusterState, buildServiceDiagnosisInputs } from "../../../admin/diagnose/diagnosis-index.ts"
+import {
+  type ObservedClusterState,
+  buildDiagnosisInputsForAllServices,
+} from "../../../admin/diagnose/diagnosis-index.ts"
 import { describeDiagnoses, describeDiagnosis } from "../../../admin/diagnose/text.ts"
 import { explainService } from "../../../admin/planning/explain.ts"
 import type { DiagnosisCause } from "../../../diagnosis/diagnosis.ts"
-import { diagnose } from "../../../diagnosis/diagnose.ts"
+import { diagnoseServiceReachability } from "../../../diagnosis/diagnose.ts"
 import type { JsonObject } from "../../../kubernetes/client/json.ts"
 import {
   endpoints,
@@ -23,7 +26,7 @@ import {
 /** Diagnoses from the cluster's objects alone, without speakers. */
 
 const verdictOf = (objects: readonly JsonObject[], more: Partial<ObservedClusterState> = {}) => {
-  const index = buildServiceDiagnosisInputs({
+  const index = buildDiagnosisInputsForAllServices({
     objects: set(...objects),
     installNamespace,
     loadBalancerClass: "",
@@ -35,7 +38,7 @@ const verdictOf = (objects: readonly JsonObject[], more: Partial<ObservedCluster
   })
   const known = index.getInput("default/web")
   if (known === undefined) throw new Error("no such Service")
-  return diagnose(known)
+  return diagnoseServiceReachability(known)
 }
 
 const segment = pool("segment", ["192.0.2.200/30"])

@@ -5,12 +5,12 @@ import {
   deriveHeartbeatHmacKeys,
   encodeHeartbeats,
 } from "../../../protocols/heartbeat/frame.ts"
-import { type Heartbeat, maxServiceIpsPerHeartbeat } from "../../../protocols/heartbeat/message.ts"
+import { type SpeakerHeartbeatMessage, maxServiceIpsPerHeartbeat } from "../../../protocols/heartbeat/message.ts"
 import { ip } from "../../support/arp/frames.ts"
 
 const keysOf = (...secrets: readonly string[]) => deriveHeartbeatHmacKeys(secrets.map((secret) => Buffer.from(secret)))
 const keys = keysOf("old")
-const ack: Heartbeat = {
+const ack: SpeakerHeartbeatMessage = {
   kind: "ack",
   from: "alpha",
   to: "bravo",

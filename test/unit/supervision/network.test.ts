@@ -1,5 +1,5 @@
 import test from "ava"
-import type { Endpoint } from "../../../common/host-network.ts"
+import type { IpAndPort } from "../../../common/host-network.ts"
 import { listAddressesOnSameInterface } from "../../../supervision/real-tcp.ts"
 import { createRealActorEnvironment } from "../../../supervision/real-environment.ts"
 import type { TcpConnection, TcpHandlers, TcpListener, TcpConnectOptions } from "../../../supervision/environment.ts"
@@ -93,7 +93,7 @@ async function listen(address: string, on: (connection: TcpConnection) => TcpHan
   if (!outcome.ok) throw new Error(outcome.error.message)
   return outcome.value
 }
-const to = (endpoint: Endpoint, more: Partial<TcpConnectOptions> = {}): TcpConnectOptions => ({
+const to = (endpoint: IpAndPort, more: Partial<TcpConnectOptions> = {}): TcpConnectOptions => ({
   ...endpoint,
   timeoutMs: 10_000,
   ...more,

@@ -1,7 +1,7 @@
-import type { TimelineEvent, ClusterViewModel, ServiceViewModel } from "../../model/view-model.ts"
+import type { DashboardTimelineEvent, ClusterViewModel, ServiceViewModel } from "../../model/view-model.ts"
 
 /** A change in the cluster that the dashboard detects by comparing two consecutive snapshots of the cluster's state. */
-export interface DetectedClusterChange extends TimelineEvent {
+export interface DetectedClusterChange extends DashboardTimelineEvent {
   /**
    * Changes that have the same `group` are shown as one event. The event's text is the number of changes followed by `group`, as
    * in "14 Services moved from node-1".

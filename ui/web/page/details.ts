@@ -1,14 +1,14 @@
 import { html } from "htm/preact"
 import { useState } from "preact/hooks"
-import type { ServiceExplanation } from "../../../admin/planning/explain.ts"
-import type { DiagnosisAdvice, Diagnosis, DiagnosisStep } from "../../../diagnosis/diagnosis.ts"
+import type { ServiceIpAndAnnouncementExplanation } from "../../../admin/planning/explain.ts"
+import type { DiagnosisAdvice, ServiceReachabilityDiagnosis, DiagnosisStep } from "../../../diagnosis/diagnosis.ts"
 import type { EventTimeline, ServiceViewModel } from "../../model/view-model.ts"
 
 import { useApiRequest } from "./use-request.ts"
 import { toDashboardHref } from "./route.ts"
 import { TimelineEventItem } from "./events.ts"
 
-type Explained = ServiceExplanation & {
+type Explained = ServiceIpAndAnnouncementExplanation & {
   /** The nodes that can announce the Service by layer 2, in failover order. The announcing node comes first. */
   readonly order: readonly string[]
 }
@@ -16,7 +16,9 @@ type Explained = ServiceExplanation & {
 /** Fetches the explanation of why a Service has its addresses and announcing nodes. Fetches it again when the Service changes. */
 export function useServiceExplanation(serviceModel: ServiceViewModel | undefined): Explained | undefined {
   const path = serviceModel && `explanation?service=${encodeURIComponent(serviceModel.key)}`
-  const { answer: explained } = useApiRequest<ServiceExplanation | null>(path, { state: JSON.stringify(serviceModel) })
+  const { answer: explained } = useApiRequest<ServiceIpAndAnnouncementExplanation | null>(path, {
+    state: JSON.stringify(serviceModel),
+  })
   if (serviceModel === undefined || !explained) return undefined
   const others = explained.announcements.order.filter((node) => !serviceModel.layer2.includes(node))
   return { ...explained, order: [...serviceModel.layer2, ...others] }
@@ -122,7 +124,7 @@ function DiagnosisPanel({ service }: { readonly service: string }) {
   const [from, setFrom] = useState("")
   const [client, setClient] = useState("")
   const query = new URLSearchParams({ service, from: client, attempt: String(attempt) })
-  const { answer: found, failure } = useApiRequest<Diagnosis | null>(`diagnosis?${query}`)
+  const { answer: found, failure } = useApiRequest<ServiceReachabilityDiagnosis | null>(`diagnosis?${query}`)
   const isBusy = found === undefined && failure === undefined
   const submit = (event: Event) => {
     event.preventDefault()
@@ -159,7 +161,7 @@ const renderAdvice = (title: string, items: readonly DiagnosisAdvice[]) => html`
 function DiagnosisResult({
   diagnosis: { state, line, steps, evidence, candidates, fix, warnings },
 }: {
-  readonly diagnosis: Diagnosis
+  readonly diagnosis: ServiceReachabilityDiagnosis
 }) {
   return html`
     <p class=${`verdict ${state === "works" ? "good" : state === "broken" ? "bad" : ""}`}>${line}</p>

@@ -1,12 +1,12 @@
 import { html } from "htm/preact"
-import type { TimelineEvent } from "../../model/view-model.ts"
+import type { DashboardTimelineEvent } from "../../model/view-model.ts"
 import { formatTimeOfDay, formatDate } from "./format.ts"
 import { toDashboardHref } from "./route.ts"
 
 const maxShown = 30
 
 interface EventItemProps {
-  readonly event: TimelineEvent
+  readonly event: DashboardTimelineEvent
   /** The dashboard view to use in the link to the event's Service. If absent, the event's text is not a link. */
   readonly view?: string
   /** Called when the user clicks the event's time. Without this handler, the time is not a button. */
@@ -36,7 +36,7 @@ export function TimelineEventItem({
 }
 
 /** Lists the cluster events that have occurred since the dashboard was opened. */
-export const RecentEvents = ({ changes }: { readonly changes: readonly TimelineEvent[] }) => html`
+export const RecentEvents = ({ changes }: { readonly changes: readonly DashboardTimelineEvent[] }) => html`
   <section class="card events" aria-label="Events">
     <h3>Events</h3>
     ${changes.length === 0 && html`<p class="muted">No events since this page was opened. The <a href="#/timeline">timeline</a> has earlier ones.</p>`}

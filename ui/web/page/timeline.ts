@@ -1,6 +1,6 @@
 import { html } from "htm/preact"
 import { useState } from "preact/hooks"
-import type { TimelineEvent, EventTimeline, ClusterViewModel } from "../../model/view-model.ts"
+import type { DashboardTimelineEvent, EventTimeline, ClusterViewModel } from "../../model/view-model.ts"
 
 import { useApiRequest } from "./use-request.ts"
 import { ClusterMapView } from "./map.ts"
@@ -67,7 +67,7 @@ function HistoryErrors({ errors: [first, ...others] }: { readonly errors: readon
 }
 
 interface SliderProps {
-  readonly events: readonly TimelineEvent[]
+  readonly events: readonly DashboardTimelineEvent[]
   readonly fromMs: number
   readonly nowMs: number
   /** The past time that is selected on the slider, in Unix milliseconds. Absent while the current state is shown. */

@@ -1,5 +1,9 @@
 import anyTest from "ava"
-import type { DesiredBgpPeer, BgpRouteGroup, BgpPeerSettings } from "../../../../actors/session/messages.ts"
+import type {
+  DesiredBgpPeer,
+  BgpRoutesWithSameAttributes,
+  BgpPeerSettings,
+} from "../../../../actors/session/messages.ts"
 import { birdRouter } from "../../../support/prerequisites.ts"
 import { requires } from "../../../support/requires.ts"
 import { addLink, Bird, cleanUp, type Link } from "../../../support/session/routers.ts"
@@ -11,7 +15,7 @@ const live = requires(birdRouter).serial
 
 const families = ["ipv4", "ipv6"] as const
 const ourAsn = 64512
-const routes: readonly BgpRouteGroup[] = [
+const routes: readonly BgpRoutesWithSameAttributes[] = [
   {
     localPref: 250,
     communities: ["65000:1", "65000:1:2"],

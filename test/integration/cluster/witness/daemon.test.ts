@@ -3,13 +3,13 @@ import fs from "node:fs"
 import os from "node:os"
 import path from "node:path"
 import ava from "ava"
-import type { SpeakerMetrics, SplitBrainWitnessStatus } from "../../../../actors/announcer/messages.ts"
+import type { SpeakerMetrics, SplitBrainDetectionStatus } from "../../../../actors/announcer/messages.ts"
 import { UserError } from "../../../../common/user-error.ts"
 import { collectPrometheusMetrics } from "../../../../daemon/metrics/metrics.ts"
 import { exportSpeakerMetrics } from "../../../../daemon/metrics/speaker.ts"
 import { speakerFlags } from "../../../../daemon/flags/daemon.ts"
 import { parseFlags } from "../../../../daemon/flags/parse.ts"
-import { createSplitBrainWitnessClient, redisPasswordEnvVariable } from "../../../../daemon/witness/open.ts"
+import { configureSplitBrainDetection, redisPasswordEnvVariable } from "../../../../daemon/witness/open.ts"
 import { requires } from "../../../support/requires.ts"
 import { RedisServer, until } from "../../../support/witness/redis-server.ts"
 
@@ -21,7 +21,7 @@ ava.after.always(() => fs.rmSync(directory, { recursive: true }))
 async function opened(args: readonly string[], env: Readonly<Record<string, string>> = {}) {
   const flags = parseFlags(speakerFlags, args, env)
   if (!flags.ok) throw new Error(flags.error)
-  const witness = createSplitBrainWitnessClient(flags.value, env)
+  const witness = configureSplitBrainDetection(flags.value, env)
   witness?.store.close()
   return witness
 }
@@ -98,7 +98,7 @@ const metrics: SpeakerMetrics = {
   isConfigurationLoaded: true,
   isConfigurationStale: false,
 }
-const witness: SplitBrainWitnessStatus = {
+const witness: SplitBrainDetectionStatus = {
   displayUrl: "redis://h:6379",
   up: true,
   claims: 3,

@@ -6,12 +6,12 @@ import os from "node:os"
 import path from "node:path"
 import { once } from "node:events"
 import ava from "ava"
-import { parseRedisWitnessUrl } from "../../../../daemon/witness/address.ts"
-import { openRedisWitnessStore } from "../../../../daemon/witness/redis-store.ts"
+import { parseRedisUrl } from "../../../../daemon/witness/address.ts"
+import { openRedisForSplitBrainDetection } from "../../../../daemon/witness/redis-store.ts"
 import type {
-  SplitBrainWitnessResponse,
-  SplitBrainWitnessRequest,
-  SplitBrainWitnessStore,
+  SplitBrainStoreResponse,
+  SplitBrainStoreRequest,
+  SplitBrainDetectionStore,
 } from "../../../../cluster/witness/messages.ts"
 import { omitUndefined } from "../../../../common/omit-undefined.ts"
 import { requires } from "../../../support/requires.ts"
@@ -23,7 +23,7 @@ const test = requires("redis-server", "redis-cli", "openssl")
 const web = "192.0.2.10"
 const macs = ["02:00:00:00:00:0a", "02:00:00:00:00:0b"]
 
-const open: (SplitBrainWitnessStore | RedisServer | Server)[] = []
+const open: (SplitBrainDetectionStore | RedisServer | Server)[] = []
 ava.afterEach.always(async () => {
   for (const one of open.splice(0)) {
     if (one instanceof RedisServer) await one.remove()
@@ -40,9 +40,9 @@ async function store(
   url: string,
   over: { readonly prefix?: string; readonly password?: string; readonly ca?: string } = {},
 ) {
-  const address = parseRedisWitnessUrl(url, { prefix: "troupe:", ...over })
+  const address = parseRedisUrl(url, { prefix: "troupe:", ...over })
   if (!address.ok) throw new Error(address.error)
-  const made = await openRedisWitnessStore(address.value)
+  const made = await openRedisForSplitBrainDetection(address.value)
   open.push(made)
   return made
 }
@@ -54,21 +54,21 @@ async function freePort(): Promise<number> {
   await new Promise((done) => listener.close(done))
   return typeof address === "object" && address !== null ? address.port : 0
 }
-const claim = (epoch?: number, ip = web): SplitBrainWitnessRequest => ({
+const claim = (epoch?: number, ip = web): SplitBrainStoreRequest => ({
   ip,
   operation: omitUndefined({ kind: "claim", epoch }),
 })
-const watch: SplitBrainWitnessRequest = { ip: web, operation: { kind: "watch" } }
-const release: SplitBrainWitnessRequest = { ip: web, operation: { kind: "release" } }
-const as = (to: SplitBrainWitnessStore, node: string, ttlMs = 60_000) => ({
-  exchange: async (...requests: readonly SplitBrainWitnessRequest[]) => to.exchange({ node, macs, ttlMs }, requests),
-  async one(request: SplitBrainWitnessRequest): Promise<SplitBrainWitnessResponse> {
+const watch: SplitBrainStoreRequest = { ip: web, operation: { kind: "watch" } }
+const release: SplitBrainStoreRequest = { ip: web, operation: { kind: "release" } }
+const as = (to: SplitBrainDetectionStore, node: string, ttlMs = 60_000) => ({
+  exchange: async (...requests: readonly SplitBrainStoreRequest[]) => to.exchange({ node, macs, ttlMs }, requests),
+  async one(request: SplitBrainStoreRequest): Promise<SplitBrainStoreResponse> {
     const [answer] = await to.exchange({ node, macs, ttlMs }, [request])
     if (answer === undefined) throw new Error("no answer")
     return answer
   },
 })
-const otherNodes = ({ others }: SplitBrainWitnessResponse) => others.map(({ node, epoch }) => [node, epoch])
+const otherNodes = ({ others }: SplitBrainStoreResponse) => others.map(({ node, epoch }) => [node, epoch])
 
 const kinds = {
   async Redis() {
@@ -255,7 +255,7 @@ for (const [what, answer] of [
 }
 
 test("the witness URL is parsed and formatted for display", (t) => {
-  const where = (text: string, over = {}) => parseRedisWitnessUrl(text, { prefix: "troupe:", ...over })
+  const where = (text: string, over = {}) => parseRedisUrl(text, { prefix: "troupe:", ...over })
   const rows: readonly (readonly [string, object])[] = [
     ["redis://redis.example", { displayUrl: "redis://redis.example:6379", host: "redis.example", port: 6379 }],
     ["redis://192.0.2.9:7000/3", { displayUrl: "redis://192.0.2.9:7000/3", host: "192.0.2.9", port: 7000, db: 3 }],

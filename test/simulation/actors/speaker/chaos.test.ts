@@ -3,7 +3,7 @@ import test from "ava"
 import fc from "fast-check"
 import { decideServiceAnnouncement } from "../../../../decisions/announcement/service.ts"
 import { compileConfiguration } from "../../../../config/compile.ts"
-import type { EndpointFacts, NodeFacts, ServiceFacts } from "../../../../config/facts.ts"
+import type { ServiceEndpoints, ParsedNode, ParsedService } from "../../../../config/facts.ts"
 import { endpoints, ip, node, service } from "../../../support/announcer/facts.ts"
 import { nothing } from "../../../support/configuration.ts"
 import { plain, put, type Speaker, speaker } from "../../../support/speaker/harness.ts"
@@ -68,9 +68,9 @@ const action: fc.Arbitrary<Action> = fc.oneof(
 
 /** The expected cluster state, computed from the actions alone. */
 class Model {
-  readonly services = new Map<string, ServiceFacts>()
-  readonly endpoints = new Map<string, EndpointFacts>()
-  readonly nodes = new Map<string, NodeFacts>(nodes.map((name) => [name, node(name)]))
+  readonly services = new Map<string, ParsedService>()
+  readonly endpoints = new Map<string, ServiceEndpoints>()
+  readonly nodes = new Map<string, ParsedNode>(nodes.map((name) => [name, node(name)]))
   others: readonly string[] = ["alpha", "bravo"]
 
   wanted(): { readonly table: readonly string[]; readonly routes: readonly string[] } {

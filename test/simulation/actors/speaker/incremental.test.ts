@@ -5,8 +5,8 @@ import test from "ava"
 import fc from "fast-check"
 import type { GossipMember } from "../../../../cluster/messages.ts"
 import { hashIpAddress } from "../../../../cluster/node-meta.ts"
-import type { NodeFacts } from "../../../../config/facts.ts"
-import { maxLiveSpeakersOutrankingStandby } from "../../../../decisions/announcement/failover-rank.ts"
+import type { ParsedNode } from "../../../../config/facts.ts"
+import { maxStandbyNodesPerAddress } from "../../../../decisions/announcement/failover-rank.ts"
 import { ip, node } from "../../../support/announcer/facts.ts"
 import { bgpNamed, l2Named } from "../../../support/configuration.ts"
 import type { MemoryClusterApi } from "../../../support/memory-cluster-api.ts"
@@ -47,7 +47,7 @@ const configurations = [
   withPolicy("sticky"),
   withPolicy("spread"),
 ]
-const nodeStates: readonly Partial<NodeFacts>[] = [
+const nodeStates: readonly Partial<ParsedNode>[] = [
   {},
   {},
   { labels: spare.matchLabels },
@@ -147,10 +147,7 @@ async function assertFullElections(speaker: Speaker): Promise<void> {
       .find((entry) => entry.ip === decision.ips[0])
       ?.ahead?.filter((name) => candidates.includes(name))
     if (place !== 0)
-      assert.deepEqual(
-        ahead,
-        place > 0 && place <= maxLiveSpeakersOutrankingStandby ? candidates.slice(0, place) : undefined,
-      )
+      assert.deepEqual(ahead, place > 0 && place <= maxStandbyNodesPerAddress ? candidates.slice(0, place) : undefined)
   }
 }
 

@@ -1,7 +1,7 @@
 // Tests planned hand-overs with whole speakers, for several seeds. A client that keeps sending requests always gets a reply.
 import test, { type ExecutionContext } from "ava"
-import type { DrainStatus } from "../../../../actors/announcer/drain-messages.ts"
-import type { NodeFacts } from "../../../../config/facts.ts"
+import type { NodeDrainStatus } from "../../../../actors/announcer/drain-messages.ts"
+import type { ParsedNode } from "../../../../config/facts.ts"
 import { ip } from "../../../support/arp/frames.ts"
 import { type Cluster, cluster, type Options, web } from "../../../support/liveness/cluster.ts"
 
@@ -41,9 +41,9 @@ function goesTo(
   t.is(found.by.at(-1), to, `seed ${seed}: ${found.by.join(", ")}`)
 }
 
-const layer2Of = ({ services }: DrainStatus) => services.find(({ protocol }) => protocol === "layer2")
+const layer2Of = ({ services }: NodeDrainStatus) => services.find(({ protocol }) => protocol === "layer2")
 
-const taint = (key: string): Partial<NodeFacts> => ({ taints: [{ key, value: "", effect: "NoSchedule" }] })
+const taint = (key: string): Partial<ParsedNode> => ({ taints: [{ key, value: "", effect: "NoSchedule" }] })
 
 test("a stopping speaker answers until its successor has started", async (t) => {
   await bySeed({}, async (it, seed) => {

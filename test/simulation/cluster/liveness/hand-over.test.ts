@@ -2,7 +2,7 @@
 import test from "ava"
 import { SpeakerLivenessMonitor } from "../../../../cluster/liveness/segment.ts"
 import type {
-  Layer2ElectionOverrides,
+  AddressesTakenOverOrGivenUp,
   SpeakerLivenessMonitorConfig,
   OwnElectionRankForAddress,
 } from "../../../../cluster/liveness/state.ts"
@@ -28,7 +28,7 @@ function setUp(liveness = true) {
   })
   return {
     publish: (...addresses: readonly OwnElectionRankForAddress[]) => segment.update(desired(...addresses)),
-    adopt: (adopt: Layer2ElectionOverrides, ...addresses: readonly OwnElectionRankForAddress[]) =>
+    adopt: (adopt: AddressesTakenOverOrGivenUp, ...addresses: readonly OwnElectionRankForAddress[]) =>
       segment.update(desired(...addresses), undefined, adopt),
     claim: (by: string) => segment.onClaim({ ip: vip, mac: by, gratuitous: true }),
     pass: (ms: number) => host.run(segment, ms),

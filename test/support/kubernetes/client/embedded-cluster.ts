@@ -2,7 +2,10 @@ import type { ExecutionContext } from "ava"
 import { writeFileSync } from "node:fs"
 import path from "node:path"
 import type { ApiServerClient } from "../../../../kubernetes/client/cluster.ts"
-import { type KubernetesClusterApi, createKubernetesClusterApi } from "../../../../kubernetes/client/cluster-api.ts"
+import {
+  type WatchAndWriteApiWithMetrics,
+  createKubernetesWatchAndWriteApi,
+} from "../../../../kubernetes/client/cluster-api.ts"
 import { loadApiServerClient } from "../../../../kubernetes/client/load.ts"
 import { type EmbeddedApiServer, type KubeObject, startEmbeddedApiServer } from "../../../../api-server/index.ts"
 import { convertersByCrdName } from "../../../../kubernetes/resources/convert.ts"
@@ -32,10 +35,10 @@ export async function embeddedCluster(t: ExecutionContext) {
   const log = memoryLog()
   const time = accelerated(20)
 
-  async function client(podName?: string): Promise<{ cluster: ApiServerClient; api: KubernetesClusterApi }> {
+  async function client(podName?: string): Promise<{ cluster: ApiServerClient; api: WatchAndWriteApiWithMetrics }> {
     const cluster = await loadApiServerClient({ kubeconfig: file, time })
     if (!cluster.ok) throw new Error(cluster.error)
-    const api = createKubernetesClusterApi(cluster.value, omitUndefined({ namespace: ours, log, time, podName }))
+    const api = createKubernetesWatchAndWriteApi(cluster.value, omitUndefined({ namespace: ours, log, time, podName }))
     closing.push(async () => {
       await api.stop()
       await cluster.value.close()

@@ -2,7 +2,7 @@ import test from "ava"
 import fc from "fast-check"
 import { createAllocatorState } from "../../../../actors/allocator/allocator-state.ts"
 import {
-  findCachedPoolExhaustedResponse,
+  rejectIfPoolIsKnownToBeExhausted,
   invalidateExhaustedPoolCache,
   cacheExhaustedPools,
 } from "../../../../actors/allocator/exhausted.ts"
@@ -11,7 +11,7 @@ import { type AddressSharingConstraints, PoolAllocator } from "../../../../decis
 import type { AllocationReason } from "../../../../decisions/allocation/reasons.ts"
 import { onAddressReleased, onServiceReconciled } from "../../../../actors/allocator/reconcile.ts"
 import { AllocationSimulator } from "../../../../admin/planning/allocation.ts"
-import type { ServiceFacts } from "../../../../config/facts.ts"
+import type { ParsedService } from "../../../../config/facts.ts"
 import type { IpFamily } from "../../../../protocols/ip.ts"
 import { nothing } from "../../../support/configuration.ts"
 import { type PoolSpecs, poolFactsOf, poolsOf } from "../../../support/pools.ts"
@@ -44,8 +44,8 @@ test("the cached refusal equals the pool's own", (t) => {
       for (const key of ["a", "b"]) table.take(terms(key + family), [family])
     for (const families of [["ipv4"], ["ipv6"], ["ipv4", "ipv6"]] as const) {
       const request = { kind: "take", pool: "p", terms: terms("new"), families, keep: [] } as const
-      t.deepEqual(findCachedPoolExhaustedResponse(new Set(["p"]), request), table.take(request.terms, families))
-      t.is(findCachedPoolExhaustedResponse(new Set(["q"]), request), undefined)
+      t.deepEqual(rejectIfPoolIsKnownToBeExhausted(new Set(["p"]), request), table.take(request.terms, families))
+      t.is(rejectIfPoolIsKnownToBeExhausted(new Set(["q"]), request), undefined)
     }
   }
 })
@@ -53,9 +53,9 @@ test("the cached refusal equals the pool's own", (t) => {
 test("requests with a sharing key or a specific address bypass the cache", (t) => {
   const exhausted = new Set(["p"])
   const take = { kind: "take", pool: "p", families: ["ipv4"], keep: [] } as const
-  t.is(findCachedPoolExhaustedResponse(exhausted, { ...take, terms: terms("new", "key") }), undefined)
+  t.is(rejectIfPoolIsKnownToBeExhausted(exhausted, { ...take, terms: terms("new", "key") }), undefined)
   t.is(
-    findCachedPoolExhaustedResponse(exhausted, { kind: "assign", pool: "p", terms: terms("new"), addresses: [] }),
+    rejectIfPoolIsKnownToBeExhausted(exhausted, { kind: "assign", pool: "p", terms: terms("new"), addresses: [] }),
     undefined,
   )
 })
@@ -119,7 +119,7 @@ const pools: PoolSpecs = {
   f: ["10.0.4.255/32", "10.0.5.1/32", "fc00:3::/128"],
 }
 const name = fc.tuple(fc.constantFrom("red", "blue"), fc.nat({ max: 7 })).map(([ns, i]) => `${ns}/s${i}`)
-const requestFields: fc.Arbitrary<Partial<ServiceFacts>> = fc.oneof(
+const requestFields: fc.Arbitrary<Partial<ParsedService>> = fc.oneof(
   { weight: 6, arbitrary: fc.constant({}) },
   { weight: 2, arbitrary: fc.constant(dualStack) },
   fc.constant({ ...dualStack, ipFamilyPolicy: "RequireDualStack" }),

@@ -13,7 +13,7 @@ import {
   getRequestedPool,
   getAddressSharingConstraints,
 } from "../../../../decisions/allocation/request.ts"
-import type { IPAddressPoolSpec, NamespaceFacts, ServiceFacts } from "../../../../config/facts.ts"
+import type { IPAddressPoolSpec, ParsedNamespace, ParsedService } from "../../../../config/facts.ts"
 import { compileConfiguration } from "../../../../config/compile.ts"
 import type { ValidatedAddressPool } from "../../../../config/snapshot.ts"
 import { omitUndefined } from "../../../../common/omit-undefined.ts"
@@ -25,7 +25,7 @@ import { dualStack, holding, service } from "../../../support/service.ts"
 
 const poolsWith = (
   specs: PoolSpecs,
-  namespaces: readonly NamespaceFacts[],
+  namespaces: readonly ParsedNamespace[],
 ): ReadonlyMap<string, ValidatedAddressPool> => {
   const result = compileConfiguration({ ...nothing, pools: poolFactsOf(specs), namespaces })
   if (!result.ok) throw new Error(result.error.map(({ text }) => text).join("; "))
@@ -58,7 +58,7 @@ for (const [what, facts, want] of [
   ["Local: the pod selector, sorted by key", { externalTrafficPolicy: "Local", selector }, { backend: "a=1,b=2" }],
   ["Local without a selector", { externalTrafficPolicy: "Local", selector: {} }, { backend: "" }],
   ["Cluster: no backend key", { externalTrafficPolicy: "Cluster", selector }, { backend: "" }],
-] as const satisfies readonly (readonly [string, Partial<ServiceFacts>, object])[])
+] as const satisfies readonly (readonly [string, Partial<ParsedService>, object])[])
   test(`keys of a Service: ${what}`, (t) => t.like(getAddressSharingConstraints(service("ns/web", facts)), want))
 
 const key = { annotations: { "metallb.io/allow-shared-ip": "k", "metallb.io/loadBalancerIPs": "10.0.0.1" } }
@@ -70,7 +70,7 @@ for (const [what, first, second, shares] of [
   ["one Local without a selector, one Cluster", { ...local, selector: {} }, { ...key, ...on(81) }, true],
   ["both Local with one selector", { ...local, selector }, { ...local, selector, ...on(81) }, true],
   ["both Local with different selectors", { ...local, selector }, { ...local, selector: { a: "1" }, ...on(81) }, false],
-] as const satisfies readonly (readonly [string, Partial<ServiceFacts>, Partial<ServiceFacts>, boolean])[])
+] as const satisfies readonly (readonly [string, Partial<ParsedService>, Partial<ParsedService>, boolean])[])
   test(`sharing between Services: ${what}`, (t) => {
     const table = new AllocationTable(poolsOf({ p: ["10.0.0.0/24"] }))
     t.deepEqual(decideAllocation(service("ns/first", first), table).decision.ingress, ["10.0.0.1"])
@@ -134,7 +134,7 @@ for (const [what, serviceAllocation, facts, requested, automatic] of [
 ] as const satisfies readonly (readonly [
   string,
   IPAddressPoolSpec["serviceAllocation"],
-  Partial<ServiceFacts>,
+  Partial<ParsedService>,
   boolean,
   "open" | "pinned" | "never",
 ])[]) {
@@ -238,7 +238,7 @@ for (const [what, pools, facts, want] of [
     dualStack,
     "a 10.0.0.0",
   ],
-] as const satisfies readonly (readonly [string, PoolSpecs, Partial<ServiceFacts>, string])[])
+] as const satisfies readonly (readonly [string, PoolSpecs, Partial<ParsedService>, string])[])
   test(`families, automatic: ${what}`, (t) => {
     const { decision } = decideAllocation(service("ns/web", facts), new AllocationTable(poolsOf(pools)))
     const failed = 'Failed to allocate IP for "ns/web": '
@@ -259,7 +259,7 @@ for (const [what, pool, facts, want] of [
   ["both required, one missing", v4, require, "no available IPs in pool p for dual IPFamily"],
   ["both preferred, one missing", v6, dualStack, "fc00::"],
   ["two cluster IPs with SingleStack", [...v4, ...v6], single, "no available IPs in pool p for dual IPFamily"],
-] as const satisfies readonly (readonly [string, readonly string[], Partial<ServiceFacts>, string])[])
+] as const satisfies readonly (readonly [string, readonly string[], Partial<ParsedService>, string])[])
   test(`families, of a requested pool: ${what}`, (t) => {
     const requests = { ...facts, annotations: { "metallb.io/address-pool": "p" } }
     const { decision } = decideAllocation(service("ns/web", requests), new AllocationTable(poolsOf({ p: pool })))
@@ -310,7 +310,7 @@ for (const [what, facts, want] of [
     newIPs("10.0.0.1,fc00::1,fc00::2"),
     'IPFamilyForAddresses: invalid ips length 3 ["10.0.0.1" "fc00::1" "fc00::2"]',
   ],
-] as const satisfies readonly (readonly [string, Partial<ServiceFacts>, string])[])
+] as const satisfies readonly (readonly [string, Partial<ParsedService>, string])[])
   test(`requested addresses: ${what}`, (t) => {
     const requested = parseRequestedAddresses(service("ns/web", facts))
     t.is(requested.ok ? requested.value.join(" ") : describeAddressAllocationError(requested.error), want)
@@ -321,7 +321,7 @@ for (const [annotations, want] of [
   [{ "metallb.io/address-pool": "p" }, "p"],
   [{ "metallb.universe.tf/address-pool": "old" }, "old"],
   [{ "metallb.io/address-pool": "", "metallb.universe.tf/address-pool": "old" }, ""],
-] as const satisfies readonly (readonly [ServiceFacts["annotations"], string])[])
+] as const satisfies readonly (readonly [ParsedService["annotations"], string])[])
   test(`requested pool: ${JSON.stringify(annotations)}`, (t) =>
     t.is(getRequestedPool(service("ns/web", { annotations })), want))
 
@@ -340,7 +340,7 @@ for (const [what, facts, want] of [
     "pool others not compatible for ip assignment: the pool is restricted to Services in namespace other",
   ],
   ["one of a pool with autoAssign false: that is no matter", newIPs("10.0.4.1"), "10.0.4.1"],
-] as const satisfies readonly (readonly [string, Partial<ServiceFacts>, string])[])
+] as const satisfies readonly (readonly [string, Partial<ParsedService>, string])[])
   test(`a request is met or the Service waits: ${what}`, (t) => {
     const pools = poolsOf({
       p: ["10.0.0.0/24", "fc00::/120"],
@@ -407,7 +407,7 @@ for (const [what, before, after, facts, want] of [
     "p 10.0.0.1 fc00::",
   ],
   ["all removed", { p: v4 }, {}, holding("10.0.0.1"), gone],
-] as const satisfies readonly (readonly [string, PoolSpecs, PoolSpecs, Partial<ServiceFacts>, string])[])
+] as const satisfies readonly (readonly [string, PoolSpecs, PoolSpecs, Partial<ParsedService>, string])[])
   test(`the pool is ${what}`, (t) => {
     const table = new AllocationTable(poolsOf(before))
     const has = service("ns/web", { ...facts, annotations: { "metallb.io/ip-allocated-from-pool": "p" } })
@@ -472,7 +472,7 @@ for (const [what, facts, want] of [
     { type: "NodePort", conditions: { [addressAssignedConditionType]: { status: "True", reason: "x", message: "" } } },
     true,
   ],
-] as const satisfies readonly (readonly [string, Partial<ServiceFacts>, boolean])[])
+] as const satisfies readonly (readonly [string, Partial<ParsedService>, boolean])[])
   test(`reconcile: ${what}`, (t) => t.is(needsAllocationReconcile(service("ns/web", facts)), want))
 
 // Log messages and keys match MetalLB's.
@@ -564,7 +564,7 @@ for (const [what, pools, facts, want] of [
       "warn The used annotation is deprecated. Support might get removed in future versions event=deprecatedAnnotation annotation=metallb.universe.tf/address-pool",
     ],
   ],
-] as const satisfies readonly (readonly [string, PoolSpecs, Partial<ServiceFacts>, readonly string[]])[])
+] as const satisfies readonly (readonly [string, PoolSpecs, Partial<ParsedService>, readonly string[]])[])
   test(`log lines: ${what}`, (t) => {
     const { decision, reasons } = decideAllocation(service("ns/web", facts), new AllocationTable(poolsOf(pools)))
     const lines = buildAllocationLogLines(reasons, decision.events).map(({ level, message, fields }) =>

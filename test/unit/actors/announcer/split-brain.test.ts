@@ -1,14 +1,14 @@
 import test from "ava"
 import {
-  describeSplitBrainSeenByWitness,
-  describeSplitBrainWithDeadMember,
+  describeSplitBrainDetectedInRedis,
+  describeSplitBrainFromGossipPartition,
 } from "../../../../actors/reports/split-texts.ts"
 
 const [macA, macB] = ["02:00:00:00:00:0a", "02:00:00:00:00:0b"]
 
 test("Event and condition name both nodes, both MACs and the address", (t) => {
   t.is(
-    describeSplitBrainWithDeadMember("alpha", {
+    describeSplitBrainFromGossipPartition("alpha", {
       ip: "192.0.2.10",
       node: "bravo",
       mac: macB,
@@ -18,7 +18,7 @@ test("Event and condition name both nodes, both MACs and the address", (t) => {
     `split brain: node "bravo" announces 192.0.2.10 on eth0 with MAC ${macB}, although gossip on node "alpha" (${macA}) considers "bravo" dead`,
   )
   t.is(
-    describeSplitBrainSeenByWitness("alpha", [macA], {
+    describeSplitBrainDetectedInRedis("alpha", [macA], {
       ip: "192.0.2.10",
       node: "bravo",
       macs: [macB],

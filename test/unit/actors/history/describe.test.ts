@@ -1,8 +1,8 @@
 import test from "ava"
-import type { HistoryEntry } from "../../../../actors/history/entry.ts"
-import { historyActor, historyActorRef } from "../../../../actors/history/history.ts"
-import type { HistoryActorCommand, DaemonHistoryPage } from "../../../../actors/history/messages.ts"
-import { describeHistoryEntry } from "../../../../actors/history/describe.ts"
+import type { EventHistoryEntry } from "../../../../actors/history/entry.ts"
+import { eventHistoryActor, eventHistoryActorRef } from "../../../../actors/history/history.ts"
+import type { EventHistoryActorCommand, EventHistoryResultPage } from "../../../../actors/history/messages.ts"
+import { describeEventHistoryEntry } from "../../../../actors/history/describe.ts"
 import type { BgpSessionReport } from "../../../../actors/session/messages.ts"
 import { poolNamed } from "../../../support/configuration.ts"
 import { plain, put, speaker } from "../../../support/speaker/harness.ts"
@@ -24,24 +24,24 @@ const session: BgpSessionReport = {
 }
 
 test("a speaker's events are described in order", async (t) => {
-  const it = await speaker({ history: historyActorRef })
+  const it = await speaker({ history: eventHistoryActorRef })
   it.system.spawn({
     id: "history",
-    actor: historyActor,
+    actor: eventHistoryActor,
     config: { maxEntries: 100 },
   })
   await it.members("alpha", "bravo", "charlie")
   await it.pass(2000)
   const describeAll = async (): Promise<readonly string[]> => {
-    const reply = it.system.ask<HistoryActorCommand, DaemonHistoryPage>(
-      historyActorRef,
+    const reply = it.system.ask<EventHistoryActorCommand, EventHistoryResultPage>(
+      eventHistoryActorRef,
       (replyTo) => ({ kind: "read", query: { subjects: [] }, waitMs: 0, replyTo }),
       1000,
     )
     await it.quiet()
     const page = await reply
     if (!page.ok) throw new Error(page.error.kind)
-    return page.value.lines.map((line) => describeHistoryEntry(JSON.parse(line) as HistoryEntry))
+    return page.value.lines.map((line) => describeEventHistoryEntry(JSON.parse(line) as EventHistoryEntry))
   }
 
   await it.change((cluster) => put(cluster, "web", "192.0.2.1"))

@@ -1,24 +1,24 @@
 import test from "ava"
 import { EventHistoryBuffer } from "../../../../actors/history/entry-list.ts"
-import type { HistoryEntry } from "../../../../actors/history/entry.ts"
+import type { EventHistoryEntry } from "../../../../actors/history/entry.ts"
 
-const announcementStart = (atMs: number, service: string, ip: string): HistoryEntry => ({
+const announcementStart = (atMs: number, service: string, ip: string): EventHistoryEntry => ({
   atMs,
   type: "announcement-started",
   service,
   ips: [ip],
   protocol: "layer2",
 })
-const ended = (atMs: number, service: string, ip: string): HistoryEntry => ({
+const ended = (atMs: number, service: string, ip: string): EventHistoryEntry => ({
   atMs,
   type: "announcement-ended",
   service,
   ips: [ip],
   protocol: "layer2",
 })
-const taken = (atMs: number): HistoryEntry => ({ atMs, type: "taken-over", ips: ["192.0.2.9"], from: "alpha" })
+const taken = (atMs: number): EventHistoryEntry => ({ atMs, type: "taken-over", ips: ["192.0.2.9"], from: "alpha" })
 const all = { subjects: [] }
-const times = (lines: readonly string[]) => lines.map((line) => (JSON.parse(line) as HistoryEntry).atMs)
+const times = (lines: readonly string[]) => lines.map((line) => (JSON.parse(line) as EventHistoryEntry).atMs)
 
 test("a full list drops the oldest entries but keeps ongoing announcements", (t) => {
   const list = new EventHistoryBuffer(10, "a")
@@ -56,7 +56,7 @@ test("repeated entries are dropped after an actor restart, but recorded after a 
   t.truthy(list.add(announcementStart(1, "default/web", "192.0.2.1")))
   t.falsy(list.add(announcementStart(2, "default/web", "192.0.2.1")))
   t.truthy(list.add(announcementStart(3, "default/web", "192.0.2.7")), "another address is news")
-  const refused = (atMs: number, reason: string): HistoryEntry => ({ atMs, type: "configuration-refused", reason })
+  const refused = (atMs: number, reason: string): EventHistoryEntry => ({ atMs, type: "configuration-refused", reason })
   t.truthy(list.add(refused(4, "pool a overlaps")))
   t.falsy(list.add(refused(4, "pool a overlaps")))
   t.truthy(list.add(refused(4, "pool b overlaps")), "another reason, too")

@@ -1,10 +1,10 @@
 import test from "ava"
-import type { HistoryEntry } from "../../../../actors/history/entry.ts"
-import { type DaemonHistoryWithRequestTimes, mergeHistories } from "../../../../actors/history/merge.ts"
+import type { EventHistoryEntry } from "../../../../actors/history/entry.ts"
+import { type EventHistoryWithFetchTimestamps, mergeHistories } from "../../../../actors/history/merge.ts"
 import { reconstructStateFromHistory } from "../../../../actors/history/historical-state.ts"
 
 const ips = ["192.0.2.1"]
-const leads = (atMs: number): HistoryEntry => ({
+const leads = (atMs: number): EventHistoryEntry => ({
   atMs,
   type: "announcement-started",
   service: "default/web",
@@ -13,7 +13,11 @@ const leads = (atMs: number): HistoryEntry => ({
 })
 
 /** A history requested at time 10,000 with a round trip of 20 ms. */
-const fetched = (name: string, entries: readonly HistoryEntry[], aheadMs = 0): DaemonHistoryWithRequestTimes => ({
+const fetched = (
+  name: string,
+  entries: readonly EventHistoryEntry[],
+  aheadMs = 0,
+): EventHistoryWithFetchTimestamps => ({
   requestedAtMs: 10_000,
   receivedAtMs: 10_020,
   history: { component: "speaker", name, nowMs: 10_010 + aheadMs, entries },
@@ -53,7 +57,7 @@ test("the announcing node is reconstructed throughout a failover and fail-back",
     fetched("bravo", [
       { atMs: 2000, type: "taken-over", ips, from: "alpha" },
       leads(4000),
-      { ...leads(5600), type: "announcement-ended", to: "alpha" } as HistoryEntry,
+      { ...leads(5600), type: "announcement-ended", to: "alpha" } as EventHistoryEntry,
       { atMs: 5510, type: "handed-back", ips, to: "alpha" },
     ]),
   ])
@@ -70,8 +74,14 @@ test("the announcing node is reconstructed throughout a failover and fail-back",
 })
 
 test("a speaker's start ends its earlier announcements", (t) => {
-  const bgp: HistoryEntry = { atMs: 1000, type: "announcement-started", service: "default/web", ips, protocol: "bgp" }
-  const session: HistoryEntry = { atMs: 1100, type: "session-up", peer: "router", address: "192.0.2.254" }
+  const bgp: EventHistoryEntry = {
+    atMs: 1000,
+    type: "announcement-started",
+    service: "default/web",
+    ips,
+    protocol: "bgp",
+  }
+  const session: EventHistoryEntry = { atMs: 1100, type: "session-up", peer: "router", address: "192.0.2.254" }
   const merged = mergeHistories([fetched("alpha", [bgp, session, { atMs: 3000, type: "started", version: "1" }])])
   t.deepEqual(reconstructStateFromHistory(merged, 2000).addresses.get("192.0.2.1")?.bgp, ["alpha"])
   t.deepEqual(reconstructStateFromHistory(merged, 2000).sessions, [{ node: "alpha", peer: "router", isUp: true }])

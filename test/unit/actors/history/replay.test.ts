@@ -1,9 +1,9 @@
 import fs from "node:fs"
 import test from "ava"
 import { EventHistoryBuffer } from "../../../../actors/history/entry-list.ts"
-import type { HistoryEntry } from "../../../../actors/history/entry.ts"
-import type { DecisionInputSnapshot } from "../../../../actors/history/facts.ts"
-import { replayDecisionsFromHistory } from "../../../../actors/history/replay.ts"
+import type { EventHistoryEntry } from "../../../../actors/history/entry.ts"
+import type { ClusterObjectSnapshot } from "../../../../actors/history/facts.ts"
+import { recomputePastAllocationsAndAnnouncements } from "../../../../actors/history/replay.ts"
 import { temporaryDirectory } from "../../../support/kubernetes/client/fake-api.ts"
 import { troupe } from "../../../support/lab/support.ts"
 import { runScenario } from "../../../support/simulated/run.ts"
@@ -22,12 +22,12 @@ async function recorded(seed: number): Promise<ReadonlyMap<string, Disk>> {
 }
 
 /** Returns the lines that a small history keeps. */
-function newest(own: Disk): readonly (HistoryEntry | DecisionInputSnapshot)[] {
+function newest(own: Disk): readonly (EventHistoryEntry | ClusterObjectSnapshot)[] {
   const list = new EventHistoryBuffer(20, "a")
   for (const one of own.recorded()) list.add(one)
   return list
     .read({ subjects: [], facts: true })
-    .lines.map((line) => JSON.parse(line) as HistoryEntry | DecisionInputSnapshot)
+    .lines.map((line) => JSON.parse(line) as EventHistoryEntry | ClusterObjectSnapshot)
 }
 
 const seeds = Array.from({ length: Number(process.env["SEEDS"] ?? 5) }, (_, i) => i + 1)
@@ -37,11 +37,11 @@ test("the decisions of simulated speakers replay with the same results", async (
   let same = 0
   for (const seed of seeds) {
     for (const [host, own] of await recorded(seed)) {
-      const again = replayDecisionsFromHistory(own.recorded())
+      const again = recomputePastAllocationsAndAnnouncements(own.recorded())
       t.deepEqual([again.differences, again.unknown], [[], 0], `seed ${seed}, ${host}`)
       same += again.same
       t.deepEqual(
-        replayDecisionsFromHistory(newest(own)).differences,
+        recomputePastAllocationsAndAnnouncements(newest(own)).differences,
         [],
         `seed ${seed}, ${host}, without what is long ago`,
       )
@@ -65,7 +65,7 @@ test("`troupe history replay` shows differing decisions with their reasons", asy
 
   // Adding the exclude label to the facts changes the decision, as a different version might.
   const labels = { "node.kubernetes.io/exclude-from-external-load-balancers": "" }
-  const excluded = (line: DecisionInputSnapshot): DecisionInputSnapshot => ({
+  const excluded = (line: ClusterObjectSnapshot): ClusterObjectSnapshot => ({
     ...line,
     value: { ...(line.value as object), labels },
   })

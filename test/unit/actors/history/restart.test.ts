@@ -2,14 +2,18 @@ import fs from "node:fs"
 import os from "node:os"
 import path from "node:path"
 import test, { type ExecutionContext } from "ava"
-import type { HistoryEntry } from "../../../../actors/history/entry.ts"
-import { historyActor, historyActorMailboxLimits, historyActorRef } from "../../../../actors/history/history.ts"
+import type { EventHistoryEntry } from "../../../../actors/history/entry.ts"
+import {
+  eventHistoryActor,
+  eventHistoryMailboxLimits,
+  eventHistoryActorRef,
+} from "../../../../actors/history/history.ts"
 import type {
-  HistoryActorCommand,
+  EventHistoryActorCommand,
   EventHistoryMetrics,
-  DaemonHistoryPage,
+  EventHistoryResultPage,
 } from "../../../../actors/history/messages.ts"
-import { HistoryFileWriter } from "../../../../daemon/history-files.ts"
+import { EventHistoryFileWriter } from "../../../../daemon/history-files.ts"
 import { pollUntil } from "../../../../lab/wait.ts"
 import { createRealActorEnvironment } from "../../../../supervision/real-environment.ts"
 import type { ActorRef } from "../../../../supervision/reference.ts"
@@ -30,7 +34,7 @@ const answerWithinMs = 60_000
 /** Starts the history of one process. */
 function startProcess(t: ExecutionContext, file: string, maxEntries = 1000) {
   const system = startActorSystem({ name: "history", environment: createRealActorEnvironment(), log: silent })
-  const files = new HistoryFileWriter(file, maxEntries * 400, silent)
+  const files = new EventHistoryFileWriter(file, maxEntries * 400, silent)
   t.teardown(async () => {
     await system.stop()
     // Otherwise a file may be written while the directory is being removed.
@@ -38,17 +42,17 @@ function startProcess(t: ExecutionContext, file: string, maxEntries = 1000) {
   })
   system.spawn({
     id: "history",
-    actor: historyActor,
+    actor: eventHistoryActor,
     config: { maxEntries, files },
-    mailbox: historyActorMailboxLimits,
+    mailbox: eventHistoryMailboxLimits,
   })
-  const query = async <R>(make: (replyTo: ActorRef<R>) => HistoryActorCommand): Promise<R> => {
-    const reply = await system.ask<HistoryActorCommand, R>(historyActorRef, make, answerWithinMs)
+  const query = async <R>(make: (replyTo: ActorRef<R>) => EventHistoryActorCommand): Promise<R> => {
+    const reply = await system.ask<EventHistoryActorCommand, R>(eventHistoryActorRef, make, answerWithinMs)
     if (!reply.ok) throw new Error(JSON.stringify(reply.error))
     return reply.value
   }
   const read = (waitMs = 0, after?: string) =>
-    query<DaemonHistoryPage>((replyTo) => ({
+    query<EventHistoryResultPage>((replyTo) => ({
       kind: "read",
       query: { subjects: [], ...(after !== undefined && { after }) },
       waitMs,
@@ -56,10 +60,10 @@ function startProcess(t: ExecutionContext, file: string, maxEntries = 1000) {
     }))
   return {
     system,
-    record: (entry: HistoryEntry) => system.send(historyActorRef, { kind: "entry", entry }),
+    record: (entry: EventHistoryEntry) => system.send(eventHistoryActorRef, { kind: "entry", entry }),
     read,
     counts: () => query<EventHistoryMetrics>((replyTo) => ({ kind: "metrics", replyTo })),
-    entries: async () => (await read()).lines.map((line) => JSON.parse(line) as HistoryEntry),
+    entries: async () => (await read()).lines.map((line) => JSON.parse(line) as EventHistoryEntry),
     /** Shuts down gracefully. */
     async end() {
       await query<"written">((replyTo) => ({ kind: "stopping", atMs: 900, replyTo }))
@@ -68,9 +72,9 @@ function startProcess(t: ExecutionContext, file: string, maxEntries = 1000) {
   }
 }
 
-const taken = (atMs: number): HistoryEntry => ({ atMs, type: "taken-over", ips: ["192.0.2.1"], from: "alpha" })
-const assigned: HistoryEntry = { atMs: 1, type: "address-assigned", service: "default/web", ips: ["192.0.2.1"] }
-const kinds = (entries: readonly HistoryEntry[]) => entries.map(({ type: what }) => what)
+const taken = (atMs: number): EventHistoryEntry => ({ atMs, type: "taken-over", ips: ["192.0.2.1"], from: "alpha" })
+const assigned: EventHistoryEntry = { atMs: 1, type: "address-assigned", service: "default/web", ips: ["192.0.2.1"] }
+const kinds = (entries: readonly EventHistoryEntry[]) => entries.map(({ type: what }) => what)
 
 test("a restarted process loads its history, even with a truncated last line", async (t) => {
   const file = `${directory(t)}/new/speaker.jsonl`
@@ -114,7 +118,7 @@ test.serial("files stay small with many Services, and the newest contains their 
     const [name, address] = [`web-${i}`, `10.0.${i >> 8}.${i & 255}`]
     const facts = service({ key: `default/${name}`, name, labels: { team: "x".repeat(500) }, ingress: [] })
     const condition = { status: "True", reason: "Assigned", message: `assigned at ${atMs}` } as const
-    one.system.send(historyActorRef, {
+    one.system.send(eventHistoryActorRef, {
       kind: "addresses-decided",
       atMs,
       service: facts.key,
@@ -151,7 +155,7 @@ test("repeated restarts in a large cluster lose neither active nor recent entrie
 
 test("all initial lines of a new file are written, regardless of their number", async (t) => {
   const file = `${directory(t)}/controller.jsonl`
-  const files = new HistoryFileWriter(file, 1000, silent)
+  const files = new EventHistoryFileWriter(file, 1000, silent)
   files.append(["old"])
   files.rotate(Array.from({ length: 100_000 }, (_, i) => `${i} ${"x".repeat(50)}`))
   await files.flush()

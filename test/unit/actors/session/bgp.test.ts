@@ -2,7 +2,7 @@ import test from "ava"
 import type {
   BgpCommand,
   DesiredBgpPeer,
-  BgpRouteGroup,
+  BgpRoutesWithSameAttributes,
   AdvertisedRoutesReport,
   BgpPeerSettings,
 } from "../../../../actors/session/messages.ts"
@@ -15,14 +15,18 @@ import { requires } from "../../../support/requires.ts"
 import { type FakePeer, startFakePeer } from "../../../support/session/fake-peer.ts"
 import { startSpeaker, until } from "../../../support/session/system.ts"
 
-const route = (prefix: string, localPref = 0): BgpRouteGroup => ({ localPref, communities: [], prefixes: [prefix] })
-const hosts = (count: number): BgpRouteGroup[] =>
+const route = (prefix: string, localPref = 0): BgpRoutesWithSameAttributes => ({
+  localPref,
+  communities: [],
+  prefixes: [prefix],
+})
+const hosts = (count: number): BgpRoutesWithSameAttributes[] =>
   Array.from({ length: count }, (_, i) => route(`10.${i >> 16}.${(i >> 8) & 255}.${i & 255}/32`))
 
 function peer(
   name: string,
   fake: FakePeer,
-  routes: BgpRouteGroup[],
+  routes: BgpRoutesWithSameAttributes[],
   settings: Partial<BgpPeerSettings> = {},
 ): DesiredBgpPeer {
   const { port } = fake

@@ -14,7 +14,7 @@ import {
   type GossipMemberRecord,
   type GossipProtocolState,
 } from "../../../../cluster/swim/state.ts"
-import { step } from "../../../../cluster/swim/step.ts"
+import { stepGossipStateMachine } from "../../../../cluster/swim/step.ts"
 import { fixedRandom } from "../../../support/gossip/random.ts"
 
 const loopback = parseIp("10.0.0.1")
@@ -35,7 +35,7 @@ export class Harness {
   }
 
   put(event: GossipProtocolEvent): this {
-    ;[this.state, this.effects] = step(this.state, event, this.nowMs, this.#random)
+    ;[this.state, this.effects] = stepGossipStateMachine(this.state, event, this.nowMs, this.#random)
     return this
   }
   timer(timer: string): this {

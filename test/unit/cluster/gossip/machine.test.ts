@@ -21,7 +21,7 @@ import {
   type GossipMemberRecord,
   type GossipProtocolState,
 } from "../../../../cluster/swim/state.ts"
-import { step } from "../../../../cluster/swim/step.ts"
+import { stepGossipStateMachine } from "../../../../cluster/swim/step.ts"
 import { body, bytes, type Entry, hex, message, type Transition, vectors } from "../../../support/memberlist/vectors.ts"
 import { Harness } from "./harness.ts"
 import { fixedRandom } from "../../../support/gossip/random.ts"
@@ -70,7 +70,7 @@ function startState(port = 7946): GossipProtocolState {
     settings: gossipSettingsByProfile.lan,
     overheadBytes: 0,
   })
-  return step(fresh, { kind: "start" }, 0, fixedRandom(1))[0]
+  return stepGossipStateMachine(fresh, { kind: "start" }, 0, fixedRandom(1))[0]
 }
 
 const from = { address: "127.0.0.9", port: 7946 }
@@ -85,7 +85,7 @@ const aliveMessage = (node: string, incarnation: number, addr = bytes("7f000078"
   vsn,
 })
 const receive = (state: GossipProtocolState, incoming: GossipUdpMessage, nowMs = 0) =>
-  step(state, packet(incoming), nowMs, fixedRandom(7))
+  stepGossipStateMachine(state, packet(incoming), nowMs, fixedRandom(7))
 
 /** Builds a ring of self, p, q, r, s, and x in its recorded state. */
 function ringFor({ id, before, message: incoming }: Transition): GossipProtocolState {
@@ -161,7 +161,7 @@ for (const transition of vectors.stateMachine.transitions) {
         },
       }
     : packet(message(incoming))
-  const [end, effects] = step(start, event, 0, fixedRandom(7))
+  const [end, effects] = stepGossipStateMachine(start, event, 0, fixedRandom(7))
   if (sequence && id.includes("/sequence/")) sequence = { ...end, queue: [] }
 
   test(`${id}${times > 1 ? ` (${times})` : ""}`, (t) => {
@@ -193,7 +193,7 @@ for (const { id, ok, remote } of vectors.stateMachine.protocolCheck) {
       exchange: "in/1",
       message: { kind: "push-pull", join: true, nodes: [unknownNode], userState: new Uint8Array() },
     }
-    const [, effects] = step(state, table, 0, fixedRandom(7))
+    const [, effects] = stepGossipStateMachine(state, table, 0, fixedRandom(7))
     const refused = effects.some((effect) => effect.kind === "refused" && effect.reason === "incompatible-versions")
     t.is(!refused, ok)
     const answer = effects.find((effect) => effect.kind === "answer")

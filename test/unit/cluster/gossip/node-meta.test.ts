@@ -6,14 +6,14 @@ import {
   decodeGossipNodeMeta,
   encodeGossipNodeMeta,
   hashInterfaceName,
-  type NodeMeta,
+  type GossipNodeMeta,
 } from "../../../../cluster/node-meta.ts"
 
 const mac = "02:00:00:00:00:0a"
 const eth0 = hashInterfaceName("eth0")
 const subnet = (prefix: string, name = eth0) => ({ interface: name, prefix })
 
-const examples: readonly (readonly [string, NodeMeta])[] = [
+const examples: readonly (readonly [string, GossipNodeMeta])[] = [
   ["no MACs yet", { version: 2, macs: [] }],
   ["MACs", { version: 2, macs: [mac, "ff:ff:ff:ff:ff:fe"] }],
   ["no subnets", { version: 2, macs: [mac], subnets: { list: [], complete: true } }],

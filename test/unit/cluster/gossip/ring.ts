@@ -10,7 +10,7 @@ import {
   type RandomSource,
   type GossipProtocolState,
 } from "../../../../cluster/swim/state.ts"
-import { step } from "../../../../cluster/swim/step.ts"
+import { stepGossipStateMachine } from "../../../../cluster/swim/step.ts"
 import type { GossipMember } from "../../../../cluster/messages.ts"
 import { fixedRandom } from "../../../support/gossip/random.ts"
 
@@ -116,7 +116,7 @@ export class Ring {
   }
 
   #feed(station: Station, event: GossipProtocolEvent): void {
-    const [state, effects] = step(station.state, event, this.nowMs, this.#random)
+    const [state, effects] = stepGossipStateMachine(station.state, event, this.nowMs, this.#random)
     station.state = state
     for (const effect of effects) this.#perform(station, effect)
   }
@@ -181,7 +181,12 @@ export class Ring {
     if (!server.up) return fail(1, "connection refused")
     this.#at(this.#delayMs(), server, () => {
       const id = `in/${++this.#exchanges}`
-      const [state, effects] = step(server.state, { kind: "request", exchange: id, message }, this.nowMs, this.#random)
+      const [state, effects] = stepGossipStateMachine(
+        server.state,
+        { kind: "request", exchange: id, message },
+        this.nowMs,
+        this.#random,
+      )
       server.state = state
       for (const effect of effects) {
         if (effect.kind !== "answer" || effect.exchange !== id) this.#perform(server, effect)

@@ -3,8 +3,8 @@ import { randomBytes } from "node:crypto"
 import { inboundGossipStreamLimits } from "../../../../cluster/stream-eviction.ts"
 import { KnownGossipMemberAddresses } from "../../../../cluster/known-ring.ts"
 import type { GossipProtocolState } from "../../../../cluster/swim/state.ts"
-import { GossipPeerEncryptionKeys } from "../../../../cluster/peer-keys.ts"
-import { GossipStreams } from "../../../../cluster/streams.ts"
+import { GossipKeyPerPeerTracker } from "../../../../cluster/peer-keys.ts"
+import { GossipTcpConnectionManager } from "../../../../cluster/streams.ts"
 import type { GossipTcpMessage } from "../../../../protocols/memberlist/message.ts"
 import { encodeStream } from "../../../support/memberlist/stream.ts"
 import type { TcpHandlers } from "../../../../supervision/environment.ts"
@@ -20,12 +20,12 @@ function server({ nodes, encrypted }: { nodes: number; encrypted: boolean }) {
   const errors: Record<string, number> = {}
   const ring = new KnownGossipMemberAddresses()
   ring.update(machineWith(nodes), true)
-  const streams = new GossipStreams({
+  const streams = new GossipTcpConnectionManager({
     network: { openUdp: never, listenTcp: never, connectTcp: never },
     security: { keys: encrypted ? [key] : [], label },
     shouldCompress: false,
     sourceAddress: undefined,
-    peerKeys: new GossipPeerEncryptionKeys([]),
+    peerKeys: new GossipKeyPerPeerTracker([]),
     createEncryption: () => undefined,
     inboundTimeoutMs: 10_000,
     ring,

@@ -1,12 +1,12 @@
 // Tests the witness actor on virtual time: its claims, its conflicts, and that nothing blocks on it.
 import test from "ava"
-import { findConflictingClaimOfOtherNode } from "../../../../cluster/witness/claims.ts"
+import { findOtherNodeClaimingSameAddress } from "../../../../cluster/witness/claims.ts"
 import type {
-  AddressClaimInSplitBrainWitness,
-  SplitBrainWitnessCommand,
-  SplitBrainWitnessStatusReport,
+  StoredAddressOwnershipClaim,
+  SplitBrainDetectorCommand,
+  SplitBrainDetectorStatusReport,
 } from "../../../../cluster/witness/messages.ts"
-import { type SplitBrainWitnessActorMessage, splitBrainWitnessActor } from "../../../../cluster/witness/witness.ts"
+import { type SplitBrainDetectorMessage, splitBrainDetectorActor } from "../../../../cluster/witness/witness.ts"
 import type { Actor, Log } from "../../../../supervision/actor.ts"
 import { createSimulator } from "../../../../supervision/simulator/environment.ts"
 import { createActorRef, startActorSystem } from "../../../../supervision/system.ts"
@@ -23,13 +23,13 @@ async function witnesses(...names: readonly string[]) {
       const record = (message: string) => void lines.push(`${name}: ${message}`)
       const log: Log = { debug() {}, info: record, warn: record, error: record }
       const system = startActorSystem({ name, environment: sim.environment(name), log })
-      const reports: SplitBrainWitnessStatusReport[] = []
-      const owner: Actor<null, null, SplitBrainWitnessStatusReport | { readonly kind: "started" }> = {
+      const reports: SplitBrainDetectorStatusReport[] = []
+      const owner: Actor<null, null, SplitBrainDetectorStatusReport | { readonly kind: "started" }> = {
         kind: "owner",
         start(_, context) {
           context.spawn({
             id: "witness",
-            actor: splitBrainWitnessActor,
+            actor: splitBrainDetectorActor,
             config: { nodeName: name, store: memory.store() },
             started: () => ({ kind: "started" }),
           })
@@ -38,7 +38,7 @@ async function witnesses(...names: readonly string[]) {
         receive(state, message, context) {
           if (message.kind === "witness-report") reports.push(message)
           else
-            context.send(createActorRef<SplitBrainWitnessCommand>("/owner/witness"), {
+            context.send(createActorRef<SplitBrainDetectorCommand>("/owner/witness"), {
               kind: "subscribe",
               subscriber: context.self,
             })
@@ -46,8 +46,8 @@ async function witnesses(...names: readonly string[]) {
         },
       }
       system.spawn({ id: "owner", actor: owner, config: null })
-      const send = (message: SplitBrainWitnessActorMessage) =>
-        system.send(createActorRef<SplitBrainWitnessActorMessage>("/owner/witness"), message)
+      const send = (message: SplitBrainDetectorMessage) =>
+        system.send(createActorRef<SplitBrainDetectorMessage>("/owner/witness"), message)
       return [
         name,
         {
@@ -196,7 +196,7 @@ test("addresses beyond the claim limit are not claimed", async (t) => {
   t.like(node("alpha").last(), { up: true, claims: 4096, unclaimed: 904 })
 })
 
-const claim = (over: Partial<AddressClaimInSplitBrainWitness>): AddressClaimInSplitBrainWitness => ({
+const claim = (over: Partial<StoredAddressOwnershipClaim>): StoredAddressOwnershipClaim => ({
   node: "alpha",
   macs: [],
   epoch: 1,
@@ -206,7 +206,7 @@ const claim = (over: Partial<AddressClaimInSplitBrainWitness>): AddressClaimInSp
 })
 test("a conflict needs both claims renewed for three seconds of overlap, and names the highest epoch", (t) => {
   const own = claim({})
-  const rows: readonly (readonly [Partial<AddressClaimInSplitBrainWitness>, boolean])[] = [
+  const rows: readonly (readonly [Partial<StoredAddressOwnershipClaim>, boolean])[] = [
     [{ sinceMs: 7000 }, true],
     [{ sinceMs: 7001 }, false],
     [{ sinceMs: -90_000, renewedMs: 2999 }, false],
@@ -214,13 +214,13 @@ test("a conflict needs both claims renewed for three seconds of overlap, and nam
   ]
   for (const [over, split] of rows) {
     const other = claim({ node: "bravo", ...over })
-    t.is(findConflictingClaimOfOtherNode({ own, others: [other] }) !== undefined, split, JSON.stringify(over))
+    t.is(findOtherNodeClaimingSameAddress({ own, others: [other] }) !== undefined, split, JSON.stringify(over))
   }
   const [older, newer] = [claim({ node: "bravo", epoch: 2 }), claim({ node: "charlie", epoch: 3 })]
-  t.is(findConflictingClaimOfOtherNode({ own, others: [older, newer] }), newer)
-  t.is(findConflictingClaimOfOtherNode({ own, others: [] }), undefined)
+  t.is(findOtherNodeClaimingSameAddress({ own, others: [older, newer] }), newer)
+  t.is(findOtherNodeClaimingSameAddress({ own, others: [] }), undefined)
   t.is(
-    findConflictingClaimOfOtherNode({ others: [claim({ sinceMs: 9999 })] })?.node,
+    findOtherNodeClaimingSameAddress({ others: [claim({ sinceMs: 9999 })] })?.node,
     "alpha",
     "an observer sees it at once",
   )

@@ -1,6 +1,6 @@
 import test from "ava"
 import fc from "fast-check"
-import { validateSchemaTypes, validateSchema } from "../../../../config/resources/check.ts"
+import { validateTypesAgainstSchema, validateValueAgainstSchema } from "../../../../config/resources/check.ts"
 import {
   enumSchema,
   booleanSchema,
@@ -14,14 +14,14 @@ import {
 import { specSchemasByKind } from "../../../../config/resources/specs.ts"
 
 const against = (schema: TypedOpenApiSchema, value: unknown): readonly string[] => {
-  const read = validateSchema(schema, value, "spec")
+  const read = validateValueAgainstSchema(schema, value, "spec")
   return read.ok ? [] : read.error.map(({ path, rule }) => `${path} ${rule}`)
 }
 
 test("a valid pool is returned unchanged, and an invalid one gives each field and rule", (t) => {
   const { IPAddressPool: pool } = specSchemasByKind
   const good = { addresses: ["192.168.1.0/24"], serviceAllocation: { priority: -1 } }
-  t.deepEqual(validateSchema(pool, good, "spec"), { ok: true, value: good })
+  t.deepEqual(validateValueAgainstSchema(pool, good, "spec"), { ok: true, value: good })
   t.deepEqual(against(pool, { addresses: ["192.168.1.0/24", 4], autoAssign: "yes" }), [
     "spec.addresses[1] must be a string",
     "spec.autoAssign must be true or false",
@@ -34,7 +34,7 @@ test("a valid pool is returned unchanged, and an invalid one gives each field an
 test("null is absent", (t) => {
   const { BGPPeer: peer } = specSchemasByKind
   const selector = { matchLabels: { a: null, b: "c" }, matchExpressions: null }
-  t.deepEqual(validateSchema(peer, { myASN: 64512, peerPort: null, nodeSelectors: [selector] }, "spec"), {
+  t.deepEqual(validateValueAgainstSchema(peer, { myASN: 64512, peerPort: null, nodeSelectors: [selector] }, "spec"), {
     ok: true,
     value: { myASN: 64512, nodeSelectors: [{ matchLabels: { b: "c" } }] },
   })
@@ -42,7 +42,7 @@ test("null is absent", (t) => {
 })
 
 test("a BigInt becomes a number", (t) => {
-  t.deepEqual(validateSchema(integerSchema(), 10n ** 17n, "spec"), { ok: true, value: 10 ** 17 })
+  t.deepEqual(validateValueAgainstSchema(integerSchema(), 10n ** 17n, "spec"), { ok: true, value: 10 ** 17 })
 })
 
 for (const [schema, value, rule] of [
@@ -54,7 +54,7 @@ for (const [schema, value, rule] of [
 ] as const satisfies readonly (readonly [TypedOpenApiSchema, unknown, string])[])
   test(`a wrong type: ${rule}`, (t) => {
     t.deepEqual(against(schema, value), [`spec ${rule}`])
-    t.false(validateSchemaTypes<unknown>(schema, value, "spec").ok)
+    t.false(validateTypesAgainstSchema<unknown>(schema, value, "spec").ok)
   })
 
 for (const [schema, good, bad, rule] of [
@@ -72,7 +72,7 @@ for (const [schema, good, bad, rule] of [
   test(`an exceeded limit: ${rule}`, (t) => {
     t.deepEqual(against(schema, good), [])
     t.deepEqual(against(schema, bad), [`spec ${rule}`])
-    t.true(validateSchemaTypes<unknown>(schema, bad, "spec").ok)
+    t.true(validateTypesAgainstSchema<unknown>(schema, bad, "spec").ok)
   })
 
 test("validation never throws, and is idempotent", (t) => {
@@ -86,8 +86,8 @@ test("validation never throws, and is idempotent", (t) => {
       fc.anything(),
       fc.constantFrom<TypedOpenApiSchema>(field, ...Object.values(specSchemasByKind)),
       (value, schema) => {
-        const read = validateSchema(schema, value, "spec")
-        if (read.ok) t.deepEqual(validateSchema(schema, read.value, "spec"), read)
+        const read = validateValueAgainstSchema(schema, value, "spec")
+        if (read.ok) t.deepEqual(validateValueAgainstSchema(schema, read.value, "spec"), read)
       },
     ),
   )

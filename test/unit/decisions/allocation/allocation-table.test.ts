@@ -10,7 +10,7 @@ import {
   getRequestedPool,
   getAddressSharingConstraints,
 } from "../../../../decisions/allocation/request.ts"
-import type { ServiceFacts } from "../../../../config/facts.ts"
+import type { ParsedService } from "../../../../config/facts.ts"
 import { parseIp } from "../../../../protocols/ip.ts"
 import { arbitraryPools, arbitraryService, serviceKeys } from "../../../support/arbitrary-cluster.ts"
 import { ReferenceTable } from "../../../support/reference-table.ts"
@@ -18,7 +18,7 @@ import { poolsOf } from "../../../support/pools.ts"
 import { asWritten, holding } from "../../../support/service.ts"
 
 type Step =
-  | { readonly kind: "service"; readonly service: ServiceFacts }
+  | { readonly kind: "service"; readonly service: ParsedService }
   | { readonly kind: "delete"; readonly key: string }
   | { readonly kind: "pools"; readonly pools: Parameters<typeof poolsOf>[0] }
 
@@ -35,8 +35,8 @@ test("for any changes, the table matches the reference, valid addresses are kept
   const run = (first: Parameters<typeof poolsOf>[0], sequence: readonly Step[]) => {
     const table = new AllocationTable(poolsOf(first))
     const naive = new ReferenceTable(poolsOf(first))
-    const services = new Map<string, ServiceFacts>()
-    const reconcile = (facts: ServiceFacts) => {
+    const services = new Map<string, ParsedService>()
+    const reconcile = (facts: ParsedService) => {
       const present = facts.ingress.map(({ ip }) => ip)
       const mayKeep = keepable(facts, naive)
       const expected = decideAllocation(facts, naive).decision
@@ -90,7 +90,7 @@ const statuses = ["", "10.0.0.1", "10.0.0.3", "fc00::1", "fc00::3", "10.0.0.1 fc
 const arbitraryStatus = fc.constantFrom(...statuses).map((text) => holding(...text.split(" ").filter(Boolean)))
 
 test("for any status, one reconcile converges and a restart changes nothing", (t) => {
-  const run = (specs: Parameters<typeof poolsOf>[0], others: readonly ServiceFacts[], one: ServiceFacts) => {
+  const run = (specs: Parameters<typeof poolsOf>[0], others: readonly ParsedService[], one: ParsedService) => {
     const table = new AllocationTable(poolsOf(specs))
     for (const other of others) if (other.key !== one.key) decideAllocation(other, table)
     const first = decideAllocation(one, table).decision
@@ -120,7 +120,7 @@ test("for any status, one reconcile converges and a restart changes nothing", (t
  * An independent statement of when a Service keeps its addresses: pool, sharing terms, family and request must allow
  * it.
  */
-function keepable(facts: ServiceFacts, naive: ReferenceTable): boolean {
+function keepable(facts: ParsedService, naive: ReferenceTable): boolean {
   const addresses = facts.ingress.flatMap(({ ip }) => parseIp(ip) ?? [])
   const owner = [...naive.pools.values()].find((pool) => addresses.every((ip) => naive.usable(pool, ip)))
   const requestFields = parseRequestedAddresses(facts)

@@ -8,7 +8,7 @@ import {
 } from "../../../../decisions/allocation/condition.ts"
 import { decideAllocation } from "../../../../decisions/allocation/decide.ts"
 import type { AddressAssignmentMethod } from "../../../../decisions/allocation/reasons.ts"
-import type { ServiceFacts } from "../../../../config/facts.ts"
+import type { ParsedService } from "../../../../config/facts.ts"
 import { omitUndefined } from "../../../../common/omit-undefined.ts"
 import { type PoolSpecs, poolsOf } from "../../../support/pools.ts"
 import { dualStack, holding, service } from "../../../support/service.ts"
@@ -17,8 +17,8 @@ const both: PoolSpecs = { p: ["10.0.0.0/30", "fc00::/126"], q: ["10.0.1.0/30"] }
 
 interface Case {
   readonly pools?: PoolSpecs
-  readonly before?: readonly ServiceFacts[]
-  readonly facts?: Partial<ServiceFacts>
+  readonly before?: readonly ParsedService[]
+  readonly facts?: Partial<ParsedService>
   /** `status reason: message`; undefined: no condition. */
   readonly reported: string | undefined
 }

@@ -2,7 +2,7 @@ import test from "ava"
 import { AllocationTable } from "../../../../decisions/allocation/allocation-table.ts"
 import { decideAllocation } from "../../../../decisions/allocation/decide.ts"
 import { describeAllocationReason } from "../../../../decisions/allocation/reasons.ts"
-import type { ServiceFacts } from "../../../../config/facts.ts"
+import type { ParsedService } from "../../../../config/facts.ts"
 import { type PoolSpecs, poolsOf } from "../../../support/pools.ts"
 import { asWritten, dualStack, holding, service } from "../../../support/service.ts"
 
@@ -14,8 +14,8 @@ const inPool = (name: string) => ({ "metallb.io/address-pool": name })
 
 interface Case {
   readonly pools?: Specs
-  readonly before?: readonly ServiceFacts[]
-  readonly facts: Partial<ServiceFacts>
+  readonly before?: readonly ParsedService[]
+  readonly facts: Partial<ParsedService>
   readonly ingress: readonly string[]
   readonly annotations?: Readonly<Record<string, string | undefined>>
   readonly events?: readonly string[]

@@ -6,16 +6,16 @@ import {
 } from "../../../../decisions/announcement/bgp.ts"
 import type { SpeakerClusterView } from "../../../../decisions/announcement/cluster-view.ts"
 import { groupPeerRoutesByPathAttributes } from "../../../../actors/session/route-groups.ts"
-import type { EndpointFacts, ServiceFacts } from "../../../../config/facts.ts"
+import type { ServiceEndpoints, ParsedService } from "../../../../config/facts.ts"
 import type { BGPAdvertisement } from "../../../../config/snapshot.ts"
 import { bgp, endpoints, ip, node, pool, service, view } from "../../../support/announcer/facts.ts"
 
 interface Case {
-  readonly service?: Partial<ServiceFacts>
+  readonly service?: Partial<ParsedService>
   readonly ips?: readonly string[]
   readonly advertisements?: readonly BGPAdvertisement[]
   readonly blocks?: readonly string[]
-  readonly endpoints?: EndpointFacts
+  readonly endpoints?: ServiceEndpoints
   readonly around?: Partial<SpeakerClusterView>
 }
 

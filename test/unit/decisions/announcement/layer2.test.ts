@@ -6,14 +6,14 @@ import {
   type Layer2AnnouncementReason,
 } from "../../../../decisions/announcement/layer2-reasons.ts"
 import { decideLayer2Announcement, type Layer2AnnouncementDecision } from "../../../../decisions/announcement/layer2.ts"
-import type { EndpointFacts, ServiceFacts } from "../../../../config/facts.ts"
+import type { ServiceEndpoints, ParsedService } from "../../../../config/facts.ts"
 import type { L2Advertisement } from "../../../../config/snapshot.ts"
 import { endpoints, ip, l2, node, service, view } from "../../../support/announcer/facts.ts"
 
 interface Case {
-  readonly service?: Partial<ServiceFacts>
+  readonly service?: Partial<ParsedService>
   readonly advertisements?: readonly L2Advertisement[]
-  readonly endpoints?: EndpointFacts
+  readonly endpoints?: ServiceEndpoints
   readonly around?: Partial<SpeakerClusterView>
 }
 

@@ -11,12 +11,9 @@ import {
   type Layer2ElectionPolicyInputs,
   buildLayer2ElectionPolicyInputs,
 } from "../../../../decisions/announcement/policies.ts"
-import {
-  emptyNodeAssignmentBySpreadPolicy,
-  type NodeAssignmentBySpreadPolicy,
-} from "../../../../decisions/announcement/spread.ts"
+import { emptyAddressSpreadOverNodes, type AddressSpreadOverNodes } from "../../../../decisions/announcement/spread.ts"
 import type { SpeakerClusterView } from "../../../../decisions/announcement/cluster-view.ts"
-import { hashIpAddress, hashInterfaceName, type NodeMeta } from "../../../../cluster/node-meta.ts"
+import { hashIpAddress, hashInterfaceName, type GossipNodeMeta } from "../../../../cluster/node-meta.ts"
 import type { Layer2ElectionPolicy } from "../../../../config/election-policy.ts"
 import type { L2Advertisement } from "../../../../config/snapshot.ts"
 import { omitUndefined } from "../../../../common/omit-undefined.ts"
@@ -27,10 +24,10 @@ import { endpoints, ip, l2, node, pool, service, snapshot, view } from "../../..
 const web = ip("192.0.2.10")
 const web6 = ip("2001:db8::5")
 
-type AdvertisedMeta = Partial<Pick<NodeMeta, "subnets" | "claims">>
+type AdvertisedMeta = Partial<Pick<GossipNodeMeta, "subnets" | "claims">>
 const on = (
   metas: Readonly<Record<string, AdvertisedMeta>>,
-  spread: NodeAssignmentBySpreadPolicy = emptyNodeAssignmentBySpreadPolicy,
+  spread: AddressSpreadOverNodes = emptyAddressSpreadOverNodes,
 ): Layer2ElectionPolicyInputs =>
   buildLayer2ElectionPolicyInputs(
     new Map(
@@ -46,7 +43,7 @@ const subnets = (...of: readonly (readonly [string, string])[]): AdvertisedMeta 
 const claims = (epoch: number, address = web): AdvertisedMeta => ({
   claims: [{ address: hashIpAddress(address), epoch }],
 })
-const spread = (...order: readonly string[]): NodeAssignmentBySpreadPolicy => ({
+const spread = (...order: readonly string[]): AddressSpreadOverNodes => ({
   orders: new Map([[web, order]]),
   shares: new Map([[order[0] ?? "", 3]]),
 })

@@ -5,7 +5,7 @@ import {
   describeBgpAndLayer2DecisionReason,
   type BgpAndLayer2DecisionReason,
 } from "../../../../decisions/announcement/service.ts"
-import type { ServiceFacts } from "../../../../config/facts.ts"
+import type { ParsedService } from "../../../../config/facts.ts"
 import { bgp, endpoints, l2, pool, service, snapshot, view } from "../../../support/announcer/facts.ts"
 
 const stopped = (reason: string) => ({ kind: "stopped", reason })
@@ -17,7 +17,7 @@ const spread = {
 
 const table: readonly (readonly [
   string,
-  Partial<ServiceFacts> | undefined,
+  Partial<ParsedService> | undefined,
   Partial<SpeakerClusterView>,
   object,
   BgpAndLayer2DecisionReason["rule"],

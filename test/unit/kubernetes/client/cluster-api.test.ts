@@ -1,7 +1,7 @@
 import test, { type ExecutionContext } from "ava"
 import type { KubernetesResourcesToWatch } from "../../../../config/cluster-api.ts"
-import type { ConfigurationFacts } from "../../../../config/facts.ts"
-import { createKubernetesClusterApi } from "../../../../kubernetes/client/cluster-api.ts"
+import type { MetallbConfigResources } from "../../../../config/facts.ts"
+import { createKubernetesWatchAndWriteApi } from "../../../../kubernetes/client/cluster-api.ts"
 import {
   connectTo,
   type FakeApi,
@@ -38,7 +38,7 @@ async function start(t: ExecutionContext, prepare: (api: FakeApi) => void = () =
   const time = accelerated(20)
   const cluster = await connectTo(fake, { time })
   const log = memoryLog()
-  const api = createKubernetesClusterApi(cluster, { namespace: "metallb-system", log, time })
+  const api = createKubernetesWatchAndWriteApi(cluster, { namespace: "metallb-system", log, time })
   t.teardown(async () => {
     await api.stop()
     await until(() => fake.watches() === 0, "no watch open after stop")
@@ -48,7 +48,7 @@ async function start(t: ExecutionContext, prepare: (api: FakeApi) => void = () =
   /** Starts a watch and records its notifications. */
   const listen = (wanted: KubernetesResourcesToWatch) => {
     const calls: string[] = []
-    const configurations: ConfigurationFacts[] = []
+    const configurations: MetallbConfigResources[] = []
     const watch = api.watch(wanted, {
       service: (key, facts) =>
         calls.push(`${key} ${facts === undefined ? "gone" : facts.ingress.map(({ ip }) => ip).join()}`),

@@ -2,8 +2,8 @@ import test, { type ExecutionContext } from "ava"
 import { writeFileSync } from "node:fs"
 import path from "node:path"
 import type { KubernetesResourcesToWatch } from "../../../../config/cluster-api.ts"
-import type { ConfigurationFacts, ServiceFacts } from "../../../../config/facts.ts"
-import { createKubernetesClusterApi } from "../../../../kubernetes/client/cluster-api.ts"
+import type { MetallbConfigResources, ParsedService } from "../../../../config/facts.ts"
+import { createKubernetesWatchAndWriteApi } from "../../../../kubernetes/client/cluster-api.ts"
 import { getObjectAt, asString } from "../../../../kubernetes/client/json.ts"
 import { loadApiServerClient } from "../../../../kubernetes/client/load.ts"
 import { type EmbeddedApiServerOptions, startEmbeddedApiServer } from "../../../../api-server/index.ts"
@@ -32,15 +32,15 @@ async function start(t: ExecutionContext, more: Partial<EmbeddedApiServerOptions
   const cluster = await loadApiServerClient({ kubeconfig: file, time })
   if (!cluster.ok) throw new Error(cluster.error)
   const log = memoryLog()
-  const api = createKubernetesClusterApi(cluster.value, { namespace: "metallb-system", log, time })
+  const api = createKubernetesWatchAndWriteApi(cluster.value, { namespace: "metallb-system", log, time })
   t.teardown(async () => {
     await api.stop()
     await until(() => server.counts().watches === 0, "no watch open after stop")
     await cluster.value.close()
     await server.close()
   })
-  const services = new Map<string, ServiceFacts>()
-  let configuration: ConfigurationFacts | undefined
+  const services = new Map<string, ParsedService>()
+  let configuration: MetallbConfigResources | undefined
   const watch = (wanted: KubernetesResourcesToWatch) =>
     new Promise<void>((synced) => {
       api.watch(wanted, {

@@ -1,13 +1,17 @@
 import test from "ava"
 import fc from "fast-check"
-import { toNamespaceFacts, toNodeFacts, toSpeakerPodFacts } from "../../../../kubernetes/client/facts/cluster.ts"
-import { toEndpointSliceFacts } from "../../../../kubernetes/client/facts/endpoints.ts"
+import {
+  parseKubernetesNamespace,
+  parseKubernetesNode,
+  getSpeakerPodNameAndIp,
+} from "../../../../kubernetes/client/facts/cluster.ts"
+import { parseEndpointSlice } from "../../../../kubernetes/client/facts/endpoints.ts"
 import { parseConfigurationResource } from "../../../../kubernetes/client/facts/resource.ts"
-import { toServiceFacts } from "../../../../kubernetes/client/facts/service.ts"
+import { parseKubernetesService } from "../../../../kubernetes/client/facts/service.ts"
 import { isObject } from "../../../../kubernetes/client/json.ts"
 
 test("a Service is converted to facts", (t) => {
-  const facts = toServiceFacts({
+  const facts = parseKubernetesService({
     metadata: {
       name: "web",
       namespace: "shop",
@@ -63,7 +67,7 @@ test("a slice belongs to the Service its label names; absent conditions stay abs
       { addresses: ["10.0.0.3"], nodeName: "n2", conditions: { ready: false } },
     ],
   }
-  t.deepEqual(toEndpointSliceFacts(slice), {
+  t.deepEqual(parseEndpointSlice(slice), {
     service: "shop/web",
     endpoints: [
       { addresses: ["10.0.0.1"], nodeName: "n1", tcpPorts: [8080, 8443], ready: true, serving: true },
@@ -71,12 +75,12 @@ test("a slice belongs to the Service its label names; absent conditions stay abs
       { addresses: ["10.0.0.3"], nodeName: "n2", tcpPorts: [8080, 8443], ready: false },
     ],
   })
-  t.is(toEndpointSliceFacts({ ...slice, metadata: { name: "x", namespace: "shop" } }), undefined)
+  t.is(parseEndpointSlice({ ...slice, metadata: { name: "x", namespace: "shop" } }), undefined)
 })
 
 test("a Node's facts have its labels, internal addresses and network availability", (t) => {
   const node = (status: string) =>
-    toNodeFacts({
+    parseKubernetesNode({
       metadata: { name: "n1", labels: { zone: "a" } },
       status: {
         addresses: [
@@ -99,7 +103,7 @@ test("a Node's facts have its labels, internal addresses and network availabilit
     externalIPs: ["203.0.113.1"],
   })
   t.false(node("False").networkUnavailable)
-  const tainted = (taints: unknown) => toNodeFacts({ metadata: { name: "n1" }, spec: { taints } }).taints
+  const tainted = (taints: unknown) => parseKubernetesNode({ metadata: { name: "n1" }, spec: { taints } }).taints
   t.is(tainted([]), undefined)
   t.deepEqual(
     tainted([
@@ -113,7 +117,7 @@ test("a Node's facts have its labels, internal addresses and network availabilit
       { key: "troupe.dev/drain", value: "", effect: "NoSchedule" },
     ],
   )
-  t.is(toSpeakerPodFacts({ metadata: { name: "speaker-x" }, status: { phase: "Pending" } }), undefined)
+  t.is(getSpeakerPodNameAndIp({ metadata: { name: "speaker-x" }, status: { phase: "Pending" } }), undefined)
 })
 
 test("malformed objects never throw", (t) => {
@@ -137,7 +141,13 @@ test("malformed objects never throw", (t) => {
   fc.assert(
     fc.property(branch, (object) => {
       const value = isObject(object) ? object : {}
-      for (const translate of [toServiceFacts, toEndpointSliceFacts, toNodeFacts, toNamespaceFacts, toSpeakerPodFacts])
+      for (const translate of [
+        parseKubernetesService,
+        parseEndpointSlice,
+        parseKubernetesNode,
+        parseKubernetesNamespace,
+        getSpeakerPodNameAndIp,
+      ])
         translate(value)
       parseConfigurationResource(value, "IPAddressPool")
     }),

@@ -3,7 +3,11 @@ import fc from "fast-check"
 import { err } from "../../../../common/result.ts"
 import { toUnreachableFailure } from "../../../../kubernetes/client/failure.ts"
 import { getObjectAt } from "../../../../kubernetes/client/json.ts"
-import { type Election, startLeaderElection, type LeaderElectionOptions } from "../../../../kubernetes/client/lease.ts"
+import {
+  type LeaseLeaderElector,
+  startLeaderElection,
+  type LeaderElectionOptions,
+} from "../../../../kubernetes/client/lease.ts"
 import { systemClock, type ApiClientClock } from "../../../../kubernetes/client/time.ts"
 import { embeddedCluster, ours } from "../../../support/kubernetes/client/embedded-cluster.ts"
 import { memoryLog, until } from "../../../support/kubernetes/client/fake-api.ts"
@@ -14,7 +18,7 @@ const lease = { namespace: ours, name: "troupe-controller" }
 interface Candidate {
   readonly id: string
   readonly machine: Machine
-  readonly election: Election
+  readonly election: LeaseLeaderElector
   /** According to the election's callbacks. */
   atWork: boolean
   crashed: boolean
@@ -239,7 +243,7 @@ test("a stopped election leaves no timer that keeps the process alive", async (t
     },
   }
   const options = { namespace: "ours", name: "controller", identity: "a" }
-  const started = await new Promise<Election>((resolve) => {
+  const started = await new Promise<LeaseLeaderElector>((resolve) => {
     const started = () => setImmediate(() => election.ok && resolve(election.value))
     const election = startLeaderElection(
       { request: async (request) => simulation.serve(request) },

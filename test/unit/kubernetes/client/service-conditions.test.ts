@@ -1,7 +1,7 @@
 // Tests writing single conditions to Services without affecting addresses or foreign conditions.
 import test from "ava"
 import type { DesiredServiceConditions } from "../../../../config/cluster-api.ts"
-import type { ServiceCondition, ServiceFacts } from "../../../../config/facts.ts"
+import type { ServiceCondition, ParsedService } from "../../../../config/facts.ts"
 import { isObject, type JsonObject, asArray, getObjectAt } from "../../../../kubernetes/client/json.ts"
 import { embeddedCluster } from "../../../support/kubernetes/client/embedded-cluster.ts"
 import { until } from "../../../support/kubernetes/client/fake-api.ts"
@@ -28,7 +28,7 @@ async function withService(t: Parameters<typeof embeddedCluster>[0]) {
     fixture.server.objects.list("v1", "Service", "default").find(({ metadata }) => metadata.name === "web")
   const conditions = (): readonly JsonObject[] => asArray(getObjectAt(find(), "status")["conditions"]).filter(isObject)
   const { api } = await fixture.client()
-  const seen: { facts?: ServiceFacts | undefined } = {}
+  const seen: { facts?: ParsedService | undefined } = {}
   await new Promise<void>((resolve) =>
     api.watch(
       { services: true },

@@ -1,5 +1,5 @@
 import test from "ava"
-import { createKubernetesClusterApi } from "../../../../kubernetes/client/cluster-api.ts"
+import { createKubernetesWatchAndWriteApi } from "../../../../kubernetes/client/cluster-api.ts"
 import { endpointSliceCollection, serviceCollection } from "../../../../kubernetes/client/collections.ts"
 import { connectTo, fakeApi, memoryLog, until } from "../../../support/kubernetes/client/fake-api.ts"
 
@@ -9,7 +9,11 @@ test("a speaker gets a Service and its endpoints only once it is a LoadBalancer,
   fake.put(serviceCollection.path, { metadata, spec: { type: "ClusterIP" } })
   fake.put(endpointSliceCollection.path, { metadata, endpoints: [{ addresses: ["10.0.0.1"] }] })
   const cluster = await connectTo(fake)
-  const api = createKubernetesClusterApi(cluster, { namespace: "metallb-system", log: memoryLog(), isSpeaker: true })
+  const api = createKubernetesWatchAndWriteApi(cluster, {
+    namespace: "metallb-system",
+    log: memoryLog(),
+    isSpeaker: true,
+  })
   const events: unknown[] = []
   api.watch(
     { services: true, endpoints: true },

@@ -1,7 +1,7 @@
 import test, { type ExecutionContext } from "ava"
 import type { ServiceStatusUpdateRequest } from "../../../../config/cluster-api.ts"
-import type { ServiceFacts } from "../../../../config/facts.ts"
-import { createKubernetesClusterApi } from "../../../../kubernetes/client/cluster-api.ts"
+import type { ParsedService } from "../../../../config/facts.ts"
+import { createKubernetesWatchAndWriteApi } from "../../../../kubernetes/client/cluster-api.ts"
 import { getObjectAt } from "../../../../kubernetes/client/json.ts"
 import { withServiceStatus } from "../../../../kubernetes/client/status-write.ts"
 import { omitUndefined } from "../../../../common/omit-undefined.ts"
@@ -29,13 +29,13 @@ async function start(t: ExecutionContext, { watching = true } = {}) {
   fake.put(services, web)
   const time = accelerated(20)
   const cluster = await connectTo(fake, { time })
-  const api = createKubernetesClusterApi(cluster, { namespace: "metallb-system", log: memoryLog(), time })
+  const api = createKubernetesWatchAndWriteApi(cluster, { namespace: "metallb-system", log: memoryLog(), time })
   t.teardown(async () => {
     await api.stop()
     await cluster.close()
     await fake.close()
   })
-  let seen: ServiceFacts | undefined
+  let seen: ParsedService | undefined
   if (watching) {
     await new Promise<void>((resolve) =>
       api.watch({ services: true }, { service: (_, facts) => (seen = facts), synced: resolve }),

@@ -1,5 +1,5 @@
 import test from "ava"
-import { validateSchema } from "../../../../config/resources/check.ts"
+import { validateValueAgainstSchema } from "../../../../config/resources/check.ts"
 import { specSchemasByKind } from "../../../../config/resources/specs.ts"
 import { convertBGPPeerToApiVersion } from "../../../../kubernetes/resources/convert.ts"
 
@@ -16,7 +16,7 @@ test("a v1beta1 peer converts to v1beta2 with set times, and the reverse drops f
     apiVersion: "metallb.io/v1beta2",
     spec: { ...old.spec, holdTime: "0s", keepaliveTime: "0s" },
   })
-  t.true(validateSchema(specSchemasByKind.BGPPeer, now.spec, "spec").ok)
+  t.true(validateValueAgainstSchema(specSchemasByKind.BGPPeer, now.spec, "spec").ok)
   const back = convertBGPPeerToApiVersion({ ...now, spec: { ...old.spec, holdTime: "90s", vrf: "red" } }, "v1beta1")
   t.deepEqual(back.spec as object, {
     ...old.spec,

@@ -1,5 +1,5 @@
 import test from "ava"
-import type { ConfigurationFacts, CustomResourceFacts } from "../../../../config/facts.ts"
+import type { MetallbConfigResources, ParsedCustomResource } from "../../../../config/facts.ts"
 import {
   precheckAdmissionRequest,
   type WebhookValidationRequest,
@@ -23,9 +23,9 @@ const kinds: readonly ConfigurationKind[] = [
 const request = (
   kind: ConfigurationKind,
   operation: AdmissionOperation,
-  object: CustomResourceFacts<unknown>,
+  object: ParsedCustomResource<unknown>,
   namespace = installNamespace,
-): WebhookValidationRequest => ({ kind, operation, namespace, object: object as CustomResourceFacts })
+): WebhookValidationRequest => ({ kind, operation, namespace, object: object as ParsedCustomResource })
 const plain = (name = "x") => poolNamed(name, { addresses: [] })
 
 const needed: Readonly<Record<ConfigurationKind, Readonly<Record<AdmissionOperation, readonly string[]>>>> = {
@@ -65,8 +65,8 @@ const deprecated = "disable mp is deprecated and has no effect since it's the de
 type Row = readonly [
   what: string,
   kind: ConfigurationKind,
-  object: CustomResourceFacts<unknown>,
-  existing: Partial<ConfigurationFacts>,
+  object: ParsedCustomResource<unknown>,
+  existing: Partial<MetallbConfigResources>,
   denied: string | undefined,
 ]
 const rows: readonly Row[] = [
@@ -199,7 +199,7 @@ test("up to ten errors are reported, with MetalLB's first", (t) => {
 
 test("disableMP gives a warning only on creation, and never bypasses validation", (t) => {
   const marked = peerNamed("p", { ...peer, disableMP: true })
-  const answer = (operation: AdmissionOperation, object: CustomResourceFacts<unknown>) =>
+  const answer = (operation: AdmissionOperation, object: ParsedCustomResource<unknown>) =>
     validateAdmissionRequest(request("BGPPeer", operation, object), {}, installNamespace)
   t.deepEqual(answer("CREATE", marked), { decision: "allowed", warnings: [deprecated] })
   t.deepEqual(answer("UPDATE", marked), { decision: "allowed", warnings: [] })

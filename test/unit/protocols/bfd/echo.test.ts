@@ -1,7 +1,7 @@
 import test from "ava"
 import fc from "fast-check"
 import { type BfdEchoAddresses, encodeBfdEchoFrame, decodeBfdFrame } from "../../../../protocols/bfd/echo.ts"
-import { encode } from "../../../../protocols/bfd/packet.ts"
+import { encodeBfdPacket } from "../../../../protocols/bfd/packet.ts"
 import type { Ip } from "../../../../protocols/ip.ts"
 
 const path: BfdEchoAddresses = {
@@ -56,7 +56,7 @@ test("a foreign payload, differing source and destination, truncation, IPv6 and 
 })
 
 test("the peer's MAC is learned only from control packets that were not forwarded", (t) => {
-  const control = encode({
+  const control = encodeBfdPacket({
     diagnostic: 0,
     state: "up",
     poll: false,

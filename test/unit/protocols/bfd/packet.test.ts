@@ -2,8 +2,8 @@ import test from "ava"
 import fc from "fast-check"
 import {
   type BfdDecodeError,
-  decode,
-  encode,
+  decodeBfdPacket,
+  encodeBfdPacket,
   type BfdPacket,
   bfdControlPacketLength,
 } from "../../../../protocols/bfd/packet.ts"
@@ -61,22 +61,22 @@ const rows: readonly (readonly [name: string, packet: BfdPacket, hex: string])[]
 const bytesOf = (hex: string): Uint8Array => Uint8Array.from(Buffer.from(hex.replaceAll(" ", ""), "hex"))
 /** Returns a valid packet with some bytes replaced. */
 const withBytes = (...changes: readonly (readonly [at: number, value: number])[]): Uint8Array => {
-  const bytes = encode(down)
+  const bytes = encodeBfdPacket(down)
   for (const [at, value] of changes) bytes[at] = value
   return bytes
 }
 
 for (const [name, packet, hex] of rows) {
   test(`round trip: ${name}`, (t) => {
-    t.deepEqual(encode(packet), bytesOf(hex))
-    t.deepEqual(decode(bytesOf(hex)), { ok: true, value: packet })
+    t.deepEqual(encodeBfdPacket(packet), bytesOf(hex))
+    t.deepEqual(decodeBfdPacket(bytesOf(hex)), { ok: true, value: packet })
   })
 }
 
 test("every truncation is rejected", (t) => {
-  const bytes = encode(down)
+  const bytes = encodeBfdPacket(down)
   for (let length = 0; length < bfdControlPacketLength; length++) {
-    t.deepEqual(decode(bytes.subarray(0, length)), {
+    t.deepEqual(decodeBfdPacket(bytes.subarray(0, length)), {
       ok: false,
       error: { kind: "truncated", need: bfdControlPacketLength, actual: length },
     })
@@ -101,12 +101,12 @@ const refusals: readonly (readonly [name: string, bytes: Uint8Array, error: BfdD
 ]
 for (const [name, bytes, error] of refusals) {
   test(`rejected: ${name}`, (t) => {
-    t.deepEqual(decode(bytes), { ok: false, error })
+    t.deepEqual(decodeBfdPacket(bytes), { ok: false, error })
   })
 }
 
 test("trailing bytes are ignored", (t) => {
-  t.deepEqual(decode(Uint8Array.from([...encode(down), 1, 2, 3])), { ok: true, value: down })
+  t.deepEqual(decodeBfdPacket(Uint8Array.from([...encodeBfdPacket(down), 1, 2, 3])), { ok: true, value: down })
 })
 
 test("decoding never throws, and a decoded packet encodes to the same bytes", (t) => {
@@ -120,11 +120,11 @@ test("decoding never throws, and a decoded packet encodes to the same bytes", (t
   let decoded = 0
   fc.assert(
     fc.property(nearly, (bytes) => {
-      const packet = decode(bytes)
+      const packet = decodeBfdPacket(bytes)
       if (!packet.ok) return
       decoded++
-      t.deepEqual(encode(packet.value).subarray(4), bytes.slice(4, bfdControlPacketLength))
-      t.deepEqual(decode(encode(packet.value)), packet)
+      t.deepEqual(encodeBfdPacket(packet.value).subarray(4), bytes.slice(4, bfdControlPacketLength))
+      t.deepEqual(decodeBfdPacket(encodeBfdPacket(packet.value)), packet)
     }),
     { numRuns: 2000 },
   )

@@ -6,7 +6,7 @@ import {
   type BfdFsmEvent,
   computeBfdAdminDownDurationMs,
   createBfdSession,
-  step,
+  stepBfdStateMachine,
 } from "../../../../protocols/bfd/session.ts"
 import type { BfdSession, BfdSettings } from "../../../../protocols/bfd/state.ts"
 import { computeDetectionTimeUs } from "../../../../protocols/bfd/timing.ts"
@@ -62,7 +62,7 @@ function run(from: BfdSession, ...events: readonly BfdFsmEvent[]): { session: Bf
   let session = from
   let did: string[] = []
   for (const event of events) {
-    const [next, effects] = step(session, event, full)
+    const [next, effects] = stepBfdStateMachine(session, event, full)
     session = next
     did = effects.map(brief)
   }
@@ -163,7 +163,7 @@ test("§6.8.4: the detection time uses the larger of the peer's TX interval and 
 test("§6.8.7: the transmit interval is the larger of both, reduced by up to 25 % of jitter", (t) => {
   const slow = up({}, { requiredMinRxUs: 90_000 })
   const afterMs = (random: number, session: BfdSession): number => {
-    const timer = step(session, expire("transmit"), random)[1].find(({ kind }) => kind === "set-timer")
+    const timer = stepBfdStateMachine(session, expire("transmit"), random)[1].find(({ kind }) => kind === "set-timer")
     return timer?.kind === "set-timer" ? timer.afterMs : Number.NaN
   }
   t.is(afterMs(0, slow), 67.5)
@@ -351,7 +351,7 @@ test("for any events, one transmit timer runs unless the RFC forbids packets, an
       for (const event of events) {
         // A timer that does not run does not expire.
         if (event.kind === "timer" && !running.delete(event.timer)) continue
-        const [next, effects] = step(session, event, random)
+        const [next, effects] = stepBfdStateMachine(session, event, random)
         for (const effect of effects) {
           if (effect.kind === "set-timer") running.add(effect.timer)
           if (effect.kind === "cancel-timer") running.delete(effect.timer)

@@ -11,7 +11,12 @@ import {
   maxBgpMessageLength,
   type ReceivedBgpMessage,
 } from "../../../../protocols/bgp/packet.ts"
-import { type BgpFsmEvent, createBgpSession, type BgpSession, step } from "../../../../protocols/bgp/session.ts"
+import {
+  type BgpFsmEvent,
+  createBgpSession,
+  type BgpSession,
+  stepBgpStateMachine,
+} from "../../../../protocols/bgp/session.ts"
 import { extractPrefixesFromBgpUpdate } from "../../../../protocols/bgp/update.ts"
 import type { Ip } from "../../../../protocols/ip.ts"
 import { captured, hex, metallb, recorded, toHex } from "./goldens.ts"
@@ -121,7 +126,7 @@ test(`${runs / 10} mutated messages as a chunked stream leave the session in a v
   let maxBuffered = 0
   const states = new Set<string>()
   const feed = (event: BgpFsmEvent): void => {
-    const [next, effects] = step(session, event, mutations.below(2 ** 32))
+    const [next, effects] = stepBgpStateMachine(session, event, mutations.below(2 ** 32))
     session = next
     states.add(next.state)
     if (effects.some(({ kind }) => kind === "close")) [rest, connection.open] = [new Uint8Array(0), false]

@@ -12,7 +12,7 @@ import {
   createBgpSession,
   type BgpSession,
   type ConfiguredBgpCapabilities,
-  step,
+  stepBgpStateMachine,
 } from "../../../../protocols/bgp/session.ts"
 import { ip } from "./goldens.ts"
 
@@ -78,7 +78,7 @@ const up: readonly BgpFsmEvent[] = [
 ]
 const established = (): BgpSession =>
   up.reduce<BgpSession>(
-    (session, event) => step(session, event, full)[0],
+    (session, event) => stepBgpStateMachine(session, event, full)[0],
     createBgpSession({ myASN: 64512, peerASN: 64513, holdSeconds: 90, retry: { firstMs: 1, maxMs: 1 }, offer }),
   )
 
@@ -88,7 +88,7 @@ const refresh = (afi: number, safi: number, subtype: number): BgpFsmEvent => ({
 })
 
 test("RFC 2918 §4: a ROUTE-REFRESH applies only to a negotiated family", (t) => {
-  const effects = (event: BgpFsmEvent) => step(established(), event, full)[1]
+  const effects = (event: BgpFsmEvent) => stepBgpStateMachine(established(), event, full)[1]
   t.deepEqual(effects(refresh(1, 1, 0)), [{ kind: "refresh", family: "ipv4" }])
   t.deepEqual(effects(refresh(2, 1, 0)), [])
   t.deepEqual(effects(refresh(1, 2, 0)), [])
@@ -99,7 +99,11 @@ test("RFC 2918 §4: a ROUTE-REFRESH applies only to a negotiated family", (t) =>
 
 test("RFC 8538 §3: a final shutdown is a Hard Reset, and a configuration change keeps the routes", (t) => {
   const sent = (code: number, subcode: number): string => {
-    const [effect] = step(established(), { kind: "stop", notification: createNotification(code, subcode) }, full)[1]
+    const [effect] = stepBgpStateMachine(
+      established(),
+      { kind: "stop", notification: createNotification(code, subcode) },
+      full,
+    )[1]
     return effect?.kind === "send" && effect.message.kind === "notification" ? describeNotification(effect.message) : ""
   }
   t.is(sent(6, 2), "Cease/Hard Reset (Cease/Administrative Shutdown)")
@@ -116,8 +120,8 @@ test("RFC 8538 §3.1: the NOTIFICATION inside a Hard Reset is shown if it is val
 test("a session over IPv6 requires a fallback BGP Identifier", (t) => {
   const config = { myASN: 64512, peerASN: 64513, holdSeconds: 90, retry: { firstMs: 1, maxMs: 1 } }
   const identifier = (event: BgpFsmEvent, more = {}): unknown => {
-    const [connecting] = step(createBgpSession({ ...config, ...more }), { kind: "start" }, full)
-    const [effect] = step(connecting, event, full)[1]
+    const [connecting] = stepBgpStateMachine(createBgpSession({ ...config, ...more }), { kind: "start" }, full)
+    const [effect] = stepBgpStateMachine(connecting, event, full)[1]
     return effect?.kind === "send" && effect.message.kind === "open" ? effect.message.identifier : effect?.kind
   }
   const local = ip("2001:db8::1")

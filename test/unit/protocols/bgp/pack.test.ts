@@ -5,7 +5,7 @@ import {
   packPrefixesIntoBgpUpdates,
   packWithdrawalsIntoBgpUpdates,
 } from "../../../../protocols/bgp/pack.ts"
-import { decode, encode, maxExtendedMessageLength, maxBgpMessageLength } from "../../../../protocols/bgp/packet.ts"
+import { decode, encode, maxExtendedBgpMessageBytes, maxBgpMessageLength } from "../../../../protocols/bgp/packet.ts"
 import { extractPrefixesFromBgpUpdate } from "../../../../protocols/bgp/update.ts"
 import { ipFromNumber } from "../../../../protocols/ip.ts"
 import { type Prefix, toEnclosingPrefix } from "../../../../protocols/prefix.ts"
@@ -67,7 +67,7 @@ test("every prefix is advertised once, in valid messages of at most 4096 octets"
 })
 
 test("attributes at the limit leave room for one IPv6 host route with both next hops", (t) => {
-  for (const limit of [maxBgpMessageLength, maxExtendedMessageLength]) {
+  for (const limit of [maxBgpMessageLength, maxExtendedBgpMessageBytes]) {
     const padding = {
       flags: 0xc0,
       code: 99,
@@ -124,7 +124,7 @@ test("every IPv6 prefix is advertised and withdrawn once, in valid messages with
       fc.array(fc.tuple(fc.bigInt({ min: 0n, max: 2n ** 128n - 1n }), fc.integer({ min: 0, max: 128 })), {
         maxLength: 600,
       }),
-      fc.constantFrom(maxBgpMessageLength, maxExtendedMessageLength),
+      fc.constantFrom(maxBgpMessageLength, maxExtendedBgpMessageBytes),
       (raw, limit) => {
         const prefixes = raw
           .map(([number, length]) => toEnclosingPrefix(ipFromNumber(number, "ipv6"), length > 128 ? 128 : length))

@@ -11,7 +11,7 @@ import {
   type BgpSessionConfig,
   bgpStableSessionUptimeMs,
   type BgpFsmState,
-  step,
+  stepBgpStateMachine,
 } from "../../../../protocols/bgp/session.ts"
 import { describeBgpSessionDownReason } from "../../../../protocols/bgp/down-reason.ts"
 import { hex, ip } from "./goldens.ts"
@@ -55,7 +55,7 @@ function run(
 ): [BgpSession, string[]] {
   let session = from
   let effects: readonly BgpFsmEffect[] = []
-  for (const event of events) [session, effects] = step(session, event, random)
+  for (const event of events) [session, effects] = stepBgpStateMachine(session, event, random)
   return [session, effects.map(brief)]
 }
 
@@ -465,10 +465,10 @@ test("RFC 4271 §4.4: with a hold time of 0 there is no KEEPALIVE and no hold ti
 })
 
 test("the OPEN carries the configured router id, else the local address", (t) => {
-  const [, first] = step(run([{ kind: "start" }])[0], opened, full)
+  const [, first] = stepBgpStateMachine(run([{ kind: "start" }])[0], opened, full)
   t.deepEqual(first[0], { kind: "send", message: buildOpenMessage(64512, 90, ip("192.0.2.1")) })
   const configured = createBgpSession({ ...config, routerId: ip("10.9.8.7") })
-  const [, second] = step(run([{ kind: "start" }], configured)[0], opened, full)
+  const [, second] = stepBgpStateMachine(run([{ kind: "start" }], configured)[0], opened, full)
   t.deepEqual(second[0], { kind: "send", message: buildOpenMessage(64512, 90, ip("10.9.8.7")) })
 })
 
@@ -476,8 +476,8 @@ test("failed attempts back off 0, 1, 2, 4 … 120 s, with at most 25 % of jitter
   const waits = (random: number): number[] => {
     let [session] = run([{ kind: "start" }])
     return Array.from({ length: 10 }, () => {
-      const [next, effects] = step(session, { kind: "tcp-closed", error: "refused" }, random)
-      ;[session] = step(next, { kind: "retry-timer" }, random)
+      const [next, effects] = stepBgpStateMachine(session, { kind: "tcp-closed", error: "refused" }, random)
+      ;[session] = stepBgpStateMachine(next, { kind: "retry-timer" }, random)
       const retry = effects.find((effect) => effect.kind === "set-timer")
       return retry?.kind === "set-timer" ? retry.afterMs / 1000 : -1
     })
@@ -517,7 +517,7 @@ test("for any events, there is at most one connection, none leaks, and the sessi
             if (!retry) continue
             retry = false
           }
-          const [next, effects] = step(session, event, random)
+          const [next, effects] = stepBgpStateMachine(session, event, random)
           for (const effect of effects) {
             if (effect.kind === "connect") connections++
             if (effect.kind === "close") connections = 0
