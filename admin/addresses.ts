@@ -56,7 +56,7 @@ export async function importIpsRetainedForServices(
     const { records, stored } = await readRecords(store)
     if (stored?.data["retention"] === "0s")
       throw new UserError(
-        "Cannot reserve the exported addresses for their Services because the controller runs with --address-retention=0.",
+        "Nothing was imported. The controller runs with --address-retention=0, so it does not reserve addresses for Services.",
       )
     for (const [key, { addresses }] of records)
       if (!assigned.has(key) && addresses.some((ip) => claimed.has(ip))) records.delete(key)
@@ -64,7 +64,7 @@ export async function importIpsRetainedForServices(
     const assignments = formatRetainedIpsByService(records)
     if (assignments.length > maxRetainedServiceIpsConfigMapBytes)
       throw new UserError(
-        `Nothing was imported because the address retention records would exceed ${maxRetainedServiceIpsConfigMapBytes} bytes.`,
+        `Nothing was imported because the list of addresses reserved for Services would exceed its limit of ${maxRetainedServiceIpsConfigMapBytes} bytes in ConfigMap ${namespace}/${retainedServiceIpsConfigMapName}.`,
       )
     const written = await store.apply({ ...stored?.data, assignments }, stored?.resourceVersion)
     if (written.ok) return [...conflicts.values()]

@@ -29,7 +29,7 @@ export const annotationDescriptionsByKind: { readonly [Kind in ConfigurationKind
       [`${apiGroup}/import-maximum-action`]: "what to do if the peer sends too many routes (warn or shutdown)",
       [`${apiGroup}/import-table`]: "ID of the kernel routing table for the routes imported from the BGP peer",
       [`${apiGroup}/import-sources`]:
-        "source prefixes, besides Service addresses, to which the imported BGP routes apply",
+        "CIDRs whose outgoing packets use the imported BGP routes, as packets from Service addresses do",
     },
   }
 

@@ -118,11 +118,11 @@ function filterWellTyped<Spec>(
       "spec",
     )
     if (spec.ok) return [{ ...resource, spec: spec.value }]
-    for (const { path, rule } of spec.error)
+    for (const { path, message } of spec.error)
       errors.push({
         object: { kind, name: resource.name },
         field: path.replace(/^spec\.?/, ""),
-        text: `${path} ${rule}`,
+        text: message,
       })
     return []
   })

@@ -42,7 +42,11 @@ export function createPacketCaptureHandler(
     if (actor === undefined) return jsonResponse(disabledReply)
     const id = query.get("id") ?? ""
     const address = parseIp(query.get("address") ?? "")
-    if (!/^[\w-]{1,40}$/.test(id)) return textResponse("the parameter `id` must have 1 to 40 letters and digits", 400)
+    if (!/^[\w-]{1,40}$/.test(id))
+      return textResponse(
+        "the query parameter `id` names the packet capture, and must have 1 to 40 letters, digits, hyphens or underscores",
+        400,
+      )
     if (address === undefined) return textResponse("the parameter `address` must be an IP address", 400)
     const createRequest = (replyTo: ActorRef<CapturedFrames>): CapturedFramesRequest => ({
       kind: "capture",

@@ -38,6 +38,7 @@ export interface DaemonFlagsLoggerAndPorts {
 /** The role, description and flags of the controller or the speaker. They are available before its main code is loaded. */
 export interface DaemonDefinition {
   readonly role: "controller" | "speaker"
+  /** The first line of the output of `--help`. */
   readonly description: string
   readonly flags: readonly CommandLineFlag[]
   readonly healthHost: string
@@ -55,7 +56,7 @@ export function initializeDaemon(
   args: readonly string[],
 ): DaemonFlagsLoggerAndPorts | undefined {
   if (args.some((arg) => /^--?(h|help)$/.test(arg))) {
-    console.log(`troupe ${role}: ${description}\n\nFlags (-x and --x are the same):\n${formatFlagHelp(definitions)}`)
+    console.log(`${description}\n\nFlags (-x and --x are the same):\n${formatFlagHelp(definitions)}`)
     return undefined
   }
   const parsed = parseFlags(definitions, args, process.env)

@@ -78,7 +78,11 @@ export function createControllerLeadership(
           "Run one replica, or grant get, create and update on leases of coordination.k8s.io in this namespace",
         { op: "leaderElection", reason: access.reason },
       )
-      becomeLeader(on, "this controller is active, although it does not hold the leader election Lease", {})
+      becomeLeader(
+        on,
+        "this controller is active without leader election because it cannot access the Lease. This is safe only with one replica",
+        {},
+      )
       if (!(await waitForLeaseAccess(cluster, namespace, stopping.signal, log))) return
       log.info("access to the Lease was granted; starting leader election", { op: "leaderElection", identity })
       isStandalone = false

@@ -60,7 +60,10 @@ export async function runDaemonUntilStopped(options: DaemonRunOptions): Promise<
     openPorts(options)
     const shutdown = await Promise.race([context.shutdownRequested, waitForFailure(system)])
     if (shutdown.hasFailed)
-      log.error("the daemon is exiting because its root actor failed", { op: "shutdown", error: shutdown.reason })
+      log.error("the daemon is exiting because its main internal component failed", {
+        op: "shutdown",
+        error: shutdown.reason,
+      })
     log.info("starting shutdown", { op: "shutdown", reason: shutdown.reason })
     context.setHealthHandlers([createHealthHandler(() => "the daemon is shutting down")])
     if (!shutdown.hasFailed) await options.beforeStop()

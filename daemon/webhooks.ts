@@ -62,7 +62,7 @@ export function startWebhooks(
   if (mode === "disabled") {
     log.info(
       "webhooks are disabled. The API server checks each object only against its schema and CEL rules. " +
-        "An object that passes these checks is stored even if it is invalid. Its errors appear in this log and in ConfigurationState. " +
+        "The API server can therefore accept an invalid configuration, such as overlapping IPAddressPools. Such errors appear in this log and in the ConfigurationState objects. " +
         "Without the conversion webhook, BGPPeers cannot be read or written as metallb.io/v1beta1",
       { op: "startup" },
     )

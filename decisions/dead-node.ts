@@ -114,25 +114,25 @@ export function decideWhetherNodeIsDead(evidence: DeadNodeEvidence): DeadNodeVer
 export function describeEvidenceWhetherNodeIsDead(reason: EvidenceWhetherNodeIsDead): string {
   switch (reason.rule) {
     case "silent":
-      return `the node has not answered the speakers on ${reason.to.join(", ")} for ${(reason.forMs / 1000).toFixed(1)} s`
+      return `the node has not answered reachability probes from ${reason.to.length === 1 ? "node" : "nodes"} ${reason.to.join(", ")} for ${(reason.forMs / 1000).toFixed(1)} s`
     case "answers":
       return `the node still answers reachability probes from the speaker on ${reason.to}`
     case "answers-controller":
       return "the controller can reach the node"
     case "probe-pending":
-      return "the controller is still checking whether the node responds"
+      return "the controller is waiting for the result of its own TCP probe before it declares the node dead"
     case "no-reports":
       return "no speaker reports the node as unresponsive"
     case "single-report":
-      return "only one speaker reports the node as unresponsive, and two are required"
+      return "only one speaker reports the node as unresponsive, and two are required to declare it dead"
     case "reported-late":
-      return `fewer than two speakers reported the node as unresponsive in time; the reports from ${reason.by.join(", ")} arrived late`
+      return `two speakers must report the node as unresponsive before it is declared dead, and the reports from ${reason.by.join(", ")} do not count because they arrived late`
     case "too-short":
       return `a node counts as dead only after it has been unresponsive for ${reason.afterMs / 1000} s (--dead-node-after)`
     case "others-silent":
-      return `${reason.others.join(", ")} ${reason.others.length === 1 ? "is" : "are"} unresponsive too, so the network may be partitioned`
+      return `other nodes are also unresponsive (${reason.others.join(", ")}), so the cause may be a network partition and not a dead node`
     case "lease-renewed":
-      return "the node's kubelet is still renewing its Lease"
+      return "the node's kubelet is still renewing its Lease, so the node is alive"
     case "cordoned":
       return "the node is cordoned for maintenance"
     case "node-not-ready":
@@ -140,6 +140,6 @@ export function describeEvidenceWhetherNodeIsDead(reason: EvidenceWhetherNodeIsD
     case "recent-api-outage":
       return "the API server was recently unreachable, so the speakers' reports may be stale"
     case "too-many-dead":
-      return `the controller declares at most ${reason.max} nodes dead at a time (currently dead: ${reason.dead.join(", ") || "none"})`
+      return `declaring the node dead would exceed the limit of ${reason.max} dead at a time, which is --dead-node-limit or a third of all nodes, whichever is lower (currently dead: ${reason.dead.join(", ") || "none"})`
   }
 }

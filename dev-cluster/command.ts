@@ -80,7 +80,7 @@ async function provision(cluster: DevCluster, report: (line: string) => void): P
   await cluster.apply([buildDemoDeployment(cluster.layout.nodes.length)])
   await applyDemoPoolsAndBgpPeer(cluster)
   await cluster.kubectl(["rollout", "status", "deployment/hello", "--timeout=60s"], { timeoutMs: 60_000 })
-  report("created the lab's address pools and BGP peer, and a web server on each node")
+  report("created the demo's IPAddressPools and BGPPeer, and a demo web server on each node")
 }
 
 /** Keeps the development cluster running and handles key presses until the user quits. */
@@ -182,7 +182,7 @@ const commandLine = new Command("npm run cluster --")
   .description("Run a Kubernetes cluster with Troupe, a client and a router on this machine. Needs Linux and root.")
   .option("--name <name>", "Name of the cluster. Clusters with different names can run at the same time", "cluster")
   .option("--nodes <n>", "Number of nodes, 1 to 9", "3")
-  .option("--stacked", "Run etcd and the control plane on each of the first three nodes")
+  .option("--stacked", "Run etcd and the control plane on cluster nodes 1 to 3 instead of on a separate host")
   .option("--no-troupe", "Do not install Troupe")
   .option("--script <name>", "Run a scenario unattended, and exit 0 if every step passes (available: demo)")
   .showHelpAfterError()

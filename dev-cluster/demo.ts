@@ -17,13 +17,17 @@ export async function runClusterDemo(cluster: DevCluster, report: (line: string)
   const nodes = cluster.layout.nodes.map(({ name }) => name)
   const web = await runCreateServiceDemoStep(step, cluster, createDemoService, "web")
   for (const ip of [web.ipv4, web.ipv6]) {
-    await step(`requests to ${ip} reach Pods on every node`, () => waitForHttpResponseFromEveryNode(cluster, ip))
+    await step(`check that the Pod on each node answers HTTP requests to ${ip}`, () =>
+      waitForHttpResponseFromEveryNode(cluster, ip),
+    )
   }
   const shop = await runCreateServiceDemoStep(step, cluster, createDemoService, "shop", "routed")
   for (const ip of [shop.ipv4, shop.ipv6]) {
     const prefix = `${ip}/${ip.includes(":") ? 128 : 32}`
     await step(`the router has ${prefix} from`, () => actions.waitForBgpRoute(cluster, prefix, nodes))
-    await step(`curl ${ip} from the client, through the router`, () => actions.waitForHttpResponse(cluster, ip))
+    await step(`check that ${ip} answers an HTTP request sent through the demo's BGP router`, () =>
+      actions.waitForHttpResponse(cluster, ip),
+    )
   }
   await runRollingRestart(cluster, step, [web.ipv4, web.ipv6, shop.ipv4])
   await runPowerLoss(cluster, step, web.ipv4)

@@ -33,7 +33,7 @@ export function combineSuccessiveDiagnoses(
     ...later,
     warnings: [
       ...later.warnings,
-      `the checks were repeated, and an earlier attempt found a failure: ${earlier.reason}`,
+      `the last run of the checks found no failure, but an earlier run did: ${earlier.reason}`,
     ],
   }
 }

@@ -68,7 +68,7 @@ export function diagnoseServiceReachability(input: ServiceDiagnosisInput): Servi
   if (finding !== undefined) {
     const isComplete =
       summarizeDiagnosticChecks(checks.slice(0, failedAt)).unknown.length === 0 && hasAllAnswers(input, plan)
-    return { ...common, ...toCauseFields(service.key, finding, isComplete) }
+    return { ...common, ...toCauseFields(finding, isComplete) }
   }
   return omitUndefined({
     ...common,
@@ -123,13 +123,13 @@ const hasAllAnswers = (input: ServiceDiagnosisInput, { probeNames }: DiagnosisPr
  * Builds the fields of a diagnosis that describe the cause, from the finding of the first failed check. If an earlier check or a
  * network probe did not complete, the cause is only `probable`, because the real cause may have been missed.
  */
-function toCauseFields(service: string, finding: DiagnosisFinding, isComplete: boolean) {
+function toCauseFields(finding: DiagnosisFinding, isComplete: boolean) {
   const { cause, certainty = "certain", evidence = [], candidates = [], fix, commands = [] } = finding
   const caveat = isComplete ? [] : ["Some checks did not complete, so the failure may have another cause."]
   const sanitize = ({ text, run }: DiagnosisAdvice): DiagnosisAdvice =>
     omitUndefined({ text: text && toSingleLine(text), run: run && toSingleLine(run) })
   return {
-    line: toSingleLine(formatServiceFailureSummary(service, finding)),
+    line: toSingleLine(formatServiceFailureSummary(finding)),
     cause,
     reason: toSingleLine(finding.reason),
     certainty: isComplete ? certainty : "probable",
@@ -163,7 +163,8 @@ function formatOutcomeLine(
   warnings: number,
 ): string {
   const { key, ports } = input.service
-  if (summary.state !== "works") return `${key} was not fully tested: ${formatList(summary.unknown, 2)}`
+  if (summary.state !== "works")
+    return `${key} was not fully tested for reachability because ${formatList(summary.unknown, 2)}`
   const announces = `${formatList(announcers)} ${selectSingularOrPlural(announcers, "announces", "announce")} ${formatList(listServiceAddresses(input))}`
   const open = ports.filter(({ protocol, port }) =>
     checks.some(
@@ -177,5 +178,5 @@ function formatOutcomeLine(
       : `, and ${formatPorts(open)} ${selectSingularOrPlural(open, "accepts", "accept")} connections`
   const verdict = open.length === 0 ? `${key} passed all checks that could be run` : `${key} works`
   const warned = warnings === 0 ? "" : ` now, with ${pluralize(warnings, "warning")}`
-  return `${verdict}${warned}: ${announces}${accepts}. Cannot be tested from here: ${summary.untestable.join("; ")}.`
+  return `${verdict}${warned}: ${announces}${accepts}. Troupe cannot test the following from inside the cluster: ${summary.untestable.join("; ")}.`
 }

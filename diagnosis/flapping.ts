@@ -62,12 +62,14 @@ export function findCompetingStatusWriter(input: ServiceDiagnosisInput): Diagnos
   if (manager === undefined) return undefined
   return {
     cause: "other-load-balancer",
-    effect: "has no stable address",
+    effect: `${service.key} has no stable address`,
     reason: `${describeFieldManager(manager)} also writes status.loadBalancer`,
     measured: series === undefined ? `${formatList(listServiceAddresses(input))} is in no pool` : describe(series),
     fix: [
       { text: "Disable the other load balancer. For k3s, start the servers with --disable=servicelb" },
-      { text: "Or separate the two load balancers with spec.loadBalancerClass" },
+      {
+        text: "To keep both Troupe and the other load balancer, assign each Service to one of them with spec.loadBalancerClass",
+      },
     ],
     commands: [
       { run: `kubectl -n ${service.namespace} get service ${service.name} --watch --show-managed-fields -o yaml` },
@@ -85,7 +87,7 @@ export const checkAnnouncementFlapping = (input: ServiceDiagnosisInput): readonl
         {
           cause: "announcement-flaps",
           certainty: "probable",
-          effect: `is unstable at ${formatList(listServiceAddresses(input))}`,
+          effect: `${input.service.key} is unstable at ${formatList(listServiceAddresses(input))}`,
           reason: "the Service's announcement is repeatedly withdrawn or moved",
           measured: describe(series),
           candidates: [

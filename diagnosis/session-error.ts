@@ -32,10 +32,11 @@ interface FailedSession {
 
 /** Builds the summary line for a Service whose BGP session is down. The cause is derived from the session's last error. */
 export const summarizeBgpSessionDown = (
+  service: string,
   addresses: readonly string[],
   session: FailedSession,
 ): ServiceFailureSummary => ({
-  effect: describeUnreachableAddresses(addresses),
+  effect: describeUnreachableAddresses(service, addresses),
   reason: describeBgpSessionDown(session, classifyBgpNotification(session) ?? classifyBgpConnectionError(session)),
 })
 
@@ -90,7 +91,7 @@ export function classifyBgpConnectionError({
     return {
       cause: "bgp-refused-by-router",
       certainty: "probable",
-      reason: "the router closes the connection",
+      reason: "the router closes or resets the speaker's TCP connection",
     }
   return { cause: "bgp-session-down", certainty: "probable", reason: "" }
 }

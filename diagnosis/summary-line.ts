@@ -8,23 +8,32 @@ export interface ServiceFailureSummary {
 
 /** Describes ARP or NDP replies that get lost. `isCertain` is true if the announcing node has confirmed that it sent them. */
 export const summarizeArpNdpRepliesLostInTransit = (
+  service: string,
   address: string,
   leader: string,
   isCertain: boolean,
 ): ServiceFailureSummary => ({
-  effect: `does not answer at ${address}`,
+  effect: `${service} is unreachable at ${address}`,
   reason: `the ${getNeighborProtocol(address)} replies from ${leader} are ${isCertain ? "" : "probably "}lost in transit`,
 })
 
 /** Describes ARP or NDP requests that do not reach the announcing node. */
-export const summarizeArpNdpRequestsLostInTransit = (address: string, leader: string): ServiceFailureSummary => ({
-  effect: `does not answer at ${address}`,
+export const summarizeArpNdpRequestsLostInTransit = (
+  service: string,
+  address: string,
+  leader: string,
+): ServiceFailureSummary => ({
+  effect: `${service} is unreachable at ${address}`,
   reason: `the ${getNeighborProtocol(address)} requests to ${leader} are lost in transit`,
 })
 
 /** Summarizes the failure in which the announcing node, `leader`, receives ARP or NDP requests but does not answer them. */
-export const summarizeMissingArpNdpReply = (address: string, leader: string): ServiceFailureSummary => ({
-  effect: `does not answer at ${address}`,
+export const summarizeMissingArpNdpReply = (
+  service: string,
+  address: string,
+  leader: string,
+): ServiceFailureSummary => ({
+  effect: `${service} is unreachable at ${address}`,
   reason: `${leader} receives the ${getNeighborProtocol(address)} requests but does not answer them`,
 })
 
@@ -32,5 +41,4 @@ export const summarizeMissingArpNdpReply = (address: string, leader: string): Se
 export const getNeighborProtocol = (address: string): "ARP" | "NDP" => (address.includes(":") ? "NDP" : "ARP")
 
 /** Formats the summary line of a broken Service. */
-export const formatServiceFailureSummary = (service: string, { effect, reason }: ServiceFailureSummary): string =>
-  `${service} ${effect}: ${reason}`
+export const formatServiceFailureSummary = ({ effect, reason }: ServiceFailureSummary): string => `${effect}: ${reason}`

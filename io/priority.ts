@@ -71,7 +71,11 @@ export class RealTimePriorityController {
     }
     const [policy, priority] = isRealTime ? [schedulingPolicy.roundRobin, 1] : [schedulingPolicy.ordinary, 0]
     const result = setThreadSchedulingPolicy(0, policy, Uint8Array.of(priority, 0, 0, 0))
-    if (result < 0) return toSyscallFailure("cannot switch a thread between real-time and ordinary scheduling", result)
+    if (result < 0)
+      return toSyscallFailure(
+        "cannot turn real-time scheduling on or off for a packet-handling thread, so it keeps its current priority",
+        result,
+      )
     this.#isRealTime = isRealTime
     return syscallSuccess
   }

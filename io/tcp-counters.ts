@@ -37,7 +37,7 @@ const meanings = {
       "TCPMD5NotFound",
       "The peer sent no MD5 signature. Either the peer has no password for this node, or it refused the connection",
     ],
-    ["TCPMD5Unexpected", "An MD5 signature arrived on a connection that has no password"],
+    ["TCPMD5Unexpected", "A peer sent a TCP MD5 signature, but this node has no password for that peer's connection"],
   ],
   ao: [
     ["TCPAOBad", "The TCP-AO signature was wrong, so the keys differ"],
@@ -70,9 +70,9 @@ export function explainTcpConnectTimeout(
   if (increases.length > 0) return increases.join("; ")
   const hints = [
     ...(signed === undefined ? [] : [`a wrong or missing ${signed === "md5" ? "password" : "key"} on either side`]),
-    ...(minimumTtl === undefined ? [] : ["that only one side uses TTL security"]),
+    ...(minimumTtl === undefined ? [] : ["TTL security that is enabled on only one side"]),
   ]
   if (hints.length === 0) return undefined
   const names = relevant.map(([name]) => name).join(", ")
-  return `the cause may be ${hints.join(", or ")}. Check the kernel's drop counters ${names} on the peer, because they did not rise on this host`
+  return `the connection timeout may be caused by ${hints.join(", or ")}. To confirm, check whether the peer's kernel counts dropped segments in ${names}. This host counted none`
 }

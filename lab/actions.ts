@@ -78,7 +78,7 @@ async function readServiceAddresses(lab: TestLab, name: string): Promise<readonl
 
 /** Waits until an HTTP request from the lab's client to `ip` succeeds, and returns the response body. */
 export function waitForHttpResponse(lab: TestLabOrDevCluster, ip: string, limitMs = 30_000): Promise<string> {
-  return pollUntil(`waiting for an answer from ${ip}`, limitMs, async () => {
+  return pollUntil(`waiting for an HTTP response from ${ip}`, limitMs, async () => {
     const fetched = await getClient(lab).request(ip, 0.5)
     return fetched.ok ? fetched.text : undefined
   })

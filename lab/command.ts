@@ -56,7 +56,7 @@ export async function runTestLabCommand(options: TestLabOptions): Promise<number
       ? ["This is a simulated network, without BGP and HTTP.", `For real packets, ${advice}.`]
       : lab.hasRouter
         ? []
-        : ["BGP is off because it needs BIRD. On Debian, install bird2."]
+        : ["The test lab has no BGP router. To get one, install BIRD (Debian: bird2)."]
   try {
     for (const notice of notices) report(notice)
     if (options.script === "demo")
@@ -93,7 +93,9 @@ async function prepareNetwork({ network, bgp }: TestLabOptions): Promise<string 
   if (access.kind === "user-namespace") restartThisProcessInUserNamespace()
   if (access.kind !== "unavailable") return undefined
   if (network === "real")
-    throw new UserError(`Cannot create network namespaces. To use a real network, ${access.advice}.`)
+    throw new UserError(
+      `Cannot create the network namespaces that --network real needs. To fix this, ${access.advice}.`,
+    )
   return access.advice
 }
 
@@ -109,7 +111,7 @@ async function runWithPage<T>(lab: TestLab, use: (page: string) => Promise<T>): 
   let page: Promise<void> = Promise.resolve()
   const line = await new Promise<string>((resolve) => {
     page = runDashboard(options, (address) => resolve(`Web page: ${address}`), closed.signal).catch((error: Error) =>
-      resolve(`The web page is unavailable: ${error.message}`),
+      resolve(`Cannot serve the web dashboard: ${error.message}`),
     )
   })
   try {

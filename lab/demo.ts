@@ -61,7 +61,7 @@ export async function runTestLabDemo(lab: TestLab, report: (line: string) => voi
   await runRequestSteps(lab, step, web, " again")
   if (router !== undefined) await runRequestSteps(lab, step, router.shop, ": its routes are kept")
 
-  await step(`the speaker on ${leader} restarts and answers ARP again`, async () => {
+  await step(`restart the speaker on ${leader} and wait until it answers ARP again`, async () => {
     lab.startSpeaker(leader)
     return actions.waitForArpReply(lab, web.ipv4, { not: successor })
   })
@@ -109,24 +109,28 @@ async function runBgpSteps(lab: TestLab, step: DemoStepRunner, victim: string) {
 
   const readEvents = watchRouterLog(lab.layout, prefixes)
   const waitForGracefulRestarts = (restarts: number): Promise<string> =>
-    pollUntil("waiting for the router to see the session restart gracefully", 30_000, async () => {
-      const observed = readEvents()
-      if (observed.changes.length > 0)
-        throw new UserError(`the router logged unexpected route changes: ${observed.changes.join("; ")}`)
-      return (
-        observed.restarts >= restarts &&
-        `${observed.restarts} graceful restart${restarts === 1 ? "" : "s"}, 0 route changes`
-      )
-    })
+    pollUntil(
+      "waiting for the router to log a graceful restart of its BGP session to the crashed speaker",
+      30_000,
+      async () => {
+        const observed = readEvents()
+        if (observed.changes.length > 0)
+          throw new UserError(`the router logged unexpected route changes: ${observed.changes.join("; ")}`)
+        return (
+          observed.restarts >= restarts &&
+          `the router logged ${observed.restarts} graceful restart${restarts === 1 ? "" : "s"} and no route changes`
+        )
+      },
+    )
   // With the native BGP backend, each crash causes one graceful restart. With FRR it causes none, because FRR keeps the sessions
   // up while the speaker is down.
   const restartsPerCrash = lab.bgp === "native" ? 1 : 0
   const victims = [
-    ["the BGP session's actor", "/speaker/bgp/router"],
-    ["the BGP supervisor", "/speaker/bgp"],
+    ["the BGP session handler", "/speaker/bgp/router"],
+    ["the whole BGP component", "/speaker/bgp"],
   ] as const
   for (const [at, [description, path]] of victims.slice(1 - restartsPerCrash).entries()) {
-    await step(`BGP routes survive a crash of ${description} on ${victim}`, async () => {
+    await step(`crash ${description} on ${victim} and check that the router keeps the routes`, async () => {
       await killActor(getTestLabDebugSocketPath(lab.layout, victim), path)
       return waitForGracefulRestarts((at + 1) * restartsPerCrash)
     })
@@ -138,14 +142,14 @@ async function runBgpSteps(lab: TestLab, step: DemoStepRunner, victim: string) {
      * prove that BIRD's log would have shown a route change.
      */
     async end(): Promise<void> {
-      await step("BGP routes survived all actor and speaker crashes", () =>
+      await step("BGP routes survived all crashes of the speaker and its components", () =>
         waitForGracefulRestarts(3 * restartsPerCrash),
       )
       for (const prefix of prefixes)
         await step(`the router still routes ${prefix} to the nodes`, () => actions.waitForBgpRoute(lab, prefix, names))
-      await step("routes are withdrawn when Service shop is deleted", async () => {
+      await step('delete the Service "shop" and check that its BGP routes are withdrawn', async () => {
         await lab.kube.remove(buildTestLabServiceManifest("shop"))
-        return pollUntil("waiting for the router to drop the routes", 30_000, async () => {
+        return pollUntil("waiting for the router to remove the BGP routes of the deleted Service", 30_000, async () => {
           const removed = readEvents().changes.filter((change) => change.includes("> removed "))
           return removed.length === names.length * prefixes.length && `${removed.length} routes removed`
         })

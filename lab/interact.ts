@@ -69,7 +69,7 @@ async function printChanges(lab: TestLab, stopped: AbortSignal): Promise<void> {
 
 const keyHelp = [
   "k    Kill the speaker that announces Service web. Press r to restart it.",
-  "a    Crash a random actor. Its supervisor restarts it.",
+  "a    Crash a random component inside a speaker. It restarts by itself.",
   "s    Add a Service. Press d to delete the last added Service.",
 ]
 
@@ -84,7 +84,7 @@ function defineKeys(lab: TestLab, added: string[]): Readonly<Record<string, Keyb
         const killedMs = performance.now()
         await lab.processes.kill(leader)
         if (!lab.layout.nodes.some(({ name }) => lab.processes.isRunning(name)))
-          return `Killed the speaker on ${leader}. None is left. Press r to restart them all.`
+          return `Killed the last running speaker, on ${leader}. Press r to restart all speakers.`
         const successor = await actions.waitForArpReply(lab, ip, { not: leader })
         const durationMs = Math.round(performance.now() - killedMs)
         return `Killed the speaker on ${leader}. Failover to ${successor} took ${durationMs} ms.`
@@ -109,7 +109,7 @@ function defineKeys(lab: TestLab, added: string[]): Readonly<Record<string, Keyb
         const socket = getTestLabDebugSocketPath(lab.layout, node.name)
         const path = pick(listActorPaths((await fetchActorTree(socket)).tree)) ?? "/speaker"
         await killActor(socket, path)
-        return `Crashed the actor ${path} on ${node.name}. It restarts automatically.`
+        return `Crashed the component ${path} on ${node.name}. It restarts by itself.`
       },
     },
     s: {

@@ -210,7 +210,7 @@ function defineNodeAgent(layout: TestLabLayout, node: string): SupervisedProgram
  */
 export function getTestLabNode(layout: TestLabLayout, node: string): TestLabLayout["nodes"][number] {
   const host = layout.nodes.find(({ name }) => name === node)
-  if (!host) throw new Error(`no node named ${node} in the lab`)
+  if (!host) throw new Error(`the test lab has no node named ${node}`)
   return host
 }
 

@@ -17,12 +17,13 @@ import { describeSystemError } from "../common/output.ts"
  * @throws {UserError} naming the missing program or capability.
  */
 export async function checkTestLabPrerequisites(): Promise<void> {
-  if (process.platform !== "linux") throw new UserError("The lab needs Linux, because it uses network namespaces.")
+  if (process.platform !== "linux") throw new UserError("The test lab needs Linux, because it uses network namespaces.")
   for (const [program, debianPackage] of Object.entries({ ip: "iproute2", curl: "curl" }))
     if (!(await isProgramInstalled(program)))
-      throw new UserError(`The lab needs the program ${program}. Install the package ${debianPackage}.`)
+      throw new UserError(`The test lab needs the program ${program}. Install the package ${debianPackage}.`)
   const missing = listMissingLinuxCapabilities()
-  if (missing.length > 0) throw new UserError(`The lab needs ${missing.join(", ")}. Run it as root.`)
+  if (missing.length > 0)
+    throw new UserError(`The test lab lacks the Linux capabilities ${missing.join(", ")}. Run it as root to get them.`)
 }
 
 /** Lists the capabilities that network namespaces need and this process lacks. Linux only. */
@@ -50,7 +51,9 @@ export async function acquireTestLabLock(lab: TestLabLayout): Promise<void> {
     )
   const owner = readTestLabProcessId(lab.name)
   if (owner !== undefined) {
-    throw new UserError(`The lab ${lab.name} is already running (process ${owner}). Stop it, or choose another --name.`)
+    throw new UserError(
+      `A test lab named ${lab.name} is already running (process ${owner}). Stop it, or choose another --name.`,
+    )
   }
   await tearDownTestLab(lab)
   try {
@@ -60,7 +63,7 @@ export async function acquireTestLabLock(lab: TestLabLayout): Promise<void> {
     })
   } catch (error) {
     const code = (error as NodeJS.ErrnoException).code
-    if (code === "EEXIST") throw new UserError(`The lab ${lab.name} is already starting.`)
+    if (code === "EEXIST") throw new UserError(`A test lab named ${lab.name} is already starting.`)
     throw new UserError(`cannot create the directory ${lab.directory}: ${code}`)
   }
 }

@@ -155,7 +155,7 @@ export class ActorInstance extends NactActor implements ActorRunQueueEntry {
     if (!this.#isInFlight) return this.#unwind()
     if (before === "starting") this.abortStart()
     this.#cancelTimeout = this.kernel.environment.timers.after(this.spec.shutdownMs, () => {
-      this.kernel.log.warn("an actor is still busy after its shutdown timeout", {
+      this.kernel.log.warn("an internal component did not finish its work in time and is stopped anyway", {
         actor: this.location,
       })
       this.#isInFlight = false
@@ -290,7 +290,7 @@ export class ActorInstance extends NactActor implements ActorRunQueueEntry {
   #onFailed(error: unknown): void {
     const isLate = this.isEnding
     if (isLate)
-      this.kernel.log.warn("an actor failed while it was stopping", {
+      this.kernel.log.warn("an internal component failed while it was stopping", {
         actor: this.location,
         error: formatThrownError(error),
       })
@@ -320,7 +320,9 @@ export class ActorInstance extends NactActor implements ActorRunQueueEntry {
       const done: unknown = actor.stop(this.#state, this.context)
       if (!isPromise(done)) return this.#finishExit()
       this.#cancelTimeout = this.kernel.environment.timers.after(this.getStopTimeoutMs(), () => {
-        this.kernel.log.warn("an actor exceeded its stop timeout and is treated as stopped", { actor: this.location })
+        this.kernel.log.warn("an internal component did not finish its cleanup in time and is treated as stopped", {
+          actor: this.location,
+        })
         this.#finishExit()
       })
       done.then(

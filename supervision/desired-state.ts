@@ -5,7 +5,8 @@ import type { ActorContext } from "./actor.ts"
 import type { ActorRef } from "./reference.ts"
 
 /*
- * Desired state by key. The owner keeps a `ReplicatedDesiredStateMap` and sends its updates; each recipient applies them to a `DesiredStateMapReplica`.
+ * Desired state by key. The owner keeps the state in a `ReplicatedDesiredStateMap` and sends every change to the actors that
+ * need the state. Each of them applies these updates to its own copy, a `DesiredStateMapReplica`.
  * An update carries only the keys that changed. The full state is sent first, after a restart, and after a gap.
  *
  *   owner ── full v1 ── v1→v2 ── (v2→v3 is lost) ── v3→v4 ──►  replica

@@ -65,10 +65,12 @@ export class ChildSupervisor {
   add(spec: ChildActorSpecWithDefaults): ActorInstance {
     const { location, kernel } = this.#owner
     const path = `${location}/${spec.id}`
-    if (spec.id === "") throw new Error(`actor ${location} cannot start a child with an empty ID`)
+    if (spec.id === "")
+      throw new Error(`internal error: component ${location} cannot start a subcomponent with an empty ID`)
     if (this.#onStopped !== undefined || this.#owner.phase === "dead")
-      throw new Error(`actor ${path} cannot start because its parent is stopping`)
-    if (this.#children.has(spec.id) || kernel.isTaken(path)) throw new Error(`actor ${path} already exists`)
+      throw new Error(`internal error: cannot start component ${path} inside ${location}, which is stopping`)
+    if (this.#children.has(spec.id) || kernel.isTaken(path))
+      throw new Error(`internal error: component ${path} already exists`)
     const cell = this.#create(spec)
     cell.predecessor = this.#leavingById.get(spec.id)
     this.#children.set(spec.id, {

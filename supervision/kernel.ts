@@ -90,7 +90,7 @@ export class ActorRuntime {
     const tree = findNact(name)
     if (tree === undefined)
       throw new Error(
-        `internal error: the actor library nact cannot find the actor system ${name} that it just started`,
+        `internal error: thread ${options.thread} cannot start because its messaging library (nact) failed to initialize`,
       )
     this.tree = tree
     this.nact = new ActorLibraryAdapter(this)
@@ -207,7 +207,7 @@ export class ActorRuntime {
           path: to.path,
           uid: to.uid,
           reason: "gone",
-          error: "the request was abandoned because the requesting actor stopped before the reply arrived",
+          error: `the internal component ${from} stopped while it was waiting for a reply from ${to.path}`,
         })
       this.#asks.set(uid, (reply) => settle(ok(reply as R)))
       pending.add(abandon)

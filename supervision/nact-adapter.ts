@@ -114,7 +114,9 @@ export class ActorLibraryAdapter {
       query: (message, timeoutMs) => this.query(to, message, timeoutMs),
       stop: () => void this.#kernel.kill(to.path, "stopped"),
       assertNotStopped() {
-        throw new Error(`cannot spawn a child of the actor ${to.path}, which has exited or runs in another thread`)
+        throw new Error(
+          `internal error: cannot start a subcomponent of ${to.path}, which has exited or runs in another thread`,
+        )
       },
     }
   }

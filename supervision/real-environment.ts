@@ -59,12 +59,12 @@ function createSecureRandom(): RandomNumberSource {
 }
 
 const createUnsupportedError = (message: string) => err({ code: "ENOSYS", message })
-const unavailable = createUnsupportedError("packet sockets are not available to this actor")
+const unavailable = createUnsupportedError("internal error: this thread was started without support for packet sockets")
 const noPackets: PacketSocketApi = {
   interfaces: () => unavailable,
   watchInterfaces: () => unavailable,
   open: () => unavailable,
 }
 const noDatagrams: DatagramSocketApi = {
-  open: () => createUnsupportedError("datagram sockets are not available to this actor"),
+  open: () => createUnsupportedError("internal error: this thread was started without support for BFD's UDP sockets"),
 }

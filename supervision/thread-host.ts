@@ -165,7 +165,11 @@ class ThreadHost {
       post: (batch) => worker.postMessage(batch, []),
       control: (message) => this.#onControl(message),
       snapshot: () =>
-        Promise.reject(new Error("a worker thread cannot request a snapshot of the actors in its parent thread")),
+        Promise.reject(
+          new Error(
+            `internal error: worker thread "${id}" is not allowed to query the status of the thread that started it`,
+          ),
+        ),
     })
     this.link = link
     this.#kernel.threads.set(cell.location, link)
@@ -295,7 +299,9 @@ class ThreadHost {
     this.#cancelTimer = timers.after(nextMs - nowMs, () => {
       this.#silentMs += everyMs
       if (this.#silentMs < this.#silentLimitMs) return this.#ping()
-      this.terminate(`the worker thread did not answer pings for ${this.#silentMs} ms`)
+      this.terminate(
+        `the worker thread "${this.#thread.id}" was terminated because it did not respond for ${this.#silentMs} ms`,
+      )
     })
   }
 

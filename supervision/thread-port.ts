@@ -140,7 +140,7 @@ export class WorkerThreadChannelEndpoint implements InterThreadChannel {
       this.#credit++
       this.#options.kernel.deadLetter(envelope.to, envelope.message, "not-cloneable")
       this.#options.kernel.log.error(
-        "dropped a message to an actor in another thread because it cannot be serialized",
+        "internal error: a message between two threads of this process was lost because it cannot be serialized",
         {
           to: envelope.to.path,
           error: String(error),

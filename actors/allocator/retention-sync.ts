@@ -161,7 +161,7 @@ export class RetainedServiceIpsConfigMapSyncer {
       if (this.#isStale) return
       if (!result.ok)
         return this.#fail(
-          "cannot save which addresses are retained for which Services, so a controller restart may lose these records",
+          "cannot save the ConfigMap that reserves each Service's addresses in case the Service is recreated (--address-retention), so a controller restart may lose these reservations",
           result.error,
         )
       this.#stored = { data, resourceVersion: result.value }

@@ -103,7 +103,7 @@ async function fetchPendingWrite(
   // If the status writer actor does not reply, it is unknown whether a write is pending. Crash, so that the reconcile repeats.
   if (!reply.ok)
     throw new Error(
-      `cannot check for a pending status update of Service ${key} because the status writer actor did not reply`,
+      `internal error: the component that writes Service statuses did not reply, so the controller will process Service ${key} again`,
     )
   const pendingWrite = reply.value
   if (pendingWrite === undefined || isServiceStatusWritePending(pendingWrite, facts)) return pendingWrite
@@ -316,6 +316,6 @@ const buildOverwrittenEvent = (manager: string) =>
 function getPoolRef({ refs }: ActiveAddressPools, name: string) {
   const found = refs.get(name)
   if (found === undefined)
-    throw new Error(`cannot allocate an address because the actor that manages pool ${name} does not exist`)
+    throw new Error(`internal error: the component that allocates addresses from IPAddressPool ${name} is not running`)
   return found
 }

@@ -354,7 +354,7 @@ function logJoinBlocker(
   const missing = describeGossipJoinBlocker(state)
   if (missing === undefined) return
   if (missing !== lastLogged)
-    log.warn(`this speaker has not fully joined the gossip cluster and is ${missing}`, {
+    log.warn(`this speaker has not fully joined the gossip cluster because ${missing}`, {
       op: "memberDiscovery",
     })
   timers.set("joining", joinWarningDelayMs, { kind: "joining-due", lastLogged: missing })

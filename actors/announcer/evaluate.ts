@@ -142,9 +142,10 @@ function logElection(
 ): void {
   if (now === undefined || (before?.kind === now.kind && (now.kind === "on" || isDeepStrictEqual(before, now)))) return
   if (now.kind === "on")
-    return log.info("the election-policy annotations of L2Advertisements now apply when announcing nodes are chosen", {
-      event: "electionPolicies",
-    })
+    return log.info(
+      "all speakers support the troupe.dev/election-policy annotation of L2Advertisements and use fast failover, so the annotation now decides which node announces an address",
+      { event: "electionPolicies" },
+    )
   log.warn(
     "the election-policy annotations of L2Advertisements are ignored, so announcing nodes are chosen by hash, as in MetalLB",
     {

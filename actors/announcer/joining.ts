@@ -14,8 +14,8 @@ interface JoinState {
 const maxNamed = 5
 
 /**
- * Describes what this speaker is waiting for before it can join the other speakers in gossip. The text starts with
- * "waiting for". Returns undefined if the speaker has joined, or if gossip is off.
+ * Describes why this speaker has not joined the other speakers in gossip yet. The text is a clause that can follow
+ * "because". Returns undefined if the speaker has joined, or if gossip is off.
  */
 export function describeGossipJoinBlocker({ config, facts, configuration, members }: JoinState): string | undefined {
   const { speakerAddresses, membership } = members
@@ -23,15 +23,15 @@ export function describeGossipJoinBlocker({ config, facts, configuration, member
   if (!facts.isSynced || speakerAddresses === undefined) {
     const { connected = true, reason } = facts.connection ?? {}
     return connected
-      ? "waiting for the initial sync with the API server"
-      : `waiting for a connection to the API server (${reason})`
+      ? "the speaker's initial sync with the API server has not finished"
+      : `the speaker has no connection to the API server (${reason})`
   }
-  if (configuration.snapshot === undefined) return "waiting for a valid configuration"
-  if (speakerAddresses.length === 0) return "waiting for the IP addresses of the speaker Pods"
-  if (membership.received === undefined) return "waiting for the local gossip thread to start"
+  if (configuration.snapshot === undefined) return "no valid configuration has been loaded"
+  if (speakerAddresses.length === 0) return "the IP addresses of the speaker Pods are not known"
+  if (membership.received === undefined) return "the local gossip thread has not started"
   const joined = new Set(membership.received.map(({ address }) => address))
   const silent = speakerAddresses.filter((address) => !joined.has(address))
   if (silent.length === 0) return undefined
   const more = silent.length > maxNamed ? [`${silent.length - maxNamed} more`] : []
-  return `waiting for a reply from ${[...silent.slice(0, maxNamed), ...more].join(", ")}`
+  return `no gossip reply has arrived from the speakers at ${[...silent.slice(0, maxNamed), ...more].join(", ")}`
 }

@@ -143,7 +143,7 @@ export function decideFastFailoverState(
   if (byName.size === 0) return { off: "gossip is starting" }
   const sendsHeartbeats = ({ nodeMeta }: GossipMember) => nodeMeta !== undefined && nodeMeta.isLivenessOff !== true
   const other = byName.values().find((member) => isLiveGossipMember(member) && !sendsHeartbeats(member))
-  return other === undefined ? "on" : { off: `node ${other.name} does not send heartbeats` }
+  return other === undefined ? "on" : { off: `node ${other.name} has no fast failover` }
 }
 
 /**

@@ -89,7 +89,7 @@ export interface SpeakerStatus extends BgpPeeringStatus {
   readonly connection?: { readonly connected: boolean; readonly reason: string }
   readonly configuration: ConfigurationStatus
   readonly gossip: "off" | "unknown" | GossipStatus
-  /** The reason why this speaker has not joined the gossip cluster, as "waiting for …". Absent if it has, or if gossip is off. */
+  /** The reason why this speaker has not joined the gossip cluster. Absent if it has, or if gossip is off. */
   readonly missingToJoin?: string
   /** The names of this node's interfaces. */
   readonly interfaces: readonly string[]

@@ -76,7 +76,7 @@ export function logSplitBrainWithdrawals(
   for (const ip of yielded.difference(before.yielded)) {
     const { node, epoch } = report?.conflicts.find((conflict) => conflict.ip === ip) ?? {}
     log.warn(
-      "this node stops announcing the address because the split-brain witness shows a newer claim by another node",
+      "this node stops announcing the address to end a split brain: Redis (--witness) shows that another node started announcing it more recently",
       {
         event: "witnessYield",
         ip,
@@ -86,7 +86,7 @@ export function logSplitBrainWithdrawals(
     )
   }
   for (const ip of before.yielded.difference(yielded)) {
-    log.info("the split-brain witness (Redis) no longer prevents this node from announcing the address", {
+    log.info("this node may again announce the address that it withdrew when Redis (--witness) showed a split brain", {
       event: "witnessResume",
       ip,
     })

@@ -85,9 +85,9 @@ export function describeBfdState({ state, diagnostic: code, remote, settings }: 
     return `${describeBfdDiagnostic(code)} (the peer reports "${describeBfdDiagnostic(remote.diagnostic)}")`
   }
   if (code !== bfdDiagnostics.none) return describeBfdDiagnostic(code)
-  if (remote !== undefined) return "the peer sends BFD packets but has not acknowledged this node's yet"
+  if (remote !== undefined) return "the peer sends BFD packets but acknowledges none from this node yet"
   return settings.passive
-    ? "the session is passive and waits for the peer's first packet"
+    ? "BFD is in passive mode and waits for the peer's first packet"
     : "no BFD packet has arrived from the peer yet"
 }
 

@@ -250,7 +250,7 @@ function logSuspicion(
   const rule = verdict.reasons.at(-1)?.rule
   if (rule === undefined || rule === "probe-pending" || rule === loggedRules.get(node)) return
   loggedRules.set(node, rule)
-  context.log.info("a node is reported as unresponsive but is not declared dead", {
+  context.log.info("a speaker reports a node as unresponsive, but the conditions for declaring it dead are not met", {
     event: "nodeSuspected",
     node,
     reason: describeVerdict(verdict),
@@ -347,7 +347,7 @@ const describeVerdict = ({ reasons }: DeadNodeVerdict): string =>
  */
 function recordEvents({ dead, nodesWithEvent, config }: DeadNodesState): void {
   const consequence = config.shouldFence
-    ? "The node's Pods no longer receive requests."
+    ? "Troupe marks the node's Pods not ready, so that Services stop sending traffic to them."
     : "With --dead-node-endpoints=report, requests are still sent to the node's Pods until Kubernetes marks the node NotReady."
   for (const [node, verdict] of dead) {
     if (nodesWithEvent.has(node)) continue
@@ -370,7 +370,10 @@ function markAlive(
   const reason = describeVerdict(verdict)
   // Kubernetes now treats the node as NotReady. Leave its Pods marked not ready until the node recovers.
   if (verdict.reasons.some(({ rule }) => rule === "node-not-ready")) {
-    context.log.info("Kubernetes has marked the dead node as not ready", { event: "nodeDead", node })
+    context.log.info(
+      "a node that this controller declared dead is now also NotReady in Kubernetes, which handles the failure from now on",
+      { event: "nodeDead", node },
+    )
     return
   }
   state.returns++

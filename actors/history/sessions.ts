@@ -10,13 +10,14 @@ export function buildBgpSessionHistoryEntries(
 ): readonly EventHistoryEntry[] {
   const known = new Map(before.map((session) => [session.name, session]))
   const entries: EventHistoryEntry[] = []
-  for (const { name: peer, address, state, sinceMs, prefixesSent, lastError = "the session is reconnecting" } of now) {
+  for (const { name: peer, address, state, sinceMs, prefixesSent, lastError } of now) {
     const earlier = known.get(peer)
     known.delete(peer)
     const [wasUp, isUp] = [earlier?.state === "established", state === "established"]
     // If the session is up in both status reports, a changed `sinceMs` means that it went down and came back up between them.
     const wasLost = wasUp && (!isUp || earlier?.sinceMs !== sinceMs)
-    if (wasLost) entries.push({ peer, address, atMs: sinceMs, type: "session-down", reason: lastError })
+    const lossReason = lastError ?? "the speaker is reconnecting to the BGP peer"
+    if (wasLost) entries.push({ peer, address, atMs: sinceMs, type: "session-down", reason: lossReason })
     if (isUp && (!wasUp || wasLost)) entries.push({ peer, address, atMs: sinceMs, type: "session-up" })
     if (isUp && prefixesSent !== (wasLost ? 0 : (earlier?.prefixesSent ?? 0)))
       entries.push({ peer, address, atMs, type: "routes-sent", routes: prefixesSent })

@@ -63,10 +63,10 @@ export function logServiceIpOwnershipEvent(
       return log.info("another node has taken over an address from this node", fields)
     }
     case "paused":
-      return log.debug("the layer 2 thread stalled, so speakers that missed heartbeats get more time to answer", {
-        lateMs: event.lateMs,
-        ...logFields,
-      })
+      return log.debug(
+        "this speaker's layer 2 thread stalled and may have missed heartbeat replies, so it waits longer before it considers another speaker failed",
+        { lateMs: event.lateMs, ...logFields },
+      )
     default:
       return event satisfies never
   }

@@ -32,11 +32,10 @@ export function reportServiceProblemsIfDue(
   const findings = allProblems.slice(0, maxServiceProblemsPerReport)
   const omittedCount = allProblems.length - findings.length
   if (omittedCount > 0 && lastReport.omittedCount === 0)
-    log.warn("this node has detected more Service problems than its ServiceReport object can list", {
-      event: "serviceReport",
-      reported: findings.length,
-      omittedCount,
-    })
+    log.warn(
+      "this node has detected more problems with Services than fit in its report to the controller (ServiceReport), so some are not reported",
+      { event: "serviceReport", reported: findings.length, omittedCount },
+    )
   const isDue = findings.length > 0 && nowMs - lastReport.atMs >= repeatReportMs
   if (!isDue && isDeepStrictEqual(findings, lastReport.findings)) return { ...lastReport, omittedCount }
   api.reportServices({ nodeName: self, findings })

@@ -54,19 +54,20 @@ export function diagnoseUnreachableServices(
     const message = conditions?.[serviceReachableCondition.type]?.message ?? ""
     const address = ips.find((ip) => message.includes(` ${ip}:`)) ?? ips[0] ?? ""
     const [requests, replies] = [now.requests - baseline.requests, now.replies - baseline.replies]
-    const [reason, description] = classifyLoss(address, self, requests, replies)
-    findings.push({ service, uid, reason, message: formatServiceFailureSummary(service, description) })
+    const [reason, description] = classifyLoss(service, address, self, requests, replies)
+    findings.push({ service, uid, reason, message: formatServiceFailureSummary(description) })
   }
   return { baselines, findings }
 }
 
 function classifyLoss(
+  service: ServiceKey,
   address: string,
   self: string,
   requests: number,
   replies: number,
 ): readonly [ServiceProblemReason, ServiceFailureSummary] {
-  if (requests === 0) return ["RequestsLost", summarizeArpNdpRequestsLostInTransit(address, self)]
-  if (replies === 0) return ["NotAnswering", summarizeMissingArpNdpReply(address, self)]
-  return ["RepliesLost", summarizeArpNdpRepliesLostInTransit(address, self, true)]
+  if (requests === 0) return ["RequestsLost", summarizeArpNdpRequestsLostInTransit(service, address, self)]
+  if (replies === 0) return ["NotAnswering", summarizeMissingArpNdpReply(service, address, self)]
+  return ["RepliesLost", summarizeArpNdpRepliesLostInTransit(service, address, self, true)]
 }

@@ -14,6 +14,6 @@ export const findServicesWithoutArpOrNdpReply = (
         const ip = ips.find((address) => silentLeaders.has(address))
         const leader = ip === undefined ? undefined : silentLeaders.get(ip)
         if (ip === undefined || leader === undefined) return []
-        const message = formatServiceFailureSummary(service, summarizeArpNdpRepliesLostInTransit(ip, leader, false))
+        const message = formatServiceFailureSummary(summarizeArpNdpRepliesLostInTransit(service, ip, leader, false))
         return [{ service, uid, reason: "NoReply", message }]
       })

@@ -66,7 +66,7 @@ export function findServicesWithoutBgpSession(
     if (first === undefined || !carrying.every(isLost)) return []
     const { name: peer, session } = first
     const report = reports.find(({ name }) => name === peer) ?? session
-    const message = formatServiceFailureSummary(service, summarizeBgpSessionDown(ips, { ...report, peer }))
+    const message = formatServiceFailureSummary(summarizeBgpSessionDown(service, ips, { ...report, peer }))
     return [{ service, uid, reason: "NoSession", message, nodes: bgp.bgpOnlyNodeCount }]
   })
 }

@@ -46,14 +46,16 @@ export async function selectCluster({
     if (isTestLabName(lab) && isTestLabRootOwnedByCurrentUser() && existsSync(selection.kubeconfig))
       return selection.lab === undefined ? selection : { ...selection, context: labContext }
     const running = listRunningTestLabs()
-    const others = running.length === 0 ? "No lab is running." : `Available: ${running.join(", ")}.`
+    const others = running.length === 0 ? "No test lab is running." : `Available: ${running.join(", ")}.`
     throw new UserError(`--lab ${lab}: lab not found. ${others}`)
   }
   const defaultFiles = kubeconfig === undefined ? findDefaultKubeconfig() : [kubeconfig]
   if (defaultFiles === undefined && context === undefined) {
     const running = listRunningTestLabs()
     if (running.length > 1)
-      throw new UserError(`Several labs are running. Select one with --lab: ${running.join(", ")}`)
+      throw new UserError(
+        `Several test labs (local clusters started by troupe lab) are running. Select one with --lab: ${running.join(", ")}`,
+      )
     return running[0] === undefined ? {} : selectLab(running[0])
   }
   const [file, ...others] = defaultFiles === "pod" || defaultFiles === undefined ? [] : defaultFiles

@@ -123,7 +123,10 @@ export async function listApiCollection(
     next = asString(getObjectAt(answer.value, "metadata")["continue"]) || undefined
     if (next === undefined) return { objects }
   }
-  return { resource, failure: `the API server has more objects of this kind than the limit of ${maxPages * pageSize}` }
+  return {
+    resource,
+    failure: `the cluster has too many ${kind} objects. This command reads at most ${maxPages * pageSize}`,
+  }
 }
 
 /**

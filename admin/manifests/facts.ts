@@ -98,7 +98,7 @@ function readResources(objects: KubernetesObjectMap, installNamespace: string) {
       const current = kind === "BGPPeer" ? convertBGPPeerToApiVersion(object, "v1beta2") : object
       const facts = parseConfigurationResource(current, kind)
       if (facts.ok) all.push(facts.value)
-      else unreadable.push({ id, text: facts.error.map(({ path, rule }) => `${path} ${rule}`).join("; ") })
+      else unreadable.push({ id, text: facts.error.map(({ message }) => message).join("; ") })
     }
   }
   // `parseConfigurationResource` has validated each spec against the schema of its kind.

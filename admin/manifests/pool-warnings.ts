@@ -23,10 +23,10 @@ export function* findAddressPoolWarnings(facts: MetallbConfigResources) {
       .filter(([ip]) => contains(blocks, ip) && !contains(excluded, ip))
       .filter(([ip]) => !(avoidBuggyIPs && isIpv4EndingIn0Or255(ipToNumber(ip), getIpFamily(ip))))
     if (inUse.length > 0) {
-      const lines = inUse.slice(0, maxListed).map(([ip, use]) => `${ip} is ${use}.`)
+      const lines = inUse.slice(0, maxListed).map(([, use]) => `${use}.`)
       if (inUse.length > maxListed) lines.push(`There are ${inUse.length - maxListed} more.`)
       lines.push(
-        "Troupe assigns the address of a node or BGP peer only if a Service requests it or no other address is free.",
+        "A Service gets an address that a node or BGP peer already uses only if it requests that address or no other is free.",
       )
       lines.push(`To keep an address from being assigned, list it in the annotation ${apiGroup}/exclude.`)
       yield { object, field: "addresses", text: lines.join("\n") }

@@ -135,7 +135,9 @@ export function planManifestChanges(
         ? ["address assignments cannot be predicted because the cluster's current IPAddressPools are invalid"]
         : []),
       ...(before.errors.length > 0
-        ? ["the plan cannot compute the current announcements because the cluster's current configuration is invalid"]
+        ? [
+            "`troupe plan` cannot tell which nodes announce the Services now, because the current configuration is invalid",
+          ]
         : []),
       ...planned.unreadable.map(
         ({ id, text }) => `${formatKubernetesObjectId(id)} is ignored because it does not match its schema: ${text}`,
@@ -281,7 +283,7 @@ function createComparer(
       announcements: diffServiceAnnouncements(old, next),
       notes:
         assumesEndpoints && addresses.length > 0
-          ? ["the Service has no endpoints yet, so the plan assumes a ready endpoint on every node"]
+          ? ["the Service has no endpoints yet, so `troupe plan` assumes a ready endpoint on every node"]
           : [],
     })
   }
@@ -312,7 +314,10 @@ const withDue = (change: PredictedServiceChange, due: ReadonlySet<ServiceKey>): 
   due.has(change.service)
     ? {
         ...change,
-        notes: [...change.notes, "the controller will update this Service even if you do not apply the manifests"],
+        notes: [
+          ...change.notes,
+          "this Service's address assignment is already out of date, so the controller will update it even if you apply nothing",
+        ],
       }
     : change
 
@@ -343,7 +348,7 @@ function findOrderDependence(
     ]
     if (stepwiseAddresses === batchAddresses) return []
     return [
-      `${key} gets ${stepwiseAddresses || "no address"} if the objects are applied one by one, and ${batchAddresses || "no address"} if they are applied together`,
+      `the address of Service ${key} depends on timing. It gets ${stepwiseAddresses || "no address"} if the controller sees your manifests one by one, and ${batchAddresses || "no address"} if it sees them all at once`,
     ]
   })
 }

@@ -46,7 +46,7 @@ function listProblems(status: SpeakerStatus): readonly string[] {
     ineligibleReason === "network-unavailable" &&
       "The node announces nothing because it has the condition NetworkUnavailable",
     ineligibleReason === "out-of-service" && "The node announces nothing because it has the taint out-of-service",
-    missingToJoin !== undefined && `The speaker has not joined gossip yet. It is ${missingToJoin}`,
+    missingToJoin !== undefined && `The speaker has not joined the gossip cluster yet because ${missingToJoin}`,
     lost.length > 0 && `Gossip does not reach ${formatList(lost)}`,
     problem !== undefined && `FRR has not applied the configuration (${problem})`,
     ...sessions.map(

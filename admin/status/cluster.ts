@@ -14,11 +14,11 @@ const controllerChecks = {
 } as const
 
 /**
- * Checks the health of the Services, the configuration, the controller and the speakers. The returned `scope` lists what was
- * checked, for the summary line.
+ * Checks the health of the Services, the configuration, the controller and the speakers. The returned `healthyMessage` is the
+ * summary line to print if all checks pass.
  */
 export function checkClusterHealth(gathered: ClusterStateGatheredForDiagnosis): {
-  readonly scope: string
+  readonly healthyMessage: string
   readonly checks: readonly DiagnosticCheckOutcome[]
 } {
   const { statuses, silent, controller, missing, unreachable } = gathered
@@ -35,7 +35,7 @@ export function checkClusterHealth(gathered: ClusterStateGatheredForDiagnosis): 
     ...missing,
   ]
   return {
-    scope: `${pluralize(diagnoses.length, "Service")}, ${pluralize(statuses.length, "speaker")}, the controller and the configuration`,
+    healthyMessage: `No problems found in ${pluralize(diagnoses.length, "Service")}, ${pluralize(statuses.length, "speaker")}, the controller and the configuration.`,
     checks: [
       ...failures.map((message): DiagnosticCheckOutcome => ({ result: "failed", message })),
       controllerChecks[controller],

@@ -5,7 +5,8 @@ import { formatTable } from "../table.ts"
 /** Formats the progress of a drain: the node, each Service and protocol, and the routes that are not withdrawn yet. */
 export function describeDrainStatus({ node, ineligibleReason, services, routes, done }: NodeDrainStatus): string {
   const state = ineligibleReason === undefined ? "announces" : done ? "announces nothing" : "hands over"
-  const reason = ineligibleReason === undefined ? "it is not drained" : describeNodeIneligibleReason(ineligibleReason)
+  const reason =
+    ineligibleReason === undefined ? "the node is not drained" : describeNodeIneligibleReason(ineligibleReason)
   const rows = services.map((drained) => [
     `  ${drained.service}`,
     drained.protocol,
@@ -23,13 +24,13 @@ function describe({ state, to, isOnlyCandidate }: NodeDrainProgressForService): 
     case "announced":
       return isOnlyCandidate
         ? "announced by this node; no other node can take over"
-        : `announced by this node; ${to ?? "other nodes"} would take over`
+        : `a drain would move this Service's IP to ${to ?? "other nodes"}`
     case "handing-over":
       return `handing over to ${to ?? "another node"}`
     case "moved":
       return to === undefined ? "other nodes announce it" : `moved to ${to}`
     case "retained":
-      return "still announced; the standby lacks drain support"
+      return "still announced: the next speaker ignores drains"
     case "unannounced":
       return "not announced"
   }

@@ -64,7 +64,7 @@ export function describeSpeakerStatus(status: SpeakerStatus): string {
   const { node, synced, connection, configuration, gossip, counts, sessions, liveness, policies, witness } = status
   const configured = configuration.loaded
     ? configuration.stale
-      ? "invalid, so the last valid configuration stays active"
+      ? "the new configuration is invalid; the old one is used"
       : "valid"
     : "not loaded yet"
   const up = sessions.filter(({ state }) => state === "established").length
@@ -88,16 +88,16 @@ export function describeSpeakerStatus(status: SpeakerStatus): string {
 
 function describeHeartbeats(interfaces: Readonly<Record<string, Layer2HeartbeatStatus>>): string[][] {
   const rows = Object.entries(interfaces).map(([name, { responsive, unresponsive }]) => {
-    if (responsive.length === 0) return ["heartbeats", `${name}: no heartbeat acks, so failover relies on gossip`]
+    if (responsive.length === 0) return ["heartbeats", `${name}: no speaker acks heartbeats; failover is slower`]
     const missing = unresponsive.length === 0 ? "" : `; no answer from ${unresponsive.join(", ")}`
     return ["heartbeats", `${name}: monitors ${responsive.join(", ")}${missing}`]
   })
-  return rows.length > 0 ? rows : [["heartbeats", "no heartbeats, so failover relies on gossip"]]
+  return rows.length > 0 ? rows : [["heartbeats", "no other speaker is monitored by heartbeats"]]
 }
 
 function describePolicies({ state, reason, claims }: Layer2ElectionPoliciesStatus): string {
   if (state === "off") return `policies are off: ${reason}`
-  return `policies are on; "sticky" keeps ${claims} addresses on this node`
+  return `election policies are on; ${claims} IPs are pinned to this node`
 }
 
 function describeWitness({ displayUrl, up, claims, conflicts, yielded }: SplitBrainDetectionStatus): string {

@@ -5,10 +5,12 @@ import type { DiagnosticCheckSummary } from "../../diagnosis/summary.ts"
 import { pluralize, capitalizeAndAddPeriod } from "../../diagnosis/text.ts"
 import { formatTable } from "../table.ts"
 
-/** Formats the health summary that `troupe status` prints. `scope` names what was checked. */
-export function describeHealthCheckSummary({ state, failed, unknown }: DiagnosticCheckSummary, scope: string): string {
-  if (state === "works")
-    return `No problems found in ${scope}.\nTraffic was not tested. To test it, run: troupe diagnose`
+/** Formats the health summary that `troupe status` prints. `healthyMessage` is its first line if all checks passed. */
+export function describeHealthCheckSummary(
+  { state, failed, unknown }: DiagnosticCheckSummary,
+  healthyMessage: string,
+): string {
+  if (state === "works") return `${healthyMessage}\nTraffic was not tested. To test it, run: troupe diagnose`
   const formatSection = (title: string, messages: readonly string[]) =>
     messages.length === 0
       ? []

@@ -59,7 +59,7 @@ async function addStatusPages(
       page > maxStatusPages ? undefined : await transport.get(`/debug/status?continue=${encodeURIComponent(next)}`)
     if (answer === undefined || "failure" in answer || answer.status !== 200)
       return [
-        `${name}: the speaker's status in the archive is incomplete. The first missing page starts at Service ${next}`,
+        `${name}: only part of the speaker's status was collected. Service ${next} and the Services after it are missing`,
       ]
     files[`status-${page}.json`] = body = answer.body
   }

@@ -9,14 +9,17 @@ import {
 /** Adds `troupe actors`. */
 export function addShowActorTreeCommand(program: CliCommand, exit: (code: number) => void): void {
   const actors = addKubectlCompatNamespaceFlags(addDaemonSelectionOptions(program.command("actors")))
-    .description("Show the actor tree of each daemon")
+    .description("Show the internal components (actors) of each daemon")
     .addOption(createOutputOption())
     .notes(`${daemonSelectionHelpText}
 
 Exit code: 0 every daemon responded; 1 a daemon did not.`)
     .action(async (options) => exit(await (await import("./actors.ts")).runShowActorTreeCommand(options)))
   addDaemonSelectionOptions(actors.command("kill <path>"))
-    .description("Crash the actor at [PROCESS:]PATH (labs and tests only)")
+    .description("Crash an internal component (for testing only)")
+    .notes(`
+PATH is the component's path in the tree that troupe actors prints, such as /speaker/layer2/eth0. If several daemons are
+selected, write PROCESS:PATH, where PROCESS is the name of one of them.`)
     .action(async (path: string, _: unknown, command: CliCommand) =>
       exit(await (await import("./actors.ts")).runKillActorCommand(path, command.optsWithGlobals())),
     )

@@ -17,7 +17,7 @@ Exit code: 0 exported; 1 the cluster could not be read.`)
     .action(async (options) => exit(await (await import("./addresses.ts")).runExportServiceIpsCommand(options)))
   addKubectlCompatNamespaceFlags(
     addClusterAndNamespaceOptions(
-      addresses.command("import").description("Reserve exported addresses for the Services that had them"),
+      addresses.command("import").description("Reserve each Service's previous addresses from a backup file"),
     ),
     "refuse",
   )

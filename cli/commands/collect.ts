@@ -254,7 +254,9 @@ const createSecretRecorder =
 function listLabDaemons({ errors }: CollectContext, directory: string): readonly DaemonConnectionMethods[] {
   const sockets = listFiles(directory, ".debug.sock")
   if (sockets.length === 0)
-    errors.push(`no daemon was queried because the lab directory ${directory} has no debug socket`)
+    errors.push(
+      `no speaker or controller of the test lab was queried because ${directory} contains no *.debug.sock socket`,
+    )
   return sockets.map((file) => ({
     name: getSocketName(file),
     transports: [createUnixSocketDebugClient(`${directory}/${file}`)],

@@ -20,7 +20,10 @@ export function addFrrMetricsCommand(program: CliCommand, exit: (code: number) =
       "",
     )
     .option("--frr-directory <path>", "Directory of FRR's sockets", "/var/run/frr")
-    .option("--kubeconfig <path>", "Kubeconfig for authorizing requests (default: the Pod's service account)")
+    .option(
+      "--kubeconfig <path>",
+      "Kubeconfig of the API server that authorizes requests for /metrics (default: the Pod's service account)",
+    )
     .notes(`The API server authorizes requests for /metrics. /livez needs no authorization and reports whether all FRR daemons respond.
 
 The speaker exports the same metrics on its own port. Scrape only one of the two.`)

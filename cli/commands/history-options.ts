@@ -32,7 +32,7 @@ Exit code: 0 every daemon responded; 1 a daemon did not.`)
       ),
     )
   addDaemonSelectionOptions(history.command("replay [files...]"))
-    .description("Recompute past allocations and announcements to verify them")
+    .description("Recompute past address assignments and announcements, and compare them with the recorded results")
     .addOption(createOutputOption())
     .notes(`
 The daemons record the inputs of each decision. This command recomputes from them which address a Service gets and which node

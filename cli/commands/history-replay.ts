@@ -37,7 +37,10 @@ export async function runReplayEventHistoryCommand(files: readonly string[], opt
   else {
     if (differences.length > 0) print(formatTable(differences.flatMap(formatDifference)))
     print(`${same} of ${same + differences.length} decisions were reproduced`)
-    if (unknown > 0) print(`${unknown} decisions cannot be replayed because the history lacks their inputs`)
+    if (unknown > 0)
+      print(
+        `${unknown} past address assignments or announcements cannot be recomputed because the event history lacks the cluster state of that time`,
+      )
   }
   for (const error of silent) printError(`troupe: ${error}`)
   if (differences.length > 0) return exitCode.failed
@@ -61,20 +64,21 @@ function replayRecording({ name, entries }: SavedEventHistory): EventHistoryRepl
     // Replaying failed, so the history file was either written by an incompatible Troupe version or edited.
     const { version } = entries.findLast((entry) => entry.type === "started") ?? { version: "unknown" }
     throw new UserError(
-      `Cannot replay the decisions that Troupe version ${version} recorded in the history of ${name}: ${describeSystemError(thrown)}`,
+      `Cannot recompute the address assignments and announcements in the event history of ${name} (written by Troupe version ${version}): ${describeSystemError(thrown)}`,
     )
   }
 }
 
 const formatDifference = ({ by, was, now }: MismatchWithRecordedOutcome & { readonly by: string }) => [
-  [formatLocalTime(was.atMs), by, "then", describeEventHistoryEntry(was)],
-  ["", "", "now", describeNow(now)],
+  [formatLocalTime(was.atMs), "then", describeEventHistoryEntry(was, by)],
+  ["", "now", describeNow(now, by)],
 ]
 
-function describeNow(now: MismatchWithRecordedOutcome["now"]): string {
-  if ("type" in now && now.type === "unchanged") return `changes nothing${now.reason ? `: ${now.reason}` : ""}`
-  if ("type" in now) return describeEventHistoryEntry(now)
-  if (now.kind === "release") return "releases the Service's addresses before assigning new ones"
+function describeNow(now: MismatchWithRecordedOutcome["now"], daemonName: string): string {
+  if ("type" in now && now.type === "unchanged")
+    return `${daemonName} changes nothing${now.reason ? `: ${now.reason}` : ""}`
+  if ("type" in now) return describeEventHistoryEntry(now, daemonName)
+  if (now.kind === "release") return `${daemonName} the allocator first releases the Service's old addresses`
   const description = now.kind === "assign" ? now.addresses.join(", ") : now.families.join(" and ")
-  return `tries to allocate ${description} from pool ${now.pool}`
+  return `${daemonName} the allocator asks pool ${now.pool} for ${description}`
 }

@@ -112,7 +112,7 @@ function printHistoricalState(
   const incomplete = responses.filter(({ history: { completeSinceMs = 0 } }) => completeSinceMs > atMs)
   for (const { history } of incomplete)
     printError(
-      `troupe: The history of ${history.name} is incomplete before ${formatLocalTime(history.completeSinceMs ?? 0)}`,
+      `troupe: The event history of ${history.name} may lack events from before ${formatLocalTime(history.completeSinceMs ?? 0)}`,
     )
   if (isStructuredOutput(output)) printJsonOrYaml(output, { ...state, addresses: Object.fromEntries(state.addresses) })
   else print(describePastAnnouncements(state))

@@ -6,7 +6,11 @@ export function addTestLabCommand(program: CliCommand, exit: (code: number) => v
   program
     .command("lab")
     .description("Run a test cluster on this machine, without Kubernetes")
-    .option("--name <name>", "Name of the lab. Labs with different names can run at the same time", "lab")
+    .option(
+      "--name <name>",
+      "Name of this local test cluster. Test clusters with different names can run at the same time",
+      "lab",
+    )
     .option("--nodes <n>", "Number of nodes, 1 to 9", Number, 3)
     .addOption(
       new Option("--network <kind>", "Network between the nodes")

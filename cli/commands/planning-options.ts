@@ -108,7 +108,10 @@ Exit code: 0 ready; 2 action is needed first, or a setting would be lost; 1 the 
     .command("configmap")
     .description("Convert the ConfigMap of MetalLB before 0.13 to resources")
     .addOption(new Option("-f, --filename <path>", "File with the ConfigMap, or -").makeOptionMandatory())
-    .option("--only-data", "The file contains only the value of the ConfigMap's config key")
+    .option(
+      "--only-data",
+      "Read --filename as the bare MetalLB configuration (the ConfigMap's data.config), not as a whole ConfigMap",
+    )
     .option("--out <file>", "Output file (default: standard output)")
     .notes(`
 Reports renamed objects and ignored keys on standard error.

@@ -37,8 +37,8 @@ export interface StatusCommandOptions extends DaemonSelectionOptions, WaitAndTim
 interface Report {
   readonly statuses: readonly SpeakerStatus[]
   readonly checks: readonly DiagnosticCheckOutcome[]
-  /** A description of what was checked, for the summary line. */
-  readonly scope: string
+  /** The summary line to print if all checks pass. It says what was checked. */
+  readonly healthyMessage: string
 }
 
 const readOnlyHint = "\n`troupe get` and `troupe status bgp --objects` work without port forwarding."
@@ -65,7 +65,7 @@ const readSpeakerReport = (options: StatusCommandOptions): Promise<Report> =>
     return {
       statuses,
       checks: checkSpeakerHealth(statuses, errors),
-      scope: "this speaker. The rest of the cluster was not checked",
+      healthyMessage: "No problems found in this speaker. The rest of the cluster was not checked.",
     }
   })
 
@@ -109,18 +109,18 @@ async function waitUntilHealthy(
 export async function runStatusCommand(options: StatusCommandOptions): Promise<number> {
   const read = (await areAllDaemonsSelected(options)) ? readClusterReport : readSpeakerReport
   await waitUntilHealthy(options, read)
-  const { statuses, checks, scope } = await read(options)
+  const { statuses, checks, healthyMessage } = await read(options)
   const summary = summarizeDiagnosticChecks(checks)
   if (isStructuredOutput(options.output)) {
     const withoutServices = statuses.map((status) => ({ ...status, services: [] }))
     printJsonOrYaml(options.output, withoutServices)
-    if (summary.state !== "works") printError(describeHealthCheckSummary(summary, scope))
+    if (summary.state !== "works") printError(describeHealthCheckSummary(summary, healthyMessage))
   } else {
     const details =
       statuses.length > 1 && options.output !== "wide"
         ? [formatSpeakerTable(statuses)]
         : statuses.map(describeSpeakerStatus)
-    print([describeHealthCheckSummary(summary, scope), ...details].join("\n\n"))
+    print([describeHealthCheckSummary(summary, healthyMessage), ...details].join("\n\n"))
   }
   return summary.exitCode
 }
@@ -221,7 +221,9 @@ export async function runStatusBgpCommand(peer: string | undefined, options: Sta
 function printSessionStates(peer: string | undefined, options: StatusBgpCommandOptions): Promise<number> {
   const { troupeNamespace: namespace, node } = options
   if (options.routes === true)
-    throw new UserError("--routes cannot be combined with --objects, because only the speakers know the routes")
+    throw new UserError(
+      "--routes cannot be combined with --objects, which reads only BGPSessionState objects. They do not list routes.",
+    )
   return withClusterClient(options, async (cluster) => {
     const states = (await listApiCollectionOrThrow(cluster, bgpSessionStateCollection(namespace)))
       .map(parseBgpSessionState)

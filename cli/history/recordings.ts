@@ -27,7 +27,7 @@ export function readSavedEventHistory(file: string): SavedEventHistory {
   const values = [...new Set(text.split("\n"))].map(parseJson)
   const [whole] = values as readonly (Partial<EventHistoryHttpResponse> | undefined)[]
   const entries = parseRecordedHistoryEntries(Array.isArray(whole?.entries) ? whole.entries : values)
-  if (entries.length === 0) throw new UserError(`${file} contains no history entries`)
+  if (entries.length === 0) throw new UserError(`${file} contains no Troupe event history`)
   return { name: whole?.name ?? file, entries }
 }
 

@@ -5,14 +5,16 @@ import { formatTable } from "../../admin/table.ts"
 import { formatLocalTime } from "./time.ts"
 
 /** Formats history entries as a table of local time, daemon and description. */
-export const formatHistoryEntries = (entries: readonly EventHistoryEntryWithSource[]): string =>
-  formatTable(
+export function formatHistoryEntries(entries: readonly EventHistoryEntryWithSource[]): string {
+  // Each description starts with the daemon's name. Pad the names, so that they form a column.
+  const nameWidth = entries.reduce((widest, entry) => Math.max(widest, formatHistoryEntrySource(entry).length), 0)
+  return formatTable(
     entries.map((entry) => [
       formatLocalTime(entry.atMs),
-      formatHistoryEntrySource(entry),
-      describeEventHistoryEntry(entry),
+      describeEventHistoryEntry(entry, formatHistoryEntrySource(entry).padEnd(nameWidth + 1)),
     ]),
   )
+}
 
 /** Formats which nodes announced each address, and which BGP sessions had failed, at one time in the past. */
 export function describePastAnnouncements({ addresses, sessions }: AnnouncementsAtPointInTime): string {

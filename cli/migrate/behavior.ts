@@ -142,7 +142,7 @@ function listBehaviorChanges(
         peers,
         ({ name, spec }) => !spec.disableMP && !spec.dualStackAddressFamily && getsOtherFamily(name, spec),
       ),
-      text: "A session carries only routes of the peer address's IP family. MetalLB changed this in 0.15. To keep the other routes, set dualStackAddressFamily: true as soon as the new CRDs are installed.",
+      text: "After the migration, an IPv4 BGP peer gets only IPv4 routes and an IPv6 peer only IPv6 routes, as in MetalLB 0.15 and later. To keep advertising both IP families, set dualStackAddressFamily: true on the BGPPeer as soon as the new CRDs are installed.",
     },
     {
       isApplicable: isInstallationOlderThan(installed, "0.15.0"),

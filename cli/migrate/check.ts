@@ -85,7 +85,7 @@ function* checkInstallation(
     yield createMigrationFinding(
       "unknown",
       "Helm values and objects",
-      "No deployed Helm release was found in this namespace. Render the new chart, and check that applying it deletes no IPAddressPool.",
+      "No deployed Helm release of MetalLB was found in this namespace, so it is unknown which objects the migration deletes. Render Troupe's chart with your values, and check that deploying it deletes no IPAddressPool.",
     )
   if (by === "manifests" && namespace !== "metallb-system")
     yield createMigrationFinding(
@@ -114,7 +114,7 @@ function* checkInstallation(
     yield createMigrationFinding(
       "unknown",
       "value speaker.frr.enabled",
-      "MetalLB is a subchart, so Helm does not record whether your chart enables FRR. If it does, the speakers keep the FRR sidecar.",
+      "Helm does not record which values you set for the MetalLB subchart, so check your chart's values. With speaker.frr.enabled=true, the speakers keep the FRR sidecar. Otherwise, built-in BGP replaces FRR.",
     )
   yield* checkBgpBackend(installed, kept)
 }
@@ -128,7 +128,11 @@ function* checkBgpBackend({ bgp }: LoadBalancerInstallation, kept: KeptFrr | und
       "FRR stays in the speaker Pods. The upgrade restarts each BGP session once.",
     )
   else if (bgp === "native")
-    yield createMigrationFinding("same", "BGP backend", "Built-in BGP stays in use. Each BGP session restarts once.")
+    yield createMigrationFinding(
+      "same",
+      "BGP backend",
+      "The speakers keep using built-in BGP. The upgrade restarts each BGP session once.",
+    )
   else
     yield createMigrationFinding(
       "different",
@@ -257,7 +261,7 @@ function describeNextStep(
       `In Chart.yaml of ${release.subchartPath.at(-2) ?? release.chart}, replace MetalLB's dependency with:`,
       `  - {name: troupe, alias: ${alias}, version: ${version}}`,
       `Replace MetalLB's chart in charts/ with ${chart}.`,
-      "Then upgrade your own chart as usual.",
+      `Upgrade the Helm release ${release.name} with your edited chart ${release.chart}.`,
     ].join("\n")
   // Advise users of MetalLB's chart to use Troupe's chart. The plain manifests name their objects differently, and would install
   // a second load balancer.

@@ -52,8 +52,8 @@ export function* checkHelmUpgradeDeletions(
     yield createMigrationFinding(
       "first",
       `Helm release ${name}`,
-      `MetalLB is a subchart of the chart ${chart}. Replace that dependency with Troupe. Do not upgrade the release directly to Troupe's chart. ` +
-        `In a direct upgrade, Helm would drop the values under "${subchartPath.join(".")}"${atRisk && ` and delete ${atRisk}`}.`,
+      `MetalLB is a subchart of the chart ${chart}. Replace that dependency with Troupe. Do not replace the whole chart. ` +
+        `If you upgraded the release ${name} to Troupe's chart, Helm would drop your MetalLB values under "${subchartPath.join(".")}"${atRisk && ` and delete ${atRisk}`}.`,
     )
   }
   const { added = [], upstream = [] } = Object.groupBy(

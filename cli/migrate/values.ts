@@ -34,7 +34,10 @@ export function* checkHelmValues(release: HelmRelease): Iterable<MigrationFindin
   if (enabled === true && external !== true)
     yield reportIgnored("frrk8s.enabled", "Troupe's speakers implement BGP themselves and do not need frr-k8s.")
   if (isHelmValueSet(bgpDebounceTimeout) && getObjectAt(frr)["enabled"] !== true)
-    yield reportIgnored("speaker.bgpDebounceTimeout", "The debounce timeout applies only to FRR, which is not enabled.")
+    yield reportIgnored(
+      "speaker.bgpDebounceTimeout",
+      "This delay before FRR reloads its configuration has no effect, because speaker.frr.enabled is not true.",
+    )
   for (const component of metallbComponents) {
     const image = getObjectAt(values, component, "image")
     const [repository, tag] = [asString(image["repository"]), asString(image["tag"])]

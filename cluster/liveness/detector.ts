@@ -462,7 +462,7 @@ export class HeartbeatFailureDetector {
     if (cause !== "process-dead" && !(isOnlyPeer && silentMs >= toleratedSpeakerProcessStallMs)) return undefined
     // Test this node's own link before declaring another speaker down. A node that receives no packets must not take over.
     if (linkTestMs !== undefined && host.receivedMs() >= linkTestMs)
-      return "this node's own link works, because it receives ARP or NDP packets"
+      return "this node still receives ARP or NDP packets, so its own network link is not the cause of the missed heartbeats"
     if (
       linkTestMs === undefined ||
       host.nowMs() - linkTestMs >= Math.max(toleratedSpeakerProcessStallMs, timeoutMs, silentMs / 8)

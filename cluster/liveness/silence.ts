@@ -41,11 +41,11 @@ export function diagnoseNodeFailureFromHeartbeats(evidence: MissedHeartbeatEvide
 }
 
 const causes: Readonly<Record<NodeFailureCause, string>> = {
-  "process-dead": "its speaker has died",
+  "process-dead": "the speaker that announced the address has died",
   "node-gone": "the node that announced the address is unreachable",
   "heartbeat-timeout":
     "the speaker that announced the address has stopped answering heartbeats on this layer 2 segment",
-  "not-on-segment": "no heartbeat from the previous node's speaker has arrived on this layer 2 segment",
+  "not-on-segment": "no heartbeat has arrived on this layer 2 segment from the speaker that announced the address",
   released: "the speaker that announced the address no longer answers ARP or NDP for it",
 }
 

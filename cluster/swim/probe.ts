@@ -172,7 +172,7 @@ export function onGossipPing(context: GossipStateMachineContext, ping: GossipPin
     return rejectGossipMessage(
       context,
       "not-for-me",
-      `${from.address} sent this node a gossip ping that is addressed to ${ping.node}`,
+      `this node ignored a gossip ping from ${from.address}, because the ping is meant for another node, ${ping.node}`,
     )
   sendWithPiggybackedGossip(context, getReplyEndpoint(ping, from), {
     kind: "ack",

@@ -97,7 +97,7 @@ export function onGossipTcpRequest(
       rejectGossipMessage(
         context,
         "not-for-me",
-        `this node received a TCP gossip ping that is addressed to ${message.node}`,
+        `this node ignored a TCP gossip ping, because the ping is meant for another node, ${message.node}`,
       )
   }
 }

@@ -173,13 +173,13 @@ function onResponses(state: WitnessState, answers: readonly SplitBrainStoreRespo
     conflicts.push(omitUndefined({ ip, node, macs, epoch, ownEpoch: own?.epoch }))
   }
   if (state.up === false)
-    context.log.info("the split-brain witness is reachable again", {
+    context.log.info("the Redis server for split-brain detection is reachable again", {
       op: "witness",
       witness: config.store.displayUrl,
     })
   const fresh = conflicts.filter(({ ip, ownEpoch }) => ownEpoch !== undefined && !isKnown(state.conflicts, ip))
   for (const { ip, node, macs, epoch, ownEpoch } of fresh) {
-    context.log.error("split brain: the witness reports that another node announces an address of this node", {
+    context.log.error("split brain: Redis shows that this node and another node both announce the same address", {
       event: "splitBrain",
       ip,
       node,
@@ -211,7 +211,10 @@ function onFailure(state: WitnessState, reason: string, context: Self): WitnessS
   context.timers.set("due", pauseMs * jitter, { kind: "due" })
   if (state.up !== false) {
     const fields = { op: "witness", witness: config.store.displayUrl, error: reason }
-    context.log.warn("the split-brain witness is unreachable, but this node keeps announcing its addresses", fields)
+    context.log.warn(
+      "the Redis server for split-brain detection is unreachable, but this node keeps announcing its addresses",
+      fields,
+    )
   }
   const isExpired = failuresInARow * renewEveryMs >= ttlMs
   const counts = { ...state.counts, failures: state.counts.failures + 1 }

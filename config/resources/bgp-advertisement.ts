@@ -34,7 +34,7 @@ export const bgpAdvertisementSchema = objectSchema(
     nodeSelectors: labelSelectorListSchema("Selects the nodes that announce the routes. If empty, all nodes do."),
     peers: arraySchema(stringSchema(), "The names of the BGPPeers to announce to. If empty, all peers get the routes."),
     serviceSelectors: labelSelectorListSchema(
-      "Only Services that match one of these label selectors are announced. Requires the default aggregation lengths.",
+      "Only Services that match one of these label selectors are announced. If this field is set, aggregationLength must be 32 and aggregationLengthV6 must be 128, so that each address has its own route.",
     ),
   },
 )

@@ -5,8 +5,8 @@ import type { TypedOpenApiSchema } from "./schema.ts"
 export interface SchemaViolation {
   /** The field, such as `spec.addresses[0]`. */
   readonly path: string
-  /** The violated constraint, as the text that follows the field path in an error message, such as `must be a string`. */
-  readonly rule: string
+  /** The error message, which names the field, such as `spec.addresses[0] must be a string`. */
+  readonly message: string
 }
 
 /** The maximum number of validation errors that are reported. A list could have 100,000 invalid items. */
@@ -47,10 +47,10 @@ function visit(
   const value = typeof found === "bigint" ? Number(found) : found
   const { matches, description } = types[schema.type]
   if (!matches(value)) {
-    problems.push({ path, rule: `must be ${description}` })
+    problems.push({ path, message: `${path} must be ${description}` })
     return undefined
   }
-  if (shouldCheckLimits) for (const rule of findViolatedLimits(schema, value)) problems.push({ path, rule })
+  if (shouldCheckLimits) for (const message of findViolatedLimits(schema, value, path)) problems.push({ path, message })
   const { items, additionalProperties, properties = {}, required = [] } = schema
   if (Array.isArray(value))
     return items === undefined
@@ -58,7 +58,8 @@ function visit(
       : value.map((item, index) => visit(items, item, `${path}[${index}]`, shouldCheckLimits, problems))
   if (typeof value !== "object") return value
   const fields = new Map(Object.entries(value as object).filter(([, field]) => field !== null && field !== undefined))
-  for (const name of required) if (!fields.has(name)) problems.push({ path: `${path}.${name}`, rule: "is required" })
+  for (const name of required)
+    if (!fields.has(name)) problems.push({ path: `${path}.${name}`, message: `${path}.${name} is required` })
   for (const [name, field] of fields) {
     const fieldSchema = Object.hasOwn(properties, name) ? properties[name] : additionalProperties
     if (fieldSchema !== undefined)
@@ -81,26 +82,27 @@ const types: Readonly<
 }
 
 /**
- * Returns the schema constraints, such as a maximum length, that a value violates. The value must already have the right type.
+ * Returns an error message for each schema constraint, such as a maximum length, that a value violates. The value must already
+ * have the right type.
  */
-function* findViolatedLimits(schema: TypedOpenApiSchema, value: unknown): Iterable<string> {
+function* findViolatedLimits(schema: TypedOpenApiSchema, value: unknown, fieldPath: string): Iterable<string> {
   const { minLength = 0, maxLength = Infinity, minItems = 0, maxItems = Infinity, pattern, format } = schema
   const {
     minimum = format === "int32" ? -(2 ** 31) : -Infinity,
     maximum = format === "int32" ? 2 ** 31 - 1 : Infinity,
   } = schema
   if (typeof value === "number") {
-    if (value < minimum) yield `must be at least ${minimum}`
-    if (value > maximum) yield `must be at most ${maximum}`
+    if (value < minimum) yield `${fieldPath} must be at least ${minimum}`
+    if (value > maximum) yield `${fieldPath} must be at most ${maximum}`
   } else if (typeof value === "string") {
     const { length } = Array.from(value)
-    if (length < minLength) yield `must have at least ${minLength} characters`
-    if (length > maxLength) yield `must have at most ${maxLength} characters`
-    if (pattern !== undefined && !new RegExp(pattern, "u").test(value)) yield `must match ${pattern}`
-    if (format === "date-time" && Number.isNaN(Date.parse(value))) yield "must be a time (RFC 3339)"
-    if (schema.enum?.includes(value) === false) yield `must be ${schema.enum.join(" or ")}`
+    if (length < minLength) yield `${fieldPath} must have at least ${minLength} characters`
+    if (length > maxLength) yield `${fieldPath} must have at most ${maxLength} characters`
+    if (pattern !== undefined && !new RegExp(pattern, "u").test(value)) yield `${fieldPath} must match ${pattern}`
+    if (format === "date-time" && Number.isNaN(Date.parse(value))) yield `${fieldPath} must be a time (RFC 3339)`
+    if (schema.enum?.includes(value) === false) yield `${fieldPath} must be ${schema.enum.join(" or ")}`
   } else if (Array.isArray(value)) {
-    if (value.length < minItems) yield `must have at least ${minItems} items`
-    if (value.length > maxItems) yield `must have at most ${maxItems} items`
+    if (value.length < minItems) yield `${fieldPath} must have at least ${minItems} items`
+    if (value.length > maxItems) yield `${fieldPath} must have at most ${maxItems} items`
   }
 }

@@ -19,7 +19,7 @@ export const ipAddressPoolSchema = objectSchema(
       "Restricts which Services may use the pool, and sets its priority when several pools match a Service.",
       {
         namespaceSelectors: labelSelectorListSchema(
-          "Selects, by label, the namespaces whose Services may use the pool, in addition to those in namespaces.",
+          "Selects, by label, the namespaces whose Services may use the pool. They are added to the namespaces that serviceAllocation.namespaces lists.",
         ),
         namespaces: arraySchema(stringSchema(), "Namespaces whose Services may use the pool."),
         priority: integerSchema(

@@ -13,22 +13,22 @@ export const l2AdvertisementSchema = objectSchema(
     nodeSelectors: labelSelectorListSchema("Selects the nodes that may announce the pools. If empty, all nodes may."),
     preferredNodeSelectors: arraySchema(
       objectSchema(
-        "A label selector for nodes that are preferred in the election, with a weight.",
+        "A label selector for nodes, and a weight that says how strongly those nodes are preferred for announcing an address.",
         {
           preference: labelSelectorSchema(
-            "Selects the preferred nodes by label. An empty selector matches every node that may announce.",
+            "Selects, by label, the nodes that are preferred for announcing an address. An empty selector matches every node that may announce.",
           ),
           weight: integerSchema({
             format: "int32",
             minimum: 1,
             maximum: 100,
             description:
-              "The weight that each matching node gets in the election. The weights of all matching entries add up.",
+              "How strongly a matching node is preferred for announcing an address. The weights of all entries that match a node add up.",
           }),
         },
         ["preference", "weight"],
       ),
-      "The nodes to prefer in the election. The eligible node with the highest total weight announces.",
+      "The nodes to prefer for announcing an address. Each entry adds its weight to the nodes that it matches, and the eligible node with the highest total announces the address.",
     ),
     serviceSelectors: labelSelectorListSchema(
       "Only Services that match one of these label selectors are announced. If empty, all Services are.",

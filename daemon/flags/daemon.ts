@@ -34,7 +34,7 @@ const shared: readonly FlagDefinition[] = [
   {
     name: "debug-kill",
     default: false,
-    help: "Allow clients of --debug-socket to crash the daemon's internal actors. Only for tests and the lab.",
+    help: "Allow clients of --debug-socket to crash internal components of the daemon, to test that they recover. Do not use in production.",
   },
   {
     name: "history-entries",
@@ -206,11 +206,11 @@ export const speakerFlags = buildFlagsFromDefinitions([
   },
   {
     name: "witness-password-file",
-    help: "File with the password of the --witness server. If empty, $TROUPE_WITNESS_PASSWORD is used, or else the password in the URL.",
+    help: "File with the password of the Redis server that detects split brains (--witness). If empty, $TROUPE_WITNESS_PASSWORD is used, or else the password in the URL.",
   },
   {
     name: "witness-ca-file",
-    help: "PEM file with the CA certificates that verify the --witness server if its URL starts with rediss://. If empty, the default CAs of Node.js are used.",
+    help: "PEM file with the CA certificates that verify the Redis server that detects split brains (--witness), if its URL starts with rediss://. If empty, the default CAs of Node.js are used.",
   },
   {
     name: "witness-prefix",
@@ -220,7 +220,7 @@ export const speakerFlags = buildFlagsFromDefinitions([
   {
     name: "witness-split",
     default: "settle",
-    help: "What to do when the --witness server shows a split brain, in which two nodes announce the same address. With `report`, both nodes report it and keep announcing. With `fence`, the node that claimed the address first stops announcing it. With `settle`, that node stops only after the two nodes have been connected by gossip for 20 s.",
+    help: "What to do when the Redis server (--witness) shows a split brain, in which two nodes announce the same address. With `report`, both nodes report it and keep announcing. With `fence`, the node that claimed the address first stops announcing it. With `settle`, that node stops only after the two nodes have been connected by gossip for 20 s.",
   },
   {
     name: "capture",

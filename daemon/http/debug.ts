@@ -17,7 +17,10 @@ export const createKillActorHandler =
     if (path !== "/debug/actors/kill") return undefined
     if (method !== "POST") return textResponse("use POST", 405)
     if (!isAllowed)
-      return textResponse("to kill an actor, start the daemon with --debug-kill and use its debug socket", 403)
+      return textResponse(
+        "to crash an internal component for a test, start the daemon with --debug-kill and send the request to its --debug-socket",
+        403,
+      )
     const target = query.get("path") ?? ""
     const wasKilled = await system.kill(target, "killed by request")
     return wasKilled ? textResponse(`killed ${target}`) : textResponse(`no actor at ${JSON.stringify(target)}`, 404)

@@ -66,19 +66,19 @@ export function exportCommonDaemonMetrics(
   const { actors, messages, restarts } = system.counters()
   exporter.gauge(
     "troupe_actors",
-    "Number of actors running in all threads of this process",
+    "Number of internal components that are running in this process, such as one for each BGP session",
     [],
     toUnlabeledMetricSample(actors),
   )
   exporter.counter(
     "troupe_messages_total",
-    "Number of internal messages handled by the actors of this process",
+    "Number of messages that the internal components of this process have handled",
     [],
     toUnlabeledMetricSample(messages),
   )
   exporter.counter(
     "troupe_actor_restarts_total",
-    "How often one of the daemon's actors was restarted after a crash",
+    "Times that an internal component of this process was restarted after a crash",
     [],
     toUnlabeledMetricSample(restarts),
   )

@@ -2,6 +2,7 @@ import type { Layer2ElectionPoliciesStatus, SpeakerMetrics } from "../../actors/
 import type { HeartbeatAndFailoverReport } from "../../actors/layer2/messages.ts"
 import { exportBfdMetrics } from "./bfd.ts"
 import { exportBgpMetrics } from "./bgp.ts"
+import { apiGroup } from "../../common/api-group.ts"
 import { type MetricsExporter, toUnlabeledMetricSample, toLabeledMetricSamples } from "./exporter.ts"
 import { exportBgpRouteImportMetrics } from "./import.ts"
 import { exportK8sClientMetrics } from "./metrics.ts"
@@ -88,7 +89,7 @@ export function listSpeakerWorkQueueMetrics({ deciding, configuring }: SpeakerMe
 function exportPolicyMetrics(exporter: MetricsExporter, { state, claims }: Layer2ElectionPoliciesStatus): void {
   exporter.gauge(
     "troupe_layer2_election_policies",
-    "1 if layer 2 election policies, such as sticky, are in effect. 0 if MetalLB's default election is used",
+    `1 if the L2Advertisement annotation ${apiGroup}/election-policy is in effect when the announcing node is elected. 0 if MetalLB's default election is used`,
     [],
     toUnlabeledMetricSample(state === "on"),
   )
@@ -135,7 +136,7 @@ function exportLivenessMetrics(
     [
       "troupe_layer2_pauses_total",
       counts.pauses,
-      "Times that the layer 2 thread stalled. After a stall, speakers that missed heartbeats get more time to answer",
+      "Times that this speaker's thread for ARP, NDP and heartbeats stalled. A stall can make this speaker miss heartbeats, so it then waits longer before it declares another speaker dead",
     ],
     ["troupe_layer2_probes_sent_total", counts.probesSent, "Heartbeat pings sent to other speakers"],
     [

@@ -12,27 +12,31 @@ export function exportSplitBrainDetectorMetrics(
     exporter.gauge(`troupe_witness_${name}`, help, [], toUnlabeledMetricSample(value))
   const exportCounter = (name: string, help: string, value: number) =>
     exporter.counter(`troupe_witness_${name}`, help, [], toUnlabeledMetricSample(value))
-  exportGauge("up", "1 if the split-brain witness (Redis) is reachable, 0 if it is not", Number(up === true))
-  exportGauge("claims", "Addresses that this node has recorded as its own in the split-brain witness (Redis)", claims)
+  exportGauge("up", "1 if the Redis server that detects split brains is reachable, 0 if it is not", Number(up === true))
+  exportGauge(
+    "claims",
+    "Addresses that this node announces and has registered in Redis, so that a split brain can be detected",
+    claims,
+  )
   exportGauge(
     "unclaimed",
-    "Addresses announced by this node that exceed the per-node limit of the split-brain witness (Redis) and are not recorded there",
+    "Addresses that this node announces without split-brain detection, because a node registers only a limited number of addresses in Redis",
     unclaimed,
   )
   exportGauge(
     "conflicts",
-    "Addresses that both this node and another node have recorded as their own in the split-brain witness (Redis)",
+    "Addresses that both this node and another node announce, according to the Redis server that detects split brains",
     conflicts.filter(({ ownEpoch }) => ownEpoch !== undefined).length,
   )
   exportGauge(
     "left_addresses",
-    "Addresses that this node stopped announcing because another node claimed them more recently in the split-brain witness (Redis)",
+    "Addresses that this node stopped announcing to end a split brain, because Redis shows that another node began to announce them more recently",
     yielded.length,
   )
   exportCounter(
     "split_brains_total",
-    "Times that the split-brain witness (Redis) showed another node announcing one of this node's addresses",
+    "Times that the Redis server that detects split brains showed another node announcing one of this node's addresses",
     counts.splits,
   )
-  exportCounter("failures_total", "Failed requests to the split-brain witness (Redis)", counts.failures)
+  exportCounter("failures_total", "Failed requests to the Redis server that detects split brains", counts.failures)
 }

@@ -46,13 +46,13 @@ export function exportWorkQueueMetrics(exporter: MetricsExporter, allQueues: rea
   )
   exporter.gauge(
     "workqueue_unfinished_work_seconds",
-    "How many seconds of work is in progress and not observed by work_duration yet",
+    "Total seconds spent so far on this work queue's reconciliations that are still running. A growing value means that one is stuck",
     labels,
     toQueueSamples(({ unfinishedSeconds }) => unfinishedSeconds),
   )
   exporter.gauge(
     "workqueue_longest_running_processor_seconds",
-    "How many seconds the longest running processor of the workqueue has been running",
+    "Age in seconds of this work queue's oldest reconciliation that is still running",
     labels,
     toQueueSamples(({ longestRunningSeconds }) => longestRunningSeconds),
   )

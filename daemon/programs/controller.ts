@@ -6,7 +6,7 @@ export const main = (args: readonly string[]): Promise<never> =>
   startDaemon(
     {
       role: "controller",
-      description: "assigns addresses to Services of type LoadBalancer",
+      description: "troupe controller: assigns addresses to Services of type LoadBalancer",
       flags: controllerFlags,
       healthHost: "0.0.0.0",
       run: async (context) => (await import("../controller.ts")).runController(context),

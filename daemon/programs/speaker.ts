@@ -6,7 +6,7 @@ export const main = (args: readonly string[]): Promise<never> =>
   startDaemon(
     {
       role: "speaker",
-      description: "announces the addresses of Services from this node",
+      description: "troupe speaker: announces the addresses of Services from this node",
       flags: speakerFlags,
       // Listen on loopback only. The speaker uses the host network, so any other address would be reachable from outside.
       healthHost: "127.0.0.1",

@@ -16,7 +16,7 @@ export type AddressConflictProbeResult = { readonly kind: "free" } | { readonly 
  */
 export interface AddressReservation {
   readonly retention?: FormerOwnerOfRetainedAddress
-  /** A description of what else uses the IP address, such as "the address of node n1". */
+  /** A sentence that says what else uses the IP address, such as "10.0.0.1 is also the address of node n1". */
   readonly knownUse?: string
   readonly probe?: AddressConflictProbeResult
 }

@@ -3,13 +3,13 @@ import { getPrefixBounds } from "../../protocols/ip-range.ts"
 import { type Ip, ipFromNumber, parseIp } from "../../protocols/ip.ts"
 import { parsePrefix, prefixContains } from "../../protocols/prefix.ts"
 
-/** Addresses that are already in use or are unusable, each with a description such as "the address of node n1". */
+/** Addresses that are already in use or are unusable, each with a sentence such as "10.0.0.1 is also the address of node n1". */
 export type AddressesInUse = ReadonlyMap<Ip, string>
 
-function addUse(uses: Map<Ip, string>, addresses: readonly (string | undefined)[], description: string): void {
+function addUse(uses: Map<Ip, string>, addresses: readonly (string | undefined)[], describe: (ip: Ip) => string): void {
   for (const text of addresses) {
     const address = parseIp(text ?? "")
-    if (address !== undefined) uses.set(address, description)
+    if (address !== undefined) uses.set(address, describe(address))
   }
 }
 
@@ -17,11 +17,11 @@ function addUse(uses: Map<Ip, string>, addresses: readonly (string | undefined)[
 export function findNodeAndPeerAddressesInUse({ nodes, peers, pools }: MetallbConfigResources): AddressesInUse {
   const uses = new Map<Ip, string>()
   for (const { name, spec } of peers) {
-    addUse(uses, [spec.peerAddress], `the address of BGPPeer ${name}`)
-    addUse(uses, [spec.sourceAddress], `the source address of BGPPeer ${name}`)
+    addUse(uses, [spec.peerAddress], (ip) => `${ip} is also the address of BGPPeer ${name}`)
+    addUse(uses, [spec.sourceAddress], (ip) => `${ip} is also the source address of BGPPeer ${name}`)
   }
   for (const { name, internalIPs, externalIPs = [] } of nodes)
-    addUse(uses, [...internalIPs, ...externalIPs], `the address of node ${name}`)
+    addUse(uses, [...internalIPs, ...externalIPs], (ip) => `${ip} is also the address of node ${name}`)
   // Node objects have no netmasks. Assume that a pool's CIDR is the nodes' subnet if it contains a node's address and is at least
   // as large as a /24 (IPv4) or /64 (IPv6).
   for (const subnet of pools.flatMap(({ spec }) => spec.addresses.flatMap((text) => parsePrefix(text) ?? []))) {
@@ -29,8 +29,9 @@ export function findNodeAndPeerAddressesInUse({ nodes, peers, pools }: MetallbCo
     if (length > (family === "ipv4" ? 24 : 64)) continue
     if (!nodes.some(({ internalIPs }) => internalIPs.some((ip) => prefixContains(subnet, ip)))) continue
     const { first, last } = getPrefixBounds(subnet)
-    uses.set(ipFromNumber(first, family), `the network address of the node subnet ${text}`)
-    if (family === "ipv4") uses.set(ipFromNumber(last, family), `the broadcast address of the node subnet ${text}`)
+    const [firstIp, lastIp] = [ipFromNumber(first, family), ipFromNumber(last, family)]
+    uses.set(firstIp, `${firstIp} is also the network address of the node subnet ${text}`)
+    if (family === "ipv4") uses.set(lastIp, `${lastIp} is also the broadcast address of the node subnet ${text}`)
   }
   return uses
 }
@@ -42,9 +43,10 @@ export function findNodeAndPeerAddressesInUse({ nodes, peers, pools }: MetallbCo
 export function findServiceAddressesNotFromPools(service: ParsedService, loadBalancerClass: string): AddressesInUse {
   const { key, clusterIPs, externalIPs = [], ingress } = service
   const uses = new Map<Ip, string>()
-  addUse(uses, clusterIPs, `the cluster IP of Service ${key}`)
-  addUse(uses, externalIPs, `an external IP of Service ${key}`)
+  addUse(uses, clusterIPs, (ip) => `${ip} is also the cluster IP of Service ${key}`)
+  addUse(uses, externalIPs, (ip) => `${ip} is also an external IP of Service ${key}`)
   if ((service.loadBalancerClass ?? "") !== loadBalancerClass)
-    for (const { ip } of ingress) addUse(uses, [ip], `an address that another load balancer assigned to Service ${key}`)
+    for (const entry of ingress)
+      addUse(uses, [entry.ip], (ip) => `${ip} is also assigned to Service ${key} by another load balancer`)
   return uses
 }

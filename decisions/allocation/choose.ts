@@ -101,7 +101,11 @@ function* restoreRetained(
       if (pool !== undefined && isEligible(pool) && use === undefined) return true
       // Avoid a duplicate reason: `tryKeepCurrentAddresses` has already recorded why the Service loses a current address.
       if (!parseServiceStatusAddresses(service).includes(address))
-        reasons.push({ kind: "not-restored", address, cause: use ?? "in no pool that this Service can use" })
+        reasons.push({
+          kind: "not-restored",
+          address,
+          cause: use ?? `${address} is in no pool that the Service can use`,
+        })
       return false
     }),
   )

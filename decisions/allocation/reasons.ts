@@ -86,7 +86,7 @@ export type AllocationReason =
     }
   /**
    * The Service did not get its previous address back. `cause` is either the pool's refusal or a text that says why the address
-   * is unavailable, such as "the address of node n1".
+   * is unavailable, such as "10.0.0.1 is also the address of node n1".
    */
   | { readonly kind: "not-restored"; readonly address: Ip; readonly cause: string | AddressAllocationError }
   | { readonly kind: "address-in-use"; readonly address: Ip; readonly use: string }
@@ -134,7 +134,7 @@ export function describeAddressAllocationError(refusal: AddressAllocationError):
       return `port ${refusal.port} is already in use on ${quoteStringLikeGo(refusal.address)}`
     case "pool-exhausted":
       if (refusal.fallback !== undefined)
-        return `the unassigned addresses of pool ${refusal.pool} are retained for their previous Services or already in use on the network`
+        return `pool ${refusal.pool} has no free address: each remaining address is either reserved for the Service that had it before, or already in use on the network`
       return describeExhausted(refusal.pool, refusal.wanted, refusal.free)
     case "address-excluded":
       return `${refusal.address} is excluded by the annotation ${apiGroup}/exclude of pool ${refusal.pool}`
@@ -221,9 +221,11 @@ export function describeAllocationReason(reason: AllocationReason): string {
     case "assigned":
       return `gets ${reason.addresses.join(", ")} (pool ${reason.pool}, ${assignmentMethodDescriptions[reason.method]})`
     case "not-restored":
-      return `cannot restore the previous address ${reason.address}: ${describeRestoreFailure(reason.cause)}`
+      return typeof reason.cause === "string"
+        ? `cannot restore the Service's previous address: ${reason.cause}`
+        : `cannot restore the Service's previous address ${reason.address}: ${describeRestoreFailure(reason.cause)}`
     case "address-in-use":
-      return `${reason.address} is also ${reason.use}`
+      return reason.use
     case "retention-overridden":
       return `${reason.address} was retained for its previous Service ${reason.service}, but is reassigned because no other address is free`
     case "not-probed":
@@ -239,8 +241,7 @@ export function describeAllocationReason(reason: AllocationReason): string {
   }
 }
 
-function describeRestoreFailure(cause: string | AddressAllocationError): string {
-  if (typeof cause === "string") return `it is ${cause}`
+function describeRestoreFailure(cause: AddressAllocationError): string {
   return cause.kind === "sharing-conflict"
     ? `the address is already in use by Service ${cause.others.join(", ")}`
     : describeAddressAllocationError(cause)

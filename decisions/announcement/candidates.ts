@@ -205,7 +205,7 @@ export function describeElectionExclusion(reason: ReasonNodeCannotBeLayer2Leader
   if (typeof reason === "object") return describeNodeSubnetMismatch(reason)
   switch (reason) {
     case "not-a-member":
-      return "its speaker is not a live gossip member"
+      return "the node has no speaker that memberlist gossip reports as alive"
     case "not-covered":
       return "no L2Advertisement selects both this node and the Service"
     case "no-local-endpoint":
@@ -215,7 +215,7 @@ export function describeElectionExclusion(reason: ReasonNodeCannotBeLayer2Leader
     case "link-down":
       return "the node's link to the network of the Service's address is down"
     case "drain-unsupported":
-      return "the node's speaker does not support drains, so it expects a drained node to announce the address"
+      return "the node's speaker would not take the address over from a drained node, because that speaker does not support draining"
     case "network-unavailable":
     case "exclude-label":
     case "out-of-service":

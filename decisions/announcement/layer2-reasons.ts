@@ -66,7 +66,9 @@ export function describeLayer2AnnouncementReason(reason: Layer2AnnouncementReaso
 
 function describeRanked({ node, unserved, terminating, claim, place, score, digest }: RankedElectionCandidate): string {
   const missing =
-    unserved === undefined ? "" : `the node has no endpoint for ${unserved} of the Services that use the address, `
+    unserved === undefined
+      ? ""
+      : `the node loses priority because it has no local endpoint for ${unserved} ${unserved === 1 ? "Service" : "Services"} with this address, `
   const ending = terminating === undefined ? "" : "only terminating endpoints, "
   const claimed = claim === undefined ? "" : `claim ${claim}, `
   const placed = place === undefined ? "" : `place ${place + 1}, `

@@ -64,20 +64,20 @@ export const withdrawalReasonByIneligibility: Readonly<Record<ReasonNodeCannotAn
   leaving: "speakerStopping",
 }
 
-/** Formats the reason as a clause about the node, such as "its speaker is stopping". */
+/** Formats the reason as a clause about the node, such as "the node's speaker is stopping". */
 export function describeNodeIneligibleReason(reason: ReasonNodeCannotAnnounce): string {
   switch (reason) {
     case "network-unavailable":
-      return "its condition NetworkUnavailable is True"
+      return "the node has the condition NetworkUnavailable"
     case "exclude-label":
-      return `it has the label ${excludeFromLoadBalancersLabel}`
+      return `the node has the label ${excludeFromLoadBalancersLabel}`
     case "out-of-service":
-      return `it has the taint ${outOfServiceTaint}`
+      return `the node has the taint ${outOfServiceTaint}`
     case "drain-taint":
-      return `it has the taint ${drainTaint}`
+      return `the node has the taint ${drainTaint}`
     case "drain-command":
-      return "it was drained with `troupe drain`"
+      return "the node was drained with `troupe drain`"
     case "leaving":
-      return "its speaker is stopping"
+      return "the node's speaker is stopping"
   }
 }

@@ -169,15 +169,15 @@ export const isLayer2ElectionPolicyReason = (reason: {
 export function describeLayer2ElectionPolicyReason(reason: EffectOfPolicyOnLayer2Election): string {
   switch (reason.rule) {
     case "policies-off":
-      return `election policy ${reason.policies.join(", ")} is off: ${reason.reason}`
+      return `the speakers use the default layer 2 election instead of the policy ${reason.policies.join(", ")}, because ${reason.reason}`
     case "policies-unknown":
       return `the predicted layer 2 election ignores the policy ${reason.policies.join(", ")}, which depends on gossip data that only the speakers have. Run \`troupe status layer2\` to see the elected node`
     case "policy-not-shared":
       return `election policy ${reason.policy} is ignored, because L2Advertisement ${reason.advertisements.join(", ")} also selects the Service and does not set this policy`
     case "kept":
-      return `${reason.node} keeps ${reason.ip} under the election policy sticky (claim number ${reason.epoch})`
+      return `${reason.node} keeps ${reason.ip} because the election policy sticky prefers the node that claimed the address last (claim sequence number ${reason.epoch})`
     case "spread":
-      return `the "spread" election policy chooses ${reason.node} to announce ${reason.has} of ${reason.of} addresses`
+      return `the election policy spread distributes ${reason.of} layer 2 addresses evenly over the nodes, and assigns ${reason.has} of them to ${reason.node}`
   }
 }
 

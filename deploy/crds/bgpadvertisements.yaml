@@ -159,8 +159,9 @@ spec:
                     type: string
                 serviceSelectors:
                   type: array
-                  description: Only Services that match one of these label selectors are announced. Requires the default aggregation
-                    lengths.
+                  description: Only Services that match one of these label selectors are announced. If this field is set,
+                    aggregationLength must be 32 and aggregationLengthV6 must be 128, so that each address has its own
+                    route.
                   items:
                     type: object
                     description: A label selector. All its requirements must match. An empty selector matches everything.

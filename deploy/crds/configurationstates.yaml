@@ -47,7 +47,8 @@ spec:
               properties:
                 conditions:
                   type: array
-                  description: The result of each validation of the configuration, such as poolReconcilerValid or configReconcilerValid.
+                  description: Conditions that show whether the configuration is valid. The controller sets the condition type
+                    poolReconcilerValid, and a speaker sets the type configReconcilerValid.
                   x-kubernetes-list-map-keys:
                     - type
                   x-kubernetes-list-type: map

@@ -67,7 +67,8 @@ spec:
                   properties:
                     namespaceSelectors:
                       type: array
-                      description: Selects, by label, the namespaces whose Services may use the pool, in addition to those in namespaces.
+                      description: Selects, by label, the namespaces whose Services may use the pool. They are added to the namespaces that
+                        serviceAllocation.namespaces lists.
                       items:
                         type: object
                         description: A label selector. All its requirements must match. An empty selector matches everything.

@@ -133,17 +133,20 @@ spec:
                           type: string
                 preferredNodeSelectors:
                   type: array
-                  description: The nodes to prefer in the election. The eligible node with the highest total weight announces.
+                  description: The nodes to prefer for announcing an address. Each entry adds its weight to the nodes that it matches, and
+                    the eligible node with the highest total announces the address.
                   items:
                     type: object
                     required:
                       - preference
                       - weight
-                    description: A label selector for nodes that are preferred in the election, with a weight.
+                    description: A label selector for nodes, and a weight that says how strongly those nodes are preferred for announcing an
+                      address.
                     properties:
                       preference:
                         type: object
-                        description: Selects the preferred nodes by label. An empty selector matches every node that may announce.
+                        description: Selects, by label, the nodes that are preferred for announcing an address. An empty selector matches every
+                          node that may announce.
                         x-kubernetes-map-type: atomic
                         properties:
                           matchExpressions:
@@ -179,7 +182,8 @@ spec:
                         format: int32
                         minimum: 1
                         maximum: 100
-                        description: The weight that each matching node gets in the election. The weights of all matching entries add up.
+                        description: How strongly a matching node is preferred for announcing an address. The weights of all entries that match
+                          a node add up.
                 serviceSelectors:
                   type: array
                   description: Only Services that match one of these label selectors are announced. If empty, all Services are.

@@ -68,7 +68,8 @@ spec:
                       forMilliseconds:
                         type: integer
                         minimum: 0
-                        description: Milliseconds since the first probe that the node did not answer.
+                        description: How long the unresponsive node has not answered the reporting speaker's reachability probes, in
+                          milliseconds.
                 answered:
                   type: array
                   maxItems: 32

@@ -136,7 +136,7 @@ export const grafanaDashboardRows: readonly GrafanaDashboardRow[] = [
       {
         title: "Address conflicts and split brains",
         description:
-          "Both counts should be 0. The Kubernetes Events addressConflict and splitBrain name the hosts that claim the same address.",
+          "There should be no address conflicts (a foreign host claims a Service address) and no split brains (two nodes announce one address). The Kubernetes Events addressConflict and splitBrain name the hosts that claim the same address.",
         shows: "graph",
         queries: [
           { expr: "sum by () (increase(troupe_layer2_conflicts_total[5m]))", legend: "claims by foreign hosts" },
@@ -177,7 +177,7 @@ export const grafanaDashboardRows: readonly GrafanaDashboardRow[] = [
       {
         title: "Prefixes not sent to a router",
         description:
-          "The value should be 0. `troupe status bgp PEER --routes` names each prefix that was not sent, with the reason.",
+          "The number of prefixes that a speaker should advertise to a BGP peer but has not sent. It should be 0. `troupe status bgp PEER --routes` names each prefix that was not sent, with the reason.",
         shows: "graph",
         queries: defineQuery(
           "sum by (instance, peer) (metallb_bgp_pending_prefixes_total - metallb_bgp_announced_prefixes_total)",
@@ -281,7 +281,8 @@ export const grafanaDashboardRows: readonly GrafanaDashboardRow[] = [
       },
       {
         title: "Actor restarts, per hour",
-        description: "Actors that crashed and were restarted. The value should be 0. The log of the Pod has the error.",
+        description:
+          "The number of internal components (actors) of a controller or speaker that crashed and were restarted. It should be 0. The log of the Pod has the error.",
         shows: "graph",
         queries: defineQuery("increase(troupe_actor_restarts_total[1h])", "{{instance}}"),
       },

@@ -29,7 +29,7 @@ export function checkAddressAssignment(input: ServiceDiagnosisInput): readonly S
 
 /** Checks whether the address belongs to a node. Such an address works only while that node announces the Service. */
 function checkNodeAddress(
-  { nodes, pool, announced, installNamespace }: ServiceDiagnosisInput,
+  { service, nodes, pool, announced, installNamespace }: ServiceDiagnosisInput,
   address: string,
 ): ServiceDiagnosticCheck {
   const owner = nodes
@@ -43,7 +43,7 @@ function checkNodeAddress(
     { address },
     {
       cause: "address-of-a-node",
-      effect: `is unreliable at ${address}`,
+      effect: `${service.key} is unreliable at ${address}`,
       reason: `the Service's address is also the address of node ${owner}`,
       measured,
       fix: [
@@ -56,12 +56,15 @@ function checkNodeAddress(
   )
 }
 
-const effect = "has no address"
+const describeMissingAddress = (service: string): string => `${service} has no address`
 
-function explainInvalidPools({ installNamespace }: ServiceDiagnosisInput, errors: readonly string[]): DiagnosisFinding {
+function explainInvalidPools(
+  { service, installNamespace }: ServiceDiagnosisInput,
+  errors: readonly string[],
+): DiagnosisFinding {
   return {
     cause: "pools-invalid",
-    effect,
+    effect: describeMissingAddress(service.key),
     reason: "the pool configuration is invalid",
     measured: "the controller has no valid pool configuration",
     evidence: errors.slice(0, 5),
@@ -70,9 +73,10 @@ function explainInvalidPools({ installNamespace }: ServiceDiagnosisInput, errors
 }
 
 function explainUnwrittenStatus(
-  { installNamespace, controller }: ServiceDiagnosisInput,
+  { service, installNamespace, controller }: ServiceDiagnosisInput,
   wanted: readonly string[],
 ): DiagnosisFinding {
+  const effect = describeMissingAddress(service.key)
   const measured = `the controller should have assigned ${formatList(wanted)}, but the Service's status has no address`
   if (controller === "does-not-run")
     return {
@@ -109,10 +113,10 @@ function explainUnassigned(input: ServiceDiagnosisInput, reasons: readonly Alloc
     ...(explanation ?? {
       cause: "request-invalid",
       certainty: "probable",
-      reason: "the controller cannot process the Service",
+      reason: "the controller cannot fulfill the Service's request for an address",
       fix: [],
     }),
-    effect,
+    effect: describeMissingAddress(input.service.key),
     measured: last === undefined ? "no address was assigned" : describeAllocationReason(last),
     evidence: hasRequestedPool ? [] : [...new Set(skipped.map(describeAllocationReason))].slice(0, 8),
   }

@@ -16,15 +16,14 @@ export function checkServiceAnnounced(
 ): readonly ServiceDiagnosticCheck[] {
   const { layer2, bgp, verdicts } = input.announced
   if (layer2 === undefined && bgp.length === 0) {
-    const effect = describeUnreachableAddresses(listServiceAddresses(input))
+    const effect = describeUnreachableAddresses(input.service.key, listServiceAddresses(input))
     return [buildFailedCheck({}, { ...explainUnannouncedService(input), effect })]
   }
   const byBgp = bgp.length === 0 ? [] : [checkSessions(input, plan)]
   if (layer2 === undefined) {
     const missing = explainMissingInterface(input)
-    return missing === undefined
-      ? byBgp
-      : [buildFailedCheck({}, { ...missing, effect: "is announced by BGP only" }), ...byBgp]
+    const effect = `${input.service.key} is announced by BGP, but not by layer 2`
+    return missing === undefined ? byBgp : [buildFailedCheck({}, { ...missing, effect }), ...byBgp]
   }
   const { node } = layer2
   const standby = listElectionCandidates(verdicts.get(node)).filter((other) => other !== node)

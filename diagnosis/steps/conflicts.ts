@@ -25,7 +25,7 @@ export function findAddressConflict(
     replies.map((reply) => (reply.node === undefined ? reply.mac : `${reply.node} (${reply.mac})`)),
   )
   return {
-    effect: `is unreliable at ${address}`,
+    effect: `${input.service.key} is unreliable at ${address}`,
     measured: `${getNeighborProtocol(address)} replies come from ${formatList(senders)}`,
     ...(node === undefined ? explainOtherHost(input, address, mac) : explainOtherNode(input, address, node, leader)),
   }
@@ -47,7 +47,7 @@ function explainOtherHost(input: ServiceDiagnosisInput, address: string, mac: st
         : [`The nodes' neighbor tables list other IP addresses for MAC ${mac}: ${formatList(addresses)}.`],
     candidates: [
       { text: "Another host uses the address, either statically or from a DHCP range that overlaps the pool" },
-      { text: "A router with proxy ARP or another load balancer answers for the address" },
+      { text: "Another load balancer answers for the address, or a router answers for it by proxy ARP" },
     ],
     fix: [{ text: "Remove the address from the other host or from the pool" }],
     commands: [{ text: "Look up the MAC address on the switch to find the port of the other host" }],
@@ -109,9 +109,9 @@ function explainOtherNode(
     certainty: "probable",
     reason: `${other} answers for the address, although ${leader} is elected`,
     candidates: [
-      { text: "The speakers disagree about which node is elected", run: "troupe status layer2" },
+      { text: "The speakers disagree about which node should announce the address", run: "troupe status layer2" },
       {
-        text: `The kernel of ${other} answers for the address, for example because kube-proxy uses IPVS without strictARP. Check on ${other} whether the address is local`,
+        text: `The kernel of ${other} answers for the address, for example because kube-proxy uses IPVS without strictARP. Check on ${other} whether the address is assigned to an interface, which shows as a route of type local`,
         run: `ip route get ${address}`,
       },
       {

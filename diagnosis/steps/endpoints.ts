@@ -70,8 +70,8 @@ function explainEndpointFailure(
   const isPartial = bad.length < all.length
   const common = {
     effect: isPartial
-      ? `is unreliable at ${formatList(listServiceAddresses(input))}`
-      : describeUnreachableAddresses(listServiceAddresses(input)),
+      ? `${input.service.key} is unreliable at ${formatList(listServiceAddresses(input))}`
+      : describeUnreachableAddresses(input.service.key, listServiceAddresses(input)),
     measured: `${all.length - bad.length} of ${all.length} endpoints accept connections from ${from} on port ${port}`,
     fix: [],
   }

@@ -55,7 +55,7 @@ export function checkLoadBalancerSourceRanges(input: ServiceDiagnosisInput): rea
       {},
       {
         cause: "client-not-in-source-ranges",
-        effect: `does not admit ${client}`,
+        effect: `${service.key} does not admit traffic from ${client}`,
         reason: "the client is outside spec.loadBalancerSourceRanges",
         measured: `the Service admits only ${formatList(sourceRanges)}`,
         fix: [
@@ -76,7 +76,8 @@ export function checkServicePortsReachable(
   function checkNode(kind: Path["kind"], node: string, address: string, probers: readonly string[]) {
     const subject = { address, node }
     const probeName = kind === "layer2" ? "ingress" : "nextHop"
-    const untestable = "traffic to a node that has no other node on its layer 2 segment"
+    const untestable =
+      "the Service's ports on a node that shares its layer 2 segment with no other node that could probe them"
     if (probers.length === 0)
       return [
         buildCannotBeTestedResult(
@@ -139,7 +140,7 @@ function checkPort(input: ServiceDiagnosisInput, path: Path, { protocol, port }:
   return buildCannotBeTestedResult(
     subject,
     `connections ${place}`,
-    `the Service port could not be tested because the router ${path.name} forwarded every test packet back to the sending node`,
+    `${name} cannot be tested through router ${path.name}: it routed every test packet back to the sending node, which is normal if that node also announces the address`,
   )
 }
 
@@ -151,7 +152,7 @@ function explainPortFailure(input: ServiceDiagnosisInput, path: Path, probe: Pro
   const symptom = `${name} ${isRejected ? "is rejected" : "times out"} ${place}`
   const icmp = unreachable === undefined ? "" : `, ICMP from ${unreachable.by}: ${unreachable.reason}`
   const common = {
-    effect: describeUnreachableAddresses([address]),
+    effect: describeUnreachableAddresses(input.service.key, [address]),
     measured: `${symptom} (probed from ${from}${icmp})`,
     fix: [],
   }
@@ -198,7 +199,7 @@ function explainPortFailure(input: ServiceDiagnosisInput, path: Path, probe: Pro
       candidates: [
         { text: `${path.name} has no route to the nodes, or prefers another route. Check its routing table` },
         {
-          text: `A firewall on ${path.name} blocks the test packets. Unlike client traffic, they enter and leave the router on the same interface, so clients may be unaffected`,
+          text: `A firewall on router ${path.name} blocks the test packets that the nodes sent through it. Clients may be unaffected, because the firewall may block only packets that enter and leave on the same interface`,
         },
         firewall,
       ],

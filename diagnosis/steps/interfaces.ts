@@ -13,7 +13,8 @@ export function findInterfaceProblem(
   address: string,
 ): DiagnosisFinding | undefined {
   const found = explainBroadcastAddress(input, node, address) ?? explainUnusableInterface(input, node, address)
-  return found && { ...found, effect: describeUnreachableAddresses([address]), measured: found.reason }
+  const effect = describeUnreachableAddresses(input.service.key, [address])
+  return found && { ...found, effect, measured: found.reason }
 }
 
 function explainBroadcastAddress(
@@ -58,7 +59,10 @@ function explainUnusableInterface(
       reason: `${name} on ${node} is down or has no carrier`,
       fix: [
         { text: "Check the cable and the switch port" },
-        { text: `While ${name} is down, move the Service addresses to other nodes`, run: `troupe drain ${node}` },
+        {
+          text: `Until interface ${name} is up again, drain ${node} so that other nodes announce its Service addresses`,
+          run: `troupe drain ${node}`,
+        },
       ],
       commands,
     }
@@ -75,15 +79,21 @@ function explainUnusableInterface(
       commands,
     }
   const reason = {
-    excluded: `${name} on ${node} is excluded by the speaker's configuration`,
+    excluded: `the ConfigMap metallb-excludel2 excludes interface ${name} on ${node} from layer 2 announcements`,
     "no-arp": `${name} on ${node} has ARP turned off`,
     "no-broadcast": `${name} on ${node} does not support broadcasts`,
     "no-link-local": `${name} on ${node} has no IPv6 link-local address`,
   }[restriction]
+  const remedy = {
+    excluded: `Change the ConfigMap metallb-excludel2 so that it does not match interface ${name}, and restart the speakers`,
+    "no-arp": `Turn on ARP for interface ${name}`,
+    "no-broadcast": `Make ${name} an Ethernet interface that supports broadcasts`,
+    "no-link-local": `Give interface ${name} an IPv6 link-local address`,
+  }[restriction]
   return {
     cause: "interface-unusable",
     reason,
-    fix: [{ text: "Correct the interface's configuration, or announce the pool on another interface or by BGP" }],
+    fix: [{ text: remedy }, { text: `If you cannot use ${name}, announce the pool on another interface or by BGP` }],
     commands,
   }
 }

@@ -70,7 +70,7 @@ function checkLayer2(
           )
         : buildCannotBeTestedResult(
             subject,
-            `whether a node that is alone on its segment answers ${protocol} requests`,
+            `${protocol} replies for a Service address on a layer 2 segment with only one node`,
             `${protocol} cannot be tested because no other node is on the segment of ${node}`,
           )
     return [check, ...subnetChecks]
@@ -94,7 +94,7 @@ function checkLayer2(
     if (isNeeded) return buildFailedCheck(subject, explainUnansweredArpNdpRequests(input, node, address, lost))
     return buildInconclusiveCheck(
       subject,
-      `${node} does not answer ${protocol} on ${name}, which may be the clients' segment. Set spec.interfaces in the L2Advertisement`,
+      `${node} does not answer the ${protocol} requests that other nodes send on interface ${name}, so clients on that network may get no answer either. In the L2Advertisement, set spec.interfaces to the interfaces that face the clients`,
     )
   })
   return [...checks, ...subnetChecks]
@@ -120,7 +120,7 @@ function checkForeignSubnet(
   )
   return [
     isIntended
-      ? buildCannotBeTestedResult({ address }, "whether the pool's subnet exists on the nodes' segment", message)
+      ? buildCannotBeTestedResult({ address }, "client access to a pool that is outside the nodes' subnets", message)
       : buildInconclusiveCheck({ address }, message),
   ]
 }
@@ -152,13 +152,17 @@ function checkBgpOnly(
       { address },
       {
         cause: "bgp-pool-in-node-subnet",
-        effect: `does not answer requests to ${address} from clients in ${subnet}`,
+        effect: `${input.service.key} is unreachable at ${address} from clients in ${subnet}`,
         reason: `pool ${pool} is inside the nodes' subnet but is announced by BGP only`,
         measured: `no host answers ${protocol} for ${address}`,
-        evidence: [`Clients in ${subnet} resolve the address by ${protocol} and do not use the router.`],
+        evidence: [
+          `Clients in ${subnet} do not use the router's BGP route, because ${address} is in their own subnet. They send ${protocol} requests for it, which no node answers.`,
+        ],
         fix: [
           { text: `Add an L2Advertisement for pool ${pool}, or use a range outside ${subnet}` },
-          { text: `If no client is in ${subnet}, pass a client's address with --from to skip this check` },
+          {
+            text: `Clients outside ${subnet} are not affected. If all your clients are outside it, run the diagnosis again with --from and the address of one of them`,
+          },
         ],
         // If the pool already has an L2Advertisement, explain instead why no node announces the Service by layer 2.
         ...(input.pool?.l2Advertisements.length

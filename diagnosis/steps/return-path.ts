@@ -20,7 +20,7 @@ import {
 import { findInterfacesInSubnet, isSameIpFamily, findSubnet } from "../subnets.ts"
 import { listServiceAddresses, formatList, formatSysctlName } from "../text.ts"
 
-const outsidePath = "the path from outside clients"
+const outsidePath = "the network between external clients and the cluster"
 
 /** Checks that each announcing node accepts the client's packets and has a route back to the client. Covers IPv4 only. */
 export function checkRouteBackToClient(
@@ -100,7 +100,7 @@ function checkClient(
   if (links.some(({ omittedSources }) => omittedSources > 0))
     return buildCannotBeTestedResult(
       { node },
-      "the route back to the client on nodes whose routing table is too large",
+      "the return route to the client on nodes with a very large routing table",
       `the routing table of ${node} is too large to check the route back to the client`,
     )
   const routes = links.flatMap((link) => {
@@ -110,7 +110,7 @@ function checkClient(
   const working = routes.find(({ route }) => route.accepted)
   if (working !== undefined)
     return buildPassedCheck({ node }, `${node} reaches ${address}${origin} through ${working.route.returnInterface}`)
-  const effect = `does not answer ${address} at ${formatList(listServiceAddresses(input))}`
+  const effect = `${input.service.key} is unreachable at ${formatList(listServiceAddresses(input))} from client ${address}`
   const strict = routes.find(({ link }) => link.rpFilter === 1)
   if (strict !== undefined)
     return buildFailedCheck({ node }, { ...explainReversePathFilter(node, strict.link, strict.route, address), effect })
@@ -154,7 +154,7 @@ function checkRoutedClients(
         `the reverse path filter on interface ${link.interface} of ${node} drops client traffic from ${route.prefix}. To test a specific client, pass its address with --from`,
       ),
     ]
-  const effect = `probably does not answer requests to ${formatList(listServiceAddresses(input))} from some clients`
+  const effect = `${input.service.key} is probably unreachable at ${formatList(listServiceAddresses(input))} from some clients`
   return [buildFailedCheck({ node }, { ...finding, effect, certainty: "probable" })]
 }
 
@@ -176,9 +176,12 @@ function explainReversePathFilter(
         run: `ip route replace ${prefix} via ROUTER dev ${name}`,
       },
       {
-        text: `Or let the nodes learn the client network's route from the BGP peer: set the annotation ${apiGroup}/import-prefixes on the BGPPeer`,
+        text: `Instead of adding routes by hand, you can set the annotation ${apiGroup}/import-prefixes on the BGPPeer, so that the nodes learn the routes to clients by BGP`,
       },
-      { text: "Or allow asymmetric routes", run: `sysctl -w ${formatSysctlName(name, "rp_filter")}=2` },
+      {
+        text: "To allow asymmetric routes instead, set the reverse path filter to loose mode",
+        run: `sysctl -w ${formatSysctlName(name, "rp_filter")}=2`,
+      },
     ],
   }
 }

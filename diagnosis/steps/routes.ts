@@ -77,7 +77,7 @@ export function checkRoutesOnRouters(
     const rejected = probes.find(
       ({ unreachable }) => unreachable !== undefined && !filtered.includes(unreachable.reason),
     )
-    if (rejected !== undefined) return buildFailedCheck({ address }, explainMissingRoute(rejected))
+    if (rejected !== undefined) return buildFailedCheck({ address }, explainMissingRoute(input.service.key, rejected))
     // The router may have a route to the address even if no probe is answered. `checkServicePortsReachable` reports TCP timeouts.
     return buildCannotBeTestedResult(
       { address },
@@ -88,12 +88,15 @@ export function checkRoutesOnRouters(
   return [...missing, ...checks]
 }
 
-function explainMissingRoute({ address, peer, router, unreachable }: ServicePortTestThroughRouter): DiagnosisFinding {
+function explainMissingRoute(
+  service: string,
+  { address, peer, router, unreachable }: ServicePortTestThroughRouter,
+): DiagnosisFinding {
   const isCertain = unreachable?.by === router && unreachable.reason === icmpErrorTexts.noRoute
   return {
     cause: "router-has-no-route",
     certainty: isCertain ? "certain" : "probable",
-    effect: describeUnreachableAddresses([address]),
+    effect: describeUnreachableAddresses(service, [address]),
     reason: `${peer} ${isCertain ? "has no" : "probably has no working"} route to the address, although the BGP session is up`,
     measured: `${unreachable?.by} replies with an ICMP error (${unreachable?.reason})`,
     candidates: [

@@ -38,8 +38,8 @@ export function explainBgpSessionsDown(input: ServiceDiagnosisInput, firstSessio
     ...finding,
     effect:
       announced.layer2 === undefined
-        ? describeUnreachableAddresses(listServiceAddresses(input))
-        : "is announced by layer 2 only",
+        ? describeUnreachableAddresses(input.service.key, listServiceAddresses(input))
+        : `${input.service.key} is announced by layer 2, but not by BGP`,
     measured: `0 of ${pluralize(sessions.length, "BGP session")} established${since}`,
     reason: describeBgpSessionDown(session, finding),
     evidence: [
@@ -60,7 +60,7 @@ export const explainBgpSessionDownCondition = (
 ): DiagnosisFinding => ({
   cause: "bgp-session-down",
   certainty: "probable",
-  effect: describeUnreachableAddresses(listServiceAddresses(input)),
+  effect: describeUnreachableAddresses(input.service.key, listServiceAddresses(input)),
   reason: conditionMessage.slice(conditionMessage.indexOf(": ") + 2),
   measured: "the speakers report that no BGP session is established",
   fix: [{ text: "Show the sessions", run: "troupe status bgp" }],
@@ -75,7 +75,8 @@ function describePasswordChange(
   if (passwordChangedMs === undefined) return []
   const beforeMs = lostMs === undefined ? Number.NaN : lostMs - passwordChangedMs
   const change = `The password for ${peer} changed on ${node} ${formatElapsedTime(nowMs - passwordChangedMs)} ago.`
-  return [beforeMs >= 0 && beforeMs < soonMs ? `${change} The BGP session was lost soon after.` : change]
+  const suspicion = "The BGP session was lost soon after the password changed, so the new password may be the cause."
+  return [beforeMs >= 0 && beforeMs < soonMs ? `${change} ${suspicion}` : change]
 }
 
 const buildAdvice = (run: string): Record<BgpSessionErrorCause, Pick<SessionFinding, "candidates" | "fix">> => ({
@@ -180,8 +181,8 @@ function explainAttempts(session: NodeBgpSession, edit: string): SessionFinding 
     const filters = plain === "silent" ? [firewall, password] : []
     return buildProbableFinding(
       "bgp-router-silent",
-      "the router is unreachable",
-      `${address} answered none of the probes.`,
+      `${node} cannot reach the peer router`,
+      `${node} got no reply from the router ${address} when it tried to connect to TCP port ${port} and to another port.`,
       down,
       wrongAddress,
       ...filters,

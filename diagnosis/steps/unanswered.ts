@@ -23,7 +23,7 @@ export function explainUnansweredArpNdpRequests(
   address: string,
   attempts: readonly NeighborResolutionAttempt[],
 ): DiagnosisFinding {
-  const [protocol, effect] = [getNeighborProtocol(address), describeUnreachableAddresses([address])]
+  const [protocol, effect] = [getNeighborProtocol(address), describeUnreachableAddresses(input.service.key, [address])]
   const nodes = formatList(deduplicate(attempts.map(({ node }) => node)))
   const links = formatList(deduplicate(attempts.map((attempt) => attempt.interface)))
   const measured = `${nodes} got no ${protocol} reply on ${links}`
@@ -117,7 +117,7 @@ export function explainWhyServiceIsUnreachable(
   return {
     ...loss,
     certainty: "probable",
-    measured: `a standby node reports that it gets no ${getNeighborProtocol(address)} reply from ${leader}`,
+    measured: `another node reports that it gets no ${getNeighborProtocol(address)} reply from the announcing node ${leader}`,
   }
 }
 
@@ -127,7 +127,7 @@ const suggestCapture = (node: string, address: string): DiagnosisAdvice => ({
 })
 
 /** Returns possible causes of unanswered ARP or NDP requests, keyed by the `reason` of the Service's `Reachable` condition. */
-function describeLosses({ installNamespace }: ServiceDiagnosisInput, leader: string, address: string) {
+function describeLosses({ service, installNamespace }: ServiceDiagnosisInput, leader: string, address: string) {
   const protocol = getNeighborProtocol(address)
   const firewall = { text: `A firewall on ${leader} filters ${protocol}`, run: "nft list ruleset; ebtables -L" }
   const antiSpoofing = {
@@ -142,20 +142,20 @@ function describeLosses({ installNamespace }: ServiceDiagnosisInput, leader: str
     RequestsLost: {
       ...common,
       cause: "arp-requests-lost",
-      ...summarizeArpNdpRequestsLostInTransit(address, leader),
+      ...summarizeArpNdpRequestsLostInTransit(service.key, address, leader),
       certainty: "probable",
       candidates: [antiSpoofing, firewall, speaker],
     },
     RepliesLost: {
       ...common,
       cause: "arp-replies-lost",
-      ...summarizeArpNdpRepliesLostInTransit(address, leader, true),
+      ...summarizeArpNdpRepliesLostInTransit(service.key, address, leader, true),
       candidates: [antiSpoofing, firewall],
     },
     NotAnswering: {
       ...common,
       cause: "leader-does-not-reply",
-      ...summarizeMissingArpNdpReply(address, leader),
+      ...summarizeMissingArpNdpReply(service.key, address, leader),
       fix: [
         {
           text: "Look for send errors in the speaker's log",
@@ -167,7 +167,7 @@ function describeLosses({ installNamespace }: ServiceDiagnosisInput, leader: str
       ...common,
       cause: "arp-unanswered",
       certainty: "probable",
-      effect: describeUnreachableAddresses([address]),
+      effect: describeUnreachableAddresses(service.key, [address]),
       reason: `${protocol} requests get no reply from ${leader}`,
       candidates: [antiSpoofing, firewall, speaker],
     },

@@ -181,7 +181,7 @@ export class HelmValuesToResourcesReconciler {
       [...foreign, ...desired].flatMap(([id, { collection, object }]) => {
         if (collection.kind !== kind) return []
         const facts = parseConfigurationResource(object, kind)
-        if (!facts.ok && desired.has(id)) errors.push(...facts.error.map(({ path, rule }) => `${id}: ${path} ${rule}`))
+        if (!facts.ok && desired.has(id)) errors.push(...facts.error.map(({ message }) => `${id}: ${message}`))
         return facts.ok ? [facts.value] : []
       }),
     ])
@@ -227,7 +227,9 @@ export class HelmValuesToResourcesReconciler {
   async #report(secret: JsonObject, problems: readonly string[], signal: AbortSignal): Promise<void> {
     const { cluster, namespace, secretName, log, time } = this.#options
     const isApplied = problems.length === 0
-    const message = isApplied ? "All resources from the Helm values are applied." : problems.slice(0, 10).join("\n")
+    const message = isApplied
+      ? "All IPAddressPools, advertisements and other configuration resources in the Helm values are applied to the cluster."
+      : problems.slice(0, 10).join("\n")
     const report = `${getResourceVersion(secret)} ${message}`
     if (report === this.#lastReport) return
     if (isApplied) log.info("applied the resources from the Helm values")

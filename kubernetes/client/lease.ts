@@ -215,7 +215,10 @@ export class LeaseLeaderElector {
     try {
       await handler()
     } catch (error) {
-      this.#log.error("the callback for gaining or losing leadership threw an error", { error })
+      this.#log.error(
+        "internal error: the controller failed to start or stop its work when it gained or lost leadership",
+        { error },
+      )
     }
   }
 

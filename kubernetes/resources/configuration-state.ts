@@ -35,7 +35,7 @@ const condition = objectSchema(
 const status = objectSchema("Whether the controller or speaker accepted the configuration.", {
   conditions: arraySchema(condition, {
     description:
-      "The result of each validation of the configuration, such as poolReconcilerValid or configReconcilerValid.",
+      "Conditions that show whether the configuration is valid. The controller sets the condition type poolReconcilerValid, and a speaker sets the type configReconcilerValid.",
     "x-kubernetes-list-map-keys": ["type"],
     "x-kubernetes-list-type": "map",
   }),

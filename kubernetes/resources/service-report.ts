@@ -11,7 +11,7 @@ const finding = objectSchema(
     uid: stringSchema("UID of the Service."),
     reason: enumSchema({
       description:
-        "The type of problem. GossipSplit and BothAnnounce mean that two nodes announce the same address. NoReply means that the announcing node does not reply to ARP or NDP. That node reports the cause as RequestsLost, RepliesLost or NotAnswering. NoSession means that the Service relies on BGP, but no session of the node advertises it.",
+        "The problem that the speaker found. GossipSplit or BothAnnounce: two nodes announce the same address. NoReply: this node gets no ARP or NDP reply from the announcing node. RequestsLost: ARP or NDP requests do not reach this node. RepliesLost: this node replies to them, but the replies are lost. NotAnswering: this node receives them, but does not reply. NoSession: the Service relies on BGP, but no BGP session of this node advertises it.",
       enum: [...serviceProblemReasons],
     }),
     message: stringSchema({
@@ -21,7 +21,7 @@ const finding = objectSchema(
     nodes: integerSchema({
       minimum: 1,
       description:
-        "Number of nodes that must report a problem with the same reason before it appears in the Service's conditions. Defaults to 1.",
+        "Number of nodes that must report this problem (the same Service and the same value in the reason field) before the controller shows it in the Service's conditions. Defaults to 1.",
     }),
   },
   ["namespace", "name", "uid", "reason", "message"],

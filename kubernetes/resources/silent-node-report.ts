@@ -9,7 +9,8 @@ const silent = objectSchema(
     node: stringSchema("Name of the unresponsive node."),
     forMilliseconds: integerSchema({
       minimum: 0,
-      description: "Milliseconds since the first probe that the node did not answer.",
+      description:
+        "How long the unresponsive node has not answered the reporting speaker's reachability probes, in milliseconds.",
     }),
   },
   ["node", "forMilliseconds"],

@@ -43,7 +43,7 @@ export function readWebhookValidationRequest(
   // Allow deleting an object that violates the schema. Only the object's name is needed to validate a deletion.
   const facts = read.ok ? read.value : { name: read.name, labels: {}, spec: {} }
   if (!read.ok && operation !== "DELETE") {
-    const errors = read.error.slice(0, 10).map(({ path, rule }) => `${path} ${rule}`.trim())
+    const errors = read.error.slice(0, 10).map(({ message }) => message)
     return err(`${kind} ${read.name}: ${errors.join("; ")}`)
   }
   const namespace = asString(getObjectAt(object, "metadata")["namespace"]) || asString(request["namespace"])

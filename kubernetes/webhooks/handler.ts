@@ -90,7 +90,11 @@ export function createWebhookHandler({ cluster, namespace, mode, log }: WebhookO
     const times = count(path, status === 503 ? "busy" : "bad-request")
     // Any Pod can send invalid or excess requests to the webhook, so log only the 1st, 10th, 100th refusal and so on.
     if (/^10*$/.test(String(times)))
-      log.error("a webhook request was refused", { webhook: path, error: message, times })
+      log.error("the webhook server refused an HTTP request because the request was invalid or the server was busy", {
+        webhook: path,
+        error: message,
+        times,
+      })
     return rules.has(path)
       ? toJsonResponse(status, buildAdmissionError(undefined, status, message))
       : toTextResponse(status, message)

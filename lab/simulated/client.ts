@@ -63,7 +63,9 @@ export function createSimulatedClient(
       const socket = environment.packets.open({ interfaceIndex, frames }, { frame, error: () => undefined })
       const senderIp = parseIp(source)
       if (!socket.ok || senderIp === undefined)
-        throw new Error("the simulated client has no packet socket or no valid source address")
+        throw new Error(
+          "internal error: the test lab's client host cannot send ARP or NDP requests without a packet socket and a valid source IP",
+        )
       let owner: string | undefined
       while (owner === undefined && performance.now() - startMs < timeoutSeconds * 1000) {
         socket.value.send(encode({ mac, senderIp, target, to: undefined }))

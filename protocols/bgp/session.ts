@@ -31,7 +31,7 @@ import type { BgpSessionDownReason } from "./down-reason.ts"
  *    └───────────────────────────────────────────────────────────────┴──────────────────────┘
  *
  * `active` means that the session waits for the next attempt or for the peer. An inbound connection arrives as
- * `tcp-opened`. A second connection to the same peer is a second session, until `collision.ts` decides which one stays.
+ * `tcp-opened`. A second connection to the same peer runs its own state machine, until `collision.ts` picks one of them.
  */
 
 /** The states of the BGP finite state machine (RFC 4271 §8.2.2). */

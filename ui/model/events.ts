@@ -66,7 +66,7 @@ function toEvent(group: Group): DashboardTimelineEvent {
 }
 
 const describe = (entry: EventHistoryEntryWithSource): string =>
-  `${formatHistoryEntrySource(entry)} ${describeEventHistoryEntry(entry)}`
+  describeEventHistoryEntry(entry, formatHistoryEntrySource(entry))
 
 function describeGroup(group: Group): string {
   const [first] = group
@@ -88,8 +88,8 @@ function describeGroup(group: Group): string {
     "address-assigned": `${addresses} assigned to ${services}`,
     "address-kept": `${addresses} kept by ${services}`,
     "address-released": `${addresses} released by ${services}`,
-    "session-up": `BGP session to ${peer} came up on ${sources}`,
-    "session-down": `BGP session to ${peer} went down on ${sources}`,
+    "session-up": `${sources} established a BGP session to ${peer}`,
+    "session-down": `${sources} lost the BGP session to ${peer}`,
     "routes-sent": `${sources} sent routes to ${peer}`,
     "configuration-adopted": `${sources} loaded the configuration`,
     started: `${sources} started`,

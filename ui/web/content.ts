@@ -90,7 +90,8 @@ export async function startDashboardApi(
       return errors.length > 0 ? { errors } : planManifestChanges(objects, manifests, getRules())
     },
     async experiment(wanted) {
-      if (experiments === undefined) throw new UserError("Faults can be injected only in a lab.")
+      if (experiments === undefined)
+        throw new UserError("Faults can be injected only in the test lab that `troupe lab` starts.")
       try {
         return await experiments.change(wanted)
       } finally {

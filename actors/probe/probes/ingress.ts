@@ -57,7 +57,7 @@ export async function probeServicePortsViaBgpNextHop(
   if (path === undefined)
     return toProbeFailure(
       "not-applicable",
-      "the announcing node is not in the subnet of any interface that the probing node uses for BGP",
+      "a direct test connection to the announcing node is not possible, because it is outside the subnets that the testing node uses for BGP",
     )
   const mac = await resolveNextHopMac(path, context)
   if (!("observation" in mac)) return mac

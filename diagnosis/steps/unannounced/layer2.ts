@@ -39,14 +39,15 @@ export function explainNoLayer2Announcement(
   if (shared !== undefined)
     return {
       cause: "shared-address-and-service-selectors",
-      reason: "the Service allows address sharing, which conflicts with the serviceSelectors of its L2Advertisement",
+      reason:
+        "speakers do not announce a Service that allows address sharing if its L2Advertisement has serviceSelectors",
       measured: describeLayer2AnnouncementReason(shared),
       evidence: [
         "One node must announce all Services that share an address. With serviceSelectors, each Service could elect a different node.",
       ],
       fix: [
-        { text: "Remove serviceSelectors", run: edit },
-        { text: "Or remove the annotation metallb.io/allow-shared-ip from the Service" },
+        { text: "Remove serviceSelectors from the L2Advertisement", run: edit },
+        { text: "If you need serviceSelectors, remove the annotation metallb.io/allow-shared-ip from the Service" },
       ],
     }
   const lacking = reasons.find((reason) => reason.rule === "leader-lacks-endpoint")

@@ -1,3 +1,4 @@
+import { apiGroup } from "../../../common/api-group.ts"
 import {
   describeElectionExclusion,
   type ReasonNodeCannotBeLayer2Leader,
@@ -130,7 +131,7 @@ function describeCause(
         reason: "no node has an interface in the subnet of the address",
         fix: [
           {
-            text: "Use an address from the nodes' subnet, or remove the election policy subnet-aware",
+            text: `Use an address from the nodes' subnet. To let nodes in other subnets announce the address instead, remove "subnet-aware" from the L2Advertisement's annotation ${apiGroup}/election-policy`,
             run: `kubectl -n ${installNamespace} edit l2advertisements`,
           },
         ],

@@ -39,9 +39,9 @@ export function createCustomResourceParser({ kind }: ApiResourceCollection<Confi
   return (object: JsonObject, previous: ParsedCustomResource | undefined): ParsedCustomResource | undefined => {
     const facts = parseConfigurationResource(object, kind)
     if (facts.ok) return facts.value
-    for (const { path, rule } of facts.error.slice(0, 10))
+    for (const { message } of facts.error.slice(0, 10))
       log.error(
-        `${kind} ${facts.name}: ${path} ${rule}; ${previous ? "its last valid version stays active" : "it is ignored"}`,
+        `${kind} ${facts.name}: ${message}; ${previous ? "its last valid version stays active" : "it is ignored"}`,
       )
     return previous
   }

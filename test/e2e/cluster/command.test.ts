@@ -41,7 +41,7 @@ test("interrupting a starting cluster cleans up, and the next start cleans up af
   await next.waitForOutput("the API server answers")
   const second = command("--name", name)
   t.is(await second.ended, 1)
-  t.regex(second.output(), /^cluster: The lab \S+ is already running/)
+  t.regex(second.output(), /^cluster: A test lab named \S+ is already running/)
   next.child.kill("SIGTERM")
   t.is(await next.ended, 0, next.output())
   t.deepEqual(leftovers(name), [])

@@ -100,7 +100,7 @@ async function isQuiet(
   // Services that were created a moment ago may need a second attempt.
   const others = found
     .flatMap((one) => one.warnings)
-    .filter((text) => !text.startsWith("the checks were repeated, and an earlier attempt"))
+    .filter((text) => !text.startsWith("the last run of the checks found no failure"))
   t.deepEqual([...new Set(others)], warnings)
 }
 
@@ -126,7 +126,7 @@ async function lastIsDead(t: ExecutionContext, lab: TestLab): Promise<void> {
       0,
       /^No problems found in 43 Services, 3 speakers, the controller and the configuration\.\nTraffic was not tested/,
     ],
-    [["diagnose"], 2, /^default\/zulu does not answer[^]*\n43 Services: 42 work, 1 broken\./],
+    [["diagnose"], 2, /^default\/zulu is unreachable[^]*\n43 Services: 42 work, 1 broken\./],
   ] as const
   for (const [args, code, text] of runs) {
     const ran = await troupe(...args)

@@ -42,7 +42,7 @@ live("the history records the node and time of three failovers, and survives kil
   agrees(t, client, ip, await history(lab, ip))
   const { code, out } = await troupe(["history", ip, "--lab", lab.layout.name]).ended
   t.is(code, 0, out)
-  t.regex(out, new RegExp(` takes over ${ip} from ${leader}: .*its speaker has died`))
+  t.regex(out, new RegExp(` takes over ${ip} from ${leader}: .*the speaker that announced the address has died`))
 })
 
 async function waitForSteadyState(lab: TestLab): Promise<void> {

@@ -33,7 +33,7 @@ test("a second lab of the same name is rejected, and Ctrl-C removes the first co
   await everySpeakerReady(t, 3)
   const second = await troupe(["lab", "--name", name]).ended
   t.is(second.code, 1)
-  t.regex(second.out, new RegExp(`^troupe: The lab ${name} is already running \\(process \\d+\\)`))
+  t.regex(second.out, new RegExp(`^troupe: A test lab named ${name} is already running \\(process \\d+\\)`))
   first.child.kill("SIGINT")
   const ended = await first.ended
   t.is(ended.code, 0, ended.out)
@@ -61,7 +61,10 @@ test("the next lab cleans up after a killed one", async (t) => {
 
 test("--network real does not fall back to the simulated network", async (t) => {
   const { code, out } = await troupe(["lab", "--name", name, "--network", "real"], { path: "/nowhere" }).ended
-  t.regex(out, /^troupe: Cannot create network namespaces. To use a real network, install iproute2, curl/)
+  t.regex(
+    out,
+    /^troupe: Cannot create the network namespaces that --network real needs. To fix this, install iproute2, curl/,
+  )
   t.is(code, 1)
   t.deepEqual(leftovers(name), [])
 })

@@ -91,7 +91,7 @@ live("in a partition both nodes announce and Events name them, and one is left a
   const events = await pollUntil("waiting for an Event from both", minute, async () => {
     const all = (await it.kube.list("/api/v1/events")) as unknown as { reason?: string; message?: string }[]
     const found = all.filter(
-      ({ reason, message }) => reason === "splitBrain" && message?.includes("the witness reports"),
+      ({ reason, message }) => reason === "splitBrain" && message?.includes("Redis (--witness) shows"),
     )
     return found.length === 2 ? found.map(({ message = "" }) => message) : undefined
   })
@@ -122,6 +122,6 @@ live("in a partition both nodes announce and Events name them, and one is left a
     const log = fs.readFileSync(`${it.layout.directory}/${name}.log`, "utf8")
     t.false(log.includes("for-this-test"), `${name}: the password is in the log`)
     if (name !== "controller")
-      t.is(log.split("the split-brain witness is unreachable").length, 2, `${name}: logged once`)
+      t.is(log.split("the Redis server for split-brain detection is unreachable").length, 2, `${name}: logged once`)
   }
 })

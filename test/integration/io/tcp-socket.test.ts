@@ -244,7 +244,7 @@ for (const [signedWith, minimumTtl, values, text] of [
     "md5",
     undefined,
     "9 0 0 0 0",
-    "the cause may be a wrong or missing password on either side. Check the kernel's drop counters TCPMD5Failure, TCPMD5NotFound, TCPMD5Unexpected on the peer, because they did not rise on this host",
+    "the connection timeout may be caused by a wrong or missing password on either side. To confirm, check whether the peer's kernel counts dropped segments in TCPMD5Failure, TCPMD5NotFound, TCPMD5Unexpected. This host counted none",
   ],
   [
     "ao",
@@ -262,7 +262,7 @@ for (const [signedWith, minimumTtl, values, text] of [
     undefined,
     255,
     "0 0 0 0 0",
-    "the cause may be that only one side uses TTL security. Check the kernel's drop counters TCPMinTTLDrop on the peer, because they did not rise on this host",
+    "the connection timeout may be caused by TTL security that is enabled on only one side. To confirm, check whether the peer's kernel counts dropped segments in TCPMinTTLDrop. This host counted none",
   ],
   [undefined, undefined, "9 9 9 9 9", undefined],
 ] as const)

@@ -82,7 +82,7 @@ test.serial("a lab is named by --lab or by its kubeconfig, its speakers by their
   delete process.env["KUBECONFIG"]
   t.regex(
     await refused(names({ node: "node-2" })),
-    new RegExp(`^Several labs are running. Select one with --lab: .*${one}.*${two}`),
+    new RegExp(`^Several test labs .* are running. Select one with --lab: .*${one}.*${two}`),
   )
 })
 

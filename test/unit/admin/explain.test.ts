@@ -121,7 +121,7 @@ test("layer 2 shows the leader, the standbys and the ineligible nodes", (t) => {
     web,
   )
   t.is(announcements.layer2, second)
-  t.regex(announcements.election.join("\n"), new RegExp(`${first} is not a candidate: it has the label`))
+  t.regex(announcements.election.join("\n"), new RegExp(`${first} is not a candidate: the node has the label`))
   t.regex(announcements.election.join("\n"), new RegExp(`candidates for 10\\.0\\.0\\.1 in election order: ${second} `))
   const of = new Map(announcements.nodes.map(({ node, layer2 }) => [node, layer2]))
   t.deepEqual(of.get(second), { announces: true, reasons: ["on all interfaces"] })
@@ -160,7 +160,10 @@ test("reasons that apply to both protocols are shown", (t) => {
   t.deepEqual(other.allocation.reasons, ["the Service's loadBalancerClass is x/y, but the controller's is none"])
   const broken = explain(...machines, pool("a", ["nonsense"]), web)
   t.regex(broken.notes.join("\n"), /keeps using the last valid pool configuration because .* is invalid.*nonsense/)
-  t.regex(broken.notes.join("\n"), /keep their last valid configuration.*without the invalid IPAddressPool a/)
+  t.regex(
+    broken.notes.join("\n"),
+    /keep their last valid configuration.*ignores these invalid objects: IPAddressPool a/,
+  )
 })
 
 test("with a partly invalid configuration, the active announcements are shown", (t) => {
@@ -174,7 +177,7 @@ test("with a partly invalid configuration, the active announcements are shown", 
   ]
   const stray = explain(...valid, peer("tor", { peerAddress: "nonsense" }))
   t.is(stray.announcements.layer2, leader)
-  t.regex(stray.notes.join("\n"), /without the invalid BGPPeer tor/)
+  t.regex(stray.notes.join("\n"), /ignores these invalid objects: BGPPeer tor/)
   // Only the speakers know the last valid version of an invalid pool.
   const [first = ""] = nodes
   const status = { node: first, serviceName: "web", serviceNamespace: "default" }

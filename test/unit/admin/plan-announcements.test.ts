@@ -83,7 +83,10 @@ test("a label on the leader's node hands over to the next", (t) => {
   const label = { "node.kubernetes.io/exclude-from-external-load-balancers": "" }
   const found = only(t, change([...everything, resource("L2Advertisement", "l2")], node(first, label)).services)
   t.like(found.announcements.layer2, { before: first, after: leader("10.0.0.1", rest) })
-  t.regex(found.announcements.layer2.reasons.join("\n"), new RegExp(`${first} is not a candidate: it has the label`))
+  t.regex(
+    found.announcements.layer2.reasons.join("\n"),
+    new RegExp(`${first} is not a candidate: the node has the label`),
+  )
 })
 
 test("BGP changes list nodes, peers and reasons", (t) => {
@@ -134,7 +137,7 @@ test("a result that depends on the order of changes gets a note", (t) => {
   const planned = change(present, pool("a", ["10.0.0.128/25"]), pool("b", ["10.0.0.0/25"]))
   t.deepEqual(only(t, planned.services).addresses.after, ["10.0.0.128"])
   t.deepEqual(planned.notes, [
-    "default/web gets 10.0.0.128 if the objects are applied one by one, and 10.0.0.1 if they are applied together",
+    "the address of Service default/web depends on timing. It gets 10.0.0.128 if the controller sees your manifests one by one, and 10.0.0.1 if it sees them all at once",
   ])
 })
 
@@ -174,7 +177,7 @@ test("assumptions are listed as notes", (t) => {
     "no speaker Pod was found, so every node is assumed to run one",
   ])
   t.deepEqual(change([node("n1"), speaker("n1"), wide, service("late")], peer("p")).services[0]?.notes, [
-    "the controller will update this Service even if you do not apply the manifests",
+    "this Service's address assignment is already out of date, so the controller will update it even if you apply nothing",
   ])
 })
 
@@ -195,10 +198,10 @@ test("a drain taint on the leader moves the address, with a reason", (t) => {
     nodes.filter((name) => name !== led),
   )
   for (const [key, text] of [
-    ["troupe.dev/drain", `${led} is not a candidate: it has the taint troupe.dev/drain`],
+    ["troupe.dev/drain", `${led} is not a candidate: the node has the taint troupe.dev/drain`],
     [
       "node.kubernetes.io/out-of-service",
-      `${led} is not a candidate: it has the taint node.kubernetes.io/out-of-service`,
+      `${led} is not a candidate: the node has the taint node.kubernetes.io/out-of-service`,
     ],
   ] as const) {
     const tainted = { ...node(led ?? ""), spec: { taints: [{ key, effect: "NoSchedule" }] } }

@@ -24,7 +24,7 @@ function check(annotations: Readonly<Record<string, string>>): string {
 }
 
 test("config check warns about a node's address in a pool, unless it is excluded", (t) => {
-  t.regex(check({}), /^warning: 192.0.2.11 is the address of node n1\./)
+  t.regex(check({}), /^warning: 192.0.2.11 is also the address of node n1\./)
   t.is(check({ "troupe.dev/exclude": "192.0.2.11" }), "")
 })
 

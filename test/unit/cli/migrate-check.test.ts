@@ -51,7 +51,8 @@ test("a native MetalLB from manifests has no blocker, and the next command is sh
 THE SAME
   controller flags and variables: 1 of 1 keep their value.
   speaker flags and variables: 1 of 1 keep their value.
-  BGP backend: Built-in BGP stays in use. Each BGP session restarts once.
+  BGP backend: The speakers keep using built-in BGP. The upgrade restarts each
+    BGP session once.
   configuration: It is valid for Troupe (1 IPAddressPool, 1 L2Advertisement).
   Services: The migration changes no Service's address (1 compared).
 

@@ -191,7 +191,7 @@ test("a throw, a rejection and a late handler failure during a stop are containe
   t.is(system.counters().actors, 0)
   t.is(stops, 1)
   t.is(log.lines.filter(({ message }) => message === "stop failed").length, 2)
-  t.is(log.lines.filter(({ message }) => message.includes("exceeded its stop timeout")).length, 1)
+  t.is(log.lines.filter(({ message }) => message.includes("did not finish its cleanup in time")).length, 1)
 })
 
 test("a stop waits for the handler in flight, but not longer than shutdownMs", async (t) => {
@@ -304,7 +304,7 @@ test("a permanent child restarts after a normal stop, a transient one does not, 
   t.deepEqual(await round(boom), ["permanent starts", "transient starts"])
   t.deepEqual(await round((context) => context.stop()), ["permanent starts"])
   t.throws(() => system.spawn({ id: "permanent", actor: member("again"), config: undefined }), {
-    message: "actor /permanent already exists",
+    message: "internal error: component /permanent already exists",
   })
   // The name of a removed child can be reused.
   t.notThrows(() => system.spawn({ id: "temporary", actor: member("again"), config: undefined }))

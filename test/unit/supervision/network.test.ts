@@ -242,6 +242,6 @@ test("random numbers cover their range, and packet I/O without a port gives a de
   t.is(random.bytes(33).length, 33)
   t.like(packets.interfaces(), {
     ok: false,
-    error: { code: "ENOSYS", message: "packet sockets are not available to this actor" },
+    error: { code: "ENOSYS", message: "internal error: this thread was started without support for packet sockets" },
   })
 })

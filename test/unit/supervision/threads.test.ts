@@ -129,7 +129,7 @@ test.serial("a thread that hangs is terminated and restarted", async (t) => {
   await until(() => running.started.length === 2)
   t.regex(
     (await nodeAt(running, "/parent/worker"))?.lastError ?? "",
-    /^the worker thread did not answer pings for \d+ ms$/,
+    /^the worker thread "[^"]+" was terminated because it did not respond for \d+ ms$/,
   )
   await running.system.stop()
 })

@@ -84,7 +84,7 @@ live("a passive session comes up when FRR starts it", async (t) => {
   const net = network("passive")
   const sessions = [{ ...direct, profile: { ...profile, passiveMode: true } }]
   net.send({ kind: "sessions", sessions })
-  const silent = await net.reached(direct, (it) => it.diagnostic.includes("is passive"))
+  const silent = await net.reached(direct, (it) => it.diagnostic.includes("passive mode"))
   t.is(silent.counters.controlPacketOutput, 0)
   await net.frr("client", peer())
   await net.reached(direct, isUp)

@@ -131,7 +131,7 @@ test("two passive sides stay silent", async (t) => {
   b.want(to("10.0.0.1", { passiveMode: true }))
   await sim.runFor(30_000)
   t.is(a.session()?.counters.controlPacketOutput, 0)
-  t.is(b.session()?.diagnostic, "the session is passive and waits for the peer's first packet")
+  t.is(b.session()?.diagnostic, "BFD is in passive mode and waits for the peer's first packet")
   b.want(to("10.0.0.1"))
   await sim.runUntil(() => a.session()?.state === "up" && b.session()?.state === "up", { withinMs: 10_000 })
 })

@@ -86,7 +86,9 @@ test("a drain by command loses no request and survives actor crashes", async (t)
     t.like(layer2Of(status), { service: "default/web-0", protocol: "layer2", state: "moved", to: "bravo" })
     t.deepEqual(
       it.api.events.filter(({ reason }) => reason === "handedOver").map(({ message }) => message),
-      [`Node "charlie" gave up ${web} on eth0 because it was drained with \`troupe drain\`. Node "bravo" took over.`],
+      [
+        `Node "charlie" gave up ${web} on eth0 because the node was drained with \`troupe drain\`. Node "bravo" took over.`,
+      ],
     )
     for (const path of ["/speaker/announcer", "/speaker/layer2", "/speaker/cluster", "/speaker/api"]) {
       t.true(await it.killActor("charlie", path))

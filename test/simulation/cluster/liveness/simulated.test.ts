@@ -34,7 +34,9 @@ test("the next candidate answers when the leader's speaker is killed and its por
     t.is(it.logged("takeOver").length, 1)
     t.deepEqual(
       it.api.events.filter(({ reason }) => reason === "takenOver").map(({ message }) => message),
-      [`node "bravo" took over ${web} on eth0 from node "charlie" because its speaker has died`],
+      [
+        `node "bravo" took over ${web} on eth0 from node "charlie" because the speaker that announced the address has died`,
+      ],
     )
   })
 })
@@ -141,7 +143,7 @@ test("gossip alone decides while a member sends no heartbeats", async (t) => {
   await it.answeredBy("charlie", 1000)
   t.deepEqual((await it.status("bravo"))?.liveness, {
     state: "off",
-    reason: "node alpha does not send heartbeats",
+    reason: "node alpha has no fast failover",
     ...((await it.status("bravo"))?.liveness?.report === undefined
       ? {}
       : { report: (await it.status("bravo"))?.liveness?.report }),

@@ -62,7 +62,7 @@ for (const [what, awayMs] of [
       for (const host of ["alpha", "bravo", "charlie"]) {
         t.true(
           (await reasons(speaker, host)).includes(
-            `bravo keeps ${web} under the election policy sticky (claim number 2)`,
+            `bravo keeps ${web} because the election policy sticky prefers the node that claimed the address last (claim sequence number 2)`,
           ),
           `seed ${seed}: ${host}`,
         )
@@ -104,7 +104,7 @@ test("sticky: a gossip partition moves nothing and leaves no claim behind", asyn
     await stays(speaker, "charlie", 3000)
     t.true(
       (await reasons(speaker, "alpha")).includes(
-        `charlie keeps ${web} under the election policy sticky (claim number 1)`,
+        `charlie keeps ${web} because the election policy sticky prefers the node that claimed the address last (claim sequence number 1)`,
       ),
     )
   })
@@ -125,7 +125,7 @@ test("sticky: both sides of a full partition answer, and one keeps the address a
     for (const host of speaker.hosts) {
       t.true(
         (await reasons(speaker, host)).includes(
-          `charlie keeps ${web} under the election policy sticky (claim number 1)`,
+          `charlie keeps ${web} because the election policy sticky prefers the node that claimed the address last (claim sequence number 1)`,
         ),
         `seed ${seed}`,
       )
@@ -179,7 +179,9 @@ test("sticky: a node that was drained does not get its address back", async (t) 
     await speaker.answeredBy("charlie", 1000)
     await speaker.sim.runFor(1000)
     const taken = speaker.logged("serviceAnnounced").findLast(({ host }) => host === "charlie")
-    t.deepEqual(taken?.fields["reasons"], [`charlie keeps ${web} under the election policy sticky (claim number 2)`])
+    t.deepEqual(taken?.fields["reasons"], [
+      `charlie keeps ${web} because the election policy sticky prefers the node that claimed the address last (claim sequence number 2)`,
+    ])
   })
 })
 
@@ -192,7 +194,7 @@ test("policies are off while the ring has a foreign speaker, and on again withou
   await speaker.sim.runFor(claimedMs)
   t.true(
     (await reasons(speaker, "bravo")).includes(
-      "election policy sticky is off: node alpha does not run a Troupe speaker",
+      "the speakers use the default layer 2 election instead of the policy sticky, because node alpha does not run a Troupe speaker",
     ),
   )
   speaker.start("charlie")
@@ -240,7 +242,9 @@ test("spread: addresses are balanced, and a node that leaves and returns moves o
     t.deepEqual(await answeredBy(speaker), before, `seed ${seed}`)
     t.true(
       (await reasons(speaker, "alpha")).some((reason) =>
-        /^the "spread" election policy chooses (alpha|bravo|charlie) to announce 4 of 12 addresses/.test(reason),
+        /^the election policy spread distributes 12 layer 2 addresses .* 4 of them to (alpha|bravo|charlie)/.test(
+          reason,
+        ),
       ),
     )
   })

@@ -15,7 +15,7 @@ test("a standby controller fences too, and writes the Event once it leads", asyn
   t.like(cluster.cluster.nodeEvents, [{ node: "node-2", type: "Warning", reason: "NodeDead" }])
   t.regex(
     cluster.cluster.nodeEvents[0]?.message ?? "",
-    /has not answered the speakers on node-.*\. The node's Pods no longer receive requests/,
+    /has not answered reachability probes from nodes node-.*\. Troupe marks the node's Pods not ready/,
   )
 })
 
@@ -85,7 +85,7 @@ test("late reports fence a node once they are confirmed, and the log gives the r
   cluster.stallWrites(false)
   await cluster.pass(300)
   t.deepEqual(cluster.fences, [])
-  t.regex(cluster.controllerLog.join("\n"), /unresponsive but is not declared dead .*node-2.*arrived late/)
+  t.regex(cluster.controllerLog.join("\n"), /declaring it dead are not met .*node-2.*arrived late/)
   await cluster.pass(700)
   t.is(cluster.cluster.podReadiness.get("node-2"), "not-ready")
 })

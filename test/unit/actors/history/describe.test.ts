@@ -41,7 +41,7 @@ test("a speaker's events are described in order", async (t) => {
     await it.quiet()
     const page = await reply
     if (!page.ok) throw new Error(page.error.kind)
-    return page.value.lines.map((line) => describeEventHistoryEntry(JSON.parse(line) as EventHistoryEntry))
+    return page.value.lines.map((line) => describeEventHistoryEntry(JSON.parse(line) as EventHistoryEntry, "charlie"))
   }
 
   await it.change((cluster) => put(cluster, "web", "192.0.2.1"))
@@ -55,12 +55,12 @@ test("a speaker's events are described in order", async (t) => {
   })
   await it.change((cluster) => cluster.deleteService("default/web"))
   t.deepEqual(await describeAll(), [
-    "advertises 192.0.2.1 for default/web over BGP: 192.0.2.1/32 through bgp",
-    "establishes a BGP session to router (10.0.0.254)",
-    "advertises 1 route to router (10.0.0.254)",
-    'rejects a new configuration and keeps the last valid one: configuration error: CIDR "192.0.2.0/28" in pool "twice" overlaps with already defined CIDR "192.0.2.0/24"',
-    "loses the BGP session to router (10.0.0.254): hold timer expired",
-    "withdraws 192.0.2.1 for default/web from BGP: the Service does not exist",
+    "charlie advertises 192.0.2.1 for default/web over BGP: 192.0.2.1/32 through bgp",
+    "charlie establishes a BGP session to router (10.0.0.254)",
+    "charlie advertises 1 route to router (10.0.0.254)",
+    'charlie rejects a new configuration and keeps the last valid one: configuration error: CIDR "192.0.2.0/28" in pool "twice" overlaps with already defined CIDR "192.0.2.0/24"',
+    "charlie loses the BGP session to router (10.0.0.254): hold timer expired",
+    "charlie withdraws 192.0.2.1 for default/web from BGP: the Service does not exist",
   ])
   await it.system.stop()
 })

@@ -72,11 +72,14 @@ test("`troupe history replay` shows differing decisions with their reasons", asy
   write(lines.map((line) => (line.type === "fact" && line.subject === `node ${host}` ? excluded(line) : line)))
   const other = await run(file)
   t.is(other.code, 2, other.out)
-  t.regex(other.out, new RegExp(`${host} +then  advertises 192\\.0\\.2\\.`))
-  t.regex(other.out, / now +changes nothing: this node is not eligible: it has the label node\.kubernetes\.io/)
+  t.regex(other.out, new RegExp(` then  ${host} advertises 192\\.0\\.2\\.`))
+  t.regex(
+    other.out,
+    / now +\S+ changes nothing: this node is not eligible: the node has the label node\.kubernetes\.io/,
+  )
 
   t.deepEqual(await run("package.json"), {
     code: 1,
-    out: "troupe: package.json contains no history entries\n",
+    out: "troupe: package.json contains no Troupe event history\n",
   })
 })

@@ -495,11 +495,11 @@ test("a speaker joins the ring only when it is ready to announce", async (t) => 
   const joined = () => harness.gossip.at(-1)?.some(({ kind }) => kind === "peers")
   await harness.pass(10_000)
   t.false(joined(), "MetalLB's speakers would leave their addresses to this one, which announces nothing")
-  const reason = "this speaker has not fully joined the gossip cluster and is waiting for"
-  t.is(harness.logged(`${reason} a valid configuration`).length, 1)
+  const reason = "this speaker has not fully joined the gossip cluster because"
+  t.is(harness.logged(`${reason} no valid configuration has been loaded`).length, 1)
   t.regex(
     summarizeDiagnosticChecks(checkSpeakerHealth([await harness.status()])).failed.join(),
-    /charlie: The speaker has not joined gossip yet\. It is waiting for a valid/,
+    /charlie: The speaker has not joined the gossip cluster yet because no valid configuration/,
   )
   await harness.change((cluster) => cluster.configure(plain))
   t.true(joined())
@@ -518,14 +518,15 @@ test("a speaker logs unreachable speakers once, until it reaches them", async (t
   await harness.members("alpha", "charlie")
   await harness.pass(60_000)
   t.is(
-    harness.logged("this speaker has not fully joined the gossip cluster and is waiting for a reply from 10.0.0.2")
-      .length,
+    harness.logged(
+      "this speaker has not fully joined the gossip cluster because no gossip reply has arrived from the speakers at 10.0.0.2",
+    ).length,
     1,
   )
   const shown = async () => summarizeDiagnosticChecks(checkSpeakerHealth([await harness.status()])).failed.join()
   t.regex(
     await shown(),
-    /charlie: The speaker has not joined gossip yet\. It is waiting for a reply from 10\.0\.0\.2$/m,
+    /charlie: The speaker has not joined the gossip cluster yet because no gossip reply has arrived from the speakers at 10\.0\.0\.2$/m,
   )
   await harness.members("alpha", "bravo", "charlie")
   t.is(await shown(), "")

@@ -50,7 +50,7 @@ test("in a partition each side serves its clients and both nodes are reported, a
       t.is(type, "Warning")
       t.regex(
         message,
-        /^split brain: the witness reports that node "(bravo|charlie)" \(02:.*\) and node "(bravo|charlie)" \(02:.*\) both announce/,
+        /^split brain: Redis \(--witness\) shows that node "(bravo|charlie)" \(02:.*\) and node "(bravo|charlie)" \(02:.*\) both announce/,
       )
       t.true(message.includes("bravo") && message.includes("charlie"))
     }
@@ -171,7 +171,7 @@ test("settle: the older claim yields while gossip reaches the other node, and bo
     it
       .events()
       .some((event) =>
-        event.startsWith('splitBrain: split brain: the witness reports that node "charlie" (02:00:00:00:00:0c)'),
+        event.startsWith('splitBrain: split brain: Redis (--witness) shows that node "charlie" (02:00:00:00:00:0c)'),
       ),
   )
   t.deepEqual(memory.holders(web), ["bravo"])

@@ -15,7 +15,7 @@ import { specSchemasByKind } from "../../../../config/resources/specs.ts"
 
 const against = (schema: TypedOpenApiSchema, value: unknown): readonly string[] => {
   const read = validateValueAgainstSchema(schema, value, "spec")
-  return read.ok ? [] : read.error.map(({ path, rule }) => `${path} ${rule}`)
+  return read.ok ? [] : read.error.map(({ message }) => message)
 }
 
 test("a valid pool is returned unchanged, and an invalid one gives each field and rule", (t) => {

@@ -80,7 +80,7 @@ const table: readonly (readonly [string, Case, readonly string[], string | undef
     "sticky: the node with a claim leads",
     { advertisements: [withPolicies("sticky")], facts: on({ alpha: claims(1) }) },
     ["alpha", "charlie", "bravo"],
-    "alpha keeps 192.0.2.10 under the election policy sticky (claim number 1)",
+    "alpha keeps 192.0.2.10 because the election policy sticky prefers the node that claimed the address last (claim sequence number 1)",
   ],
   [
     "sticky: no node has a claim",
@@ -92,13 +92,13 @@ const table: readonly (readonly [string, Case, readonly string[], string | undef
     "sticky: of two claims the newer",
     { advertisements: [withPolicies("sticky")], facts: on({ alpha: claims(2), bravo: claims(3) }) },
     ["bravo", "alpha", "charlie"],
-    "bravo keeps 192.0.2.10 under the election policy sticky (claim number 3)",
+    "bravo keeps 192.0.2.10 because the election policy sticky prefers the node that claimed the address last (claim sequence number 3)",
   ],
   [
     "sticky: of two of the same epoch the first by the hash",
     { advertisements: [withPolicies("sticky")], facts: on({ alpha: claims(2), bravo: claims(2) }) },
     ["bravo", "alpha", "charlie"],
-    "bravo keeps 192.0.2.10 under the election policy sticky (claim number 2)",
+    "bravo keeps 192.0.2.10 because the election policy sticky prefers the node that claimed the address last (claim sequence number 2)",
   ],
   [
     "sticky goes before a preference",
@@ -107,7 +107,7 @@ const table: readonly (readonly [string, Case, readonly string[], string | undef
       facts: on({ alpha: claims(1) }),
     },
     ["alpha", "bravo", "charlie"],
-    "alpha keeps 192.0.2.10 under the election policy sticky (claim number 1)",
+    "alpha keeps 192.0.2.10 because the election policy sticky prefers the node that claimed the address last (claim sequence number 1)",
   ],
   [
     "sticky: the claim of a node that is not a candidate",
@@ -117,19 +117,19 @@ const table: readonly (readonly [string, Case, readonly string[], string | undef
       around: { speakers: new Set(["bravo", "charlie"]) },
     },
     ["charlie", "bravo"],
-    "alpha is not a candidate: its speaker is not a live gossip member",
+    "alpha is not a candidate: the node has no speaker that memberlist gossip reports as alive",
   ],
   [
     "spread: its place",
     { advertisements: [withPolicies("spread")], facts: on({ alpha: claims(1) }, spread("bravo", "alpha")) },
     ["bravo", "alpha", "charlie"],
-    'the "spread" election policy chooses bravo to announce 3 of 1 addresses',
+    "the election policy spread distributes 1 layer 2 addresses evenly over the nodes, and assigns 3 of them to bravo",
   ],
   [
     "both: a claim goes before the place",
     { advertisements: [withPolicies("spread", "sticky")], facts: on({ charlie: claims(1) }, spread("bravo", "alpha")) },
     ["charlie", "bravo", "alpha"],
-    "charlie keeps 192.0.2.10 under the election policy sticky (claim number 1)",
+    "charlie keeps 192.0.2.10 because the election policy sticky prefers the node that claimed the address last (claim sequence number 1)",
   ],
   [
     "subnet-aware: a node in the subnet leads",
@@ -202,13 +202,13 @@ const table: readonly (readonly [string, Case, readonly string[], string | undef
       facts: on({ alpha: claims(1) }),
     },
     ["alpha", "charlie", "bravo"],
-    "alpha keeps 192.0.2.10 under the election policy sticky (claim number 1)",
+    "alpha keeps 192.0.2.10 because the election policy sticky prefers the node that claimed the address last (claim sequence number 1)",
   ],
   [
     "off: a foreign speaker",
     { advertisements: [withPolicies("spread", "subnet-aware")], facts: { kind: "off", reason: "bravo is not ours" } },
     ["charlie", "bravo", "alpha"],
-    "election policy spread, subnet-aware is off: bravo is not ours",
+    "the speakers use the default layer 2 election instead of the policy spread, subnet-aware, because bravo is not ours",
   ],
   [
     "off where nothing is known of the others",
