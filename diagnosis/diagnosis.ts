@@ -68,7 +68,7 @@ export interface DiagnosisFinding
   extends Pick<ServiceReachabilityDiagnosis, "certainty" | "fix">,
     Partial<Pick<ServiceReachabilityDiagnosis, "evidence" | "candidates" | "commands">> {
   readonly cause: DiagnosisCause
-  /** How the failure affects clients, as a statement about the Service, such as `default/web is unreachable at 192.0.2.200`. */
+  /** How the failure affects clients, as a statement about the Service, such as `default/web does not answer at 192.0.2.200`. */
   readonly effect: string
   /** The cause of the failure, worded as one clause. If the evidence does not prove the cause, the text says "probably". */
   readonly reason: string

@@ -13,7 +13,7 @@ export const summarizeArpNdpRepliesLostInTransit = (
   leader: string,
   isCertain: boolean,
 ): ServiceFailureSummary => ({
-  effect: `${service} is unreachable at ${address}`,
+  effect: `${service} does not answer at ${address}`,
   reason: `the ${getNeighborProtocol(address)} replies from ${leader} are ${isCertain ? "" : "probably "}lost in transit`,
 })
 
@@ -23,7 +23,7 @@ export const summarizeArpNdpRequestsLostInTransit = (
   address: string,
   leader: string,
 ): ServiceFailureSummary => ({
-  effect: `${service} is unreachable at ${address}`,
+  effect: `${service} does not answer at ${address}`,
   reason: `the ${getNeighborProtocol(address)} requests to ${leader} are lost in transit`,
 })
 
@@ -33,7 +33,7 @@ export const summarizeMissingArpNdpReply = (
   address: string,
   leader: string,
 ): ServiceFailureSummary => ({
-  effect: `${service} is unreachable at ${address}`,
+  effect: `${service} does not answer at ${address}`,
   reason: `${leader} receives the ${getNeighborProtocol(address)} requests but does not answer them`,
 })
 

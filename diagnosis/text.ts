@@ -51,9 +51,9 @@ export const capitalizeAndAddPeriod = (text: string): string =>
     .replace(/^(the|an?|another|no|gossip|pool|cannot) /, (word) => word.charAt(0).toUpperCase() + word.slice(1))
     .replace(/(?<![.?])$/, ".")
 
-/** Returns the statement "SERVICE is unreachable at ADDRESSES", which starts the summary line of a diagnosis. */
+/** Returns the statement "SERVICE does not answer at ADDRESSES", which starts the summary line of a diagnosis. */
 export const describeUnreachableAddresses = (service: string, addresses: readonly string[]): string =>
-  `${service} is unreachable at ${formatList(addresses)}`
+  `${service} does not answer at ${formatList(addresses)}`
 
 /** Returns the sysctl key of an interface setting. A dot in the interface name becomes a slash. */
 export const formatSysctlName = (interfaceName: string, setting: string): string =>

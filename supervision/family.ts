@@ -66,11 +66,11 @@ export class ChildSupervisor {
     const { location, kernel } = this.#owner
     const path = `${location}/${spec.id}`
     if (spec.id === "")
-      throw new Error(`internal error: component ${location} cannot start a subcomponent with an empty ID`)
+      throw new Error(`internal error: the actor ${location} cannot start a child actor with an empty ID`)
     if (this.#onStopped !== undefined || this.#owner.phase === "dead")
-      throw new Error(`internal error: cannot start component ${path} inside ${location}, which is stopping`)
+      throw new Error(`internal error: cannot start the actor ${path}, because its supervisor is stopping`)
     if (this.#children.has(spec.id) || kernel.isTaken(path))
-      throw new Error(`internal error: component ${path} already exists`)
+      throw new Error(`internal error: the actor ${path} already exists`)
     const cell = this.#create(spec)
     cell.predecessor = this.#leavingById.get(spec.id)
     this.#children.set(spec.id, {

@@ -115,7 +115,7 @@ export class ActorLibraryAdapter {
       stop: () => void this.#kernel.kill(to.path, "stopped"),
       assertNotStopped() {
         throw new Error(
-          `internal error: cannot start a subcomponent of ${to.path}, which has exited or runs in another thread`,
+          `internal error: cannot start a child of the actor ${to.path}, which has exited or runs in another thread`,
         )
       },
     }

@@ -9,7 +9,7 @@ import {
 /** Adds `troupe actors`. */
 export function addShowActorTreeCommand(program: CliCommand, exit: (code: number) => void): void {
   const actors = addKubectlCompatNamespaceFlags(addDaemonSelectionOptions(program.command("actors")))
-    .description("Show the internal components (actors) of each daemon")
+    .description("Show the actor tree of each daemon")
     .addOption(createOutputOption())
     .notes(`${daemonSelectionHelpText}
 

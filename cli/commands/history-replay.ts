@@ -78,7 +78,7 @@ function describeNow(now: MismatchWithRecordedOutcome["now"], daemonName: string
   if ("type" in now && now.type === "unchanged")
     return `${daemonName} changes nothing${now.reason ? `: ${now.reason}` : ""}`
   if ("type" in now) return describeEventHistoryEntry(now, daemonName)
-  if (now.kind === "release") return `${daemonName} the allocator first releases the Service's old addresses`
+  if (now.kind === "release") return `${daemonName} first releases the Service's old addresses`
   const description = now.kind === "assign" ? now.addresses.join(", ") : now.families.join(" and ")
-  return `${daemonName} the allocator asks pool ${now.pool} for ${description}`
+  return `${daemonName} asks pool ${now.pool} for ${description}`
 }

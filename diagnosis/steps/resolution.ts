@@ -152,7 +152,7 @@ function checkBgpOnly(
       { address },
       {
         cause: "bgp-pool-in-node-subnet",
-        effect: `${input.service.key} is unreachable at ${address} from clients in ${subnet}`,
+        effect: `${input.service.key} does not answer at ${address} from clients in ${subnet}`,
         reason: `pool ${pool} is inside the nodes' subnet but is announced by BGP only`,
         measured: `no host answers ${protocol} for ${address}`,
         evidence: [

@@ -110,7 +110,7 @@ function checkClient(
   const working = routes.find(({ route }) => route.accepted)
   if (working !== undefined)
     return buildPassedCheck({ node }, `${node} reaches ${address}${origin} through ${working.route.returnInterface}`)
-  const effect = `${input.service.key} is unreachable at ${formatList(listServiceAddresses(input))} from client ${address}`
+  const effect = `${input.service.key} does not answer at ${formatList(listServiceAddresses(input))} from client ${address}`
   const strict = routes.find(({ link }) => link.rpFilter === 1)
   if (strict !== undefined)
     return buildFailedCheck({ node }, { ...explainReversePathFilter(node, strict.link, strict.route, address), effect })
@@ -154,7 +154,7 @@ function checkRoutedClients(
         `the reverse path filter on interface ${link.interface} of ${node} drops client traffic from ${route.prefix}. To test a specific client, pass its address with --from`,
       ),
     ]
-  const effect = `${input.service.key} is probably unreachable at ${formatList(listServiceAddresses(input))} from some clients`
+  const effect = `${input.service.key} probably does not answer at ${formatList(listServiceAddresses(input))} from some clients`
   return [buildFailedCheck({ node }, { ...finding, effect, certainty: "probable" })]
 }
 

@@ -162,17 +162,17 @@ export function brokenServices({ nodes, client, router }: TestLabLayout): Readon
     },
     "no-endpoints": {
       cause: "no-endpoint",
-      line: "is unreachable at ADDRESS: the Service has no selector and no endpoints",
+      line: "does not answer at ADDRESS: the Service has no selector and no endpoints",
       objects: [service("no-endpoints", own)],
     },
     "none-ready": {
       cause: "no-endpoint-ready",
-      line: "is unreachable at ADDRESS: none of the Service's Pods is ready",
+      line: "does not answer at ADDRESS: none of the Service's Pods is ready",
       objects: [service("none-ready", own), slice("none-ready", [{ address: at("", 0), ready: false }])],
     },
     "not-advertised": {
       cause: "pool-not-advertised",
-      line: "is unreachable at ADDRESS: no advertisement selects pool silent",
+      line: "does not answer at ADDRESS: no advertisement selects pool silent",
       objects: [
         pool("silent", "192.0.2.135/32"),
         service("not-advertised", { annotations: { "address-pool": "silent" } }),
@@ -180,7 +180,7 @@ export function brokenServices({ nodes, client, router }: TestLabLayout): Readon
     },
     "for-others": {
       cause: "advertisement-for-other-services",
-      line: "is unreachable at ADDRESS: L2Advertisement selective does not select the Service",
+      line: "does not answer at ADDRESS: L2Advertisement selective does not select the Service",
       objects: [
         pool("selective", "192.0.2.136/32"),
         layer2("selective", { serviceSelectors: [{ matchLabels: { tier: "db" } }] }),
@@ -189,7 +189,7 @@ export function brokenServices({ nodes, client, router }: TestLabLayout): Readon
     },
     "no-node": {
       cause: "advertisement-for-no-node",
-      line: "is unreachable at ADDRESS: L2Advertisement nowhere selects no node that has a speaker",
+      line: "does not answer at ADDRESS: L2Advertisement nowhere selects no node that has a speaker",
       objects: [
         pool("nowhere", "192.0.2.137/32"),
         layer2("nowhere", { nodeSelectors: [{ matchLabels: { rack: "none" } }] }),
@@ -198,7 +198,7 @@ export function brokenServices({ nodes, client, router }: TestLabLayout): Readon
     },
     "shared-and-selected": {
       cause: "shared-address-and-service-selectors",
-      line: "is unreachable at ADDRESS: speakers do not announce a Service that allows address sharing if its L2Advertisement has serviceSelectors",
+      line: "does not answer at ADDRESS: speakers do not announce a Service that allows address sharing if its L2Advertisement has serviceSelectors",
       objects: [
         pool("shared", "192.0.2.138/32"),
         layer2("shared", { serviceSelectors: [{ matchLabels: { tier: "web" } }] }),
@@ -210,7 +210,7 @@ export function brokenServices({ nodes, client, router }: TestLabLayout): Readon
     },
     "no-interface": {
       cause: "interface-missing",
-      line: "is unreachable at ADDRESS: the elected node NODE has no usable interface eth9",
+      line: "does not answer at ADDRESS: the elected node NODE has no usable interface eth9",
       objects: [
         pool("eth9", "192.0.2.139/32"),
         layer2("eth9", { interfaces: ["eth9"] }),
@@ -219,7 +219,7 @@ export function brokenServices({ nodes, client, router }: TestLabLayout): Readon
     },
     "local-elsewhere": {
       cause: "no-local-endpoint",
-      line: "is unreachable at ADDRESS: externalTrafficPolicy is Local, and no node that the advertisement selects has a ready Pod",
+      line: "does not answer at ADDRESS: externalTrafficPolicy is Local, and no node that the advertisement selects has a ready Pod",
       objects: [
         pool("elsewhere", "192.0.2.140/32"),
         layer2("elsewhere", { nodeSelectors: [{ matchLabels: { "kubernetes.io/hostname": second?.name } }] }),
@@ -232,7 +232,7 @@ export function brokenServices({ nodes, client, router }: TestLabLayout): Readon
     },
     contradiction: {
       cause: "advertisements-conflict",
-      line: "is unreachable at ADDRESS: two BGPAdvertisements contradict each other",
+      line: "does not answer at ADDRESS: two BGPAdvertisements contradict each other",
       objects: [
         pool("contradiction", "198.51.100.130/32"),
         ...[100, 200].map((localPref) => ({
@@ -244,7 +244,7 @@ export function brokenServices({ nodes, client, router }: TestLabLayout): Readon
     },
     "no-peer": {
       cause: "no-bgp-peer",
-      line: "is unreachable at ADDRESS: BGPAdvertisement no-peer names the peer missing, which does not exist",
+      line: "does not answer at ADDRESS: BGPAdvertisement no-peer names the peer missing, which does not exist",
       objects: [
         pool("no-peer", "198.51.100.131/32"),
         bgp("no-peer", { peers: ["missing"] }),
@@ -253,7 +253,7 @@ export function brokenServices({ nodes, client, router }: TestLabLayout): Readon
     },
     "no-bgp-there": {
       cause: "bgp-port-closed",
-      line: `is unreachable at ADDRESS: the BGP session to client (${client.address}) is down, because connections to port 179 are refused`,
+      line: `does not answer at ADDRESS: the BGP session to client (${client.address}) is down, because connections to port 179 are refused`,
       objects: [
         pool("no-bgp", "198.51.100.132/32"),
         bgp("no-bgp", { peers: ["client"] }),
@@ -263,12 +263,12 @@ export function brokenServices({ nodes, client, router }: TestLabLayout): Readon
     },
     refuses: {
       cause: "endpoints-refuse",
-      line: "is unreachable at ADDRESS: the endpoints refuse connections on port 81",
+      line: "does not answer at ADDRESS: the endpoints refuse connections on port 81",
       objects: [service("refuses", own), slice("refuses", everywhere, 81)],
     },
     "no-answer": {
       cause: "endpoints-silent",
-      line: `is unreachable at ADDRESS: ${unusedAddress} does not answer on port 80`,
+      line: `does not answer at ADDRESS: ${unusedAddress} does not answer on port 80`,
       objects: [service("no-answer", own), slice("no-answer", [{ address: unusedAddress }])],
     },
     "one-silent": {

@@ -89,7 +89,7 @@ async function oneByOne(
     const { service, cause, line, from, inject, repair } = injected
     // The last faults stop the daemons that would detect anything.
     if (repair === undefined && service === "late")
-      t.regex(await withoutReply(), /^default\/unheard is unreachable at [\d.]+: the ARP replies from node-\d are /)
+      t.regex(await withoutReply(), /^default\/unheard does not answer at [\d.]+: the ARP replies from node-\d are /)
     const began = performance.now()
     const known = wrong.length
     let found: ServiceReachabilityDiagnosis | undefined

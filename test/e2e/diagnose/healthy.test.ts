@@ -126,7 +126,7 @@ async function lastIsDead(t: ExecutionContext, lab: TestLab): Promise<void> {
       0,
       /^No problems found in 43 Services, 3 speakers, the controller and the configuration\.\nTraffic was not tested/,
     ],
-    [["diagnose"], 2, /^default\/zulu is unreachable[^]*\n43 Services: 42 work, 1 broken\./],
+    [["diagnose"], 2, /^default\/zulu does not answer[^]*\n43 Services: 42 work, 1 broken\./],
   ] as const
   for (const [args, code, text] of runs) {
     const ran = await troupe(...args)

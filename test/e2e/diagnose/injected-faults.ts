@@ -91,19 +91,19 @@ export function injectedFaults({ lab, web, leader, other }: Where): Readonly<Rec
     "a switch that drops ARP replies": {
       service: "web",
       cause: "arp-replies-lost",
-      line: /^is unreachable at [\d.]+: the ARP replies from node-\d are lost in transit$/,
+      line: /^does not answer at [\d.]+: the ARP replies from node-\d are lost in transit$/,
       ...rule(bridge, "bridge", "forward", `ether type arp arp operation reply arp saddr ip ${web} drop`),
     },
     "a switch that drops ARP requests": {
       service: "web",
       cause: "arp-requests-lost",
-      line: /^is unreachable at [\d.]+: the ARP requests to node-\d are lost in transit$/,
+      line: /^does not answer at [\d.]+: the ARP requests to node-\d are lost in transit$/,
       ...rule(bridge, "bridge", "forward", `arp operation request arp daddr ip ${web} drop`),
     },
     "a switch that loses broadcasts": {
       service: "web",
       cause: "arp-broadcasts-lost",
-      line: /^is unreachable at [\d.]+: node-\d answers unicast ARP requests, but broadcast requests are lost$/,
+      line: /^does not answer at [\d.]+: node-\d answers unicast ARP requests, but broadcast requests are lost$/,
       ...rule(
         bridge,
         "bridge",
@@ -152,25 +152,25 @@ echo 1 | tee /proc/sys/net/ipv4/ip_forward /proc/sys/net/ipv4/conf/eth0/proxy_ar
     "a segment that is cut before the node": {
       service: "web",
       cause: "segment-split",
-      line: new RegExp(`^is unreachable at [\\d.]+: node-\\d and node-\\d cannot reach ${leader.name} by ARP on eth0$`),
+      line: new RegExp(`^does not answer at [\\d.]+: node-\\d and node-\\d cannot reach ${leader.name} by ARP on eth0$`),
       ...rule(bridge, "bridge", "forward", `arp operation reply arp saddr ip { ${web}, ${leader.address} } drop`),
     },
     "a firewall on the node that drops": {
       service: "web",
       cause: "node-drops-traffic",
-      line: new RegExp(`^is unreachable at [\\d.]+: TCP port 80 times out on ${leader.name}$`),
+      line: new RegExp(`^does not answer at [\\d.]+: TCP port 80 times out on ${leader.name}$`),
       ...rule(leader, "inet", "input", `ip daddr ${web} tcp dport 80 drop`),
     },
     "a firewall on the node that refuses": {
       service: "web",
       cause: "node-refuses-traffic",
-      line: new RegExp(`^is unreachable at [\\d.]+: TCP port 80 is rejected on ${leader.name}$`),
+      line: new RegExp(`^does not answer at [\\d.]+: TCP port 80 is rejected on ${leader.name}$`),
       ...rule(leader, "inet", "input", `ip daddr ${web} tcp dport 80 reject with tcp reset`),
     },
     "a router that takes the session and not the routes": {
       service: "shop",
       cause: "router-has-no-route",
-      line: /^is unreachable at [\d.]+: router has no route to the address, although the BGP session is up$/,
+      line: /^does not answer at [\d.]+: router has no route to the address, although the BGP session is up$/,
       inject: async () => {
         // Disable the rate limit of ICMP errors.
         await sh(router, "echo 0 > /proc/sys/net/ipv4/icmp_ratelimit")
@@ -181,7 +181,7 @@ echo 1 | tee /proc/sys/net/ipv4/ip_forward /proc/sys/net/ipv4/conf/eth0/proxy_ar
     "a way back by another interface, with rp_filter": {
       service: "shop",
       cause: "reverse-path-filter",
-      line: /^is unreachable at [\d.]+ from client [\d.]+: the reverse path filter on interface eth0 of node-1 drops client traffic$/,
+      line: /^does not answer at [\d.]+ from client [\d.]+: the reverse path filter on interface eth0 of node-1 drops client traffic$/,
       from: lab.layout.subnets.wan.client,
       inject: async () => {
         for (const node of nodes)
@@ -202,7 +202,7 @@ ip route replace ${lab.layout.subnets.wan.cidr} via 10.99.0.2 dev back; echo 1 >
     "a router that shuts the sessions down": {
       service: "shop",
       cause: "bgp-shut-down-by-router",
-      line: /^is unreachable at [\d.]+: the BGP session to router \([\d.]+\) is down, because the router has shut down the session$/,
+      line: /^does not answer at [\d.]+: the BGP session to router \([\d.]+\) is down, because the router has shut down the session$/,
       inject: async () => {
         for (const name of protocols) await birdc("disable", name)
       },
@@ -213,7 +213,7 @@ ip route replace ${lab.layout.subnets.wan.cidr} via 10.99.0.2 dev back; echo 1 >
     "a wrong AS number": {
       service: "shop",
       cause: "bgp-wrong-as",
-      line: /^is unreachable at [\d.]+: the BGP session to router \([\d.]+\) is down, because the AS numbers of the BGPPeer and the router do not match$/,
+      line: /^does not answer at [\d.]+: the BGP session to router \([\d.]+\) is down, because the AS numbers of the BGPPeer and the router do not match$/,
       inject: peer({ peerASN: 64999 }),
       repair: async () => {
         await peer({ peerASN: testLabRouterAsn })()
@@ -223,7 +223,7 @@ ip route replace ${lab.layout.subnets.wan.cidr} via 10.99.0.2 dev back; echo 1 >
     "a password that the router does not have": {
       service: "shop",
       cause: "bgp-password-unexpected",
-      line: /^is unreachable at [\d.]+: the BGP session to router \([\d.]+\) is down, probably because the router is not configured to use a password$/,
+      line: /^does not answer at [\d.]+: the BGP session to router \([\d.]+\) is down, probably because the router is not configured to use a password$/,
       inject: peer({ password: "secret" }),
       repair: async () => {
         await peer({ password: null })()
@@ -233,7 +233,7 @@ ip route replace ${lab.layout.subnets.wan.cidr} via 10.99.0.2 dev back; echo 1 >
     "another password than the router's": {
       service: "shop",
       cause: "bgp-wrong-password",
-      line: /^is unreachable at [\d.]+: the BGP session to router \([\d.]+\) is down, probably because the BGP password is wrong$/,
+      line: /^does not answer at [\d.]+: the BGP session to router \([\d.]+\) is down, probably because the BGP password is wrong$/,
       inject: async () => {
         await reconfigured((text) => text.replaceAll("  passive on;", '  passive on;\n  password "theirs";'))
         await peer({ password: "ours" })()
@@ -247,7 +247,7 @@ ip route replace ${lab.layout.subnets.wan.cidr} via 10.99.0.2 dev back; echo 1 >
     "a firewall before port 179": {
       service: "shop",
       cause: "bgp-filtered",
-      line: /^is unreachable at [\d.]+: the BGP session to router \([\d.]+\) is down, probably because a firewall blocks TCP port 179/,
+      line: /^does not answer at [\d.]+: the BGP session to router \([\d.]+\) is down, probably because a firewall blocks TCP port 179/,
       inject: async () => {
         await rule(router, "inet", "input", "tcp dport 179 drop").inject()
         // Changing the hold time restarts the session.
@@ -262,21 +262,21 @@ ip route replace ${lab.layout.subnets.wan.cidr} via 10.99.0.2 dev back; echo 1 >
     "nodes that are excluded by label": {
       service: "web",
       cause: "node-excluded",
-      line: /^is unreachable at [\d.]+: node-1, node-2 and node-3 have the label exclude-from-external-load-balancers$/,
+      line: /^does not answer at [\d.]+: node-1, node-2 and node-3 have the label exclude-from-external-load-balancers$/,
       inject: labelled(""),
       repair: labelled(null),
     },
     "nodes that are out of service": {
       service: "web",
       cause: "node-out-of-service",
-      line: /^is unreachable at [\d.]+: node-1, node-2 and node-3 have the taint out-of-service$/,
+      line: /^does not answer at [\d.]+: node-1, node-2 and node-3 have the taint out-of-service$/,
       inject: tainted([{ key: "node.kubernetes.io/out-of-service", value: "", effect: "NoExecute" }]),
       repair: tainted([]),
     },
     "nodes without a network": {
       service: "web",
       cause: "node-network-unavailable",
-      line: /^is unreachable at [\d.]+: node-1, node-2 and node-3 have the condition NetworkUnavailable$/,
+      line: /^does not answer at [\d.]+: node-1, node-2 and node-3 have the condition NetworkUnavailable$/,
       inject: conditions([{ type: "NetworkUnavailable", status: "True" }]),
       repair: conditions([]),
     },
@@ -292,7 +292,7 @@ ip route replace ${lab.layout.subnets.wan.cidr} via 10.99.0.2 dev back; echo 1 >
     "no speaker": {
       service: "web",
       cause: "no-speaker",
-      line: /^is unreachable at [\d.]+: no speaker is ready$/,
+      line: /^does not answer at [\d.]+: no speaker is ready$/,
       inject: async () => {
         for (const { name } of nodes) await lab.processes.kill(name)
       },

@@ -142,7 +142,7 @@ test.serial("the archive has objects, logs, explanations and the daemons' status
   await new Promise((resolve) => again.on("close", resolve))
   t.regex(
     explained,
-    /^default\/a is unreachable at .*\nFor the fix, run: .*\n\nService default\/a has 10\.0\.0\.[01] from pool p\n/,
+    /^default\/a does not answer at .*\nFor the fix, run: .*\n\nService default\/a has 10\.0\.0\.[01] from pool p\n/,
   )
 
   // Without port forwarding, the controller is queried through the proxy. By default only the owner can read the archive.

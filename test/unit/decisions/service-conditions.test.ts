@@ -52,7 +52,7 @@ for (const [name, present, claims, expected] of rows) {
 }
 
 test("a condition with positive polarity is False during a problem", (t) => {
-  const message = "default/web is unreachable at 192.0.2.10: the ARP replies from bravo are probably lost in transit"
+  const message = "default/web does not answer at 192.0.2.10: the ARP replies from bravo are probably lost in transit"
   const wrong = decideServiceCondition(serviceReachableCondition, undefined, [
     { reason: "NoReply", message, isFresh: true },
   ])
@@ -76,7 +76,7 @@ test("identical reports of a thousand speakers are aggregated in one pass", (t) 
       reads++
       return "NoSession" as const
     },
-    message: "default/web is unreachable at 192.0.2.10: no BGP session with router",
+    message: "default/web does not answer at 192.0.2.10: no BGP session with router",
     nodes: 1000,
     isFresh: true,
   }

@@ -207,27 +207,27 @@ const failures: Readonly<Record<string, readonly [DiagnosisCause, NetworkProbeRe
   "ARP replies are lost": [
     "arp-replies-lost",
     segment({ found: deaf }),
-    `is unreachable at ${address}: the ARP replies from ${leader} are lost in transit`,
+    `does not answer at ${address}: the ARP replies from ${leader} are lost in transit`,
   ],
   "ARP requests are lost": [
     "arp-requests-lost",
     segment({ found: deaf, received: { requests: 0, replies: 0 } }),
-    `is unreachable at ${address}: the ARP requests to ${leader} are lost in transit`,
+    `does not answer at ${address}: the ARP requests to ${leader} are lost in transit`,
   ],
   "the leader does not reply": [
     "leader-does-not-reply",
     segment({ found: deaf, received: { requests: 3, replies: 0 } }),
-    `is unreachable at ${address}: ${leader} receives the ARP requests but does not answer them`,
+    `does not answer at ${address}: ${leader} receives the ARP requests but does not answer them`,
   ],
   "broadcasts are lost": [
     "arp-broadcasts-lost",
     segment({ found: { byBroadcast: probeResult([]) } }),
-    `is unreachable at ${address}: ${leader} answers unicast ARP requests, but broadcast requests are lost`,
+    `does not answer at ${address}: ${leader} answers unicast ARP requests, but broadcast requests are lost`,
   ],
   "the nodes are on two segments": [
     "segment-split",
     segment({ found: { ...deaf, forNodeAddress: { ...probeResult([]), address: "192.0.2.12" } } }),
-    `is unreachable at ${address}: ${one} and ${two} cannot reach ${leader} by ARP on eth0`,
+    `does not answer at ${address}: ${one} and ${two} cannot reach ${leader} by ARP on eth0`,
   ],
   "another host has the address": [
     "address-used-by-another-host",
@@ -261,17 +261,17 @@ const failures: Readonly<Record<string, readonly [DiagnosisCause, NetworkProbeRe
   "a firewall on the node drops the traffic": [
     "node-drops-traffic",
     segment({ ingress: silent }),
-    `is unreachable at ${address}: TCP port 80 times out on ${leader}`,
+    `does not answer at ${address}: TCP port 80 times out on ${leader}`,
   ],
   "the node refuses the traffic": [
     "node-refuses-traffic",
     segment({ ingress: refused }),
-    `is unreachable at ${address}: TCP port 80 is rejected on ${leader}`,
+    `does not answer at ${address}: TCP port 80 is rejected on ${leader}`,
   ],
   "nothing listens in the Pods": [
     "endpoints-refuse",
     segment({ ingress: refused, pods: [refused, refused, refused] }),
-    `is unreachable at ${address}: the endpoints refuse connections on port 80`,
+    `does not answer at ${address}: the endpoints refuse connections on port 80`,
   ],
   "one Pod refuses": [
     "some-endpoints-refuse",
@@ -281,7 +281,7 @@ const failures: Readonly<Record<string, readonly [DiagnosisCause, NetworkProbeRe
   "the Pods do not answer": [
     "endpoints-silent",
     segment({ ingress: silent, pods: [silent, silent, silent] }),
-    `is unreachable at ${address}: 10.1.0.1 (n1), 10.1.0.2 (n2) and 10.1.0.3 (n3) do not answer on port 80`,
+    `does not answer at ${address}: 10.1.0.1 (n1), 10.1.0.2 (n2) and 10.1.0.3 (n3) do not answer on port 80`,
   ],
   "one Pod does not answer": [
     "some-endpoints-silent",
@@ -304,7 +304,7 @@ for (const [name, [cause, network, line]] of Object.entries(failures))
   })
 
 test("without access to BGP sessions, the Service's condition gives the speakers' reports", (t) => {
-  const message = `default/web is unreachable at ${address}: the BGP session to tor (192.0.2.1)`
+  const message = `default/web does not answer at ${address}: the BGP session to tor (192.0.2.1)`
   const condition = { type: "troupe.dev/Reachable", status: "False", reason: "NoSession", message }
   const reported = { ...web, status: { ...getObjectAt(web, "status"), conditions: [condition] } }
   const network = { kind: "skipped", reason: "you may not forward ports" } as const
@@ -355,7 +355,7 @@ test("a router with a session but without the route is detected", (t) => {
   t.is(found.cause, "router-has-no-route")
   t.is(
     found.line,
-    `default/web is unreachable at ${address}: tor has no route to the address, although the BGP session is up`,
+    `default/web does not answer at ${address}: tor has no route to the address, although the BGP session is up`,
   )
 })
 
@@ -368,7 +368,7 @@ test("a reverse path filter is certain for a named client, and probable if packe
   t.like(named, { cause: "reverse-path-filter", certainty: "certain" })
   t.is(
     named.line,
-    `default/web is unreachable at ${address} from client 203.0.113.2: the reverse path filter on interface eth0 of n1 drops client traffic`,
+    `default/web does not answer at ${address} from client 203.0.113.2: the reverse path filter on interface eth0 of n1 drops client traffic`,
   )
   t.like(verdictOf(routed, filtered), { cause: "reverse-path-filter", certainty: "probable" })
   // A filtered route without traffic is no failure.
@@ -427,7 +427,7 @@ test("without --from, the return path is checked for the last client", (t) => {
   t.regex(wayTo(behind)?.text ?? "", none)
   const dropped = verdictOf(layer2, segment({ clients: ["203.0.113.2"], returnPath: returnPath(false) }))
   t.like(dropped, { cause: "reverse-path-filter", certainty: "certain" })
-  t.regex(dropped.line, /^default\/web is unreachable at 192\.0\.2\.200 from client 203\.0\.113\.2: /)
+  t.regex(dropped.line, /^default\/web does not answer at 192\.0\.2\.200 from client 203\.0\.113\.2: /)
   t.is(verdictOf(layer2, segment({ clients: ["198.18.0.1"] })).cause, "no-return-route")
 })
 
@@ -518,7 +518,7 @@ for (const [name, [cause, authentication, [unsigned, other, closed]]] of Object.
     )
     t.regex(
       found.line,
-      /^default\/web is unreachable at 192\.0\.2\.200: the BGP session to tor \(192\.0\.2\.1\) is down, /,
+      /^default\/web does not answer at 192\.0\.2\.200: the BGP session to tor \(192\.0\.2\.1\) is down, /,
     )
   })
 
@@ -531,7 +531,7 @@ const speakerReports: readonly (readonly [string, DiagnosisCause, string])[] = [
 ]
 for (const [reason, cause, detail] of speakerReports)
   test(`without probes, the Reachable condition counts: ${reason}`, (t) => {
-    const message = `default/web is unreachable at ${address}: ${detail}`
+    const message = `default/web does not answer at ${address}: ${detail}`
     const status = {
       ...getObjectAt(web, "status"),
       conditions: [{ type: "troupe.dev/Reachable", status: "False", reason, message }],

@@ -180,7 +180,7 @@ const failures: Readonly<Record<string, readonly [DiagnosisCause, readonly JsonO
   "no endpoints": [
     "no-endpoint",
     [...machines, segment, layer2, service("web", { ip: "192.0.2.200", spec: { selector: { app: "wbe" } } })],
-    "is unreachable at 192.0.2.200: the Service has no endpoints",
+    "does not answer at 192.0.2.200: the Service has no endpoints",
   ],
   "no endpoint is ready": [
     "no-endpoint-ready",
@@ -189,7 +189,7 @@ const failures: Readonly<Record<string, readonly [DiagnosisCause, readonly JsonO
       { ...pods, endpoints: [{ addresses: ["10.1.0.1"], nodeName: "n1", conditions: { ready: false } }] },
       web,
     ],
-    "is unreachable at 192.0.2.200: none of the Service's Pods is ready",
+    "does not answer at 192.0.2.200: none of the Service's Pods is ready",
   ],
   "policy Local, and the only Pod is on a node that may not announce": [
     "no-local-endpoint",
@@ -200,27 +200,27 @@ const failures: Readonly<Record<string, readonly [DiagnosisCause, readonly JsonO
       endpoints("web", "n1"),
       local,
     ],
-    "is unreachable at 192.0.2.200: externalTrafficPolicy is Local, and no node that the advertisement selects has a ready Pod",
+    "does not answer at 192.0.2.200: externalTrafficPolicy is Local, and no node that the advertisement selects has a ready Pod",
   ],
   "no advertisement for the pool": [
     "pool-not-advertised",
     [...healthy, resource("L2Advertisement", "l2", { ipAddressPools: ["other"] }), web],
-    "is unreachable at 192.0.2.200: no advertisement selects pool segment",
+    "does not answer at 192.0.2.200: no advertisement selects pool segment",
   ],
   "an advertisement for other Services": [
     "advertisement-for-other-services",
     [...healthy, resource("L2Advertisement", "l2", { serviceSelectors: [{ matchLabels: { tier: "db" } }] }), web],
-    "is unreachable at 192.0.2.200: L2Advertisement l2 does not select the Service",
+    "does not answer at 192.0.2.200: L2Advertisement l2 does not select the Service",
   ],
   "an advertisement for no node": [
     "advertisement-for-no-node",
     [...healthy, resource("L2Advertisement", "l2", { nodeSelectors: [{ matchLabels: { rack: "a" } }] }), web],
-    "is unreachable at 192.0.2.200: L2Advertisement l2 selects no node that has a speaker",
+    "does not answer at 192.0.2.200: L2Advertisement l2 selects no node that has a speaker",
   ],
   "a BGPAdvertisement for no node": [
     "advertisement-for-no-node",
     [...routed, resource("BGPAdvertisement", "bgp", { nodeSelectors: [{ matchLabels: { rack: "a" } }] })],
-    "is unreachable at 192.0.2.200: the Service's advertisement selects no node that has a speaker",
+    "does not answer at 192.0.2.200: the Service's advertisement selects no node that has a speaker",
   ],
   "a BGPAdvertisement for a node that is drained": [
     "node-drained",
@@ -229,7 +229,7 @@ const failures: Readonly<Record<string, readonly [DiagnosisCause, readonly JsonO
       resource("BGPAdvertisement", "bgp", { nodeSelectors: [{ matchLabels: { rack: "a" } }] }),
       { ...node("n3", { rack: "a" }), spec: { taints: [{ key: "troupe.dev/drain", effect: "NoSchedule" }] } },
     ],
-    "is unreachable at 192.0.2.200: n3 is drained",
+    "does not answer at 192.0.2.200: n3 is drained",
   ],
   "a shared address and an advertisement that selects by Service": [
     "shared-address-and-service-selectors",
@@ -242,7 +242,7 @@ const failures: Readonly<Record<string, readonly [DiagnosisCause, readonly JsonO
         annotations: { "metallb.io/allow-shared-ip": "k" },
       }),
     ],
-    "is unreachable at 192.0.2.200: speakers do not announce a Service that allows address sharing if its L2Advertisement has serviceSelectors",
+    "does not answer at 192.0.2.200: speakers do not announce a Service that allows address sharing if its L2Advertisement has serviceSelectors",
   ],
   "advertisements that contradict each other": [
     "advertisements-conflict",
@@ -259,22 +259,22 @@ const failures: Readonly<Record<string, readonly [DiagnosisCause, readonly JsonO
       ),
       service("web", { ip: "192.0.2.200", labels: { tier: "web" } }),
     ],
-    "is unreachable at 192.0.2.200: two BGPAdvertisements contradict each other",
+    "does not answer at 192.0.2.200: two BGPAdvertisements contradict each other",
   ],
   "nodes that are excluded by label": [
     "node-excluded",
     [...excluded, ...speakers, segment, layer2, pods, web],
-    "is unreachable at 192.0.2.200: n1, n2 and n3 have the label exclude-from-external-load-balancers",
+    "does not answer at 192.0.2.200: n1, n2 and n3 have the label exclude-from-external-load-balancers",
   ],
   "nodes without network": [
     "node-network-unavailable",
     [...offline, ...speakers, segment, layer2, pods, web],
-    "is unreachable at 192.0.2.200: n1, n2 and n3 have the condition NetworkUnavailable",
+    "does not answer at 192.0.2.200: n1, n2 and n3 have the condition NetworkUnavailable",
   ],
   "nodes that are out of service": [
     "node-out-of-service",
     [...taints("node.kubernetes.io/out-of-service"), ...speakers, segment, layer2, pods, web],
-    "is unreachable at 192.0.2.200: n1, n2 and n3 have the taint out-of-service",
+    "does not answer at 192.0.2.200: n1, n2 and n3 have the taint out-of-service",
   ],
   "an address that another load balancer wrote": [
     "other-load-balancer",
@@ -300,27 +300,27 @@ const failures: Readonly<Record<string, readonly [DiagnosisCause, readonly JsonO
   "a BGPAdvertisement and no BGPPeer": [
     "no-bgp-peer",
     [...machines, segment, bgp, pods, web],
-    "is unreachable at 192.0.2.200: there is no BGPPeer",
+    "does not answer at 192.0.2.200: there is no BGPPeer",
   ],
   "a wrong AS number": [
     "bgp-wrong-as",
     down("unexpected peer ASN 64513, want 64999; sent NOTIFICATION OPEN Message Error/Bad Peer AS"),
-    "is unreachable at 192.0.2.200: the BGP session to tor (192.0.2.1) is down, because the AS numbers of the BGPPeer and the router do not match",
+    "does not answer at 192.0.2.200: the BGP session to tor (192.0.2.1) is down, because the AS numbers of the BGPPeer and the router do not match",
   ],
   "a session that the router has shut down": [
     "bgp-shut-down-by-router",
     down('peer sent NOTIFICATION Cease/Administrative Shutdown ("maintenance")'),
-    "is unreachable at 192.0.2.200: the BGP session to tor (192.0.2.1) is down, because the router has shut down the session",
+    "does not answer at 192.0.2.200: the BGP session to tor (192.0.2.1) is down, because the router has shut down the session",
   ],
   "a router that does not know the nodes": [
     "bgp-refused-by-router",
     down("peer closed the connection"),
-    "is unreachable at 192.0.2.200: the BGP session to tor (192.0.2.1) is down, probably because the router closes or resets the speaker's TCP connection",
+    "does not answer at 192.0.2.200: the BGP session to tor (192.0.2.1) is down, probably because the router closes or resets the speaker's TCP connection",
   ],
   "a router that refuses the port": [
     "bgp-port-closed",
     down("connect ECONNREFUSED: connection refused"),
-    "is unreachable at 192.0.2.200: the BGP session to tor (192.0.2.1) is down, because connections to port 179 are refused",
+    "does not answer at 192.0.2.200: the BGP session to tor (192.0.2.1) is down, because connections to port 179 are refused",
   ],
   "two families from a pool with one": [
     "pool-lacks-family",
@@ -339,12 +339,12 @@ const failures: Readonly<Record<string, readonly [DiagnosisCause, readonly JsonO
   "policy Local, and the speaker beside the only Pod is gone": [
     "no-speaker",
     [...nodes.map((name) => node(name)), speaker("n2"), speaker("n3"), segment, layer2, endpoints("web", "n1"), local],
-    "is unreachable at 192.0.2.200: the speaker on n1 is not running or not responding, and no other eligible node has a local endpoint",
+    "does not answer at 192.0.2.200: the speaker on n1 is not running or not responding, and no other eligible node has a local endpoint",
   ],
   "policy Local, and the node of the only Pod is excluded": [
     "node-excluded",
     [...healthy, ...excluded.slice(0, 1), endpoints("web", "n1"), local],
-    "is unreachable at 192.0.2.200: n1 has the label exclude-from-external-load-balancers",
+    "does not answer at 192.0.2.200: n1 has the label exclude-from-external-load-balancers",
   ],
 }
 

@@ -49,7 +49,7 @@ const condition = ({ api }: Pick<Cluster, "api">, service = key) =>
   api.services.get(service)?.conditions?.[serviceReachableCondition.type]
 const events = ({ api }: Pick<Cluster, "api">) =>
   api.events.filter(({ reason }) => reason === serviceReachableCondition.event)
-const lost = `${key} is unreachable at 192.0.2.10: the ARP replies from charlie are probably lost in transit`
+const lost = `${key} does not answer at 192.0.2.10: the ARP replies from charlie are probably lost in transit`
 
 test("lost replies set the condition, and recovery clears it", async (t) => {
   const it = cluster(1)

@@ -9,7 +9,7 @@ import { plain, put, sessionReport, speaker } from "../../../support/speaker/har
 
 const key = "default/shop"
 const refused = "connect ECONNREFUSED 10.0.0.254:179"
-const line = `${key} is unreachable at 192.0.2.10: the BGP session to router (10.0.0.254) is down, because connections to port 179 are refused`
+const line = `${key} does not answer at 192.0.2.10: the BGP session to router (10.0.0.254) is down, because connections to port 179 are refused`
 
 /** Charlie is one of the nodes that announce `default/shop`, by BGP alone. */
 async function cluster(peer: Partial<BGPPeerSpec> = {}) {
