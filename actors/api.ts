@@ -11,7 +11,7 @@ import type {
   ParsedService,
   ServiceKey,
   SpeakerPodNameAndIp,
-} from "../config/facts.ts"
+} from "../config/objects.ts"
 import type { Actor } from "../supervision/actor.ts"
 import type { ActorRef } from "../supervision/reference.ts"
 
@@ -24,7 +24,7 @@ export type KubernetesWatchMessage =
   | { readonly kind: "service"; readonly key: ServiceKey; readonly service: ParsedService | undefined }
   | { readonly kind: "endpoints"; readonly key: ServiceKey; readonly endpoints: ServiceEndpoints }
   | { readonly kind: "node"; readonly name: string; readonly node: ParsedNode | undefined }
-  | { readonly kind: "configuration"; readonly facts: MetallbConfigResources }
+  | { readonly kind: "configuration"; readonly resources: MetallbConfigResources }
   | { readonly kind: "speaker-pods"; readonly pods: readonly SpeakerPodNameAndIp[] }
   | { readonly kind: "service-reports"; readonly reports: readonly ReceivedServiceProblemsReport[] }
   | { readonly kind: "silent-nodes"; readonly reports: readonly ReceivedUnresponsiveNodesReport[] }
@@ -60,7 +60,7 @@ export const kubernetesWatchActor: Actor<KubernetesWatchActorConfig, ApiState, n
         track(nodes, name, node !== undefined)
         send({ kind: "node", name, node })
       },
-      configuration: (facts) => send({ kind: "configuration", facts }),
+      configuration: (resources) => send({ kind: "configuration", resources }),
       speakerPods: (pods) => send({ kind: "speaker-pods", pods }),
       serviceReports: (reports) => send({ kind: "service-reports", reports }),
       silentNodes: (reports) => send({ kind: "silent-nodes", reports }),

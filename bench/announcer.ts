@@ -3,7 +3,7 @@
 // `node bin/with-node.mjs bench/announcer.ts [--services 10000] [--rounds 30]`
 import type { GossipMember } from "../cluster/messages.ts"
 import { gossipNodeMetaVersion } from "../cluster/node-meta.ts"
-import { node } from "../test/support/announcer/facts.ts"
+import { node } from "../test/support/announcer/objects.ts"
 import { member, plain, put, speaker } from "../test/support/speaker/harness.ts"
 import { poolNamed } from "../test/support/configuration.ts"
 import { describeMachine, median, percentile, printTable } from "./bgp/statistics.ts"

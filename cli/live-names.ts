@@ -7,7 +7,7 @@ import type { CliResourceType } from "../admin/connect/target.ts"
 import { findInstallNamespace } from "../admin/connect/troupe-namespace.ts"
 import { listApiCollection } from "../admin/manifests/cluster.ts"
 import { namespaceCollection, nodeCollection } from "../kubernetes/client/collections.ts"
-import { getMetallbConfigApiCollections } from "../kubernetes/client/facts/configuration.ts"
+import { getMetallbConfigApiCollections } from "../kubernetes/client/parse/configuration.ts"
 import { asArray, getObjectAt, asString } from "../kubernetes/client/json.ts"
 import { findDefaultKubeconfig } from "../kubernetes/client/default-config.ts"
 

@@ -1,6 +1,6 @@
 import { omitUndefined } from "../common/omit-undefined.ts"
 import { type Ip, parseIp } from "../protocols/ip.ts"
-import type { ServiceKey } from "./facts.ts"
+import type { ServiceKey } from "./objects.ts"
 
 /** The ConfigMap that records each Service's addresses, under the key `assignments`. The key `retention` holds a duration. */
 export const retainedServiceIpsConfigMapName = "troupe-address-retention"

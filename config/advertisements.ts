@@ -1,4 +1,4 @@
-import type { LabelSelector, ParsedNode } from "./facts.ts"
+import type { LabelSelector, ParsedNode } from "./objects.ts"
 import type { ValidationErrorCallback } from "./validation-error.ts"
 import { quoteStringLikeGo, formatLabelSelectorLikeGo } from "./go-text.ts"
 import type { ParsedPool } from "./pools.ts"

@@ -1,7 +1,7 @@
-import type { BFDProfileSpec, ParsedCustomResource } from "./facts.ts"
+import type { BFDProfileSpec, ParsedCustomResource } from "./objects.ts"
 import { createValidationErrorCollector, type ValidationError } from "./validation-error.ts"
 
-type ProfileFacts = ParsedCustomResource<BFDProfileSpec>
+type BfdProfileResource = ParsedCustomResource<BFDProfileSpec>
 
 /** FRR's limits for the BFD parameters (RFC 5880 §4.1 and §6.8.1), in the order in which MetalLB checks them. */
 const ranges = [
@@ -14,7 +14,7 @@ const ranges = [
 
 /** Returns the valid BFDProfiles by name. Adds the validation errors of invalid ones to `errors`. */
 export function parseBfdProfiles(
-  profiles: readonly ProfileFacts[],
+  profiles: readonly BfdProfileResource[],
   errors: ValidationError[],
 ): ReadonlyMap<string, BFDProfileSpec> {
   const valid = new Map<string, BFDProfileSpec>()

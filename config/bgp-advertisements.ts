@@ -15,7 +15,7 @@ import {
   resolveCommunity,
 } from "./communities.ts"
 import { readIntegerAnnotation } from "./annotations.ts"
-import type { BGPAdvertisementSpec, ParsedNode, ParsedCustomResource } from "./facts.ts"
+import type { BGPAdvertisementSpec, ParsedNode, ParsedCustomResource } from "./objects.ts"
 import {
   type ValidationErrorCallback,
   createValidationErrorCollector,
@@ -25,21 +25,21 @@ import { quoteStringLikeGo } from "./go-text.ts"
 import type { ParsedPool } from "./pools.ts"
 import type { BGPAdvertisement } from "./snapshot.ts"
 
-type BGPFacts = ParsedCustomResource<BGPAdvertisementSpec>
+type BgpAdvertisementResource = ParsedCustomResource<BGPAdvertisementSpec>
 
 /** Returns the valid BGPAdvertisements by pool name. Adds the validation errors of invalid ones to `errors`. */
 export function parseBgpAdvertisements(
-  objects: readonly BGPFacts[],
+  objects: readonly BgpAdvertisementResource[],
   pools: ReadonlyMap<string, ParsedPool>,
   aliases: CommunityAliases,
   nodes: readonly ParsedNode[],
   errors: ValidationError[],
 ): ReadonlyMap<string, readonly BGPAdvertisement[]> {
   const attached = new Map<string, BGPAdvertisement[]>([...pools.keys()].map((name) => [name, []]))
-  for (const facts of objects) {
-    const { addError, isValid } = createValidationErrorCollector(errors, "BGPAdvertisement", facts.name)
-    const advertisement = readAdvertisement(facts, aliases, nodes, addError)
-    for (const pool of selectAdvertisementPools(facts.spec, pools, addError)) {
+  for (const resource of objects) {
+    const { addError, isValid } = createValidationErrorCollector(errors, "BGPAdvertisement", resource.name)
+    const advertisement = readAdvertisement(resource, aliases, nodes, addError)
+    for (const pool of selectAdvertisementPools(resource.spec, pools, addError)) {
       const present = attached.get(pool.name) ?? []
       checkAgainstPool(advertisement, pool, present, addError)
       if (isValid()) present.push(advertisement)
@@ -52,7 +52,7 @@ export function parseBgpAdvertisements(
 const maxPrepend = 32
 
 function readAdvertisement(
-  { name, spec, annotations }: BGPFacts,
+  { name, spec, annotations }: BgpAdvertisementResource,
   aliases: CommunityAliases,
   nodes: readonly ParsedNode[],
   addError: ValidationErrorCallback,

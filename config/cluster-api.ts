@@ -6,7 +6,7 @@ import type {
   ParsedService,
   ServiceKey,
   SpeakerPodNameAndIp,
-} from "./facts.ts"
+} from "./objects.ts"
 
 /**
  * The actors' interface to Kubernetes. Watches are level-triggered: a callback gives the current state, may be late or
@@ -79,7 +79,7 @@ export interface ClusterWatchHandlers {
   endpoints?(key: ServiceKey, endpoints: ServiceEndpoints): void
   node?(name: string, node: ParsedNode | undefined): void
   /** Called with all configuration resources, such as IPAddressPools and BGPPeers, and all Nodes and Namespaces. */
-  configuration?(facts: MetallbConfigResources): void
+  configuration?(resources: MetallbConfigResources): void
   /** Receives the ServiceReports of all speakers. */
   serviceReports?(reports: readonly ReceivedServiceProblemsReport[]): void
   /** Receives the SilentNodeReports of all speakers. */

@@ -1,5 +1,5 @@
 import { err, ok, type Result } from "../common/result.ts"
-import type { CommunitySpec, ParsedCustomResource } from "./facts.ts"
+import type { CommunitySpec, ParsedCustomResource } from "./objects.ts"
 import { createValidationErrorCollector, type ValidationError } from "./validation-error.ts"
 import { quoteStringLikeGo } from "./go-text.ts"
 

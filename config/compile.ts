@@ -4,7 +4,7 @@ import { err, ok, type Result } from "../common/result.ts"
 import { parseBfdProfiles } from "./bfd-profiles.ts"
 import { parseBgpAdvertisements } from "./bgp-advertisements.ts"
 import { parseCommunityAliases } from "./communities.ts"
-import type { BFDProfileSpec, MetallbConfigResources, LabelSelector, ParsedCustomResource } from "./facts.ts"
+import type { BFDProfileSpec, MetallbConfigResources, LabelSelector, ParsedCustomResource } from "./objects.ts"
 import type { ValidationError, ConfigurationKind } from "./validation-error.ts"
 import { parseL2Advertisements } from "./l2-advertisements.ts"
 import { toFrrPeerSettings } from "./frr-mode.ts"
@@ -39,32 +39,32 @@ export interface CompileConfigurationOptions {
  * name. Never throws.
  */
 export function compileConfiguration(
-  facts: MetallbConfigResources,
+  resources: MetallbConfigResources,
   { nodeName, namespace = "metallb-system", mode = "native" }: CompileConfigurationOptions = {},
 ): Result<ConfigurationSnapshot, readonly ValidationError[]> {
   const errors: ValidationError[] = []
-  const labels = facts.nodes.find(({ name }) => name === nodeName)?.labels
+  const labels = resources.nodes.find(({ name }) => name === nodeName)?.labels
   const selectForNode = <S extends { readonly nodeSelectors?: readonly LabelSelector[] }>(
     all: readonly ParsedCustomResource<S>[],
   ) => (nodeName === undefined ? all : all.filter(({ spec }) => appliesToNode(spec.nodeSelectors ?? [], labels)))
   const sorted: MetallbConfigResources = {
-    ...facts,
-    pools: filterWellTyped("IPAddressPool", facts.pools, errors),
-    l2Advertisements: filterWellTyped("L2Advertisement", facts.l2Advertisements, errors),
-    bgpAdvertisements: selectForNode(filterWellTyped("BGPAdvertisement", facts.bgpAdvertisements, errors)),
-    peers: selectForNode(filterWellTyped("BGPPeer", facts.peers, errors)),
-    communities: filterWellTyped("Community", facts.communities, errors),
-    bfdProfiles: filterWellTyped("BFDProfile", facts.bfdProfiles ?? [], errors),
+    ...resources,
+    pools: filterWellTyped("IPAddressPool", resources.pools, errors),
+    l2Advertisements: filterWellTyped("L2Advertisement", resources.l2Advertisements, errors),
+    bgpAdvertisements: selectForNode(filterWellTyped("BGPAdvertisement", resources.bgpAdvertisements, errors)),
+    peers: selectForNode(filterWellTyped("BGPPeer", resources.peers, errors)),
+    communities: filterWellTyped("Community", resources.communities, errors),
+    bfdProfiles: filterWellTyped("BFDProfile", resources.bfdProfiles ?? [], errors),
   }
 
   errors.push(...findSettingsUnsupportedInBgpMode(mode, sorted))
   const profiles = parseBfdProfiles(sorted.bfdProfiles ?? [], errors)
-  const peers = readPeersAndReferences(facts, sorted, profiles, namespace, errors)
+  const peers = readPeersAndReferences(resources, sorted, profiles, namespace, errors)
   const aliases = parseCommunityAliases(sorted.communities, errors)
-  const pools = parseIpAddressPools(sorted.pools, facts.namespaces, errors)
-  const l2 = parseL2Advertisements(sorted.l2Advertisements, pools, facts.nodes, errors)
+  const pools = parseIpAddressPools(sorted.pools, resources.namespaces, errors)
+  const l2 = parseL2Advertisements(sorted.l2Advertisements, pools, resources.nodes, errors)
   errors.push(...findDuplicateAdvertisements(sorted.bgpAdvertisements))
-  const bgp = parseBgpAdvertisements(sorted.bgpAdvertisements, pools, aliases, facts.nodes, errors)
+  const bgp = parseBgpAdvertisements(sorted.bgpAdvertisements, pools, aliases, resources.nodes, errors)
 
   const finished = [...pools.values()].map(({ labels: _labels, entries: _entries, ...pool }) => ({
     ...pool,
@@ -85,8 +85,8 @@ export function compileConfiguration(
 }
 
 /** Removes the resources that address allocation does not need, so that errors in them do not block the controller. */
-export const omitSpeakerOnlyConfiguration = (facts: MetallbConfigResources): MetallbConfigResources => {
-  const { passwordSecrets: _, bfdProfiles: __, ...rest } = facts
+export const omitSpeakerOnlyConfiguration = (resources: MetallbConfigResources): MetallbConfigResources => {
+  const { passwordSecrets: _, bfdProfiles: __, ...rest } = resources
   return { ...rest, l2Advertisements: [], bgpAdvertisements: [], peers: [] }
 }
 

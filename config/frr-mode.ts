@@ -3,12 +3,18 @@ import { omitUndefined } from "../common/omit-undefined.ts"
 import { annotationDescriptionsByKind } from "./annotations.ts"
 import { parseDurationMs } from "../common/duration.ts"
 import { parseIp } from "../protocols/ip.ts"
-import type { BFDProfileSpec, BGPPeerSpec, MetallbConfigResources, ParsedNode, ParsedCustomResource } from "./facts.ts"
+import type {
+  BFDProfileSpec,
+  BGPPeerSpec,
+  MetallbConfigResources,
+  ParsedNode,
+  ParsedCustomResource,
+} from "./objects.ts"
 import type { ValidationError } from "./validation-error.ts"
 import { hasNoSelectorsOrMatchesAny } from "./selector.ts"
 import type { FrrPeerSettings } from "./snapshot.ts"
 
-type PeerFacts = ParsedCustomResource<BGPPeerSpec>
+type BgpPeerResource = ParsedCustomResource<BGPPeerSpec>
 
 /** A validation rule that compares two BGPPeers, because one FRR instance must be able to run both. */
 interface PairRule {
@@ -77,7 +83,7 @@ export function* findDuplicateBgpPeers({ peers, nodes }: MetallbConfigResources)
 }
 
 /** Returns true if the node selectors of both BGPPeers match a common node, or if no nodes are known. */
-function haveCommonNode(p: PeerFacts, q: PeerFacts, nodes: readonly ParsedNode[]): boolean {
+function haveCommonNode(p: BgpPeerResource, q: BgpPeerResource, nodes: readonly ParsedNode[]): boolean {
   const isSelected = ({ labels }: ParsedNode) =>
     [p, q].every(({ spec }) => hasNoSelectorsOrMatchesAny(spec.nodeSelectors ?? [], labels))
   return nodes.length === 0 || nodes.some(isSelected)

@@ -1,4 +1,4 @@
-import type { LabelSelector } from "./facts.ts"
+import type { LabelSelector } from "./objects.ts"
 
 /** Formatting as by Go's `%q` and `%v`. Users' tools match on error texts, so they must equal MetalLB's. */
 

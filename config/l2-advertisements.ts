@@ -7,7 +7,7 @@ import {
   selectAdvertisementPools,
 } from "./advertisements.ts"
 import { readLayer2ElectionPolicies } from "./election-policy.ts"
-import type { L2AdvertisementSpec, ParsedNode, ParsedCustomResource } from "./facts.ts"
+import type { L2AdvertisementSpec, ParsedNode, ParsedCustomResource } from "./objects.ts"
 import {
   type ValidationErrorCallback,
   createValidationErrorCollector,
@@ -20,11 +20,11 @@ import type { L2Advertisement } from "./snapshot.ts"
 import { getIpFamily, type Ip, ipToNumber } from "../protocols/ip.ts"
 import { getPrefixBounds } from "../protocols/ip-range.ts"
 
-type L2Facts = ParsedCustomResource<L2AdvertisementSpec>
+type L2AdvertisementResource = ParsedCustomResource<L2AdvertisementSpec>
 
 /** Returns the valid L2Advertisements by pool name. Adds the validation errors of invalid ones to `errors`. */
 export function parseL2Advertisements(
-  objects: readonly L2Facts[],
+  objects: readonly L2AdvertisementResource[],
   pools: ReadonlyMap<string, ParsedPool>,
   nodes: readonly ParsedNode[],
   errors: ValidationError[],
@@ -35,10 +35,10 @@ export function parseL2Advertisements(
   )
   // Sort by node name, so that all speakers choose the same Node if two Nodes have the same internal IP address.
   addresses.sort((a, b) => (a.node < b.node ? -1 : 1))
-  for (const facts of objects) {
-    const { addError, isValid } = createValidationErrorCollector(errors, "L2Advertisement", facts.name)
-    const advertisement = readAdvertisement(facts, nodes, addError)
-    const targets = selectAdvertisementPools(facts.spec, pools, addError)
+  for (const resource of objects) {
+    const { addError, isValid } = createValidationErrorCollector(errors, "L2Advertisement", resource.name)
+    const advertisement = readAdvertisement(resource, nodes, addError)
+    const targets = selectAdvertisementPools(resource.spec, pools, addError)
     if (!isValid()) continue
     const nodeAddresses = new Map([...targets].flatMap((pool) => findNodeAddresses(pool, addresses)))
     for (const { name } of targets) {
@@ -60,7 +60,7 @@ const findNodeAddresses = ({ blocks }: ParsedPool, addresses: readonly { ip: Ip;
   })
 
 function readAdvertisement(
-  { name, spec, annotations = {} }: L2Facts,
+  { name, spec, annotations = {} }: L2AdvertisementResource,
   nodes: readonly ParsedNode[],
   addError: ValidationErrorCallback,
 ): L2Advertisement {

@@ -1,5 +1,5 @@
 import { parseDurationMs } from "../common/duration.ts"
-import type { BGPPeerSpec, MetallbConfigResources } from "./facts.ts"
+import type { BGPPeerSpec, MetallbConfigResources } from "./objects.ts"
 import type { ValidationError } from "./validation-error.ts"
 import {
   findDuplicateBgpPeers,
@@ -21,7 +21,7 @@ export const bgpModes = ["native", "frr", "frr-k8s", "metallb-native"] as const
 export type BgpMode = (typeof bgpModes)[number] | "any"
 
 /** A validation rule that returns an error for each setting that a BGP backend does not support. */
-type ModeRule = (facts: MetallbConfigResources) => Iterable<ValidationError>
+type ModeRule = (resources: MetallbConfigResources) => Iterable<ValidationError>
 
 /** A BGPPeer field that a backend does not support. `description` is MetalLB's error wording, such as "vrf set". */
 interface RefusedField {
@@ -57,14 +57,14 @@ const rules: Readonly<Record<BgpMode, readonly ModeRule[]>> = {
 }
 
 /** Returns the errors for settings that this BGP backend does not support. */
-export const findSettingsUnsupportedInBgpMode = (mode: BgpMode, facts: MetallbConfigResources): ValidationError[] =>
-  rules[mode].flatMap((rule) => [...rule(facts)])
+export const findSettingsUnsupportedInBgpMode = (mode: BgpMode, resources: MetallbConfigResources): ValidationError[] =>
+  rules[mode].flatMap((rule) => [...rule(resources)])
 
 /** Returns warnings about valid settings that may not work with the BGP backend `mode`. */
-export const findBgpModeWarnings = (mode: BgpMode, facts: MetallbConfigResources): readonly BgpBackendWarning[] =>
+export const findBgpModeWarnings = (mode: BgpMode, resources: MetallbConfigResources): readonly BgpBackendWarning[] =>
   mode === "frr" || mode === "frr-k8s"
-    ? [...findUnsupportedFrrSettings(mode, facts)]
-    : [...findDuplicateBgpPeers(facts)]
+    ? [...findUnsupportedFrrSettings(mode, resources)]
+    : [...findDuplicateBgpPeers(resources)]
 
 function rejectFields(fields: readonly RefusedField[]): ModeRule {
   return function* ({ peers }) {

@@ -1,4 +1,4 @@
-import type { ParsedNode } from "./facts.ts"
+import type { ParsedNode } from "./objects.ts"
 
 /** The taints that Kubernetes sets on a Node that is not ready or unreachable. */
 const notReadyTaints = new Set(["node.kubernetes.io/not-ready", "node.kubernetes.io/unreachable"])

@@ -1,11 +1,11 @@
 import { apiGroup } from "../common/api-group.ts"
 import { omitUndefined } from "../common/omit-undefined.ts"
-import type { BFDProfileSpec, BGPPeerSpec, ParsedCustomResource, ParsedSecret } from "./facts.ts"
+import type { BFDProfileSpec, BGPPeerSpec, ParsedCustomResource, ParsedSecret } from "./objects.ts"
 import type { ValidatedAddressPool } from "./snapshot.ts"
 import type { ValidationError } from "./validation-error.ts"
 import { quoteStringLikeGo } from "./go-text.ts"
 
-type PeerFacts = ParsedCustomResource<BGPPeerSpec>
+type BgpPeerResource = ParsedCustomResource<BGPPeerSpec>
 
 /** The objects that a BGPPeer can refer to. */
 export interface AvailableSecretsAndBfdProfiles {
@@ -20,7 +20,10 @@ export interface AvailableSecretsAndBfdProfiles {
 type SecretError = Pick<ValidationError, "text" | "isTransient">
 
 /** Validates a peer's references to Secrets and to its BFD profile. MetalLB checks these last. */
-export function validateBgpPeerReferences(peer: PeerFacts, targets: AvailableSecretsAndBfdProfiles): ValidationError[] {
+export function validateBgpPeerReferences(
+  peer: BgpPeerResource,
+  targets: AvailableSecretsAndBfdProfiles,
+): ValidationError[] {
   const object = { kind: "BGPPeer", name: peer.name } as const
   const errors: ValidationError[] = []
   const secret = validatePasswordSecret(peer, targets)
@@ -43,7 +46,7 @@ export function validateBgpPeerReferences(peer: PeerFacts, targets: AvailableSec
 
 /** Validates the Secret with the TCP-AO key. */
 function validateKeySecret(
-  { annotations }: PeerFacts,
+  { annotations }: BgpPeerResource,
   { namespace, secrets }: AvailableSecretsAndBfdProfiles,
 ): SecretError | undefined {
   const secretName = annotations?.[`${apiGroup}/tcp-ao-secret`] ?? ""
@@ -59,7 +62,7 @@ function validateKeySecret(
 }
 
 function validatePasswordSecret(
-  { name, spec }: PeerFacts,
+  { name, spec }: BgpPeerResource,
   { namespace, secrets }: AvailableSecretsAndBfdProfiles,
 ): SecretError | undefined {
   const secretName = spec.passwordSecret?.name ?? ""
@@ -81,7 +84,7 @@ function validatePasswordSecret(
 /** Rejects BFD echo mode for BGP peers to which a pool with IPv6 addresses is advertised, as MetalLB does. */
 export function validateBfdEchoMode(
   pools: Iterable<ValidatedAddressPool>,
-  peers: readonly PeerFacts[],
+  peers: readonly BgpPeerResource[],
   profiles: ReadonlyMap<string, BFDProfileSpec>,
 ): ValidationError[] {
   const echoing = peers.filter(({ spec }) => profiles.get(spec.bfdProfile ?? "")?.echoMode === true)

@@ -1,5 +1,5 @@
 import { formatDuration, parseDurationMs } from "../common/duration.ts"
-import type { BGPPeerSpec } from "./facts.ts"
+import type { BGPPeerSpec } from "./objects.ts"
 import type { ValidationErrorCallback } from "./validation-error.ts"
 import { quoteStringLikeGo } from "./go-text.ts"
 

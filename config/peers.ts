@@ -1,7 +1,7 @@
 import { omitUndefined } from "../common/omit-undefined.ts"
 import { type Ip, parseIp } from "../protocols/ip.ts"
 import { describeInvalidSelector } from "./advertisements.ts"
-import type { BFDProfileSpec, BGPPeerSpec, ParsedCustomResource, ParsedSecret } from "./facts.ts"
+import type { BFDProfileSpec, BGPPeerSpec, ParsedCustomResource, ParsedSecret } from "./objects.ts"
 import {
   type ValidationErrorCallback,
   createValidationErrorCollector,
@@ -14,24 +14,25 @@ import type { SecretText } from "./secret-text.ts"
 import { findDuplicateSelector } from "./selector.ts"
 import type { ValidatedBgpPeer, BgpPeerSessionSettings } from "./snapshot.ts"
 
-type PeerFacts = ParsedCustomResource<BGPPeerSpec>
+type BgpPeerResource = ParsedCustomResource<BGPPeerSpec>
 
 /**
  * Returns the valid BGPPeers. Adds the errors of invalid ones to `errors`. `peer-references.ts` checks references to other
  * objects.
  */
 export function parseBgpPeers(
-  peers: readonly PeerFacts[],
+  peers: readonly BgpPeerResource[],
   namespace: string,
   errors: ValidationError[],
   profiles: ReadonlyMap<string, BFDProfileSpec>,
   secrets?: readonly ParsedSecret[],
 ): ValidatedBgpPeer[] {
-  return peers.flatMap((facts) => {
-    const { addError, isValid } = createValidationErrorCollector(errors, "BGPPeer", facts.name)
-    const addPeerError: ValidationErrorCallback = (field, text) => addError(field, `parsing peer ${facts.name} ${text}`)
-    const peer = readPeer(facts, namespace, addPeerError, secrets)
-    const { bfdProfile } = facts.spec
+  return peers.flatMap((resource) => {
+    const { addError, isValid } = createValidationErrorCollector(errors, "BGPPeer", resource.name)
+    const addPeerError: ValidationErrorCallback = (field, text) =>
+      addError(field, `parsing peer ${resource.name} ${text}`)
+    const peer = readPeer(resource, namespace, addPeerError, secrets)
+    const { bfdProfile } = resource.spec
     if (!isValid() || peer === undefined) return []
     const bfd = bfdProfile ? profiles.get(bfdProfile) : undefined
     return [bfd === undefined ? peer : { ...peer, bfd }]
@@ -43,7 +44,7 @@ export function parseBgpPeers(
  * source address of the wrong family, are reported when the session starts.
  */
 function readPeer(
-  { name, spec, annotations }: PeerFacts,
+  { name, spec, annotations }: BgpPeerResource,
   namespace: string,
   addError: ValidationErrorCallback,
   secrets: readonly ParsedSecret[] | undefined,

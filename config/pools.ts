@@ -3,7 +3,7 @@ import { parseIp } from "../protocols/ip.ts"
 import { getPrefixBounds, rangeToPrefixes } from "../protocols/ip-range.ts"
 import { parsePrefix, type Prefix } from "../protocols/prefix.ts"
 import { err, ok, type Result } from "../common/result.ts"
-import type { IPAddressPoolSpec, LabelSelector, ParsedNamespace, ParsedCustomResource } from "./facts.ts"
+import type { IPAddressPoolSpec, LabelSelector, ParsedNamespace, ParsedCustomResource } from "./objects.ts"
 import {
   type ValidationErrorCallback,
   createValidationErrorCollector,
@@ -23,30 +23,30 @@ export interface ParsedPool extends Omit<ValidatedAddressPool, "l2Advertisements
   readonly entries: readonly { readonly text: string; readonly blocks: readonly Prefix[] }[]
 }
 
-type PoolFacts = ParsedCustomResource<IPAddressPoolSpec>
+type PoolResource = ParsedCustomResource<IPAddressPoolSpec>
 
 /** Returns the valid IPAddressPools in name order. Adds the validation errors of invalid ones to `errors`. */
 export function parseIpAddressPools(
-  pools: readonly PoolFacts[],
+  pools: readonly PoolResource[],
   namespaces: readonly ParsedNamespace[],
   errors: ValidationError[],
 ): Map<string, ParsedPool> {
   const drafts = new Map<string, ParsedPool>()
   const taken: ClaimedBlock[] = []
-  for (const facts of pools) {
-    const { addError, isValid } = createValidationErrorCollector(errors, "IPAddressPool", facts.name)
-    const draft = readPool(facts, namespaces, (field, text) =>
-      addError(field, `parsing address pool ${facts.name}: ${text}`),
+  for (const resource of pools) {
+    const { addError, isValid } = createValidationErrorCollector(errors, "IPAddressPool", resource.name)
+    const draft = readPool(resource, namespaces, (field, text) =>
+      addError(field, `parsing address pool ${resource.name}: ${text}`),
     )
-    if (drafts.has(facts.name)) addError("name", `duplicate definition of pool ${quoteStringLikeGo(facts.name)}`)
-    for (const block of draft.blocks) claimBlock(block, facts.name, taken, addError)
-    if (isValid()) drafts.set(facts.name, draft)
+    if (drafts.has(resource.name)) addError("name", `duplicate definition of pool ${quoteStringLikeGo(resource.name)}`)
+    for (const block of draft.blocks) claimBlock(block, resource.name, taken, addError)
+    if (isValid()) drafts.set(resource.name, draft)
   }
   return drafts
 }
 
 function readPool(
-  { name, labels, annotations = {}, spec }: PoolFacts,
+  { name, labels, annotations = {}, spec }: PoolResource,
   namespaces: readonly ParsedNamespace[],
   addError: ValidationErrorCallback,
 ): ParsedPool {
@@ -93,7 +93,7 @@ function readExcluded(list: string, addError: ValidationErrorCallback): readonly
 }
 
 /** Returns true if the pool enables `troupe.dev/probe-before-assign`. */
-export const shouldProbeIpBeforeAssigning = ({ annotations }: PoolFacts): boolean =>
+export const shouldProbeIpBeforeAssigning = ({ annotations }: PoolResource): boolean =>
   readProbeSetting(annotations?.[probeAnnotation], () => undefined) ?? false
 
 function readProbeSetting(text: string | undefined, addError: ValidationErrorCallback): true | undefined {

@@ -1,4 +1,4 @@
-import type { LabelSelector } from "./facts.ts"
+import type { LabelSelector } from "./objects.ts"
 import { quoteSelectorRequirementLikeGo, quoteStringLikeGo, quoteLabelSelectorLikeGo } from "./go-text.ts"
 import { validateLabelKey, validateLabelValue } from "./label-syntax.ts"
 

@@ -1,7 +1,7 @@
 import type { IpFamily, Ip } from "../protocols/ip.ts"
 import type { Prefix } from "../protocols/prefix.ts"
 import type { Layer2ElectionPolicy } from "./election-policy.ts"
-import type { BFDProfileSpec, LabelSelector } from "./facts.ts"
+import type { BFDProfileSpec, LabelSelector } from "./objects.ts"
 import type { SecretText } from "./secret-text.ts"
 
 /** A validated, immutable configuration. */

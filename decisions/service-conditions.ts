@@ -1,6 +1,6 @@
 import { apiGroup } from "../common/api-group.ts"
 import type { ServiceProblemReason, DetectedServiceProblem } from "../config/cluster-api.ts"
-import type { ServiceCondition } from "../config/facts.ts"
+import type { ServiceCondition } from "../config/objects.ts"
 
 /** Defines a Service condition that the controller sets when a speaker reports one of the problems listed in `reasons`. */
 export interface ServiceConditionDefinition {

@@ -1,5 +1,5 @@
 import { quoteUntrustedText } from "../common/plain-text.ts"
-import type { ParsedService } from "../config/facts.ts"
+import type { ParsedService } from "../config/objects.ts"
 import { deprecatedAnnotationPrefix } from "../decisions/allocation/request.ts"
 
 const names = ["loadBalancerIPs", "address-pool", "allow-shared-ip", "ip-allocated-from-pool"]

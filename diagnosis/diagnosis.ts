@@ -1,4 +1,4 @@
-import type { ServiceKey } from "../config/facts.ts"
+import type { ServiceKey } from "../config/objects.ts"
 import type { DiagnosticCheckOutcome, DiagnosticCheckStatus, DiagnosticCheckSummary } from "./summary.ts"
 
 /** The diagnosis of one Service. This is the JSON output of `troupe diagnose`. */

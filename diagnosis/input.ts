@@ -1,6 +1,6 @@
 import type { AllocationDecisionWithReasons } from "../decisions/allocation/outcome.ts"
 import type { ServiceAnnouncementVerdict } from "../decisions/announcement/service.ts"
-import type { EndpointSliceEntry, ParsedNode, ParsedService } from "../config/facts.ts"
+import type { EndpointSliceEntry, ParsedNode, ParsedService } from "../config/objects.ts"
 import type { ValidatedAddressPool } from "../config/snapshot.ts"
 import type { IpFamily, Ip } from "../protocols/ip.ts"
 import type { NodeDiagnosticProbeResults, ServicePort, ObservedBgpSession } from "./observations.ts"

@@ -1,6 +1,6 @@
 import type { ConfigurationCondition } from "../../config/cluster-api.ts"
 import type { ValidationError } from "../../config/validation-error.ts"
-import type { ParsedService, ServiceKey } from "../../config/facts.ts"
+import type { ParsedService, ServiceKey } from "../../config/objects.ts"
 import type { ValidatedAddressPool } from "../../config/snapshot.ts"
 import { type WorkQueueMetricsRecorder, createWorkQueueMetricsRecorder } from "../../common/work-meter.ts"
 import type { ActorRef } from "../../supervision/reference.ts"
@@ -48,7 +48,7 @@ interface PoolActorEntry {
 
 /** The allocator's state for one Service. `ref` is the Service's actor, and `last` is the result of the latest reconcile. */
 export interface AllocatorServiceRecord {
-  facts: ParsedService
+  service: ParsedService
   readonly ref: ActorRef<ServiceReconcileRequest>
   last: ServiceReconcileResult | undefined
   /** True once the Service's first reconcile has started. */
@@ -165,15 +165,15 @@ export function createAllocatorState(config: AllocatorConfig, context: Allocator
 export const sortServicesByAddressCount = (
   services: Iterable<readonly [ServiceKey, ServiceWithLastAssignment]>,
 ): ServiceKey[] =>
-  Array.from(services, ([key, { facts, last }]) => ({
+  Array.from(services, ([key, { service, last }]) => ({
     key,
-    count: last?.assignment?.addresses.length ?? getIngressIps(facts).length,
+    count: last?.assignment?.addresses.length ?? getIngressIps(service).length,
   }))
     .sort((a, b) => b.count - a.count || (a.key < b.key ? -1 : 1))
     .map(({ key }) => key)
 
 interface ServiceWithLastAssignment {
-  readonly facts: ParsedService
+  readonly service: ParsedService
   readonly last: Pick<ServiceReconcileResult, "assignment"> | undefined
 }
 
@@ -181,6 +181,6 @@ interface ServiceWithLastAssignment {
 export function enqueueServiceForAllocation(state: AllocatorState, key: ServiceKey): void {
   const entry = state.services.get(key)
   if (entry === undefined) return
-  state.converging.add(entry.facts)
+  state.converging.add(entry.service)
   state.deciding.add(key)
 }

@@ -1,5 +1,5 @@
 import { omitUndefined } from "../../common/omit-undefined.ts"
-import type { ParsedService, ServiceKey } from "../../config/facts.ts"
+import type { ParsedService, ServiceKey } from "../../config/objects.ts"
 import type { Actor } from "../../supervision/actor.ts"
 import {
   type AllocatorConfig,
@@ -60,7 +60,7 @@ function handleMessage(state: AllocatorState, message: Message, context: Allocat
     case "configuration":
       state.updates++
       state.configuring.begin(message.kind)
-      applyPoolConfiguration(state, message.facts, context)
+      applyPoolConfiguration(state, message.resources, context)
       return state.configuring.end(message.kind, "success")
     case "synced":
       return onSynced(state, message.services, context)
@@ -120,7 +120,7 @@ function handleMessage(state: AllocatorState, message: Message, context: Allocat
     case "explain": {
       const entry = state.services.get(message.key)
       const { assignment, verdict } = entry?.last ?? {}
-      return context.send(message.replyTo, entry && { service: entry.facts, assignment, verdict })
+      return context.send(message.replyTo, entry && { service: entry.service, assignment, verdict })
     }
     case "endpoints":
     case "node":
@@ -141,7 +141,7 @@ function onSynced(state: AllocatorState, existing: ReadonlySet<ServiceKey>, cont
   state.isSynced = true
   const hasRunBefore = services
     .values()
-    .some(({ facts }) => facts.conditions?.[addressAssignedConditionType] !== undefined)
+    .some(({ service: resources }) => resources.conditions?.[addressAssignedConditionType] !== undefined)
   state.retentionSync =
     config.retention &&
     new RetainedServiceIpsConfigMapSyncer(reservations.retention, config.retention.store, hasRunBefore, context)
@@ -152,7 +152,7 @@ function onProbeResults(state: AllocatorState, data: ConfigMapData | "timeout", 
   const { address, mac, services = [] } = state.probes?.evaluate(data) ?? {}
   for (const key of services) enqueueServiceForAllocation(state, key)
   // If another host uses the probed address, record an Event on the first Service that was waiting for the address.
-  const { key, uid } = state.services.get(services[0] ?? "")?.facts ?? {}
+  const { key, uid } = state.services.get(services[0] ?? "")?.service ?? {}
   if (mac === undefined || key === undefined || uid === undefined) return
   const message = `Skipped ${address} because the host with MAC ${mac} already uses it`
   context.log.warn(message, { op: "allocateIPs", service: key, ip: address, mac })
@@ -190,7 +190,7 @@ function onServiceUpdated(
   const isManaged = service !== undefined && (service.loadBalancerClass ?? "") === state.config.loadBalancerClass
   if (!isManaged) return entry && onServiceDeleted(state, key, context)
   if (entry !== undefined) {
-    entry.facts = service
+    entry.service = service
     entry.isDeleted = false
     entry.isDirty = true
   } else {
@@ -199,7 +199,7 @@ function onServiceUpdated(
     const config = omitUndefined<ServiceAllocationConfig>({ key, allocator: context.self, writer, history })
     const ref = context.spawn({ id: `services/${key}`, actor: serviceAllocationActor, config })
     state.services.set(key, {
-      facts: service,
+      service,
       ref,
       last: undefined,
       hasStarted: false,
@@ -232,7 +232,7 @@ function removeIfFinished(state: AllocatorState, key: ServiceKey, context: Alloc
   const entry = state.services.get(key)
   const decision = entry?.last?.verdict?.decision
   const isIdle = decision?.state === "not-wanted" && !decision.hasChanged && !state.converging.has(key)
-  if (entry?.isDeleted || (entry && isIdle && !needsAllocationReconcile(entry.facts)))
+  if (entry?.isDeleted || (entry && isIdle && !needsAllocationReconcile(entry.service)))
     removeService(state, key, context)
 }
 

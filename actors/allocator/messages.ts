@@ -3,7 +3,7 @@ import type {
   IpAddressPoolStatusCounters,
   KubernetesServiceEvent,
 } from "../../config/cluster-api.ts"
-import type { ParsedService, ServiceKey } from "../../config/facts.ts"
+import type { ParsedService, ServiceKey } from "../../config/objects.ts"
 import type { ValidationError } from "../../config/validation-error.ts"
 import type { ValidatedAddressPool } from "../../config/snapshot.ts"
 import type { WorkQueueCounts } from "../../common/work-meter.ts"

@@ -1,7 +1,7 @@
 import { isDeepStrictEqual } from "node:util"
 import type { ConfigurationCondition } from "../../config/cluster-api.ts"
 import { compileConfiguration, omitSpeakerOnlyConfiguration } from "../../config/compile.ts"
-import type { MetallbConfigResources } from "../../config/facts.ts"
+import type { MetallbConfigResources } from "../../config/objects.ts"
 import type { ValidatedAddressPool } from "../../config/snapshot.ts"
 import type { AllocatorState } from "./allocator-state.ts"
 import type { AllocatorContext } from "./messages.ts"
@@ -19,13 +19,13 @@ const poolWaitMs = 5_000
 /** Activates the pools of a valid configuration. An invalid one is reported, and the previous pools stay active. */
 export function applyPoolConfiguration(
   state: AllocatorState,
-  facts: MetallbConfigResources,
+  resources: MetallbConfigResources,
   context: AllocatorContext,
 ): void {
-  state.reservations.setKnownUses("configuration", findNodeAndPeerAddressesInUse(facts))
-  if (facts.pools.some(shouldProbeIpBeforeAssigning)) state.probes?.configure(facts)
+  state.reservations.setKnownUses("configuration", findNodeAndPeerAddressesInUse(resources))
+  if (resources.pools.some(shouldProbeIpBeforeAssigning)) state.probes?.configure(resources)
   // Errors in advertisements and peers affect only the speakers. They must not block allocation.
-  const compiled = compileConfiguration(omitSpeakerOnlyConfiguration(facts), { namespace: state.config.namespace })
+  const compiled = compileConfiguration(omitSpeakerOnlyConfiguration(resources), { namespace: state.config.namespace })
   if (!compiled.ok) {
     const { error: errors } = compiled
     state.errors = errors

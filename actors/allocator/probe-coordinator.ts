@@ -7,7 +7,7 @@ import {
 } from "../../config/address-probes.ts"
 import { compileConfiguration, omitSpeakerOnlyConfiguration } from "../../config/compile.ts"
 import type { ConfigMapData, ConfigMapStore } from "../../config/config-map-store.ts"
-import type { MetallbConfigResources, ParsedNode, ServiceKey } from "../../config/facts.ts"
+import type { MetallbConfigResources, ParsedNode, ServiceKey } from "../../config/objects.ts"
 import type { AddressConflictProbeResult } from "../../decisions/allocation/address-candidate.ts"
 import { findPoolContainingAddresses } from "../../decisions/allocation/pool-index.ts"
 import type { AddressReservationTracker } from "../../decisions/allocation/reservations.ts"
@@ -191,16 +191,16 @@ export class AddressConflictProbeCoordinator {
    * L2Advertisements select, or all nodes if they select none.
    */
   #selectNodes(address: Ip): readonly string[] {
-    const facts = this.#configuration
-    if (facts === undefined) return []
+    const resources = this.#configuration
+    if (resources === undefined) return []
     const compiled = compileConfiguration({
-      ...omitSpeakerOnlyConfiguration(facts),
-      l2Advertisements: facts.l2Advertisements,
+      ...omitSpeakerOnlyConfiguration(resources),
+      l2Advertisements: resources.l2Advertisements,
     })
     const pool = compiled.ok ? findPoolContainingAddresses(compiled.value.pools, [address]) : undefined
-    const covered = facts.nodes.filter(({ name }) => pool?.l2Advertisements.some(({ nodes }) => nodes.has(name)))
+    const covered = resources.nodes.filter(({ name }) => pool?.l2Advertisements.some(({ nodes }) => nodes.has(name)))
     const getLastFailureMs = ({ name }: ParsedNode) => this.#inconclusiveAtMs.get(name) ?? -1
-    return (covered.length > 0 ? covered : facts.nodes)
+    return (covered.length > 0 ? covered : resources.nodes)
       .toSorted(
         (a, b) =>
           getLastFailureMs(a) - getLastFailureMs(b) || countDistanceBits(a, address) - countDistanceBits(b, address),

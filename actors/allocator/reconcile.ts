@@ -1,4 +1,4 @@
-import type { ServiceKey } from "../../config/facts.ts"
+import type { ServiceKey } from "../../config/objects.ts"
 import type { ReconcileOutcomeLabel } from "../../common/work-meter.ts"
 import {
   type AllocatorState,
@@ -85,8 +85,8 @@ export function reconcileNextService(state: AllocatorState, context: AllocatorCo
 /** Defers a Service's allocation if the pool of its previous address is missing but may appear soon. Returns true if deferred. */
 function deferForPool(state: AllocatorState, key: ServiceKey): boolean {
   const { waitingForPool, reservations, directory } = state
-  const facts = state.services.get(key)?.facts
-  if (!waitingForPool || !facts || !reservations.isRetainedPoolMissing(facts, directory.definitions)) return false
+  const service = state.services.get(key)?.service
+  if (!waitingForPool || !service || !reservations.isRetainedPoolMissing(service, directory.definitions)) return false
   state.converging.delete(key)
   waitingForPool.add(key)
   return true
@@ -121,12 +121,12 @@ function prepareDecision(
   context: AllocatorContext,
 ): AddressAllocationHints {
   const { reservations, probes } = state
-  const { facts } = entry
-  state.deciding.begin(facts.key)
+  const { service } = entry
+  state.deciding.begin(service.key)
   exemptAddressesFromConflictProbe(state, entry)
   sendReservations(state, context)
-  const hints = reservations.getHints(facts)
-  return probes ? { ...hints, probing: probes.takeTimeout(facts.key) ? "timed-out" : "required" } : hints
+  const hints = reservations.getHints(service)
+  return probes ? { ...hints, probing: probes.takeTimeout(service.key) ? "timed-out" : "required" } : hints
 }
 
 function startReconcile(
@@ -150,7 +150,7 @@ function startReconcile(
   entry.hasStarted = true
   const reply = context.ask<ServiceReconcileRequest, ServiceReconcileResult>(
     entry.ref,
-    (replyTo) => ({ kind: "reconcile", mode, service: entry.facts, pools, hints, isFirst, replyTo }),
+    (replyTo) => ({ kind: "reconcile", mode, service: entry.service, pools, hints, isFirst, replyTo }),
     reconcileTimeoutMs,
   )
   void reply.then((response) => {
@@ -203,9 +203,9 @@ function recordVerdict(
 ): void {
   const addresses = decision.ingress.flatMap((ip) => parseIp(ip) ?? [])
   const nowMs = context.environment.clock.wallMs()
-  state.reservations.retention.update(entry.facts, addresses, state.directory.definitions, nowMs)
+  state.reservations.retention.update(entry.service, addresses, state.directory.definitions, nowMs)
   const pendingProbe = findAddressAwaitingConflictProbe(reasons)
-  state.probes?.setWaiting(entry.facts.key, pendingProbe)
+  state.probes?.setWaiting(entry.service.key, pendingProbe)
   if (pendingProbe !== undefined) return
   if (entry.isDirty && decision.state === "waiting") state.updateErrors++
   entry.isDirty = false

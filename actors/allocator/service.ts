@@ -1,6 +1,6 @@
 import { omitUndefined } from "../../common/omit-undefined.ts"
 import { quoteUntrustedText } from "../../common/plain-text.ts"
-import type { ParsedService, ServiceKey } from "../../config/facts.ts"
+import type { ParsedService, ServiceKey } from "../../config/objects.ts"
 import { parseIp, type Ip } from "../../protocols/ip.ts"
 import type { Actor, ActorContext } from "../../supervision/actor.ts"
 import type { ActorRef } from "../../supervision/reference.ts"
@@ -77,7 +77,7 @@ export const serviceAllocationActor: Actor<ServiceAllocationConfig, ServiceState
     const state = request.isFirst ? { ...before, isCertain: true } : before
     const pendingWrite = state.hasPendingWrite ? await fetchPendingWrite(state, request.service, context) : undefined
     const observed = {
-      facts: request.service,
+      service: request.service,
       pendingWrite,
       effective: pendingWrite ? applyPendingServiceStatusWrite(request.service, pendingWrite) : request.service,
     }
@@ -91,7 +91,7 @@ export const serviceAllocationActor: Actor<ServiceAllocationConfig, ServiceState
 /** Asks the status writer actor for a pending update of the Service's status, which the Kubernetes watch does not show yet. */
 async function fetchPendingWrite(
   state: ServiceState,
-  facts: ParsedService,
+  service: ParsedService,
   context: Self,
 ): Promise<PendingServiceStatusWrite | undefined> {
   const { key, writer } = state
@@ -106,13 +106,13 @@ async function fetchPendingWrite(
       `internal error: the component that writes Service statuses did not reply, so the controller will process Service ${key} again`,
     )
   const pendingWrite = reply.value
-  if (pendingWrite === undefined || isServiceStatusWritePending(pendingWrite, facts)) return pendingWrite
+  if (pendingWrite === undefined || isServiceStatusWritePending(pendingWrite, service)) return pendingWrite
   context.send(writer, { kind: "settled", key })
   return undefined
 }
 
 interface ObservedService {
-  readonly facts: ParsedService
+  readonly service: ParsedService
   readonly pendingWrite: PendingServiceStatusWrite | undefined
   /** The Service as it will be once the pending status update, if any, has been applied. */
   readonly effective: ParsedService
@@ -258,10 +258,10 @@ function replaceAssignment(
  * Detects whether another program overwrote the addresses in the Service's status, and returns that program's field manager
  * name. Returns "" if the addresses were removed, and undefined if they are intact.
  */
-function findOverwriter({ assignment }: ServiceState, { facts, pendingWrite }: ObservedService): string | undefined {
-  if (assignment === undefined || pendingWrite !== undefined || facts.type !== "LoadBalancer") return undefined
-  if (facts.ingress.length === 0) return ""
-  return getIngressIps(facts).join() === assignment.addresses.join() ? undefined : facts.foreignStatusWriter
+function findOverwriter({ assignment }: ServiceState, { service, pendingWrite }: ObservedService): string | undefined {
+  if (assignment === undefined || pendingWrite !== undefined || service.type !== "LoadBalancer") return undefined
+  if (service.ingress.length === 0) return ""
+  return getIngressIps(service).join() === assignment.addresses.join() ? undefined : service.foreignStatusWriter
 }
 
 /**
@@ -277,7 +277,7 @@ function applyVerdict(
   context: Self,
 ): boolean {
   const { key, writer, history } = state
-  const { facts, pendingWrite, effective } = observed
+  const { service, pendingWrite, effective } = observed
   // A reconcile that changes nothing is not logged or recorded.
   if (decision.hasChanged) {
     const before = getIngressIps(effective)
@@ -288,7 +288,10 @@ function applyVerdict(
       context.log.info(message, { event: "serviceUpdated", service: key })
     }
     for (const event of overwrittenBy ? [...decision.events, buildOverwrittenEvent(overwrittenBy)] : decision.events)
-      context.send(writer, { kind: "event", event: { key, uid: facts.uid, component: "metallb-controller", ...event } })
+      context.send(writer, {
+        kind: "event",
+        event: { key, uid: service.uid, component: "metallb-controller", ...event },
+      })
     if (history !== undefined) {
       const atMs = context.environment.clock.wallMs()
       const decided = { atMs, service: key, before, decision, reasons, overwrittenBy, inputs }
@@ -296,12 +299,12 @@ function applyVerdict(
     }
   }
   const desired = buildDesiredServiceStatus(
-    facts,
+    service,
     effective,
     decision,
-    isServiceOlderThanPendingStatusWrite(pendingWrite, facts),
+    isServiceOlderThanPendingStatusWrite(pendingWrite, service),
   )
-  if (desired !== undefined) context.send(writer, { kind: "desire", service: facts, desired })
+  if (desired !== undefined) context.send(writer, { kind: "desire", service, desired })
   else if (pendingWrite !== undefined) context.send(writer, { kind: "settled", key })
   return desired !== undefined
 }

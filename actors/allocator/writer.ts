@@ -1,6 +1,6 @@
 import { isDeepStrictEqual } from "node:util"
 import type { KubernetesWatchAndWriteApi, ServiceStatusWriteResult } from "../../config/cluster-api.ts"
-import type { ParsedService, ServiceKey } from "../../config/facts.ts"
+import type { ParsedService, ServiceKey } from "../../config/objects.ts"
 import { type WorkQueueMetricsRecorder, createWorkQueueMetricsRecorder } from "../../common/work-meter.ts"
 import type { Actor, ActorContext } from "../../supervision/actor.ts"
 import {

@@ -1,5 +1,5 @@
 import { isDeepStrictEqual } from "node:util"
-import type { ServiceEndpoints, ServiceKey, SpeakerPodNameAndIp } from "../../config/facts.ts"
+import type { ServiceEndpoints, ServiceKey, SpeakerPodNameAndIp } from "../../config/objects.ts"
 import type { Actor, ActorContext } from "../../supervision/actor.ts"
 import { replicaVersionCheckIntervalMs } from "../../supervision/desired-state.ts"
 import { setOrDelete } from "../../common/collections.ts"
@@ -29,7 +29,7 @@ import {
   cacheServiceEndpoints,
   updateNodeInSpeakerCache,
   pruneDeletedNodesAndEndpoints,
-} from "./facts.ts"
+} from "./cache.ts"
 import { describeGossipJoinBlocker } from "./joining.ts"
 import { recordAddressTakenOverOrGivenUp, applyLayer2StatusReport } from "./layer2-table.ts"
 import {
@@ -65,7 +65,7 @@ import { holdDownNewEndpoints } from "./stabilizing-endpoints.ts"
 /**
  * Decides which Services this node announces, and publishes their addresses and BGP routes.
  *
- *     API actor ── facts ──►┌───────────┐── evaluate ──►┌─────────┐ one per Service,
+ *     API actor ─ objects ─►┌───────────┐── evaluate ──►┌─────────┐ one per Service,
  *     gossip ── members ───►│ announcer │◄── decided ───│ service │ below this actor
  *     threads ── reports ──►└───────────┘               └─────────┘
  *                            │  addresses ────────► layer 2 thread
@@ -137,44 +137,44 @@ function onEndpoints(
   allEndpoints: ServiceEndpoints,
   context: ActorContext<AnnouncerMessage>,
 ): void {
-  const { facts, view } = state
-  const { service } = facts.records.get(key) ?? {}
+  const { cache, view } = state
+  const { service } = cache.records.get(key) ?? {}
   const mayWait =
-    facts.isSynced && view?.hasFailoverRanks === true && service !== undefined && hasLocalTrafficPolicy(service)
-  const before = { counted: facts.endpoints.get(key), stabilizing: facts.stabilizing.get(key) }
+    cache.isSynced && view?.hasFailoverRanks === true && service !== undefined && hasLocalTrafficPolicy(service)
+  const before = { counted: cache.endpoints.get(key), stabilizing: cache.stabilizing.get(key) }
   const nowMs = context.environment.clock.monotonicMs()
   const { counted, stabilizing } = mayWait
     ? holdDownNewEndpoints(allEndpoints, before, nowMs)
     : { counted: allEndpoints, stabilizing: undefined }
-  setOrDelete(facts.stabilizing, key, stabilizing)
+  setOrDelete(cache.stabilizing, key, stabilizing)
   if (stabilizing !== undefined)
     context.timers.set(`endpoints:${key}`, Math.ceil(stabilizing.dueMs - nowMs), { kind: "endpoints-due", key })
-  cacheServiceEndpoints(facts, key, counted)
+  cacheServiceEndpoints(cache, key, counted)
   queueAnnouncementDecision(state, key, context)
 }
 
 function handle(state: AnnouncerActorState, message: AnnouncerMessage, context: ActorContext<AnnouncerMessage>): void {
-  const { config, facts, drain } = state
+  const { config, cache, drain } = state
   switch (message.kind) {
     case "service":
-      facts.updates++
+      cache.updates++
       return storeAndQueueServiceForEvaluation(state, message.key, message.service, context)
     case "endpoints":
-      facts.updates++
+      cache.updates++
       return onEndpoints(state, message.key, message.endpoints, context)
     case "endpoints-due": {
-      const stabilizing = facts.stabilizing.get(message.key)
+      const stabilizing = cache.stabilizing.get(message.key)
       if (stabilizing !== undefined) onEndpoints(state, message.key, stabilizing.all, context)
       return
     }
     case "node":
-      facts.updates++
-      state.facts = updateNodeInSpeakerCache(facts, message.name, message.node)
+      cache.updates++
+      state.cache = updateNodeInSpeakerCache(cache, message.name, message.node)
       return
     case "configuration":
-      facts.updates++
-      state.configuration = storeConfigurationWithoutActivating(state.configuration, message.facts)
-      if (facts.isSynced) configure(state, context)
+      cache.updates++
+      state.configuration = storeConfigurationWithoutActivating(state.configuration, message.resources)
+      if (cache.isSynced) configure(state, context)
       return
     case "speaker-pods":
       return onSpeakerPods(state, message.pods, context)
@@ -184,10 +184,10 @@ function handle(state: AnnouncerActorState, message: AnnouncerMessage, context: 
     case "synced":
       return onSynced(state, message, context)
     case "connection":
-      state.facts = { ...facts, connection: { connected: message.connected, reason: message.reason } }
+      state.cache = { ...cache, connection: { connected: message.connected, reason: message.reason } }
       return
     case "api-exited":
-      state.facts = { ...facts, listedEndpoints: new Set() }
+      state.cache = { ...cache, listedEndpoints: new Set() }
       return
     case "members": {
       const { membership, speakerAddresses } = state.members
@@ -257,7 +257,7 @@ function handle(state: AnnouncerActorState, message: AnnouncerMessage, context: 
       state.drain = {
         ...drain,
         isDrained: message.isDrained,
-        waitingFor: listServicesBlockingNodeDrain(facts.records, canDecide(state)),
+        waitingFor: listServicesBlockingNodeDrain(cache.records, canDecide(state)),
       }
       return
     case "drain-status": {
@@ -268,12 +268,12 @@ function handle(state: AnnouncerActorState, message: AnnouncerMessage, context: 
       const { replyTo } = message
       const waitingFor = drain.isLeaving
         ? drain.waitingFor
-        : listServicesBlockingNodeDrain(facts.records, canDecide(state))
+        : listServicesBlockingNodeDrain(cache.records, canDecide(state))
       state.drain = { ...drain, isLeaving: true, replyTo, waitingFor: waitingFor ?? new Set() }
       return
     }
     case "get-service-details":
-      return context.send(message.replyTo, collectServiceDiagnosisDetails(facts, state.members.byName, message.key))
+      return context.send(message.replyTo, collectServiceDiagnosisDetails(cache, state.members.byName, message.key))
     case "status":
       return context.send(message.replyTo, buildSpeakerStatus(state, message.bgp, message.query))
     case "metrics":
@@ -281,7 +281,7 @@ function handle(state: AnnouncerActorState, message: AnnouncerMessage, context: 
   }
 }
 
-const canDecide = ({ facts, view }: AnnouncerActorState): boolean => facts.isSynced && view !== undefined
+const canDecide = ({ cache, view }: AnnouncerActorState): boolean => cache.isSynced && view !== undefined
 
 /** Runs when the Kubernetes watches have synced. Removes cached objects that no longer exist in the API server. */
 function onSynced(
@@ -289,9 +289,9 @@ function onSynced(
   listed: KubernetesWatchMessage & { kind: "synced" },
   context: ActorContext<AnnouncerMessage>,
 ): void {
-  for (const key of state.facts.records.keys())
+  for (const key of state.cache.records.keys())
     if (!listed.services.has(key)) storeAndQueueServiceForEvaluation(state, key, undefined, context)
-  state.facts = pruneDeletedNodesAndEndpoints(state.facts, listed)
+  state.cache = pruneDeletedNodesAndEndpoints(state.cache, listed)
   // If the speaker Pods are not watched, this actor never receives their IP addresses. Continue with an empty list.
   if (state.members.speakerAddresses === undefined) onSpeakerPods(state, [], context)
   configure(state, context)
@@ -300,10 +300,15 @@ function onSynced(
 
 /** Activates the newest configuration, unless it is invalid or would leave an announced Service without a pool. */
 function configure(state: AnnouncerActorState, context: ActorContext<AnnouncerMessage>): void {
-  const { config, configuration, facts } = state
-  if (configuration.facts === undefined) return
-  const announcements = iterateAnnouncedServices(facts.records)
-  const { next, verdict } = tryActivateSpeakerConfiguration(configuration, configuration.facts, config, announcements)
+  const { config, configuration, cache } = state
+  if (configuration.resources === undefined) return
+  const announcements = iterateAnnouncedServices(cache.records)
+  const { next, verdict } = tryActivateSpeakerConfiguration(
+    configuration,
+    configuration.resources,
+    config,
+    announcements,
+  )
   state.configuration = next
   logConfigurationActivation(verdict, configuration, context.log)
   if (verdict.kind === "accepted") context.send(config.stateHolder, verdict)
@@ -373,8 +378,8 @@ function onMembership(
   membership: GossipMembersForLayer2Election,
   context: ActorContext<AnnouncerMessage>,
 ): void {
-  const { members, facts, config } = state
-  state.members = updateKnownGossipMembers(members, membership, facts.nodes, config.nodeName)
+  const { members, cache, config } = state
+  state.members = updateKnownGossipMembers(members, membership, cache.nodes, config.nodeName)
   if (membership.isSettled) context.timers.cancel("settle")
   else if (members.membership.received === undefined) scheduleAcceptMembers(state, context)
   yieldToWitness(state, context)

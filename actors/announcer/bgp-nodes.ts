@@ -1,4 +1,4 @@
-import type { ServiceEndpoints, ParsedNode, ParsedService } from "../../config/facts.ts"
+import type { ServiceEndpoints, ParsedNode, ParsedService } from "../../config/objects.ts"
 import { hasNoSelectorsOrMatchesAny } from "../../config/selector.ts"
 import type { BGPAdvertisement } from "../../config/snapshot.ts"
 import type { SpeakerClusterView } from "../../decisions/announcement/cluster-view.ts"

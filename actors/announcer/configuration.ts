@@ -2,18 +2,18 @@ import { isDeepStrictEqual } from "node:util"
 import type { ConfigurationCondition } from "../../config/cluster-api.ts"
 import { compileConfiguration } from "../../config/compile.ts"
 import { type BgpMode, findBgpModeWarnings } from "../../config/modes.ts"
-import type { MetallbConfigResources, ServiceKey } from "../../config/facts.ts"
+import type { MetallbConfigResources, ServiceKey } from "../../config/objects.ts"
 import type { ValidationError } from "../../config/validation-error.ts"
 import type { ConfigurationSnapshot } from "../../config/snapshot.ts"
 import { type WorkQueueMetricsRecorder, createWorkQueueMetricsRecorder } from "../../common/work-meter.ts"
 import type { Log } from "../../supervision/actor.ts"
-import type { ServiceAnnouncements } from "./facts.ts"
+import type { ServiceAnnouncements } from "./cache.ts"
 import { findPoolForServiceAddresses } from "../../decisions/announcement/service-pool.ts"
 
 /** The speaker's active configuration, and the newest custom resources, which may have been rejected. */
 export interface SpeakerConfigurationState {
   /** The newest configuration resources from the API server, valid or not. */
-  readonly facts: MetallbConfigResources | undefined
+  readonly resources: MetallbConfigResources | undefined
   /** The names of all BGPPeers in the newest resources, valid or not. */
   readonly peerNames: ReadonlySet<string>
   /** The active configuration. */
@@ -32,7 +32,7 @@ export interface SpeakerConfigurationState {
 }
 
 export const createSpeakerConfigurationState = (getNowMs: () => number): SpeakerConfigurationState => ({
-  facts: undefined,
+  resources: undefined,
   peerNames: new Set(),
   snapshot: undefined,
   isStale: false,
@@ -57,15 +57,15 @@ export type ConfigurationActivationResult =
 
 /** Decides whether the given custom resources replace the active configuration on this node. */
 function decideConfiguration(
-  facts: MetallbConfigResources,
+  resources: MetallbConfigResources,
   { nodeName, mode = "native" }: { readonly nodeName: string; readonly mode?: BgpMode },
   active: ConfigurationSnapshot | undefined,
   announcements: ServiceAnnouncements,
 ): ConfigurationActivationResult {
-  const compiled = compileConfiguration(facts, { nodeName, mode })
+  const compiled = compileConfiguration(resources, { nodeName, mode })
   if (!compiled.ok) return { kind: "invalid", errors: compiled.error }
   const snapshot = compiled.value
-  const notes = findBgpModeWarnings(mode, facts).map(({ text }) => text)
+  const notes = findBgpModeWarnings(mode, resources).map(({ text }) => text)
   if (active !== undefined && isDeepStrictEqual(active, snapshot)) return { kind: "unchanged", notes }
   for (const [service, { ips }] of announcements) {
     if (findPoolForServiceAddresses(ips, snapshot, {}) === undefined) return { kind: "refused", service }
@@ -92,11 +92,11 @@ const formatConfigurationError = ({ object, field, text }: ValidationError): str
 /** Stores the newest configuration resources without activating them. */
 export function storeConfigurationWithoutActivating(
   configuration: SpeakerConfigurationState,
-  facts: MetallbConfigResources,
+  resources: MetallbConfigResources,
 ): SpeakerConfigurationState {
-  const names = new Set(facts.peers.map(({ name }) => name))
+  const names = new Set(resources.peers.map(({ name }) => name))
   const isSame = names.symmetricDifference(configuration.peerNames).size === 0
-  return { ...configuration, facts, peerNames: isSame ? configuration.peerNames : names }
+  return { ...configuration, resources, peerNames: isSame ? configuration.peerNames : names }
 }
 
 /**
@@ -105,13 +105,13 @@ export function storeConfigurationWithoutActivating(
  */
 export function tryActivateSpeakerConfiguration(
   configuration: SpeakerConfigurationState,
-  facts: MetallbConfigResources,
+  resources: MetallbConfigResources,
   options: { readonly nodeName: string; readonly mode?: BgpMode },
   announcements: ServiceAnnouncements,
 ): { readonly next: SpeakerConfigurationState; readonly verdict: ConfigurationActivationResult } {
   const { snapshot, reported, refusedFor, meter } = configuration
   meter.begin("configuration")
-  const verdict = decideConfiguration(facts, options, snapshot, announcements)
+  const verdict = decideConfiguration(resources, options, snapshot, announcements)
   meter.end("configuration", verdict.kind === "refused" ? "error" : "success")
   const refused = verdict.kind === "refused" ? verdict.service : undefined
   const condition = toConfigurationCondition(verdict)

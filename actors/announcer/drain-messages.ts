@@ -1,4 +1,4 @@
-import type { ServiceKey } from "../../config/facts.ts"
+import type { ServiceKey } from "../../config/objects.ts"
 import type { ReasonNodeCannotAnnounce } from "../../decisions/announcement/node-eligibility.ts"
 
 /** Which Services other nodes take over when this speaker shuts down. Sent once the layer 2 hand-over has been requested. */

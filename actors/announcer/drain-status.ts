@@ -1,5 +1,5 @@
 import { omitUndefined } from "../../common/omit-undefined.ts"
-import type { ParsedService } from "../../config/facts.ts"
+import type { ParsedService } from "../../config/objects.ts"
 import type { ServiceAnnouncement } from "../../decisions/announcement/transition.ts"
 import type { Ip } from "../../protocols/ip.ts"
 import type { BgpPeeringStatus } from "../peers/messages.ts"
@@ -10,7 +10,7 @@ import { wouldMetallbStillElectNode, findNodeIneligibleReason } from "../../deci
 import { decideServiceAnnouncement, type AnnouncementDecision } from "../../decisions/announcement/service.ts"
 import type { NodeDrainProgressForService, NodeDrainStatus } from "./drain-messages.ts"
 import { findDrainedNodes, isHandingOverAddress } from "./drain.ts"
-import type { CacheOfServicesAndNodes, CachedServiceWithAnnouncement } from "./facts.ts"
+import type { CacheOfServicesAndNodes, CachedServiceWithAnnouncement } from "./cache.ts"
 import type { AnnouncerActorState } from "./state.ts"
 import { findPoolForServiceAddresses } from "../../decisions/announcement/service-pool.ts"
 
@@ -20,14 +20,14 @@ export function computeNodeDrainStatus(
   { sessions }: BgpPeeringStatus,
   nowMs: number,
 ): NodeDrainStatus {
-  const { config, drain, view, facts } = state
+  const { config, drain, view, cache } = state
   const node = config.nodeName
   // To predict where the Services would move, compute the cluster's drain state as if this node were already drained.
   const drains = findDrainedNodes({ ...drain, isDrained: true }, state.members, node)
   const services =
     view === undefined
       ? []
-      : [...facts.records.values()].flatMap((record) =>
+      : [...cache.records.values()].flatMap((record) =>
           listDrainedServices(state, record, view, { ...view, ...drains }, nowMs),
         )
   const routes = Object.fromEntries(
@@ -53,8 +53,8 @@ function listDrainedServices(
 ): NodeDrainProgressForService[] {
   const { decided, service, shared } = record
   if (decided === undefined || service === undefined) return []
-  const { facts, drain, layer2 } = state
-  const endpoints = facts.endpoints.get(service.key)
+  const { cache, drain, layer2 } = state
+  const endpoints = cache.endpoints.get(service.key)
   const scope = { shared, shortlist: drainedView.withoutDrainSupport === undefined ? decided.shortlist : undefined }
   const { decision: now } = decideServiceAnnouncement(service, endpoints, view, scope)
   const { decision: afterDrain } = decideServiceAnnouncement(service, endpoints, drainedView, scope)
@@ -64,7 +64,7 @@ function listDrainedServices(
   const isHandedOver = (ip: string) => !isHandingOverAddress(drain, layer2, ip, nowMs)
   return [
     buildLayer2Status(current, afterDrain, view, wasOwn, isHandedOver),
-    buildBgpStatus(facts, current, view),
+    buildBgpStatus(cache, current, view),
   ].filter((status) => status !== undefined)
 }
 

@@ -1,7 +1,7 @@
 import { isDeepStrictEqual } from "node:util"
 import { parseServiceStatusAddresses } from "../../decisions/allocation/request.ts"
 import type { GossipMember } from "../../cluster/messages.ts"
-import type { ParsedService, ServiceKey } from "../../config/facts.ts"
+import type { ParsedService, ServiceKey } from "../../config/objects.ts"
 import { hasNoSelectorsOrMatchesAny } from "../../config/selector.ts"
 import type { ConfigurationSnapshot } from "../../config/snapshot.ts"
 import { drainSetToArray } from "../../common/collections.ts"
@@ -20,13 +20,13 @@ import {
 } from "../../decisions/announcement/view-change.ts"
 import type { Ip } from "../../protocols/ip.ts"
 import { findDrainedNodes } from "./drain.ts"
-import { collectLayer2ElectionPolicyInputs, updateAddressSpreadOverNodes } from "./election-facts.ts"
+import { collectLayer2ElectionPolicyInputs, updateAddressSpreadOverNodes } from "./election-inputs.ts"
 import {
   buildAnnouncementDecisionInput,
   isManagedService,
   listAdvertisedPrefixes,
   updateServiceRecordAndIndexes,
-} from "./facts.ts"
+} from "./cache.ts"
 import { collectDownLinksByNode, decideFastFailoverState, isLiveGossipMember } from "./members.ts"
 import { type AnnouncementDecisionResult, serviceAnnouncementActor } from "./service.ts"
 import type { AnnouncerActorState } from "./state.ts"
@@ -34,19 +34,19 @@ import type { AnnouncerMessage } from "./wiring.ts"
 
 /** Collects the nodes, speakers and configuration that announcement decisions use. Undefined without a valid configuration. */
 function buildView(state: AnnouncerActorState): SpeakerClusterView | undefined {
-  const { config, configuration, facts, members, layer2, drain, spreadPolicy } = state
+  const { config, configuration, cache, members, layer2, drain, spreadPolicy } = state
   const { snapshot } = configuration
   if (snapshot === undefined) return undefined
   const { drained, withoutDrainSupport } = findDrainedNodes(drain, members, config.nodeName)
   // Speakers that ignore drains matter only while a node is being drained. At other times, omit `withoutDrainSupport`.
-  const isRelevant = drained !== undefined || facts.nodes.values().some(hasDrainingTaint)
+  const isRelevant = drained !== undefined || cache.nodes.values().some(hasDrainingTaint)
   const isMetallbSpeaker = (member: GossipMember) =>
     member.name !== config.nodeName && member.nodeMeta === undefined && isLiveGossipMember(member)
   const isLivenessOn = decideFastFailoverState(config, members) === "on"
   return omitUndefined({
     nodeName: config.nodeName,
     snapshot,
-    nodes: facts.nodes,
+    nodes: cache.nodes,
     speakers: config.gossip === undefined ? "off" : members.membership.speakers,
     speakerNodes: config.gossip && new Set(members.byName.keys()),
     mixedRing: members.byName.values().some(isMetallbSpeaker) || undefined,
@@ -86,12 +86,12 @@ const listNamedInterfaces = ({ pools }: ConfigurationSnapshot): ReadonlySet<stri
  * Returns the nodes that no BGPPeer selects. Returns undefined if there are no BGPPeers, or if a BGPPeer has no node selector.
  * Reads the BGPPeer resources directly, because this speaker's compiled configuration omits the BGPPeers of other nodes.
  */
-function findNodesWithoutPeer({ configuration, facts }: AnnouncerActorState): ReadonlySet<string> | undefined {
-  const selectors = configuration.facts?.peers.map(({ spec }) => spec.nodeSelectors ?? []) ?? []
+function findNodesWithoutPeer({ configuration, cache }: AnnouncerActorState): ReadonlySet<string> | undefined {
+  const selectors = configuration.resources?.peers.map(({ spec }) => spec.nodeSelectors ?? []) ?? []
   if (selectors.length === 0 || selectors.some((selector) => selector.length === 0)) return undefined
   const all = selectors.flat()
   return new Set(
-    facts.nodes.values().flatMap(({ name, labels }) => (hasNoSelectorsOrMatchesAny(all, labels) ? [] : [name])),
+    cache.nodes.values().flatMap(({ name, labels }) => (hasNoSelectorsOrMatchesAny(all, labels) ? [] : [name])),
   )
 }
 
@@ -112,7 +112,7 @@ export function rebuildSpeakerClusterView(state: AnnouncerActorState, context: A
 }
 
 function queueAffected(state: AnnouncerActorState, before: SpeakerClusterView, view: SpeakerClusterView): void {
-  const { facts, pending } = state
+  const { cache, pending } = state
   const change = findAnnouncementInputChanges(before, view)
   if (change === "all") return queueAll(state)
   // The `reports` actor needs the number of nodes that advertise each Service by BGP. That number depends on the BGPPeers' node
@@ -121,7 +121,7 @@ function queueAffected(state: AnnouncerActorState, before: SpeakerClusterView, v
   const hasSamePeers =
     peers.every(({ nodeSelectors }) => nodeSelectors.length === 0) && isDeepStrictEqual(peers, before.snapshot.peers)
   if (change === undefined && hasSamePeers) return
-  for (const [key, record] of facts.records) {
+  for (const [key, record] of cache.records) {
     const { decided, requested } = record
     if (decided?.announcement?.bgp !== undefined && decided.leader === undefined) pending.reports.add(key)
     if (change === undefined || pending.due.has(key)) continue
@@ -129,7 +129,7 @@ function queueAffected(state: AnnouncerActorState, before: SpeakerClusterView, v
     if (
       decided === undefined ||
       requested !== undefined ||
-      isServiceAffectedByClusterChange(change, decided, buildAnnouncementDecisionInput(facts, key, record, view))
+      isServiceAffectedByClusterChange(change, decided, buildAnnouncementDecisionInput(cache, key, record, view))
     )
       queue(state, key)
   }
@@ -170,16 +170,16 @@ export function queueAnnouncementDecision(
   key: ServiceKey,
   context: ActorContext<AnnouncerMessage>,
 ): void {
-  const record = state.facts.records.get(key)
+  const record = state.cache.records.get(key)
   if (record === undefined || !scheduleEvaluation(state, context)) return
   queue(state, key)
   for (const ip of record.ips) state.pending.sharing.add(ip)
 }
 
 function queueAll(state: AnnouncerActorState): void {
-  for (const [key, { ips }] of state.facts.records) {
+  for (const [key, { ips }] of state.cache.records) {
     queue(state, key)
-    for (const ip of ips) if (state.facts.byAddress.get(ip).length > 1) state.pending.sharing.add(ip)
+    for (const ip of ips) if (state.cache.byAddress.get(ip).length > 1) state.pending.sharing.add(ip)
   }
 }
 
@@ -193,10 +193,10 @@ function queue({ pending }: AnnouncerActorState, key: ServiceKey): void {
  * speaker is not ready, because its watches have not synced or it has no valid configuration.
  */
 function scheduleEvaluation(
-  { facts, view, pending }: AnnouncerActorState,
+  { cache, view, pending }: AnnouncerActorState,
   context: ActorContext<AnnouncerMessage>,
 ): boolean {
-  if (!facts.isSynced || view === undefined) return false
+  if (!cache.isSynced || view === undefined) return false
   if (!pending.isEvaluating) context.send(context.self, { kind: "evaluate-due" })
   pending.isEvaluating = true
   return true
@@ -218,16 +218,16 @@ export function startEvaluatingQueuedServices(
 
 /** Reruns the layer 2 election for each group of Services that share an address. Requeues each Service whose result changed. */
 function renewSharing(state: AnnouncerActorState): void {
-  const { facts, pending, view } = state
+  const { cache, pending, view } = state
   if (view === undefined) return
-  const getAddresses = (key: ServiceKey) => facts.records.get(key)?.ips ?? []
-  const getServices = (ip: Ip) => facts.byAddress.get(ip).filter((key) => getAddresses(key).includes(ip))
+  const getAddresses = (key: ServiceKey) => cache.records.get(key)?.ips ?? []
+  const getServices = (ip: Ip) => cache.byAddress.get(ip).filter((key) => getAddresses(key).includes(ip))
   for (const ip of drainSetToArray(pending.sharing)) {
     const group = [...findServicesSharingAddresses([ip], getServices, getAddresses)].flatMap((key) => {
-      const record = facts.records.get(key)
+      const record = cache.records.get(key)
       return record?.service === undefined
         ? []
-        : [{ key, record, service: record.service, endpoints: facts.endpoints.get(key) }]
+        : [{ key, record, service: record.service, endpoints: cache.endpoints.get(key) }]
     })
     const shared = buildSharedAddressElectionInput(group, view)
     for (const { key, record } of group) {
@@ -239,9 +239,9 @@ function renewSharing(state: AnnouncerActorState): void {
 
 /** Recomputes how the election policy `spread` distributes addresses over nodes, and queues the affected Services. */
 function renewSpread(state: AnnouncerActorState): void {
-  const { view, spreadPolicy, facts } = state
+  const { view, spreadPolicy, cache } = state
   if (view?.election?.kind !== "on") return
-  state.spreadPolicy = updateAddressSpreadOverNodes(spreadPolicy, facts, view)
+  state.spreadPolicy = updateAddressSpreadOverNodes(spreadPolicy, cache, view)
   const { spread } = state.spreadPolicy
   if (spread === spreadPolicy.spread) return
   state.view = { ...view, election: { ...view.election, spread } }
@@ -253,14 +253,14 @@ function renewSpread(state: AnnouncerActorState): void {
  * for example because the actor has not started.
  */
 function requestDecision(
-  { facts, view, pending }: AnnouncerActorState,
+  { cache, view, pending }: AnnouncerActorState,
   key: ServiceKey,
   context: ActorContext<AnnouncerMessage>,
 ): boolean {
-  const record = facts.records.get(key)
-  if (record === undefined || record.starts === 0 || !facts.isSynced || view === undefined) return false
+  const record = cache.records.get(key)
+  if (record === undefined || record.starts === 0 || !cache.isSynced || view === undefined) return false
   pending.deciding.begin(key)
-  record.requested = buildAnnouncementDecisionInput(facts, key, record, view)
+  record.requested = buildAnnouncementDecisionInput(cache, key, record, view)
   context.send(record.actor, { kind: "evaluate", input: record.requested, announcement: record.decided?.announcement })
   return true
 }
@@ -272,8 +272,8 @@ export function storeAndQueueServiceForEvaluation(
   service: ParsedService | undefined,
   context: ActorContext<AnnouncerMessage>,
 ): void {
-  const { facts, config, pending } = state
-  let record = facts.records.get(key)
+  const { cache, config, pending } = state
+  let record = cache.records.get(key)
   if (record === undefined) {
     if (!isManagedService(service, config.loadBalancerClass)) return
     const actor = context.spawn({
@@ -283,11 +283,11 @@ export function storeAndQueueServiceForEvaluation(
       started: () => ({ kind: "service-started", key }),
     })
     record = { service, actor, starts: 0, decided: undefined, requested: undefined, ips: [], shared: undefined }
-    facts.records.set(key, record)
+    cache.records.set(key, record)
     pending.undecided.add(key)
   }
   for (const ip of record.ips) pending.sharing.add(ip)
-  updateServiceRecordAndIndexes(facts, key, record, {
+  updateServiceRecordAndIndexes(cache, key, record, {
     service,
     ips: service ? parseServiceStatusAddresses(service) : [],
   })
@@ -306,7 +306,7 @@ export function onServiceAnnouncementActorStarted(
   key: ServiceKey,
   context: ActorContext<AnnouncerMessage>,
 ): boolean {
-  const record = state.facts.records.get(key)
+  const record = state.cache.records.get(key)
   if (record === undefined) return false
   record.starts++
   // Queue the Service instead of evaluating it now. The election policy `spread` must first choose a node for its address.
@@ -316,13 +316,13 @@ export function onServiceAnnouncementActorStarted(
 
 /** Stores a Service's announcement decision, and marks the affected layer 2 addresses and BGP prefixes as needing an update. */
 export function storeAnnouncementDecision(
-  { config, facts, pending }: AnnouncerActorState,
+  { config, cache, pending }: AnnouncerActorState,
   message: AnnouncementDecisionResult,
   context: ActorContext<AnnouncerMessage>,
 ): void {
   const { key, outcome, input } = message
   const { announcement } = outcome
-  const { records } = facts
+  const { records } = cache
   pending.deciding.end(key, "success")
   const record = records.get(key)
   if (record === undefined) return
@@ -341,7 +341,7 @@ export function storeAnnouncementDecision(
     const changed = { atMs, service: key, before, after: announcement, verdict, inputs: input }
     context.send(config.history, { kind: "announcement-changed", ...changed })
   }
-  updateServiceRecordAndIndexes(facts, key, record, { decided: outcome })
+  updateServiceRecordAndIndexes(cache, key, record, { decided: outcome })
   pending.undecided.delete(key)
   const { loadBalancerClass } = config
   if (
@@ -349,7 +349,7 @@ export function storeAnnouncementDecision(
     !isManagedService(input.service, loadBalancerClass) &&
     !isManagedService(record.service, loadBalancerClass)
   ) {
-    updateServiceRecordAndIndexes(facts, key, record, { ips: [], decided: undefined })
+    updateServiceRecordAndIndexes(cache, key, record, { ips: [], decided: undefined })
     records.delete(key)
     pending.deciding.drop(key)
     context.stop(record.actor)

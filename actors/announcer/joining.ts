@@ -1,12 +1,12 @@
 import type { SpeakerConfigurationState } from "./configuration.ts"
-import type { CacheOfServicesAndNodes } from "./facts.ts"
+import type { CacheOfServicesAndNodes } from "./cache.ts"
 import type { KnownGossipMembers } from "./members.ts"
 import type { AnnouncerConfig } from "./wiring.ts"
 
 /** The state that determines whether this node has joined the gossip ring. */
 interface JoinState {
   readonly config: Pick<AnnouncerConfig, "gossip">
-  readonly facts: Pick<CacheOfServicesAndNodes, "isSynced" | "connection">
+  readonly cache: Pick<CacheOfServicesAndNodes, "isSynced" | "connection">
   readonly configuration: Pick<SpeakerConfigurationState, "snapshot">
   readonly members: Pick<KnownGossipMembers, "speakerAddresses" | "membership">
 }
@@ -17,11 +17,11 @@ const maxNamed = 5
  * Describes why this speaker has not joined the other speakers in gossip yet. The text is a clause that can follow
  * "because". Returns undefined if the speaker has joined, or if gossip is off.
  */
-export function describeGossipJoinBlocker({ config, facts, configuration, members }: JoinState): string | undefined {
+export function describeGossipJoinBlocker({ config, cache, configuration, members }: JoinState): string | undefined {
   const { speakerAddresses, membership } = members
   if (config.gossip === undefined) return undefined
-  if (!facts.isSynced || speakerAddresses === undefined) {
-    const { connected = true, reason } = facts.connection ?? {}
+  if (!cache.isSynced || speakerAddresses === undefined) {
+    const { connected = true, reason } = cache.connection ?? {}
     return connected
       ? "the speaker's initial sync with the API server has not finished"
       : `the speaker has no connection to the API server (${reason})`

@@ -12,7 +12,7 @@ import type {
   GlobalLayer2Settings,
   Layer2StatusReport,
 } from "../layer2/messages.ts"
-import type { CacheOfServicesAndNodes } from "./facts.ts"
+import type { CacheOfServicesAndNodes } from "./cache.ts"
 import { type KnownGossipMembers, decideFastFailoverState, classifyMemberAsAliveLeftOrDead } from "./members.ts"
 import type { AnnouncerConfig } from "./wiring.ts"
 
@@ -105,7 +105,7 @@ export function createIpOwnershipChangeLookup({ report, taken, yielded }: Layer2
 /** The inputs for computing an entry of the layer 2 address table. */
 export interface ArpNdpResponderEntryInputs {
   readonly config: Pick<AnnouncerConfig, "livenessConfig">
-  readonly facts: Pick<CacheOfServicesAndNodes, "records" | "byAddress">
+  readonly cache: Pick<CacheOfServicesAndNodes, "records" | "byAddress">
   /** The addresses that this node withdrew because an external store (the witness) shows a newer claim by another node. */
   readonly yieldedToWitness: ReadonlySet<string>
   /** The addresses that this node took over from failed nodes. */
@@ -122,11 +122,11 @@ export interface ArpNdpResponderEntryInputs {
 export function buildArpNdpResponderEntry(
   ip: Ip,
   previousEntry: ArpNdpResponderEntry | undefined,
-  { config, facts, yieldedToWitness, taken, handingOver }: ArpNdpResponderEntryInputs,
+  { config, cache, yieldedToWitness, taken, handingOver }: ArpNdpResponderEntryInputs,
 ): ArpNdpResponderEntry | undefined {
-  const outcomes = facts.byAddress
+  const outcomes = cache.byAddress
     .get(ip)
-    .flatMap((key) => facts.records.get(key)?.decided ?? [])
+    .flatMap((key) => cache.records.get(key)?.decided ?? [])
     .filter(({ layer2Ips }) => layer2Ips.includes(ip))
   const announced = outcomes.flatMap(({ announcement }) =>
     announcement?.layer2?.interfacesMissing === false ? [announcement.layer2] : [],

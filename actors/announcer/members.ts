@@ -3,7 +3,7 @@ import { omitUndefined } from "../../common/omit-undefined.ts"
 import type { RemoteSpeakerGossipMember as WireMember } from "../../cluster/liveness/state.ts"
 import type { GossipMember } from "../../cluster/messages.ts"
 import type { DownInterfacesAndUnreachableSubnets, GossipNodeMeta } from "../../cluster/node-meta.ts"
-import type { ParsedNode } from "../../config/facts.ts"
+import type { ParsedNode } from "../../config/objects.ts"
 import type { ServiceIpOwnershipEventMessage } from "../layer2/messages.ts"
 import type { AnnouncerConfig } from "./wiring.ts"
 

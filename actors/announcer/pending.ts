@@ -1,4 +1,4 @@
-import type { ServiceKey } from "../../config/facts.ts"
+import type { ServiceKey } from "../../config/objects.ts"
 import { type WorkQueueMetricsRecorder, createWorkQueueMetricsRecorder } from "../../common/work-meter.ts"
 import type { Ip } from "../../protocols/ip.ts"
 

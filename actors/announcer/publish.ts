@@ -7,7 +7,7 @@ import type { Layer2AddressTableUpdate } from "../layer2/messages.ts"
 import type { AdvertisedRoutesForPrefix } from "../session/messages.ts"
 import { canNodeAnswerUntilReplaced, findNodeIneligibleReason } from "../../decisions/announcement/node-eligibility.ts"
 import { recordAddressHandOverStart, planShutdownHandOver } from "./drain.ts"
-import type { CacheOfServicesAndNodes } from "./facts.ts"
+import type { CacheOfServicesAndNodes } from "./cache.ts"
 import {
   buildArpNdpResponderEntry,
   buildGlobalLayer2Settings,
@@ -36,9 +36,9 @@ export function publishLayer2AddressesAndBgpRoutes(
   state: AnnouncerActorState,
   context: ActorContext<AnnouncerMessage>,
 ): void {
-  const { pending, facts, view } = state
+  const { pending, cache, view } = state
   pending.isFlushScheduled = false
-  if (pending.undecided.size > 0 || !facts.isSynced || view === undefined) return
+  if (pending.undecided.size > 0 || !cache.isSynced || view === undefined) return
   publishTable(state, view, context)
   publishRoutes(state, view, context)
   pending.isDirty = !state.layer2.table.isPublished || !state.routes.isPublished
@@ -77,26 +77,26 @@ function publishTable(
   view: SpeakerClusterView,
   context: ActorContext<AnnouncerMessage>,
 ): void {
-  const { config, facts, layer2, pending, drain, witness, members } = state
+  const { config, cache, layer2, pending, drain, witness, members } = state
   const { table } = layer2
   if (!table.isPublished) {
     // Send the layer 2 thread no addresses until gossip has listed its members and every Service has been evaluated with that
     // list. Earlier election results may be wrong, and would move addresses between nodes after a restart.
-    if (view.speakers === "unknown" || facts.records.values().some(({ decided }) => decided?.isProvisional === true))
+    if (view.speakers === "unknown" || cache.records.values().some(({ decided }) => decided?.isProvisional === true))
       return
     for (const ip of table.entries.keys()) pending.addresses.add(ip)
   }
   const nowMs = context.environment.clock.monotonicMs()
-  const tableFacts = {
+  const tableInputs = {
     config,
-    facts,
+    cache,
     yieldedToWitness: witness.yielded,
     taken: listAddressesTakenFromFailedNodes(layer2),
     handingOver: drain.handingOver,
   }
   for (const ip of drainSetToArray(pending.addresses)) {
     const before = table.entries.get(ip)
-    const after = buildArpNdpResponderEntry(ip, before, tableFacts)
+    const after = buildArpNdpResponderEntry(ip, before, tableInputs)
     recordAddressHandOverStart(drain, ip, before, after, nowMs)
     table.set(ip, after)
   }
@@ -118,10 +118,10 @@ function publishRoutes(
   view: SpeakerClusterView,
   context: ActorContext<AnnouncerMessage>,
 ): void {
-  const { config, configuration, facts, routes, pending } = state
+  const { config, configuration, cache, routes, pending } = state
   // During a shutdown, leave the BGP routes unchanged. The BGP thread closes its sessions itself.
   if (view.leaving === true) return
-  for (const prefix of drainSetToArray(pending.prefixes)) routes.set(prefix, collectRoutes(prefix, facts))
+  for (const prefix of drainSetToArray(pending.prefixes)) routes.set(prefix, collectRoutes(prefix, cache))
   const ineligibleReason = findNodeIneligibleReason(view, view.nodeName)
   const update = routes.commit({
     peers: view.snapshot.peers,
@@ -172,12 +172,12 @@ export function updateClaimsToKeepLeadership(
   state: AnnouncerActorState,
   context: ActorContext<AnnouncerMessage>,
 ): void {
-  const { config, facts, members, layer2, witness, sticky, pending } = state
+  const { config, cache, members, layer2, witness, sticky, pending } = state
   // After a restart, this node knows what it announces only once it has evaluated all Services. Until then, do not change which
   // addresses it claims under the election policy `sticky`.
   if (!layer2.table.isPublished || pending.undecided.size > 0) return
   const nowMs = context.environment.clock.monotonicMs()
-  const records: CacheOfServicesAndNodes["records"] = state.view?.election?.kind === "on" ? facts.records : new Map()
+  const records: CacheOfServicesAndNodes["records"] = state.view?.election?.kind === "on" ? cache.records : new Map()
   const held = { nodeName: config.nodeName, records, members, layer2, yieldedToWitness: witness.yielded }
   const claiming = computeClaimsToKeepLeadership(sticky.claiming, held, nowMs)
   state.sticky = { ...sticky, claiming }
@@ -211,9 +211,9 @@ export function publishServicesToStatusReporter(
   state: AnnouncerActorState,
   context: ActorContext<AnnouncerMessage>,
 ): void {
-  const { config, facts, view, pending, routes, services, layer2 } = state
+  const { config, cache, view, pending, routes, services, layer2 } = state
   if (!routes.isPublished || view === undefined) return
-  for (const [key, service] of listAnnounceableServices(drainSetToArray(pending.reports), facts, view))
+  for (const [key, service] of listAnnounceableServices(drainSetToArray(pending.reports), cache, view))
     services.set(key, service)
   const update = services.commit({ hasLayer2Table: layer2.table.isPublished })
   if (update !== undefined) context.send(config.reports, { kind: "services", update })
@@ -236,9 +236,9 @@ export function sendLayer2StateToStatusReporter(
  */
 export function publishNodeDrainState(state: AnnouncerActorState, context: ActorContext<AnnouncerMessage>): void {
   publishLayer2AddressesAndBgpRoutes(state, context)
-  const { drain, facts, layer2 } = state
+  const { drain, cache, layer2 } = state
   state.drain = { ...drain, waitingFor: undefined, isPublished: drain.isDrained, replyTo: undefined }
-  if (drain.replyTo !== undefined) context.send(drain.replyTo, planShutdownHandOver(facts.records, layer2))
+  if (drain.replyTo !== undefined) context.send(drain.replyTo, planShutdownHandOver(cache.records, layer2))
 }
 
 /** Subscribes to the reports and events of the layer 2 thread. */

@@ -1,5 +1,5 @@
 import { omitUndefined } from "../../common/omit-undefined.ts"
-import type { ServiceKey } from "../../config/facts.ts"
+import type { ServiceKey } from "../../config/objects.ts"
 import type { AnnounceableService, NetworkHealthObservations } from "../reports/messages.ts"
 import { createAdvertisingNodeCounter, type AdvertisingNodeCounter } from "./bgp-nodes.ts"
 import type { SpeakerClusterView } from "../../decisions/announcement/cluster-view.ts"
@@ -7,7 +7,7 @@ import {
   describeNodeIneligibleReason,
   findNodeIneligibleReason,
 } from "../../decisions/announcement/node-eligibility.ts"
-import type { CacheOfServicesAndNodes } from "./facts.ts"
+import type { CacheOfServicesAndNodes } from "./cache.ts"
 import type { Layer2AddressTableState } from "./layer2-table.ts"
 import type { KnownGossipMembers } from "./members.ts"
 import type { SplitBrainTrackingState } from "./witness.ts"

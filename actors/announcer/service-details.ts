@@ -1,8 +1,8 @@
 import { getIngressIps } from "../../decisions/allocation/pending-write.ts"
 import type { GossipMember } from "../../cluster/messages.ts"
-import type { EndpointSliceEntry, ParsedNode, ParsedService, ServiceKey } from "../../config/facts.ts"
+import type { EndpointSliceEntry, ParsedNode, ParsedService, ServiceKey } from "../../config/objects.ts"
 import { omitUndefined } from "../../common/omit-undefined.ts"
-import type { CacheOfServicesAndNodes } from "./facts.ts"
+import type { CacheOfServicesAndNodes } from "./cache.ts"
 
 /** This speaker's view of one Service, the gossip members and the Nodes, for `troupe diagnose`. */
 export interface ServiceDiagnosisDetails {

@@ -1,6 +1,6 @@
 import { omitUndefined } from "../../common/omit-undefined.ts"
 import type { KubernetesWatchAndWriteApi } from "../../config/cluster-api.ts"
-import type { ServiceKey } from "../../config/facts.ts"
+import type { ServiceKey } from "../../config/objects.ts"
 import type { Ip } from "../../protocols/ip.ts"
 import type { Actor, ActorContext } from "../../supervision/actor.ts"
 import type { ActorRef } from "../../supervision/reference.ts"

@@ -1,4 +1,4 @@
-import type { ServiceEndpoints } from "../../config/facts.ts"
+import type { ServiceEndpoints } from "../../config/objects.ts"
 import { isEndpointReady, listEndpointNodes, listServingEndpoints } from "../../decisions/announcement/endpoints.ts"
 
 /**

@@ -1,4 +1,4 @@
-import type { ServiceKey } from "../../config/facts.ts"
+import type { ServiceKey } from "../../config/objects.ts"
 import type { ActorContext } from "../../supervision/actor.ts"
 import { ReplicatedDesiredStateMap } from "../../supervision/desired-state.ts"
 import type { BgpPeerSelectionInputs } from "../peers/messages.ts"
@@ -7,8 +7,8 @@ import type { AdvertisedRoutesForPrefix } from "../session/messages.ts"
 import { type SpeakerConfigurationState, createSpeakerConfigurationState } from "./configuration.ts"
 import type { SpeakerClusterView } from "../../decisions/announcement/cluster-view.ts"
 import { type NodeDrainState, createNodeDrainState } from "./drain.ts"
-import { initialAddressSpreadOverNodesState, type AddressSpreadOverNodesState } from "./election-facts.ts"
-import { type CacheOfServicesAndNodes, createSpeakerServiceAndNodeCache } from "./facts.ts"
+import { initialAddressSpreadOverNodesState, type AddressSpreadOverNodesState } from "./election-inputs.ts"
+import { type CacheOfServicesAndNodes, createSpeakerServiceAndNodeCache } from "./cache.ts"
 import { type Layer2AddressTableState, createLayer2AddressTableState } from "./layer2-table.ts"
 import { type KnownGossipMembers, initialKnownGossipMembers } from "./members.ts"
 import { createPendingAnnouncementWork, type PendingAnnouncementWork } from "./pending.ts"
@@ -22,7 +22,7 @@ import { initialSplitBrainTrackingState, type SplitBrainTrackingState } from "./
  */
 export interface AnnouncerActorState {
   readonly config: AnnouncerConfig
-  facts: CacheOfServicesAndNodes
+  cache: CacheOfServicesAndNodes
   configuration: SpeakerConfigurationState
   members: KnownGossipMembers
   layer2: Layer2AddressTableState
@@ -48,7 +48,7 @@ export function createAnnouncerActorState(
   const getNowMs = () => clock.monotonicMs()
   return {
     config,
-    facts: createSpeakerServiceAndNodeCache(),
+    cache: createSpeakerServiceAndNodeCache(),
     configuration: createSpeakerConfigurationState(getNowMs),
     members: initialKnownGossipMembers,
     layer2: createLayer2AddressTableState(new ReplicatedDesiredStateMap(self, "table")),

@@ -1,4 +1,4 @@
-import type { ServiceKey } from "../../config/facts.ts"
+import type { ServiceKey } from "../../config/objects.ts"
 import { omitUndefined } from "../../common/omit-undefined.ts"
 import type { BgpPeeringStatus } from "../peers/messages.ts"
 import { type BgpAnnouncementDecision, describeBgpAnnouncementReason } from "../../decisions/announcement/bgp.ts"
@@ -30,7 +30,7 @@ import type {
   SpeakerStatusQuery,
   SplitBrainDetectionStatus,
 } from "./messages.ts"
-import { iterateAnnouncedServices } from "./facts.ts"
+import { iterateAnnouncedServices } from "./cache.ts"
 import type { AnnouncerActorState } from "./state.ts"
 
 /** Builds the speaker's status, with one page of the Services that `query` selects. */
@@ -39,12 +39,12 @@ export function buildSpeakerStatus(
   bgp: BgpPeeringStatus,
   query: SpeakerStatusQuery = {},
 ): SpeakerStatus {
-  const { config, facts, configuration, layer2 } = state
+  const { config, cache, configuration, layer2 } = state
   return omitUndefined({
     node: config.nodeName,
-    synced: facts.isSynced,
+    synced: cache.isSynced,
     ineligibleReason: findOwnIneligibleReason(state),
-    connection: facts.connection,
+    connection: cache.connection,
     configuration: {
       loaded: configuration.snapshot !== undefined,
       stale: configuration.isStale,
@@ -66,9 +66,9 @@ export function buildSpeakerStatus(
 const pageBytes = 48_000
 const maxListedMembers = 64
 
-function countServices({ facts }: AnnouncerActorState): SpeakerStatus["counts"] {
+function countServices({ cache }: AnnouncerActorState): SpeakerStatus["counts"] {
   const counts = { services: 0, layer2: 0, bgp: 0 }
-  for (const { decided } of facts.records.values()) {
+  for (const { decided } of cache.records.values()) {
     if (decided !== undefined) counts.services++
     if (decided?.announcement?.layer2 !== undefined) counts.layer2++
     if (decided?.announcement?.bgp !== undefined) counts.bgp++
@@ -77,21 +77,21 @@ function countServices({ facts }: AnnouncerActorState): SpeakerStatus["counts"] 
 }
 
 function buildServicePage(
-  { facts, view }: AnnouncerActorState,
+  { cache, view }: AnnouncerActorState,
   query: SpeakerStatusQuery,
 ): Pick<SpeakerStatus, "services" | "continue"> {
   const services: ServiceAnnouncementStatus[] = []
   if (view === undefined || query.services === "none") return { services }
   const { service: only, continue: from = "" } = query
   let bytes = 0
-  for (const key of only === undefined ? [...facts.records.keys()].filter((key) => key >= from).sort() : [only]) {
-    const { service, decided, shared, requested } = facts.records.get(key) ?? {}
+  for (const key of only === undefined ? [...cache.records.keys()].filter((key) => key >= from).sort() : [only]) {
+    const { service, decided, shared, requested } = cache.records.get(key) ?? {}
     if (decided === undefined || (query.services === "announced" && decided.announcement === undefined)) continue
     if (bytes >= pageBytes) return { services, continue: key }
     // If no node won the election, evaluate all nodes and not only the best-ranked, so that the status says why each is excluded.
     const shortlist =
       only === undefined && requested === undefined && decided.leader !== undefined ? decided.shortlist : undefined
-    const verdict = decideServiceAnnouncement(service, facts.endpoints.get(key), view, { shared, shortlist })
+    const verdict = decideServiceAnnouncement(service, cache.endpoints.get(key), view, { shared, shortlist })
     const status = buildServiceStatus(key, decided.announcement, verdict)
     bytes += JSON.stringify(status).length
     services.push(status)
@@ -178,8 +178,8 @@ const getWithdrawalReason = (
 /** Collects the values of the speaker's metrics. */
 export function collectSpeakerMetrics(state: AnnouncerActorState, bgp: BgpPeeringStatus): SpeakerMetrics {
   const announced: { service: ServiceKey; protocol: AnnouncementProtocol; ip: string }[] = []
-  const { config, facts, configuration, drain, layer2 } = state
-  for (const [service, announcement] of iterateAnnouncedServices(facts.records)) {
+  const { config, cache, configuration, drain, layer2 } = state
+  for (const [service, announcement] of iterateAnnouncedServices(cache.records)) {
     for (const protocol of ["bgp", "layer2"] as const) {
       for (const ip of listAnnouncedAddresses(announcement, protocol) ?? []) announced.push({ service, protocol, ip })
     }
@@ -194,7 +194,7 @@ export function collectSpeakerMetrics(state: AnnouncerActorState, bgp: BgpPeerin
     policies: buildPoliciesStatus(state),
     witness: buildWitnessStatus(state),
     ...bgp,
-    updates: facts.updates,
+    updates: cache.updates,
     updateErrors: configuration.updateErrors,
     isConfigurationLoaded: configuration.snapshot !== undefined,
     isConfigurationStale: configuration.isStale,

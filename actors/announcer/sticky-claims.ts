@@ -9,7 +9,7 @@ import type { SpeakerClusterView } from "../../decisions/announcement/cluster-vi
 import { selectDownLinksAffectingLayer2 } from "../../decisions/announcement/down-links.ts"
 import type { Ip } from "../../protocols/ip.ts"
 import type { Layer2StatusReport } from "../layer2/messages.ts"
-import type { CachedServicesByKey } from "./facts.ts"
+import type { CachedServicesByKey } from "./cache.ts"
 import { createIpOwnershipChangeLookup, type Layer2AddressTableState } from "./layer2-table.ts"
 import type { KnownGossipMembers } from "./members.ts"
 import type { AnnouncerConfig } from "./wiring.ts"
@@ -117,10 +117,10 @@ export interface LeaderStickinessInput {
  */
 export function computeClaimsToKeepLeadership(
   before: ClaimsToKeepLeadership | undefined,
-  facts: LeaderStickinessInput,
+  input: LeaderStickinessInput,
   nowMs: number,
 ): ClaimsToKeepLeadership {
-  const { nodeName, members } = facts
+  const { nodeName, members } = input
   const epochs = new Map<number, number>()
   for (const { name, nodeMeta } of members.byName.values()) {
     if (name === nodeName) continue
@@ -129,7 +129,7 @@ export function computeClaimsToKeepLeadership(
   }
   const claims = getOwnClaims(before, nodeName, members) ?? []
   const sinceMs = before?.sinceMs ?? new Map<Ip, number>()
-  const held = findHeldAddresses(facts, nowMs)
+  const held = findHeldAddresses(input, nowMs)
   return claimLeadershipOfAnnouncedIps({ claims, sinceMs }, held, (address) => epochs.get(address), nowMs)
 }
 

@@ -1,6 +1,6 @@
 import type { GossipCommand } from "../../cluster/messages.ts"
 import type { KubernetesWatchAndWriteApi } from "../../config/cluster-api.ts"
-import type { ServiceKey } from "../../config/facts.ts"
+import type { ServiceKey } from "../../config/objects.ts"
 import type { ConfigurationSnapshot } from "../../config/snapshot.ts"
 import type { FullStateResendRequest } from "../../supervision/desired-state.ts"
 import type { ActorRef } from "../../supervision/reference.ts"

@@ -1,6 +1,6 @@
 import { setOrDelete } from "../../common/collections.ts"
 import type { KubernetesWatchAndWriteApi, ReceivedUnresponsiveNodesReport } from "../../config/cluster-api.ts"
-import type { ParsedNode } from "../../config/facts.ts"
+import type { ParsedNode } from "../../config/objects.ts"
 import { isNodeCordoned, hasNotReadyTaint } from "../../config/node-taints.ts"
 import type { Actor, ActorContext } from "../../supervision/actor.ts"
 import { type KubernetesWatchMessage, kubernetesWatchActor } from "../api.ts"
@@ -295,7 +295,7 @@ function decideNode(state: DeadNodesState, node: string, nowMs: number): DeadNod
     node,
     reports: new Map(fresh.map(([speaker, { report }]) => [speaker, report])),
     late: new Set(fresh.filter(([, { late }]) => late.has(node)).map(([speaker]) => speaker)),
-    nodes: new Map([...nodes].map(([name, facts]) => [name, toCandidate(facts)])),
+    nodes: new Map([...nodes].map(([name, node]) => [name, toCandidate(node)])),
     dead: new Set(dead.keys()),
     answersController: getRecentProbeResult(state, node, nowMs) ?? "not-known-yet",
     isLeaseRenewed: leases.get(node)?.isRenewed === true,

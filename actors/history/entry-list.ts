@@ -6,7 +6,7 @@ import {
   type ClusterObjectSnapshot,
   isClusterObjectSnapshot,
   isSerializedClusterObjectSnapshot,
-} from "./facts.ts"
+} from "./snapshots.ts"
 import type { EventHistoryMetrics, EventHistoryResultPage, EventHistoryPageQuery } from "./messages.ts"
 
 /** The memory budget for one history entry, in characters. */
@@ -26,7 +26,7 @@ export class EventHistoryBuffer {
   #dropped = 0
   #characters = 0
   /** How many lines in the buffer are input data for `troupe history replay` rather than events. */
-  #facts = 0
+  #snapshotCount = 0
   /** The total number of events added to the history. Input data for `troupe history replay` is not counted. */
   #written = 0
   /**
@@ -66,7 +66,7 @@ export class EventHistoryBuffer {
     this.#lines.push(line)
     this.#atMs.push(entry.atMs)
     this.#characters += line.length
-    if (entry.type === "fact") this.#facts++
+    if (entry.type === "fact") this.#snapshotCount++
     else this.#written++
     while (
       this.counts.entries > this.#maxEntries ||
@@ -77,7 +77,12 @@ export class EventHistoryBuffer {
   }
 
   /** Returns the history entries that match a query as JSON lines, oldest first, with the cursor for the next query. */
-  read({ subjects, facts = false, sinceMs = 0, after }: EventHistoryPageQuery): EventHistoryResultPage {
+  read({
+    subjects,
+    facts: includesSnapshots = false,
+    sinceMs = 0,
+    after,
+  }: EventHistoryPageQuery): EventHistoryResultPage {
     const total = this.#dropped + this.#lines.length
     const [instanceId, position, atMs] = (after ?? "").split(".")
     // A pagination cursor's line number is valid only in the process that issued it. After a restart, use the cursor's time.
@@ -86,7 +91,9 @@ export class EventHistoryBuffer {
       instanceId === this.#instanceId || after === undefined ? sinceMs : Math.max(sinceMs, Number(atMs))
     const isWanted = (line: string, at: number): boolean =>
       at > laterThanMs &&
-      (isSerializedClusterObjectSnapshot(line) ? facts : subjects.length === 0 || lineMentionsAny(line, subjects))
+      (isSerializedClusterObjectSnapshot(line)
+        ? includesSnapshots
+        : subjects.length === 0 || lineMentionsAny(line, subjects))
     const olderActive = [...this.#active.values()]
       .filter(({ position: at }) => at < this.#dropped && at >= from)
       .toSorted((a, b) => a.position - b.position)
@@ -95,7 +102,7 @@ export class EventHistoryBuffer {
     const lines = this.#lines.slice(first).filter((line, i) => isWanted(line, this.#atMs[first + i] ?? 0))
     const [oldestMs] = this.#atMs
     const between =
-      facts && olderActive.length > 0 ? [JSON.stringify(createHistoryTruncationMarker(oldestMs ?? 0))] : []
+      includesSnapshots && olderActive.length > 0 ? [JSON.stringify(createHistoryTruncationMarker(oldestMs ?? 0))] : []
     return omitUndefined({
       lines: [...olderActive, ...between, ...lines],
       next: `${this.#instanceId}.${total}.${this.#atMs.at(-1) ?? 0}`,
@@ -114,7 +121,7 @@ export class EventHistoryBuffer {
 
   get counts(): Omit<EventHistoryMetrics, "lost"> {
     return {
-      entries: this.#lines.length - this.#facts,
+      entries: this.#lines.length - this.#snapshotCount,
       characters: this.#characters,
       written: this.#written,
     }
@@ -123,7 +130,7 @@ export class EventHistoryBuffer {
   #drop(count: number): void {
     for (const line of this.#lines.splice(0, count)) {
       this.#characters -= line.length
-      if (isSerializedClusterObjectSnapshot(line)) this.#facts--
+      if (isSerializedClusterObjectSnapshot(line)) this.#snapshotCount--
     }
     this.#atMs.splice(0, count)
     this.#dropped += count

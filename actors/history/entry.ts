@@ -1,4 +1,4 @@
-import type { ServiceKey } from "../../config/facts.ts"
+import type { ServiceKey } from "../../config/objects.ts"
 import type { AnnouncementProtocol } from "../../decisions/announcement/transition.ts"
 
 /** One event in the history of a controller or speaker. */

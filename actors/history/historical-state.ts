@@ -1,4 +1,4 @@
-import type { ServiceKey } from "../../config/facts.ts"
+import type { ServiceKey } from "../../config/objects.ts"
 import type { EventHistoryEntryWithSource } from "./merge.ts"
 
 /** The announcements and BGP sessions at one point in time. */

@@ -15,7 +15,7 @@ import {
   serializeAnnouncementInputsForReplay,
   type ClusterObjectSnapshot,
   createDeletedObjectSnapshot,
-} from "./facts.ts"
+} from "./snapshots.ts"
 import type { EventHistoryActorCommand, EventHistoryResultPage, EventHistoryPageRequest } from "./messages.ts"
 import { buildBfdHistoryEntries, buildBgpSessionHistoryEntries } from "./sessions.ts"
 import { buildLayer2HistoryEntry } from "./layer2.ts"
@@ -108,8 +108,8 @@ const entriesActor: Actor<EventHistoryConfig, EntriesState, Message> = {
         return write(state, [message.entry], context)
       case "addresses-decided": {
         const { atMs, service, inputs } = message
-        const facts = serializeIpAllocationInputs(atMs, service, inputs, state.pools)
-        return write({ ...state, pools: inputs.pools }, [...facts, buildAllocationHistoryEntry(message)], context)
+        const snapshots = serializeIpAllocationInputs(atMs, service, inputs, state.pools)
+        return write({ ...state, pools: inputs.pools }, [...snapshots, buildAllocationHistoryEntry(message)], context)
       }
       case "service-deleted": {
         const { atMs, service, ips } = message
@@ -124,8 +124,12 @@ const entriesActor: Actor<EventHistoryConfig, EntriesState, Message> = {
       }
       case "announcement-changed": {
         const { atMs, service, inputs } = message
-        const facts = serializeAnnouncementInputsForReplay(atMs, service, inputs, state.view)
-        return write({ ...state, view: inputs.view }, [...facts, ...buildAnnouncementHistoryEntries(message)], context)
+        const snapshots = serializeAnnouncementInputsForReplay(atMs, service, inputs, state.view)
+        return write(
+          { ...state, view: inputs.view },
+          [...snapshots, ...buildAnnouncementHistoryEntries(message)],
+          context,
+        )
       }
       case "layer2-event":
         return write(state, [buildLayer2HistoryEntry(message)], context)

@@ -1,5 +1,5 @@
 import type { ConfigurationCondition } from "../../config/cluster-api.ts"
-import type { ParsedService, ServiceKey } from "../../config/facts.ts"
+import type { ParsedService, ServiceKey } from "../../config/objects.ts"
 import type { ValidatedAddressPool } from "../../config/snapshot.ts"
 import type { ActorRef } from "../../supervision/reference.ts"
 import type { AllocationRequest, PoolAllocationResponse } from "../../decisions/allocation/allocation-table.ts"

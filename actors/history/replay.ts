@@ -1,6 +1,6 @@
 import { isDeepStrictEqual } from "node:util"
 import { hashIpAddress } from "../../cluster/node-meta.ts"
-import type { ParsedNode, ServiceKey } from "../../config/facts.ts"
+import type { ParsedNode, ServiceKey } from "../../config/objects.ts"
 import type { ValidatedAddressPool } from "../../config/snapshot.ts"
 import { omitUndefined } from "../../common/omit-undefined.ts"
 import { parseIp } from "../../protocols/ip.ts"
@@ -20,7 +20,11 @@ import {
 import { buildAllocationHistoryEntry } from "./addresses.ts"
 import { buildAnnouncementHistoryEntry, describeAnnouncementReasons } from "./announcements.ts"
 import type { EventHistoryEntry } from "./entry.ts"
-import type { ClusterObjectSnapshot, RecordedServiceAndElectionInputs, SpeakerClusterViewSnapshot } from "./facts.ts"
+import type {
+  ClusterObjectSnapshot,
+  RecordedServiceAndElectionInputs,
+  SpeakerClusterViewSnapshot,
+} from "./snapshots.ts"
 import { decodeMapsAndSetsFromJson, encodeMapsAndSetsForJson } from "./json-value.ts"
 import type { AllocationRequestAndPoolResponse } from "./messages.ts"
 
@@ -63,19 +67,19 @@ const isDecision = (entry: EventHistoryEntry | ClusterObjectSnapshot): entry is 
 export function recomputePastAllocationsAndAnnouncements(
   recorded: readonly (EventHistoryEntry | ClusterObjectSnapshot)[],
 ): EventHistoryReplayResult {
-  const facts = new FactStore()
+  const snapshots = new SnapshotStore()
   const differences: MismatchWithRecordedOutcome[] = []
   let [same, unknown] = [0, 0]
   for (const entry of recorded) {
-    if (entry.type === "fact") facts.add(entry)
+    if (entry.type === "fact") snapshots.add(entry)
     else if (isDecision(entry)) {
-      const now = "protocol" in entry ? replayAnnouncement(entry, facts) : replayAllocation(entry, facts)
+      const now = "protocol" in entry ? replayAnnouncement(entry, snapshots) : replayAllocation(entry, snapshots)
       if (now === undefined) unknown++
       else if (isSame(entry, now)) same++
       else differences.push({ was: entry, now })
     }
   }
-  return omitUndefined({ nodeName: facts.nodeName, same, differences, unknown })
+  return omitUndefined({ nodeName: snapshots.nodeName, same, differences, unknown })
 }
 
 /** Returns true if a replay gave the recorded result. Ignores the reason, whose wording may differ between versions. */
@@ -85,11 +89,11 @@ const isSame = (was: Decision, now: MismatchWithRecordedOutcome["now"]): boolean
 
 function replayAnnouncement(
   entry: Extract<Decision, { readonly protocol: AnnouncementProtocol }>,
-  facts: FactStore,
+  snapshots: SnapshotStore,
 ): EventHistoryEntry | Unchanged | undefined {
   const { atMs, service: key, protocol, ips } = entry
   const before = entry.type === "announcement-ended" ? ips : undefined
-  const inputs = facts.getElectionInput(key)
+  const inputs = snapshots.getElectionInput(key)
   if (inputs === undefined) return undefined
   const verdict = decideServiceAnnouncement(inputs.service, inputs.endpoints, inputs.view, inputs)
   const { decision } = verdict
@@ -106,16 +110,19 @@ function replayAnnouncement(
 
 function replayAllocation(
   entry: Extract<Decision, { readonly type: `address-${string}` }>,
-  facts: FactStore,
+  snapshots: SnapshotStore,
 ): MismatchWithRecordedOutcome["now"] | undefined {
   const { atMs, service: key } = entry
-  const inputs = facts.getService(key)
+  const inputs = snapshots.getService(key)
   if (inputs === undefined) return undefined
   // A deleted Service has no allocation to recompute. Return the recorded result, so that the replay reports no difference.
   if (inputs === "gone") return entry
   const { service, hints = {}, exchanges } = inputs
   if (exchanges === undefined) return undefined
-  const verdict = runWithRecordedResponses(reconcileServiceAddressAllocation(service, facts.pools, hints), exchanges)
+  const verdict = runWithRecordedResponses(
+    reconcileServiceAddressAllocation(service, snapshots.pools, hints),
+    exchanges,
+  )
   if ("kind" in verdict) return verdict
   return (
     buildAllocationHistoryEntry({ atMs, service: key, before: getIngressIps(service), ...verdict }) ?? {
@@ -145,8 +152,8 @@ function runWithRecordedResponses(
 }
 
 /** Holds the recorded decision inputs (nodes, pools and Services) as they were at the current point of a replay. */
-class FactStore {
-  readonly #facts = new Map<string, unknown>()
+class SnapshotStore {
+  readonly #bySubject = new Map<string, unknown>()
   #isComplete = false
   #view: SpeakerClusterView | undefined
   nodeName: string | undefined
@@ -154,36 +161,36 @@ class FactStore {
   add({ subject, value }: ClusterObjectSnapshot): void {
     if (subject === "everything") {
       this.#isComplete = true
-      if (value === undefined) this.#facts.clear()
-    } else this.#facts.set(subject, value === undefined ? "gone" : decodeMapsAndSetsFromJson(value))
+      if (value === undefined) this.#bySubject.clear()
+    } else this.#bySubject.set(subject, value === undefined ? "gone" : decodeMapsAndSetsFromJson(value))
     if (subject === "speaker") this.nodeName = this.#speaker?.nodeName
     if (!subject.startsWith("service ")) this.#view = undefined
   }
 
   /** Returns what the history recorded about a Service for replay, `gone` if it was deleted, or undefined if data is missing. */
   getService(key: ServiceKey): RecordedServiceAndElectionInputs | "gone" | undefined {
-    const fact = this.#facts.get(`service ${key}`) as RecordedServiceAndElectionInputs | "gone" | undefined
+    const snapshot = this.#bySubject.get(`service ${key}`) as RecordedServiceAndElectionInputs | "gone" | undefined
     // Report a deleted Service even if the history is incomplete, because replaying its decision needs no other recorded data.
-    return this.#isComplete || fact === "gone" ? fact : undefined
+    return this.#isComplete || snapshot === "gone" ? snapshot : undefined
   }
 
   /** The address pools that the event history has recorded. They are sorted by name, as in a running daemon. */
   get pools(): ReadonlyMap<string, ValidatedAddressPool> {
-    return new Map([...this.#listFacts<ValidatedAddressPool>("pool")].sort(([a], [b]) => (a < b ? -1 : 1)))
+    return new Map([...this.#list<ValidatedAddressPool>("pool")].sort(([a], [b]) => (a < b ? -1 : 1)))
   }
 
   getElectionInput(key: ServiceKey): Layer2ElectionInput | undefined {
-    const facts = this.getService(key)
+    const snapshots = this.getService(key)
     const speaker = this.#speaker
-    if (facts === undefined || speaker === undefined) return undefined
+    if (snapshots === undefined || speaker === undefined) return undefined
     this.#view ??= {
       ...speaker,
       snapshot: { pools: this.pools, peers: [] },
-      nodes: new Map(this.#listFacts<ParsedNode>("node")),
+      nodes: new Map(this.#list<ParsedNode>("node")),
     }
     const view = this.#view
-    if (facts === "gone") return { service: undefined, endpoints: undefined, view }
-    const { service, endpoints, shared, claims, order } = facts
+    if (snapshots === "gone") return { service: undefined, endpoints: undefined, view }
+    const { service, endpoints, shared, claims, order } = snapshots
     const ip = shared?.ips[0] ?? parseIp(service.ingress[0]?.ip ?? "")
     const { election } = view
     if (election?.kind !== "on" || ip === undefined) return { service, endpoints, shared, view }
@@ -196,11 +203,11 @@ class FactStore {
   }
 
   get #speaker(): SpeakerClusterViewSnapshot | undefined {
-    return this.#facts.get("speaker") as SpeakerClusterViewSnapshot | undefined
+    return this.#bySubject.get("speaker") as SpeakerClusterViewSnapshot | undefined
   }
 
-  *#listFacts<T>(kind: "node" | "pool"): Iterable<[string, T]> {
-    for (const [subject, value] of this.#facts)
+  *#list<T>(kind: "node" | "pool"): Iterable<[string, T]> {
+    for (const [subject, value] of this.#bySubject)
       if (subject.startsWith(`${kind} `) && value !== "gone") yield [subject.slice(kind.length + 1), value as T]
   }
 }

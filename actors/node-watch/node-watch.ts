@@ -13,7 +13,7 @@ import {
 } from "../../cluster/node-watch/watch.ts"
 import type { NodeNamesByHeartbeatState } from "../../cluster/liveness/state.ts"
 import type { KubernetesWatchAndWriteApi } from "../../config/cluster-api.ts"
-import type { ParsedNode } from "../../config/facts.ts"
+import type { ParsedNode } from "../../config/objects.ts"
 import { hasNotReadyTaint } from "../../config/node-taints.ts"
 import type { Actor, ActorContext } from "../../supervision/actor.ts"
 import type { ActorRef } from "../../supervision/reference.ts"
@@ -149,8 +149,8 @@ function onNodeChanged(
   const { nodes, config } = state
   setOrDelete(nodes, name, node)
   // NotReady nodes are not probed, because Kubernetes has already removed them from all Services.
-  const probed = [...nodes].flatMap(([key, facts]) =>
-    hasNotReadyTaint(facts) || facts.internalIPs.length === 0 ? [] : key,
+  const probed = [...nodes].flatMap(([key, node]) =>
+    hasNotReadyTaint(node) || node.internalIPs.length === 0 ? [] : key,
   )
   state.watch = setNodesToProbeForLiveness(state.watch, config.nodeName, probed, new Set(nodes.keys()))
   scheduleEarlier(state, planNodeLivenessProbeRound(state.watch, getNowMs(context)), context)

@@ -1,5 +1,5 @@
 import type { ServiceProblemReason, DetectedServiceProblem } from "../../config/cluster-api.ts"
-import type { ServiceKey } from "../../config/facts.ts"
+import type { ServiceKey } from "../../config/objects.ts"
 import {
   formatServiceFailureSummary,
   summarizeMissingArpNdpReply,

@@ -1,5 +1,5 @@
 import type { SplitBrainAddressConflict } from "../../cluster/witness/messages.ts"
-import type { ParsedService, ServiceKey } from "../../config/facts.ts"
+import type { ParsedService, ServiceKey } from "../../config/objects.ts"
 import type { DesiredStateMapUpdate } from "../../supervision/desired-state.ts"
 import type { ServiceIpOwnershipEventMessage } from "../layer2/messages.ts"
 import type { DesiredBgpPeersUpdate, BgpSessionReport } from "../session/messages.ts"

@@ -1,5 +1,5 @@
 import type { DetectedServiceProblem } from "../../config/cluster-api.ts"
-import type { ServiceKey } from "../../config/facts.ts"
+import type { ServiceKey } from "../../config/objects.ts"
 import { formatServiceFailureSummary, summarizeArpNdpRepliesLostInTransit } from "../../diagnosis/summary-line.ts"
 import type { AnnounceableService, NetworkHealthObservations } from "./messages.ts"
 

@@ -1,7 +1,7 @@
 import { setOrDelete } from "../../common/collections.ts"
 import type { SplitBrainAddressConflict } from "../../cluster/witness/messages.ts"
 import type { KubernetesWatchAndWriteApi, DetectedServiceProblem } from "../../config/cluster-api.ts"
-import type { ServiceKey } from "../../config/facts.ts"
+import type { ServiceKey } from "../../config/objects.ts"
 import type { Actor, ActorContext } from "../../supervision/actor.ts"
 import type { ServiceIpOwnershipEventMessage } from "../layer2/messages.ts"
 import {

@@ -1,7 +1,7 @@
 import { isDeepStrictEqual } from "node:util"
 import { SecondaryIndex, setOrDelete, drainSetToArray } from "../../common/collections.ts"
 import type { DesiredL2OrBgpStatusObjects } from "../../config/cluster-api.ts"
-import type { ServiceKey } from "../../config/facts.ts"
+import type { ServiceKey } from "../../config/objects.ts"
 import type { ActorContext } from "../../supervision/actor.ts"
 import { DesiredStateMapReplica } from "../../supervision/desired-state.ts"
 import type {

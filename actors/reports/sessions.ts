@@ -1,5 +1,5 @@
 import type { DetectedServiceProblem } from "../../config/cluster-api.ts"
-import type { ServiceKey } from "../../config/facts.ts"
+import type { ServiceKey } from "../../config/objects.ts"
 import { formatServiceFailureSummary } from "../../diagnosis/summary-line.ts"
 import { summarizeBgpSessionDown } from "../../diagnosis/session-error.ts"
 import { serviceReachableCondition } from "../../decisions/service-conditions.ts"

@@ -1,5 +1,5 @@
 import type { DetectedServiceProblem } from "../../config/cluster-api.ts"
-import type { ServiceKey } from "../../config/facts.ts"
+import type { ServiceKey } from "../../config/objects.ts"
 import type { ServiceIpOwnershipEventMessage } from "../layer2/messages.ts"
 import { serviceSplitBrainCondition } from "../../decisions/service-conditions.ts"
 import type { AnnounceableService, NetworkHealthObservations } from "./messages.ts"

@@ -5,7 +5,7 @@ import {
   type ReceivedServiceProblemsReport,
   speakerReportTtlMs,
 } from "../../config/cluster-api.ts"
-import type { ServiceCondition, ParsedService, ServiceKey } from "../../config/facts.ts"
+import type { ServiceCondition, ParsedService, ServiceKey } from "../../config/objects.ts"
 import type { Actor, ActorContext } from "../../supervision/actor.ts"
 import { type KubernetesWatchMessage, kubernetesWatchActor } from "../api.ts"
 import {

@@ -134,7 +134,7 @@ export interface DaemonEventHistoryQuery {
   /** Selects the history entries that mention any of these addresses, Services, nodes or BGPPeers. An empty list selects all. */
   readonly subjects: readonly string[]
   /** If true, the response also has the inputs of each allocation and announcement decision, which are needed to replay it. */
-  readonly includesFacts?: boolean
+  readonly includesSnapshots?: boolean
   readonly sinceMs?: number
   /** Fetches only the entries after an earlier response. Pass the `next` token of that response. */
   readonly after?: string
@@ -146,11 +146,11 @@ export interface DaemonEventHistoryQuery {
 /** Reads a daemon's history. */
 export async function fetchDaemonEventHistory(
   endpoint: DaemonDebugEndpoint,
-  { subjects, includesFacts = false, sinceMs, after, waitSeconds = 0, signal }: DaemonEventHistoryQuery,
+  { subjects, includesSnapshots = false, sinceMs, after, waitSeconds = 0, signal }: DaemonEventHistoryQuery,
 ): Promise<EventHistoryWithFetchTimestamps & { readonly history: EventHistoryHttpResponse }> {
   const query = new URLSearchParams()
   for (const name of subjects) query.append("subject", name)
-  if (includesFacts) query.set("facts", "true")
+  if (includesSnapshots) query.set("facts", "true")
   if (sinceMs !== undefined) query.set("since", String(Math.max(0, Math.floor(sinceMs))))
   if (after !== undefined) query.set("after", after)
   if (waitSeconds > 0) query.set("wait", String(waitSeconds))

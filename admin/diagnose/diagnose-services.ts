@@ -1,6 +1,6 @@
 import { setMaxListeners } from "node:events"
 import { UserError } from "../../common/user-error.ts"
-import type { ServiceKey } from "../../config/facts.ts"
+import type { ServiceKey } from "../../config/objects.ts"
 import { combineSuccessiveDiagnoses, isDiagnosisConclusive } from "../../diagnosis/attempts.ts"
 import type { ServiceReachabilityDiagnosis } from "../../diagnosis/diagnosis.ts"
 import { diagnoseServiceReachability } from "../../diagnosis/diagnose.ts"

@@ -1,6 +1,6 @@
 import { findPoolForServiceAddresses } from "../../decisions/announcement/service-pool.ts"
 import type { SpeakerStatus } from "../../actors/announcer/messages.ts"
-import type { ParsedService, ServiceKey } from "../../config/facts.ts"
+import type { ParsedService, ServiceKey } from "../../config/objects.ts"
 import type { ValidatedAddressPool } from "../../config/snapshot.ts"
 import type {
   AllocationPreview,
@@ -17,11 +17,11 @@ import {
   asString,
   asStringArray,
 } from "../../kubernetes/client/json.ts"
-import { parseEndpointSlice } from "../../kubernetes/client/facts/endpoints.ts"
+import { parseEndpointSlice } from "../../kubernetes/client/parse/endpoints.ts"
 import { omitUndefined } from "../../common/omit-undefined.ts"
 import { type Ip, parseIp } from "../../protocols/ip.ts"
 import { selectDaemonPods } from "../connect/pods.ts"
-import { type ParsedClusterObjects, parseClusterObjects } from "../manifests/facts.ts"
+import { type ParsedClusterObjects, parseClusterObjects } from "../manifests/parse-objects.ts"
 import { type KubernetesObjectMap } from "../manifests/objects.ts"
 import { type SpeakerReportedBgpSession, readBgpSessionsAndAnnouncingNodes } from "../manifests/reported-status.ts"
 import { AllocationSimulator } from "../planning/allocation.ts"
@@ -69,13 +69,13 @@ export interface DiagnosisInputsForAllServices
 /** Returns a lookup of the `ServiceDiagnosisInput` of each Service. Data that all Services share is computed only once. */
 export function buildDiagnosisInputsForAllServices(gathered: ObservedClusterState): DiagnosisInputsForAllServices {
   const { objects, installNamespace, loadBalancerClass, statuses, silent, controller, client, nowMs } = gathered
-  const facts = parseClusterObjects(objects, installNamespace)
+  const parsedObjects = parseClusterObjects(objects, installNamespace)
   const allocation = new AllocationSimulator({ loadBalancerClass, namespace: installNamespace, objects })
-  const poolErrors = allocation.start(facts.services.values(), facts.configuration)
-  const active = compileSpeakerConfiguration(facts, installNamespace)
+  const poolErrors = allocation.start(parsedObjects.services.values(), parsedObjects.configuration)
+  const active = compileSpeakerConfiguration(parsedObjects, installNamespace)
   const live = buildSpeakerStatusLookup(statuses)
   const { sessions } = readBgpSessionsAndAnnouncingNodes(objects.values())
-  const speakers = filterReadySpeakers(facts.speakers, objects)
+  const speakers = filterReadySpeakers(parsedObjects.speakers, objects)
   const disruptions = findDisruptionsInHistories(gathered.histories ?? [])
   const listKind = (kind: string) => objects.values().filter((object) => object["kind"] === kind)
   const manifests = new Map(listKind("Service").map((object) => [getServiceKey(object), object]))
@@ -86,9 +86,9 @@ export function buildDiagnosisInputsForAllServices(gathered: ObservedClusterStat
     installNamespace,
     nowMs,
     controller,
-    nodes: facts.nodes,
+    nodes: parsedObjects.nodes,
     pools: [...(active.clusterWide?.pools.values() ?? [])],
-    peers: facts.configuration.peers.map(({ name }) => name),
+    peers: parsedObjects.configuration.peers.map(({ name }) => name),
     missingHistories: gathered.missingHistories ?? [],
     misplaced: gathered.misplaced ?? [],
     configurationErrors: rejected.length > 0 ? rejected : errors,
@@ -114,16 +114,18 @@ export function buildDiagnosisInputsForAllServices(gathered: ObservedClusterStat
   }
 
   return {
-    services: [...facts.services.values()].flatMap(({ key, type }) => (type === "LoadBalancer" ? [key] : [])).sort(),
+    services: [...parsedObjects.services.values()]
+      .flatMap(({ key, type }) => (type === "LoadBalancer" ? [key] : []))
+      .sort(),
     configurationErrors: shared.configurationErrors,
     gossipPartitions: shared.gossipPartitions,
-    hasNamespace: (namespace) => facts.configuration.namespaces.some(({ name }) => name === namespace),
+    hasNamespace: (namespace) => parsedObjects.configuration.namespaces.some(({ name }) => name === namespace),
     getInput(key) {
-      const service = facts.services.get(key)
+      const service = parsedObjects.services.get(key)
       if (service === undefined) return undefined
-      const endpoints = facts.endpoints.get(key)
+      const endpoints = parsedObjects.endpoints.get(key)
       const speakerContext = omitUndefined<AnnouncingNodePredictionInputs>({
-        nodes: facts.nodes,
+        nodes: parsedObjects.nodes,
         speakers,
         loadBalancerClass,
         live,

@@ -1,9 +1,9 @@
 import { omitUndefined } from "../../common/omit-undefined.ts"
 import { UserError } from "../../common/user-error.ts"
-import type { ServiceKey } from "../../config/facts.ts"
+import type { ServiceKey } from "../../config/objects.ts"
 import { serviceFlapDetectionWindowMs } from "../../diagnosis/flapping.ts"
 import type { ApiServerClient } from "../../kubernetes/client/cluster.ts"
-import { getMetallbConfigApiCollections } from "../../kubernetes/client/facts/configuration.ts"
+import { getMetallbConfigApiCollections } from "../../kubernetes/client/parse/configuration.ts"
 import type { Ip } from "../../protocols/ip.ts"
 import type { SelectedKubernetesCluster } from "../connect/cluster.ts"
 import {

@@ -1,5 +1,5 @@
 import type { SpeakerStatus } from "../../actors/announcer/messages.ts"
-import type { ParsedService } from "../../config/facts.ts"
+import type { ParsedService } from "../../config/objects.ts"
 import { hasNoSelectorsOrMatchesAny } from "../../config/selector.ts"
 import type { ValidatedAddressPool } from "../../config/snapshot.ts"
 import { mergeAdvertisementInterfaces } from "../../decisions/announcement/interfaces.ts"

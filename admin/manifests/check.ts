@@ -1,11 +1,11 @@
 import { compileConfiguration } from "../../config/compile.ts"
-import type { MetallbConfigResources, ParsedNode } from "../../config/facts.ts"
+import type { MetallbConfigResources, ParsedNode } from "../../config/objects.ts"
 import type { ValidationError } from "../../config/validation-error.ts"
 import { type BgpMode, findBgpModeWarnings } from "../../config/modes.ts"
 import { getObjectAt, asString } from "../../kubernetes/client/json.ts"
 import { omitUndefined } from "../../common/omit-undefined.ts"
 import { checkMetallbResourceNamespace, validateMetallbResource } from "./check-object.ts"
-import { parseClusterObjects } from "./facts.ts"
+import { parseClusterObjects } from "./parse-objects.ts"
 import {
   getKubernetesObjectId,
   formatKubernetesObjectId,
@@ -96,16 +96,16 @@ export function checkManifests(
     }
     if (isReadable) known.set(key, manifest)
   }
-  const facts = parseClusterObjects(
+  const resources = parseClusterObjects(
     new Map([...known].map(([key, { object }]) => [key, object])),
     installNamespace,
     true,
   ).configuration
   const findManifest = (id: KubernetesObjectId) => known.get(toKubernetesObjectKey(id))
-  for (const error of compileErrors(facts, mode, installNamespace))
+  for (const error of compileErrors(resources, mode, installNamespace))
     if (!(isPartial && error.isTransient))
       findings.push(toConfigurationFinding(error, findManifest, installNamespace, isComplete))
-  const warnings = [...(isPartial ? [] : findConfigurationWarnings(facts)), ...findBgpModeWarnings(mode, facts)]
+  const warnings = [...(isPartial ? [] : findConfigurationWarnings(resources)), ...findBgpModeWarnings(mode, resources)]
   for (const { object, field, text } of warnings) {
     const manifest = findManifest({ ...object, namespace: installNamespace })
     findings.push(createFinding("warning", manifest, installNamespace, field, text, object, toFieldPath(field)))
@@ -157,10 +157,14 @@ function toConfigurationFinding(
  * Compiles the configuration and returns its errors. Advertisements conflict only if they select a common node, so if there are
  * no Nodes, the configuration is compiled again with a placeholder node.
  */
-function compileErrors(facts: MetallbConfigResources, mode: BgpMode, namespace: string): readonly ValidationError[] {
+function compileErrors(
+  resources: MetallbConfigResources,
+  mode: BgpMode,
+  namespace: string,
+): readonly ValidationError[] {
   const nodes: readonly ParsedNode[] = [{ name: "any", labels: {}, networkUnavailable: false, internalIPs: [] }]
-  const first = compileConfiguration(facts, { mode, namespace })
-  const second = facts.nodes.length > 0 ? first : compileConfiguration({ ...facts, nodes }, { mode, namespace })
+  const first = compileConfiguration(resources, { mode, namespace })
+  const second = resources.nodes.length > 0 ? first : compileConfiguration({ ...resources, nodes }, { mode, namespace })
   const found = [...(first.ok ? [] : first.error), ...(second.ok ? [] : second.error)]
   const seen = new Set<string>()
   return found.filter(({ object, text }) => {

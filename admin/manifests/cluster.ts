@@ -9,7 +9,7 @@ import {
   secretCollection,
   serviceCollection,
 } from "../../kubernetes/client/collections.ts"
-import { getMetallbConfigApiCollections } from "../../kubernetes/client/facts/configuration.ts"
+import { getMetallbConfigApiCollections } from "../../kubernetes/client/parse/configuration.ts"
 import { isObject, type JsonObject, asArray, getObjectAt, asString } from "../../kubernetes/client/json.ts"
 import { type ClusterSelectionOptions, withClusterClient } from "../connect/cluster.ts"
 import { controllerConfigMapCollection } from "../../kubernetes/client/config-map-store.ts"

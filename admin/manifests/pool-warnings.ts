@@ -1,4 +1,4 @@
-import type { MetallbConfigResources } from "../../config/facts.ts"
+import type { MetallbConfigResources } from "../../config/objects.ts"
 import { parseIpAddressPools } from "../../config/pools.ts"
 import { isIpv4EndingIn0Or255 } from "../../decisions/allocation/capacity.ts"
 import { findNodeAndPeerAddressesInUse } from "../../decisions/allocation/addresses-in-use.ts"
@@ -11,11 +11,11 @@ const maxListed = 5
 const contains = (prefixes: readonly Prefix[], ip: Ip) => prefixes.some((prefix) => prefixContains(prefix, ip))
 
 /** Warns if a pool contains the address of a node or BGP peer, or if its `troupe.dev/exclude` lists addresses outside it. */
-export function* findAddressPoolWarnings(facts: MetallbConfigResources) {
-  const uses = [...findNodeAndPeerAddressesInUse(facts)]
+export function* findAddressPoolWarnings(resources: MetallbConfigResources) {
+  const uses = [...findNodeAndPeerAddressesInUse(resources)]
   for (const { name, blocks, excluded = [], avoidBuggyIPs } of parseIpAddressPools(
-    facts.pools,
-    facts.namespaces,
+    resources.pools,
+    resources.namespaces,
     [],
   ).values()) {
     const object = { kind: "IPAddressPool", name } as const

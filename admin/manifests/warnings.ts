@@ -1,5 +1,5 @@
 import { annotationDescriptionsByKind } from "../../config/annotations.ts"
-import type { MetallbConfigResources, LabelSelector, ParsedCustomResource } from "../../config/facts.ts"
+import type { MetallbConfigResources, LabelSelector, ParsedCustomResource } from "../../config/objects.ts"
 import type { ConfigurationKind } from "../../config/validation-error.ts"
 import { matchesAnySelector } from "../../config/selector.ts"
 import { findAddressPoolWarnings } from "./pool-warnings.ts"
@@ -23,12 +23,12 @@ const selectsAllPools = ({ ipAddressPools = [], ipAddressPoolSelectors = [] }: P
  * Warns about references to missing objects (which MetalLB silently ignores), pools that nothing advertises, and unknown
  * annotations.
  */
-export function* findConfigurationWarnings(facts: MetallbConfigResources): Iterable<ConfigurationWarning> {
-  const pools = new Set(facts.pools.map(({ name }) => name))
-  const peers = new Set(facts.peers.map(({ name }) => name))
+export function* findConfigurationWarnings(resources: MetallbConfigResources): Iterable<ConfigurationWarning> {
+  const pools = new Set(resources.pools.map(({ name }) => name))
+  const peers = new Set(resources.peers.map(({ name }) => name))
   const advertisements = [
-    ...facts.l2Advertisements.map(({ name, spec }) => ({ kind: "L2Advertisement" as const, name, spec })),
-    ...facts.bgpAdvertisements.map(({ name, spec }) => ({ kind: "BGPAdvertisement" as const, name, spec })),
+    ...resources.l2Advertisements.map(({ name, spec }) => ({ kind: "L2Advertisement" as const, name, spec })),
+    ...resources.bgpAdvertisements.map(({ name, spec }) => ({ kind: "BGPAdvertisement" as const, name, spec })),
   ]
   for (const { kind, name, spec } of advertisements)
     for (const [index, pool] of (spec.ipAddressPools ?? []).entries())
@@ -36,13 +36,13 @@ export function* findConfigurationWarnings(facts: MetallbConfigResources): Itera
         const text = `there is no IPAddressPool ${pool}`
         yield { object: { kind, name }, field: `ipAddressPools[${index}]`, text }
       }
-  for (const { name, spec } of facts.bgpAdvertisements)
+  for (const { name, spec } of resources.bgpAdvertisements)
     for (const [index, peer] of (spec.peers ?? []).entries())
       if (!peers.has(peer)) {
         const text = `there is no BGPPeer ${peer}`
         yield { object: { kind: "BGPAdvertisement", name }, field: `peers[${index}]`, text }
       }
-  for (const { name, labels } of facts.pools) {
+  for (const { name, labels } of resources.pools) {
     const isAdvertised = advertisements.some(
       ({ spec }) =>
         selectsAllPools(spec) ||
@@ -54,18 +54,18 @@ export function* findConfigurationWarnings(facts: MetallbConfigResources): Itera
       yield { object: { kind: "IPAddressPool", name }, field: "", text }
     }
   }
-  if (facts.bgpAdvertisements.length > 0 && facts.peers.length === 0)
-    for (const { name } of facts.bgpAdvertisements)
+  if (resources.bgpAdvertisements.length > 0 && resources.peers.length === 0)
+    for (const { name } of resources.bgpAdvertisements)
       yield {
         object: { kind: "BGPAdvertisement", name },
         field: "",
         text: "this advertisement has no effect because there is no BGPPeer",
       }
-  yield* findAddressPoolWarnings(facts)
-  yield* findUnknownAnnotations("IPAddressPool", facts.pools)
-  yield* findUnknownAnnotations("L2Advertisement", facts.l2Advertisements)
-  yield* findUnknownAnnotations("BGPAdvertisement", facts.bgpAdvertisements)
-  yield* findUnknownAnnotations("BGPPeer", facts.peers)
+  yield* findAddressPoolWarnings(resources)
+  yield* findUnknownAnnotations("IPAddressPool", resources.pools)
+  yield* findUnknownAnnotations("L2Advertisement", resources.l2Advertisements)
+  yield* findUnknownAnnotations("BGPAdvertisement", resources.bgpAdvertisements)
+  yield* findUnknownAnnotations("BGPPeer", resources.peers)
 }
 
 /** Finds annotations that have Troupe's prefix but are not defined. */

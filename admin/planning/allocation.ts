@@ -6,7 +6,7 @@ import { parseDurationMs } from "../../common/duration.ts"
 import { decodeDetectedAddressConflicts, addressConflictProbeConfigMapName } from "../../config/address-probes.ts"
 import { parseRetainedIpsByService, retainedServiceIpsConfigMapName } from "../../config/address-records.ts"
 import { compileConfiguration, omitSpeakerOnlyConfiguration } from "../../config/compile.ts"
-import type { MetallbConfigResources, ParsedService, ServiceKey } from "../../config/facts.ts"
+import type { MetallbConfigResources, ParsedService, ServiceKey } from "../../config/objects.ts"
 import type { ValidationError } from "../../config/validation-error.ts"
 import type { ValidatedAddressPool } from "../../config/snapshot.ts"
 import { AllocationTable } from "../../decisions/allocation/allocation-table.ts"
@@ -32,7 +32,7 @@ export interface SimulatedAllocationDecision {
 
 interface SimulatedService {
   /** The Service, with the status and annotations from its latest simulated reconcile. */
-  facts: ParsedService
+  service: ParsedService
   last: AllocationDecisionWithReasons | undefined
 }
 
@@ -94,22 +94,22 @@ export class AllocationSimulator {
   }
 
   /** Adds or updates a Service in the simulation, and queues it. The next call of `settle` reconciles it. */
-  updateService(facts: ParsedService): void {
-    const { key } = facts
+  updateService(service: ParsedService): void {
+    const { key } = service
     const { loadBalancerClass } = this.#options
     const entry = this.#services.get(key)
-    this.#reservations.setKnownUses(key, findServiceAddressesNotFromPools(facts, loadBalancerClass))
+    this.#reservations.setKnownUses(key, findServiceAddressesNotFromPools(service, loadBalancerClass))
     if (
-      (facts.loadBalancerClass ?? "") !== loadBalancerClass ||
-      (entry === undefined && !needsAllocationReconcile(facts))
+      (service.loadBalancerClass ?? "") !== loadBalancerClass ||
+      (entry === undefined && !needsAllocationReconcile(service))
     ) {
       this.#services.delete(key)
       this.#reservations.retention.release(key, nowMs)
       if (this.#table.release(key)) this.#requeueWaiting()
       return
     }
-    this.#services.set(key, { facts, last: entry?.last })
-    this.#queue.add(facts)
+    this.#services.set(key, { service, last: entry?.last })
+    this.#queue.add(service)
   }
 
   /**
@@ -127,19 +127,19 @@ export class AllocationSimulator {
       this.#queue.delete(key)
       const entry = this.#services.get(key)
       if (entry === undefined) continue
-      if (expectsPools && this.#reservations.isRetainedPoolMissing(entry.facts, pools)) {
-        deferred.push(entry.facts)
+      if (expectsPools && this.#reservations.isRetainedPoolMissing(entry.service, pools)) {
+        deferred.push(entry.service)
         continue
       }
       const before = this.#table.getAssignment(key)
-      const verdict = this.#decide(entry.facts)
+      const verdict = this.#decide(entry.service)
       entry.last = verdict
-      entry.facts = applyVerdict(entry.facts, verdict)
-      this.#reservations.retention.update(entry.facts, parseServiceStatusAddresses(entry.facts), pools, nowMs)
+      entry.service = applyVerdict(entry.service, verdict)
+      this.#reservations.retention.update(entry.service, parseServiceStatusAddresses(entry.service), pools, nowMs)
       results.push({ key, verdict })
       if (hasReleasedAddressOrPort(before, this.#table.getAssignment(key))) this.#requeueWaiting()
     }
-    for (const facts of deferred) this.#queue.add(facts)
+    for (const service of deferred) this.#queue.add(service)
     return results
   }
 
@@ -162,8 +162,8 @@ export class AllocationSimulator {
   }
 
   /** Returns the Service's current state in the allocation simulation, or undefined if the controller does not manage it. */
-  facts(key: ServiceKey): ParsedService | undefined {
-    return this.#services.get(key)?.facts
+  service(key: ServiceKey): ParsedService | undefined {
+    return this.#services.get(key)?.service
   }
 
   #decide(service: ParsedService): AllocationDecisionWithReasons {
@@ -173,7 +173,7 @@ export class AllocationSimulator {
 
   #requeueWaiting(): void {
     const waiting = [...this.#services.values()].filter(({ last }) => last?.decision.isWaitingForRelease)
-    for (const { facts } of waiting.sort((a, b) => (a.facts.key < b.facts.key ? -1 : 1))) this.#queue.add(facts)
+    for (const { service } of waiting.sort((a, b) => (a.service.key < b.service.key ? -1 : 1))) this.#queue.add(service)
   }
 
   /** Switches to new pools. Keeps the existing address assignments, and queues every Service for a reconcile. */
@@ -184,19 +184,22 @@ export class AllocationSimulator {
     this.#reservations.markAllChanged()
     this.#queue.clear()
     for (const key of sortServicesByAddressCount(
-      [...this.#services].map(([key, { facts }]) => [key, { facts, last: { assignment: before.getAssignment(key) } }]),
+      [...this.#services].map(([key, { service }]) => [
+        key,
+        { service, last: { assignment: before.getAssignment(key) } },
+      ]),
     )) {
-      const facts = this.facts(key)
-      if (facts === undefined) continue
-      this.#queue.add(facts)
-      const assignment = before.getAssignment(key) ?? readAddressAssignment(facts)
-      if (assignment !== undefined && groupAddressesByPermittedPool(facts, pools, assignment.addresses).ok)
+      const service = this.service(key)
+      if (service === undefined) continue
+      this.#queue.add(service)
+      const assignment = before.getAssignment(key) ?? readAddressAssignment(service)
+      if (assignment !== undefined && groupAddressesByPermittedPool(service, pools, assignment.addresses).ok)
         this.#table.adopt(assignment)
     }
   }
 }
 
-function applyVerdict(facts: ParsedService, { decision }: AllocationDecisionWithReasons): ParsedService {
-  const desired = decision.hasChanged ? buildDesiredServiceStatus(facts, facts, decision, false) : undefined
-  return desired === undefined ? facts : applyPendingServiceStatusWrite(facts, { desired })
+function applyVerdict(service: ParsedService, { decision }: AllocationDecisionWithReasons): ParsedService {
+  const desired = decision.hasChanged ? buildDesiredServiceStatus(service, service, decision, false) : undefined
+  return desired === undefined ? service : applyPendingServiceStatusWrite(service, { desired })
 }

@@ -8,13 +8,13 @@ import {
 import { SecondaryIndex } from "../../common/collections.ts"
 import { type Ip, parseIp } from "../../protocols/ip.ts"
 import { compileConfiguration } from "../../config/compile.ts"
-import type { MetallbConfigResources, ServiceEndpoints, ParsedNode, ParsedService } from "../../config/facts.ts"
+import type { MetallbConfigResources, ServiceEndpoints, ParsedNode, ParsedService } from "../../config/objects.ts"
 import type { ValidationError } from "../../config/validation-error.ts"
 import { hasNoSelectorsOrMatchesAny } from "../../config/selector.ts"
 import type { ConfigurationSnapshot } from "../../config/snapshot.ts"
 import type { NodesAnnouncingService } from "../../diagnosis/input.ts"
 import { omitUndefined } from "../../common/omit-undefined.ts"
-import type { ParsedClusterObjects } from "../manifests/facts.ts"
+import type { ParsedClusterObjects } from "../manifests/parse-objects.ts"
 import type { StateReportedBySpeakers } from "./live-state.ts"
 import { listElectionCandidates } from "../../diagnosis/steps/unannounced/reasons.ts"
 
@@ -39,25 +39,27 @@ export interface ActiveSpeakerConfiguration extends Pick<ParsedClusterObjects, "
  * configuration from `before`. Without `before`, the invalid resources are left out.
  */
 export function compileSpeakerConfiguration(
-  facts: ParsedClusterObjects,
+  parsedObjects: ParsedClusterObjects,
   namespace: string,
   before?: ActiveSpeakerConfiguration,
 ): ActiveSpeakerConfiguration {
   const snapshots = new Map<string, ConfigurationSnapshot>()
-  const { peers, bgpAdvertisements } = facts.configuration
+  const { peers, bgpAdvertisements } = parsedObjects.configuration
   const variesByNode = [...peers, ...bgpAdvertisements].some(({ spec }) => (spec.nodeSelectors ?? []).length > 0)
-  const everywhere = compileConfiguration(facts.configuration, { namespace })
+  const everywhere = compileConfiguration(parsedObjects.configuration, { namespace })
   const validSubset =
-    everywhere.ok || before !== undefined ? undefined : compileValidSubset(facts.configuration, namespace)
-  for (const nodeName of facts.nodes.keys()) {
-    const compiled = variesByNode ? compileConfiguration(facts.configuration, { nodeName, namespace }) : everywhere
+    everywhere.ok || before !== undefined ? undefined : compileValidSubset(parsedObjects.configuration, namespace)
+  for (const nodeName of parsedObjects.nodes.keys()) {
+    const compiled = variesByNode
+      ? compileConfiguration(parsedObjects.configuration, { nodeName, namespace })
+      : everywhere
     const snapshot = compiled.ok ? compiled.value : (before?.snapshots.get(nodeName) ?? validSubset?.snapshot)
     if (snapshot !== undefined) snapshots.set(nodeName, snapshot)
   }
   return omitUndefined({
     snapshots,
-    ignoresExcludeLabel: facts.ignoresExcludeLabel,
-    listSharers: createSharerLookup(facts),
+    ignoresExcludeLabel: parsedObjects.ignoresExcludeLabel,
+    listSharers: createSharerLookup(parsedObjects),
     clusterWide: everywhere.ok ? everywhere.value : (before?.clusterWide ?? validSubset?.snapshot),
     errors: everywhere.ok ? [] : everywhere.error,
     omitted: validSubset?.without,

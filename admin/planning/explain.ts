@@ -18,11 +18,11 @@ import {
   describeBgpAndLayer2DecisionReason,
   type ServiceAnnouncementVerdict,
 } from "../../decisions/announcement/service.ts"
-import type { ParsedService, ServiceKey } from "../../config/facts.ts"
+import type { ParsedService, ServiceKey } from "../../config/objects.ts"
 import type { ValidationError } from "../../config/validation-error.ts"
 import type { ValidatedAddressPool } from "../../config/snapshot.ts"
 import { omitUndefined } from "../../common/omit-undefined.ts"
-import { type ParsedClusterObjects, parseClusterObjects } from "../manifests/facts.ts"
+import { type ParsedClusterObjects, parseClusterObjects } from "../manifests/parse-objects.ts"
 import { formatKubernetesObjectId, type KubernetesObjectMap } from "../manifests/objects.ts"
 import {
   type BgpSessionsAndAnnouncingNodes,
@@ -103,19 +103,19 @@ export function createServiceExplainer(
   objects: KubernetesObjectMap,
   options: ExplainServiceOptions,
 ): (key: ServiceKey) => ServiceIpAndAnnouncementExplanation | undefined {
-  const facts = parseClusterObjects(objects, options.installNamespace)
+  const parsedObjects = parseClusterObjects(objects, options.installNamespace)
   const allocation = new AllocationSimulator({ ...options, namespace: options.installNamespace, objects })
-  const errors = allocation.start(facts.services.values(), facts.configuration)
-  const active = compileSpeakerConfiguration(facts, options.installNamespace)
+  const errors = allocation.start(parsedObjects.services.values(), parsedObjects.configuration)
+  const active = compileSpeakerConfiguration(parsedObjects, options.installNamespace)
   const reported = readBgpSessionsAndAnnouncingNodes(objects.values())
   return (key) => {
-    const service = facts.services.get(key)
-    return service && explainOne(service, { facts, allocation, errors, active, reported }, options)
+    const service = parsedObjects.services.get(key)
+    return service && explainOne(service, { parsedObjects, allocation, errors, active, reported }, options)
   }
 }
 
 interface ExplainContext {
-  readonly facts: ParsedClusterObjects
+  readonly parsedObjects: ParsedClusterObjects
   readonly allocation: AllocationSimulator
   readonly errors: readonly ValidationError[]
   readonly active: ActiveSpeakerConfiguration
@@ -124,7 +124,7 @@ interface ExplainContext {
 
 function explainOne(
   service: ParsedService,
-  { facts, allocation, errors, active, reported }: ExplainContext,
+  { parsedObjects, allocation, errors, active, reported }: ExplainContext,
   options: ExplainServiceOptions,
 ): ServiceIpAndAnnouncementExplanation {
   const { key } = service
@@ -139,16 +139,16 @@ function explainOne(
       ...findAnnotationWarnings(service).map((text) => `warning: ${text}`),
     ],
     allocation: explainAllocation(service, allocation, options),
-    sharesWith: [...facts.services.values()]
+    sharesWith: [...parsedObjects.services.values()]
       .filter((other) => other.key !== key && other.ingress.some(({ ip }) => addresses.includes(ip)))
       .map((other) => other.key),
-    announcements: explainAnnouncements(service, facts, active, reported, options),
+    announcements: explainAnnouncements(service, parsedObjects, active, reported, options),
     notes: [
       ...errors.map(
         ({ object, text }) =>
           `the controller keeps using the last valid pool configuration because ${object.kind} ${object.name} is invalid: ${text}`,
       ),
-      ...facts.unreadable.map(
+      ...parsedObjects.unreadable.map(
         ({ id, text }) => `${formatKubernetesObjectId(id)} is ignored because it does not match its schema: ${text}`,
       ),
       ...(active.omitted === undefined || options.live !== undefined
@@ -156,7 +156,7 @@ function explainOne(
         : [
             `the speakers keep their last valid configuration, so they may announce this Service differently. \`troupe explain\` uses the current configuration and ignores these invalid objects: ${active.omitted.join(", ")}`,
           ]),
-      ...(facts.speakers === "off" ? ["no speaker Pod was found, so every node is assumed to run one"] : []),
+      ...(parsedObjects.speakers === "off" ? ["no speaker Pod was found, so every node is assumed to run one"] : []),
     ],
   })
 }
@@ -246,12 +246,12 @@ function explainPools(
 
 function explainAnnouncements(
   service: ParsedService,
-  facts: ParsedClusterObjects,
+  parsedObjects: ParsedClusterObjects,
   active: ActiveSpeakerConfiguration,
   reported: BgpSessionsAndAnnouncingNodes,
   { loadBalancerClass, live }: ExplainServiceOptions,
 ): ServiceIpAndAnnouncementExplanation["announcements"] {
-  const { nodes, speakers, endpoints } = facts
+  const { nodes, speakers, endpoints } = parsedObjects
   const { layer2, bgp, verdicts } = predictServiceAnnouncingNodes(
     service,
     endpoints.get(service.key),

@@ -1,6 +1,6 @@
 import type { SpeakerStatus } from "../../actors/announcer/messages.ts"
 import type { ServiceAnnouncementVerdict } from "../../decisions/announcement/service.ts"
-import type { ServiceKey } from "../../config/facts.ts"
+import type { ServiceKey } from "../../config/objects.ts"
 
 /** The state that running speakers report. It takes precedence over predictions from the API objects. */
 export interface StateReportedBySpeakers {

@@ -1,6 +1,6 @@
 import { describeAllocationReason } from "../../decisions/allocation/reasons.ts"
 import { allocatedFromPoolAnnotation } from "../../decisions/allocation/request.ts"
-import type { ServiceEndpoints, ParsedService, ServiceKey } from "../../config/facts.ts"
+import type { ServiceEndpoints, ParsedService, ServiceKey } from "../../config/objects.ts"
 import type { ValidationError } from "../../config/validation-error.ts"
 import type { NodesAnnouncingService } from "../../diagnosis/input.ts"
 import { type JsonObject, getObjectAt } from "../../kubernetes/client/json.ts"
@@ -8,7 +8,7 @@ import { omitUndefined } from "../../common/omit-undefined.ts"
 import { simulateKubectlApply, hasSameObjectContent } from "../manifests/apply.ts"
 import { checkMetallbResourceNamespace, validateMetallbResource } from "../manifests/check-object.ts"
 import { type ClusterIpFamilies, applyServiceDefaults, inferClusterIpFamilies } from "../manifests/complete-service.ts"
-import { type ParsedClusterObjects, parseClusterObjects } from "../manifests/facts.ts"
+import { type ParsedClusterObjects, parseClusterObjects } from "../manifests/parse-objects.ts"
 import {
   getKubernetesObjectId,
   formatKubernetesObjectId,
@@ -217,17 +217,17 @@ function applyService(
   object: JsonObject,
   installNamespace: string,
 ): void {
-  for (const facts of parseClusterObjects(new Map([[key, object]]), installNamespace).services.values()) {
-    const current = allocation.facts(facts.key)
-    if (current === undefined || facts.type !== "LoadBalancer") {
-      allocation.updateService(facts)
+  for (const service of parseClusterObjects(new Map([[key, object]]), installNamespace).services.values()) {
+    const current = allocation.service(service.key)
+    if (current === undefined || service.type !== "LoadBalancer") {
+      allocation.updateService(service)
       continue
     }
-    const { ingress, conditions = facts.conditions } = current
+    const { ingress, conditions = service.conditions } = current
     const pool = current.annotations[allocatedFromPoolAnnotation]
     const annotations =
-      pool === undefined ? facts.annotations : { ...facts.annotations, [allocatedFromPoolAnnotation]: pool }
-    allocation.updateService(omitUndefined({ ...facts, ingress, conditions, annotations }))
+      pool === undefined ? service.annotations : { ...service.annotations, [allocatedFromPoolAnnotation]: pool }
+    allocation.updateService(omitUndefined({ ...service, ingress, conditions, annotations }))
   }
 }
 
@@ -252,26 +252,27 @@ function createComparer(
   })
   const [contextBefore, contextAfter] = [toSpeakerContext(current), toSpeakerContext(planned)]
   const predict = (
-    facts: ParsedService | undefined,
+    service: ParsedService | undefined,
     endpoints: ServiceEndpoints | undefined,
     active: ActiveSpeakerConfiguration,
     at: AnnouncingNodePredictionInputs,
-  ) => (facts === undefined ? emptyNodesAnnouncingService : predictServiceAnnouncingNodes(facts, endpoints, active, at))
+  ) =>
+    service === undefined ? emptyNodesAnnouncingService : predictServiceAnnouncingNodes(service, endpoints, active, at)
   return (key) => {
     const previous = current.services.get(key)
     const written = planned.services.get(key)
-    const facts = allocation.facts(key) ?? written
+    const service = allocation.service(key) ?? written
     if (
-      ![previous, facts].some((service) => service && (service.type === "LoadBalancer" || service.ingress.length > 0))
+      ![previous, service].some((service) => service && (service.type === "LoadBalancer" || service.ingress.length > 0))
     )
       return undefined
-    if ((facts?.loadBalancerClass ?? "") !== loadBalancerClass) return undefined
+    if ((service?.loadBalancerClass ?? "") !== loadBalancerClass) return undefined
     const assumesEndpoints = previous === undefined && !planned.endpoints.has(key)
     const endpoints = assumesEndpoints ? assumeEndpointsOnAllNodes(key, planned) : planned.endpoints.get(key)
     const old: NodesAnnouncingService = predict(previous, current.endpoints.get(key), before, contextBefore)
-    const next: NodesAnnouncingService = predict(facts, endpoints, after, contextAfter)
-    const pool = facts?.annotations[allocatedFromPoolAnnotation]
-    const addresses = listAddresses(facts)
+    const next: NodesAnnouncingService = predict(service, endpoints, after, contextAfter)
+    const pool = service?.annotations[allocatedFromPoolAnnotation]
+    const addresses = listAddresses(service)
     return omitUndefined({
       service: key,
       addresses: {
@@ -343,8 +344,8 @@ function findOrderDependence(
   other.settle()
   return [...new Set([...current.services.keys(), ...other.keys()])].sort().flatMap((key) => {
     const [stepwiseAddresses, batchAddresses] = [
-      listAddresses(stepwise.facts(key)).join(", "),
-      listAddresses(other.facts(key)).join(", "),
+      listAddresses(stepwise.service(key)).join(", "),
+      listAddresses(other.service(key)).join(", "),
     ]
     if (stepwiseAddresses === batchAddresses) return []
     return [

@@ -5,7 +5,7 @@ import type {
   SplitBrainDetectionStatus,
 } from "../../actors/announcer/messages.ts"
 import { describeNodeIneligibleReason } from "../../decisions/announcement/node-eligibility.ts"
-import type { ServiceKey } from "../../config/facts.ts"
+import type { ServiceKey } from "../../config/objects.ts"
 import { listElectionCandidates } from "../../diagnosis/steps/unannounced/reasons.ts"
 import { formatTable } from "../table.ts"
 

@@ -1,6 +1,6 @@
 import { rankElectionCandidates } from "../../decisions/announcement/election.ts"
 import type { Ip } from "../../protocols/ip.ts"
-import { ip } from "../../test/support/announcer/facts.ts"
+import { ip } from "../../test/support/announcer/objects.ts"
 
 /** The address range for benchmarks (RFC 2544). */
 export const network = "198.18.0.0/15"

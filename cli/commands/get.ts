@@ -21,7 +21,7 @@ import {
   serviceCollection,
   unresponsiveNodesReportCollection,
 } from "../../kubernetes/client/collections.ts"
-import { getMetallbConfigApiCollections } from "../../kubernetes/client/facts/configuration.ts"
+import { getMetallbConfigApiCollections } from "../../kubernetes/client/parse/configuration.ts"
 import type { JsonObject } from "../../kubernetes/client/json.ts"
 import { parseIp } from "../../protocols/ip.ts"
 import { buildClusterViewModel } from "../../ui/model/build-view-model.ts"

@@ -49,7 +49,7 @@ export async function runReplayEventHistoryCommand(files: readonly string[], opt
 
 async function fetchRecordings(options: ReplayOptions) {
   return withSelectedDaemons(options, async ({ daemons, missing }) => {
-    const { responses, silent } = await fetchDaemonHistories(daemons, { subjects: [], includesFacts: true })
+    const { responses, silent } = await fetchDaemonHistories(daemons, { subjects: [], includesSnapshots: true })
     const recordings = responses.map(
       ({ history: { name, entries } }): SavedEventHistory => ({ name, entries: parseRecordedHistoryEntries(entries) }),
     )

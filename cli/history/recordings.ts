@@ -1,6 +1,6 @@
 import fs from "node:fs"
 import { type EventHistoryEntry, parseEventHistoryEntry } from "../../actors/history/entry.ts"
-import { type ClusterObjectSnapshot, isClusterObjectSnapshot } from "../../actors/history/facts.ts"
+import { type ClusterObjectSnapshot, isClusterObjectSnapshot } from "../../actors/history/snapshots.ts"
 import type { EventHistoryHttpResponse } from "../../actors/history/messages.ts"
 import { UserError } from "../../common/user-error.ts"
 import { describeSystemError } from "../../common/output.ts"

@@ -1,6 +1,6 @@
-import type { ParsedClusterObjects } from "../../admin/manifests/facts.ts"
+import type { ParsedClusterObjects } from "../../admin/manifests/parse-objects.ts"
 import { predictServiceAnnouncingNodes, compileSpeakerConfiguration } from "../../admin/planning/announcements.ts"
-import type { BGPPeerSpec } from "../../config/facts.ts"
+import type { BGPPeerSpec } from "../../config/objects.ts"
 import { excludeFromLoadBalancersLabel } from "../../decisions/announcement/node-eligibility.ts"
 import type { NodesAnnouncingService } from "../../diagnosis/input.ts"
 import { type JsonObject, getObjectAt, asString } from "../../kubernetes/client/json.ts"
@@ -13,7 +13,7 @@ import type { WorkloadToMigrate } from "./workloads.ts"
 export interface MetallbClusterToMigrate {
   readonly installed: LoadBalancerInstallation
   readonly objects: readonly JsonObject[]
-  readonly facts: ParsedClusterObjects
+  readonly parsedObjects: ParsedClusterObjects
   readonly speaker: WorkloadToMigrate
   /** True if the speakers will use the built-in BGP after the migration, so that no FRR remains. */
   readonly usesBuiltInBgp: boolean
@@ -55,26 +55,26 @@ const ignoresExcludeLabel = (settings: DaemonFlagsAndEnv): boolean =>
 
 /** Predicts which Services at least one node announces if the speakers run with the flags and environment in `settings`. */
 function predictAnnouncedServices(
-  { facts, installed }: MetallbClusterToMigrate,
+  { parsedObjects, installed }: MetallbClusterToMigrate,
   settings: DaemonFlagsAndEnv,
   ignoresLabel: boolean,
 ): ReadonlyMap<string, NodesAnnouncingService> {
   const configuration = compileSpeakerConfiguration(
-    { ...facts, ignoresExcludeLabel: ignoresLabel },
+    { ...parsedObjects, ignoresExcludeLabel: ignoresLabel },
     installed.namespace,
   )
   const speakerContext = {
-    nodes: facts.nodes,
-    speakers: facts.speakers,
+    nodes: parsedObjects.nodes,
+    speakers: parsedObjects.speakers,
     loadBalancerClass: settings.get("--lb-class") ?? "",
   }
   return new Map(
-    [...facts.services]
+    [...parsedObjects.services]
       .map(
         ([key, service]) =>
           [
             key,
-            predictServiceAnnouncingNodes(service, facts.endpoints.get(key), configuration, speakerContext),
+            predictServiceAnnouncingNodes(service, parsedObjects.endpoints.get(key), configuration, speakerContext),
           ] as const,
       )
       .filter(([, { layer2, bgp }]) => layer2 !== undefined || bgp.length > 0),
@@ -86,8 +86,8 @@ function listBehaviorChanges(
   announcedBefore: ReadonlyMap<string, NodesAnnouncingService>,
   startsExcluding: boolean,
 ): readonly BehaviorChange[] {
-  const { installed, objects, facts, usesBuiltInBgp } = input
-  const { nodes, peers, pools, bgpAdvertisements } = facts.configuration
+  const { installed, objects, parsedObjects, usesBuiltInBgp } = input
+  const { nodes, peers, pools, bgpAdvertisements } = parsedObjects.configuration
   const selectNames = <T extends { readonly name: string }>(all: readonly T[], matches: (item: T) => boolean) =>
     all.filter(matches).map(({ name }) => name)
   const selectObjectNames = (kind: string, matches: (spec: JsonObject) => boolean) =>

@@ -11,7 +11,7 @@ import {
 import { planManifestChanges } from "../../admin/planning/plan.ts"
 import { migrationImpactCategories, createMigrationFinding, type MigrationFinding } from "./finding.ts"
 import { type LoadBalancerInstallation, detectLoadBalancerInstallation } from "./installed.ts"
-import { parseClusterObjects } from "../../admin/manifests/facts.ts"
+import { parseClusterObjects } from "../../admin/manifests/parse-objects.ts"
 import { listBehaviorChangesFromMetallb } from "./behavior.ts"
 import { checkHelmUpgradeDeletions } from "./deletions.ts"
 import { findAlertRulesBrokenByMigration, checkMetricsScrapingAfterMigration } from "./monitoring.ts"
@@ -93,7 +93,7 @@ function* checkInstallation(
       `Namespace ${namespace}`,
       `Troupe's manifests install into metallb-system. Change their namespace to ${namespace}, or Troupe would run alongside MetalLB.`,
     )
-  const facts = parseClusterObjects(createKubernetesObjectMap(objects, namespace), namespace)
+  const parsedObjects = parseClusterObjects(createKubernetesObjectMap(objects, namespace), namespace)
   const serviceCount = objects.filter((object) => getObjectAt(object, "spec")["type"] === "LoadBalancer").length
   for (const workload of readWorkloadsToMigrate(objects, installed, release)) {
     yield* checkDaemonSettingChanges(workload, release)
@@ -104,7 +104,7 @@ function* checkInstallation(
       yield* listBehaviorChangesFromMetallb({
         installed,
         objects,
-        facts,
+        parsedObjects,
         speaker: workload,
         usesBuiltInBgp: kept === undefined,
       })

@@ -3,7 +3,7 @@ import { compileConfiguration } from "../../config/compile.ts"
 import { err, ok, type Result } from "../../common/result.ts"
 import { isObject, type JsonObject, asArray, getObjectAt, asString } from "../../kubernetes/client/json.ts"
 import { validateMetallbResource } from "../../admin/manifests/check-object.ts"
-import { parseClusterObjects } from "../../admin/manifests/facts.ts"
+import { parseClusterObjects } from "../../admin/manifests/parse-objects.ts"
 import {
   getKubernetesObjectId,
   formatKubernetesObjectId,

@@ -1,4 +1,4 @@
-import type { ServiceKey } from "../../config/facts.ts"
+import type { ServiceKey } from "../../config/objects.ts"
 import type { Ip } from "../../protocols/ip.ts"
 
 /** The Service that an address is retained for, and when it released the address (Unix milliseconds). */

@@ -1,4 +1,4 @@
-import type { MetallbConfigResources, ParsedService } from "../../config/facts.ts"
+import type { MetallbConfigResources, ParsedService } from "../../config/objects.ts"
 import { getPrefixBounds } from "../../protocols/ip-range.ts"
 import { type Ip, ipFromNumber, parseIp } from "../../protocols/ip.ts"
 import { parsePrefix, prefixContains } from "../../protocols/prefix.ts"

@@ -1,5 +1,5 @@
 import { err, ok, type Result } from "../../common/result.ts"
-import type { ServiceKey } from "../../config/facts.ts"
+import type { ServiceKey } from "../../config/objects.ts"
 import type { ValidatedAddressPool } from "../../config/snapshot.ts"
 import type { IpFamily, Ip } from "../../protocols/ip.ts"
 import type { ReservationsByAddress } from "./address-candidate.ts"

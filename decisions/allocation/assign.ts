@@ -1,5 +1,5 @@
 import { err, ok, type Result } from "../../common/result.ts"
-import type { ParsedService } from "../../config/facts.ts"
+import type { ParsedService } from "../../config/objects.ts"
 import type { ValidatedAddressPool } from "../../config/snapshot.ts"
 import { type IpFamily, type Ip, getIpFamily } from "../../protocols/ip.ts"
 import { type CandidateAddressForAllocation, compareIpsByAllocationPreference } from "./address-candidate.ts"

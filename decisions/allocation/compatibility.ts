@@ -1,4 +1,4 @@
-import type { ParsedService } from "../../config/facts.ts"
+import type { ParsedService } from "../../config/objects.ts"
 import { matchesAnySelector } from "../../config/selector.ts"
 import type { ValidatedAddressPool } from "../../config/snapshot.ts"
 import type { AllocationReason, AddressAllocationError } from "./reasons.ts"

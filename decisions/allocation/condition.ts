@@ -1,5 +1,5 @@
 import { apiGroup } from "../../common/api-group.ts"
-import type { ServiceCondition, ParsedService } from "../../config/facts.ts"
+import type { ServiceCondition, ParsedService } from "../../config/objects.ts"
 import { escapeControlCharacters } from "../../common/plain-text.ts"
 import type { ValidatedAddressPool } from "../../config/snapshot.ts"
 import { type IpFamily, parseIp } from "../../protocols/ip.ts"

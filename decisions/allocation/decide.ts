@@ -1,4 +1,4 @@
-import type { ParsedService } from "../../config/facts.ts"
+import type { ParsedService } from "../../config/objects.ts"
 import { quoteStringLikeGo, quoteStringListLikeGo } from "../../config/go-text.ts"
 import type { ValidatedAddressPool } from "../../config/snapshot.ts"
 import type { AllocationTable } from "./allocation-table.ts"

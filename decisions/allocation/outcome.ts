@@ -1,4 +1,4 @@
-import type { ServiceCondition, ParsedService } from "../../config/facts.ts"
+import type { ServiceCondition, ParsedService } from "../../config/objects.ts"
 import type { ValidatedAddressPool } from "../../config/snapshot.ts"
 import { parseIp, type Ip } from "../../protocols/ip.ts"
 import type { DecisionWithReasons } from "../verdict.ts"

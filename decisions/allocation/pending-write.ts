@@ -1,6 +1,6 @@
 import { isDeepStrictEqual } from "node:util"
 import { omitUndefined } from "../../common/omit-undefined.ts"
-import type { ServiceCondition, ParsedService } from "../../config/facts.ts"
+import type { ServiceCondition, ParsedService } from "../../config/objects.ts"
 import { addressAssignedConditionType, needsAddressAssignedConditionUpdate } from "./condition.ts"
 import type { AllocationDecision } from "./outcome.ts"
 import { allocatedFromPoolAnnotation } from "./request.ts"
@@ -22,36 +22,37 @@ export const getIngressIps = ({ ingress }: ParsedService): readonly string[] =>
   ingress.map(({ ip }) => ip).filter((ip) => ip !== "")
 
 /**
- * Returns true if the cached Service (`facts`) does not show the controller's status write yet. Either its resource version is
+ * Returns true if the cached Service (`service`) does not show the controller's status write yet. Either its resource version is
  * from before the write, or the write has not succeeded yet and the Service still has its old addresses.
  */
-export function isServiceStatusWritePending(pendingWrite: PendingServiceStatusWrite, facts: ParsedService): boolean {
-  if (pendingWrite.uid !== facts.uid) return false
-  if (pendingWrite.basedOn.includes(facts.resourceVersion)) return true
+export function isServiceStatusWritePending(pendingWrite: PendingServiceStatusWrite, service: ParsedService): boolean {
+  if (pendingWrite.uid !== service.uid) return false
+  if (pendingWrite.basedOn.includes(service.resourceVersion)) return true
   return (
-    !pendingWrite.isWritten && pendingWrite.baseIngresses.some((base) => isDeepStrictEqual(getIngressIps(facts), base))
+    !pendingWrite.isWritten &&
+    pendingWrite.baseIngresses.some((base) => isDeepStrictEqual(getIngressIps(service), base))
   )
 }
 
 /** Returns the Service as it will be once the controller's pending status write has been applied. */
 export function applyPendingServiceStatusWrite(
-  facts: ParsedService,
+  service: ParsedService,
   { desired }: Pick<PendingServiceStatusWrite, "desired">,
 ): ParsedService {
-  const conditions = omitUndefined<Record<string, ServiceCondition>>({ ...facts.conditions, ...desired.conditions })
+  const conditions = omitUndefined<Record<string, ServiceCondition>>({ ...service.conditions, ...desired.conditions })
   return omitUndefined({
-    ...facts,
+    ...service,
     conditions: Object.keys(conditions).length > 0 ? conditions : undefined,
     ingress: desired.ingress.map((ip) => ({ ip })),
-    annotations: omitUndefined<Record<string, string>>({ ...facts.annotations, ...desired.annotations }),
+    annotations: omitUndefined<Record<string, string>>({ ...service.annotations, ...desired.annotations }),
   })
 }
 
 /** Returns true if the Service's `resourceVersion` is known to predate the controller's pending write to its status. */
 export const isServiceOlderThanPendingStatusWrite = (
   pendingWrite: PendingServiceStatusWrite | undefined,
-  facts: ParsedService,
-): boolean => pendingWrite?.basedOn.includes(facts.resourceVersion) === true
+  service: ParsedService,
+): boolean => pendingWrite?.basedOn.includes(service.resourceVersion) === true
 
 /**
  * Returns the status to write to a Service after an allocation, or undefined if no write is needed. `observed` is the Service as

@@ -1,4 +1,4 @@
-import type { ServiceKey } from "../../config/facts.ts"
+import type { ServiceKey } from "../../config/objects.ts"
 import type { ValidatedAddressPool } from "../../config/snapshot.ts"
 import { type IpFamily, getIpFamily, type Ip, ipFromNumber, ipToNumber } from "../../protocols/ip.ts"
 import { err, ok, type Result } from "../../common/result.ts"

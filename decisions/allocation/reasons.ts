@@ -1,4 +1,4 @@
-import type { ServiceKey } from "../../config/facts.ts"
+import type { ServiceKey } from "../../config/objects.ts"
 import { quoteStringLikeGo, quoteStringListLikeGo } from "../../config/go-text.ts"
 import { formatKubectlSelector } from "../../config/selector.ts"
 import type { PoolServiceAllocationPolicy } from "../../config/snapshot.ts"

@@ -1,4 +1,4 @@
-import type { ParsedService, ServiceKey } from "../../config/facts.ts"
+import type { ParsedService, ServiceKey } from "../../config/objects.ts"
 import { getValidRequestedAddresses } from "./request.ts"
 import type { TableOfIpsRetainedForServices } from "./retention-table.ts"
 

@@ -1,4 +1,4 @@
-import type { ParsedService } from "../../config/facts.ts"
+import type { ParsedService } from "../../config/objects.ts"
 import { type Ip, parseIp } from "../../protocols/ip.ts"
 import { err, ok, type Result } from "../../common/result.ts"
 import { prefersDualStack, getIpFamilyOrDualStack } from "./families.ts"

@@ -1,7 +1,7 @@
 import { isDeepStrictEqual } from "node:util"
 import { setOrDelete } from "../../common/collections.ts"
 import { omitUndefined } from "../../common/omit-undefined.ts"
-import type { ParsedService, ServiceKey } from "../../config/facts.ts"
+import type { ParsedService, ServiceKey } from "../../config/objects.ts"
 import type { ValidatedAddressPool } from "../../config/snapshot.ts"
 import type { Ip } from "../../protocols/ip.ts"
 import type { AddressConflictProbeResult, AddressReservation, ReservationsByAddress } from "./address-candidate.ts"

@@ -6,7 +6,7 @@ import {
   formatIpsRetainedForService,
   maxRetainedServiceIpsConfigMapBytes,
 } from "../../config/address-records.ts"
-import type { ParsedService, ServiceKey } from "../../config/facts.ts"
+import type { ParsedService, ServiceKey } from "../../config/objects.ts"
 import type { ValidatedAddressPool } from "../../config/snapshot.ts"
 import type { Ip } from "../../protocols/ip.ts"
 import type { FormerOwnerOfRetainedAddress } from "./address-candidate.ts"

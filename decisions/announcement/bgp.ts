@@ -1,5 +1,5 @@
 import { omitUndefined } from "../../common/omit-undefined.ts"
-import type { EndpointSliceEntry, ServiceEndpoints, ParsedService } from "../../config/facts.ts"
+import type { EndpointSliceEntry, ServiceEndpoints, ParsedService } from "../../config/objects.ts"
 import { hasNoSelectorsOrMatchesAny } from "../../config/selector.ts"
 import type { BGPAdvertisement, ValidatedAddressPool } from "../../config/snapshot.ts"
 import { getIpFamily, type Ip } from "../../protocols/ip.ts"

@@ -1,4 +1,4 @@
-import type { ServiceEndpoints, ParsedService, ServiceKey } from "../../config/facts.ts"
+import type { ServiceEndpoints, ParsedService, ServiceKey } from "../../config/objects.ts"
 import { hasNoSelectorsOrMatchesAny } from "../../config/selector.ts"
 import type { L2Advertisement } from "../../config/snapshot.ts"
 import type { Ip } from "../../protocols/ip.ts"

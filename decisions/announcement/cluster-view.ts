@@ -1,5 +1,5 @@
 import type { DownInterfacesAndUnreachableSubnets } from "../../cluster/node-meta.ts"
-import type { ParsedNode } from "../../config/facts.ts"
+import type { ParsedNode } from "../../config/objects.ts"
 import type { ConfigurationSnapshot } from "../../config/snapshot.ts"
 import type { Layer2ElectionPolicyInputs } from "./policies.ts"
 

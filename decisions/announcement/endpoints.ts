@@ -1,4 +1,4 @@
-import type { EndpointSliceEntry, ServiceEndpoints, ParsedService } from "../../config/facts.ts"
+import type { EndpointSliceEntry, ServiceEndpoints, ParsedService } from "../../config/objects.ts"
 
 /**
  * Returns true if an endpoint is ready or serving. With `publishNotReadyAddresses`, an endpoint can be ready without being

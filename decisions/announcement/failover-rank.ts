@@ -1,5 +1,5 @@
 import { omitUndefined } from "../../common/omit-undefined.ts"
-import type { ServiceEndpoints, ParsedService } from "../../config/facts.ts"
+import type { ServiceEndpoints, ParsedService } from "../../config/objects.ts"
 import type { L2Advertisement } from "../../config/snapshot.ts"
 import type { Ip } from "../../protocols/ip.ts"
 import {

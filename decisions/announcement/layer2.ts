@@ -1,4 +1,4 @@
-import type { ServiceEndpoints, ParsedService } from "../../config/facts.ts"
+import type { ServiceEndpoints, ParsedService } from "../../config/objects.ts"
 import type { L2Advertisement } from "../../config/snapshot.ts"
 import type { Ip } from "../../protocols/ip.ts"
 import type { DecisionWithReasons } from "../verdict.ts"

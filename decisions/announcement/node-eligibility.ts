@@ -1,5 +1,5 @@
 import { apiGroup } from "../../common/api-group.ts"
-import type { ParsedNode } from "../../config/facts.ts"
+import type { ParsedNode } from "../../config/objects.ts"
 import type { SpeakerClusterView } from "./cluster-view.ts"
 import type { WithdrawalReason } from "./withdrawal.ts"
 
@@ -24,27 +24,27 @@ type NodesView = Pick<SpeakerClusterView, "nodes" | "nodeName" | "ignoreExcludeL
 
 /** Returns the reason why a node may not announce any Service, or undefined. An unknown Node is eligible. */
 export function findNodeIneligibleReason(view: NodesView, node: string): ReasonNodeCannotAnnounce | undefined {
-  const facts = view.nodes.get(node)
-  if (facts?.networkUnavailable === true) return "network-unavailable"
+  const parsedNode = view.nodes.get(node)
+  if (parsedNode?.networkUnavailable === true) return "network-unavailable"
   if (
     !view.ignoreExcludeLoadBalancer &&
-    facts !== undefined &&
-    Object.hasOwn(facts.labels, excludeFromLoadBalancersLabel)
+    parsedNode !== undefined &&
+    Object.hasOwn(parsedNode.labels, excludeFromLoadBalancersLabel)
   )
     return "exclude-label"
-  if (isTainted(facts, outOfServiceTaint)) return "out-of-service"
+  if (isTainted(parsedNode, outOfServiceTaint)) return "out-of-service"
   if (view.leaving === true && node === view.nodeName) return "leaving"
-  if (isTainted(facts, drainTaint)) return "drain-taint"
+  if (isTainted(parsedNode, drainTaint)) return "drain-taint"
   if (view.drained?.has(node) === true) return "drain-command"
   return undefined
 }
 
-const isTainted = (facts: ParsedNode | undefined, taint: string): boolean =>
-  facts?.taints?.some(({ key }) => key === taint) === true
+const isTainted = (node: ParsedNode | undefined, taint: string): boolean =>
+  node?.taints?.some(({ key }) => key === taint) === true
 
 /** Returns true if the node has the drain or out-of-service taint. MetalLB ignores both. */
-export const hasDrainingTaint = (facts: ParsedNode): boolean =>
-  isTainted(facts, outOfServiceTaint) || isTainted(facts, drainTaint)
+export const hasDrainingTaint = (node: ParsedNode): boolean =>
+  isTainted(node, outOfServiceTaint) || isTainted(node, drainTaint)
 
 /** Returns true if MetalLB has no such reason for ineligibility, so that its speakers would still elect the node. */
 export const wouldMetallbStillElectNode = (reason: ReasonNodeCannotAnnounce): boolean =>

@@ -52,7 +52,7 @@ export type NodeSubnetMismatch =
 export interface ServiceLayer2ElectionPolicies {
   readonly isSticky: boolean
   readonly isSpread: boolean
-  readonly facts: Layer2ElectionPolicyInputs & { readonly kind: "on" }
+  readonly inputs: Layer2ElectionPolicyInputs & { readonly kind: "on" }
 }
 
 /**
@@ -61,16 +61,16 @@ export interface ServiceLayer2ElectionPolicies {
  */
 export function resolveLayer2ElectionPolicies(
   advertisements: readonly L2Advertisement[],
-  facts: Layer2ElectionPolicyInputs | undefined,
+  inputs: Layer2ElectionPolicyInputs | undefined,
 ): {
   readonly policies: ServiceLayer2ElectionPolicies | undefined
   readonly reasons: readonly EffectOfPolicyOnLayer2Election[]
 } {
   const named = [...new Set(advertisements.flatMap(({ election }) => election ?? []))].sort()
   if (named.length === 0) return { policies: undefined, reasons: [] }
-  if (facts === undefined) return { policies: undefined, reasons: [{ rule: "policies-unknown", policies: named }] }
-  if (facts.kind === "off") {
-    return { policies: undefined, reasons: [{ rule: "policies-off", policies: named, reason: facts.reason }] }
+  if (inputs === undefined) return { policies: undefined, reasons: [{ rule: "policies-unknown", policies: named }] }
+  if (inputs.kind === "off") {
+    return { policies: undefined, reasons: [{ rule: "policies-off", policies: named, reason: inputs.reason }] }
   }
   const reasons: EffectOfPolicyOnLayer2Election[] = []
   const isSetByAll = (policy: Layer2ElectionPolicy): boolean => {
@@ -80,7 +80,7 @@ export function resolveLayer2ElectionPolicies(
     reasons.push({ rule: "policy-not-shared", policy, advertisements: without.map(({ name }) => name) })
     return false
   }
-  return { policies: { isSticky: isSetByAll("sticky"), isSpread: isSetByAll("spread"), facts }, reasons }
+  return { policies: { isSticky: isSetByAll("sticky"), isSpread: isSetByAll("spread"), inputs }, reasons }
 }
 
 /**
@@ -92,9 +92,9 @@ export function getElectionPolicyRankingCriteria(
   policies: ServiceLayer2ElectionPolicies | undefined,
 ): ElectionPolicyRankingCriteria {
   if (policies === undefined) return {}
-  const { facts } = policies
-  const claims = policies.isSticky ? facts.claims.get(hashIpAddress(ip)) : undefined
-  const spread = policies.isSpread ? facts.spread.orders.get(ip) : undefined
+  const { inputs } = policies
+  const claims = policies.isSticky ? inputs.claims.get(hashIpAddress(ip)) : undefined
+  const spread = policies.isSpread ? inputs.spread.orders.get(ip) : undefined
   return omitUndefined({ claims, spread })
 }
 
@@ -108,7 +108,7 @@ export function explainLeaderChoiceByElectionPolicy(
   const { node, claim, place } = leader
   if (claim !== undefined) return [{ rule: "kept", ip, node, epoch: claim }]
   if (place === undefined) return []
-  const { shares, orders } = policies.facts.spread
+  const { shares, orders } = policies.inputs.spread
   return [{ rule: "spread", ip, node, has: shares.get(node) ?? 0, of: orders.size }]
 }
 
@@ -120,7 +120,7 @@ export function findNodeSubnetMismatch(
   policies: ServiceLayer2ElectionPolicies | undefined,
 ): NodeSubnetMismatch | undefined {
   if (policies === undefined || election?.includes("subnet-aware") !== true) return undefined
-  const subnets = policies.facts.subnets.get(node)
+  const subnets = policies.inputs.subnets.get(node)
   if (subnets === undefined) return { kind: "subnets-unknown" }
   // The node's gossip metadata omits some of its subnets. One of them may contain the address, so the node can still be elected.
   if (subnets.isTruncated) return undefined

@@ -1,4 +1,4 @@
-import type { ServiceEndpoints, ParsedService, ServiceKey } from "../../config/facts.ts"
+import type { ServiceEndpoints, ParsedService, ServiceKey } from "../../config/objects.ts"
 import type { Ip } from "../../protocols/ip.ts"
 import {
   selectL2AdvertisementsForService,

@@ -1,5 +1,5 @@
 import { omitUndefined } from "../../common/omit-undefined.ts"
-import type { ServiceEndpoints, ParsedService } from "../../config/facts.ts"
+import type { ServiceEndpoints, ParsedService } from "../../config/objects.ts"
 import {
   selectL2AdvertisementsForService,
   type Layer2ElectionContext,

@@ -35,7 +35,7 @@ export function findAnnouncementInputChanges(
   before: SpeakerClusterView,
   after: SpeakerClusterView,
 ): AnnouncementInputChanges | "all" | undefined {
-  if (!isDeepStrictEqual(getClusterWideFacts(before), getClusterWideFacts(after))) return "all"
+  if (!isDeepStrictEqual(getClusterWideInputs(before), getClusterWideInputs(after))) return "all"
   const [readBefore, readAfter] = [createNodeReader(before), createNodeReader(after)]
   const nodes: string[] = []
   const promoted: string[] = []
@@ -43,12 +43,12 @@ export function findAnnouncementInputChanges(
     const isOwn = node === after.nodeName
     if (!isOwn && !doesNodeHaveSpeaker(node, before) && !doesNodeHaveSpeaker(node, after)) continue
     const [old, now] = [readBefore(node), readAfter(node)]
-    const hasSameFacts = old.facts === now.facts
-    if (hasSameFacts && old.isAlive === now.isAlive && old.ineligibleReason === now.ineligibleReason) continue
+    const hasSameInputs = old.inputs === now.inputs
+    if (hasSameInputs && old.isAlive === now.isAlive && old.ineligibleReason === now.ineligibleReason) continue
     // Re-evaluate all Services if this node changed, if many nodes changed, or if any node has a link down. Elections exclude a
     // node with a link down only while another node's link is up, so a change to one node can then affect other nodes.
     if (isOwn || after.downLinks !== undefined || nodes.push(node) > maxChangedNodes) return "all"
-    if (!hasSameFacts || !old.isAlive || old.ineligibleReason !== undefined) promoted.push(node)
+    if (!hasSameInputs || !old.isAlive || old.ineligibleReason !== undefined) promoted.push(node)
   }
   const addressTags = findChangedAddresses(before, after)
   return nodes.length === 0 && addressTags.size === 0 ? undefined : { nodes, promoted, addressTags }
@@ -84,7 +84,7 @@ const listNodes = ({ nodes, speakers, speakerNodes = new Set() }: SpeakerCluster
 ]
 
 /** Returns the cluster-wide part of a `SpeakerClusterView`, without the data about individual nodes and addresses. */
-const getClusterWideFacts = (view: SpeakerClusterView) => ({
+const getClusterWideInputs = (view: SpeakerClusterView) => ({
   ...view,
   nodes: undefined,
   drained: view.drained?.has(view.nodeName) === true,
@@ -107,7 +107,7 @@ function createNodeReader(view: SpeakerClusterView) {
   return (node: string) => ({
     isAlive: typeof speakers === "string" || speakers.has(node),
     ineligibleReason: findNodeIneligibleReason(view, node),
-    facts: [
+    inputs: [
       nodes.has(node),
       doesNodeHaveSpeaker(node, view),
       nodesWithoutPeer?.has(node) === true,

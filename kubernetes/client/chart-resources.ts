@@ -1,12 +1,12 @@
 import { apiGroup } from "../../common/api-group.ts"
 import { err, ok, type Result } from "../../common/result.ts"
 import { compileConfiguration } from "../../config/compile.ts"
-import type { MetallbConfigResources } from "../../config/facts.ts"
+import type { MetallbConfigResources } from "../../config/objects.ts"
 import type { ConfigurationKind } from "../../config/validation-error.ts"
 import type { ApiRequest, ApiServerClient } from "./cluster.ts"
 import { type ApiResourceCollection, secretCollection, withNameFieldSelector } from "./collections.ts"
-import { getMetallbConfigApiCollections } from "./facts/configuration.ts"
-import { parseConfigurationResource } from "./facts/resource.ts"
+import { getMetallbConfigApiCollections } from "./parse/configuration.ts"
+import { parseConfigurationResource } from "./parse/resource.ts"
 import type { ApiFailure } from "./failure.ts"
 import { type Informer, startInformer } from "./informer.ts"
 import { type JsonObject, getObjectAt, parseJson, asString, getListItems } from "./json.ts"
@@ -180,9 +180,9 @@ export class HelmValuesToResourcesReconciler {
       list,
       [...foreign, ...desired].flatMap(([id, { collection, object }]) => {
         if (collection.kind !== kind) return []
-        const facts = parseConfigurationResource(object, kind)
-        if (!facts.ok && desired.has(id)) errors.push(...facts.error.map(({ message }) => `${id}: ${message}`))
-        return facts.ok ? [facts.value] : []
+        const parsed = parseConfigurationResource(object, kind)
+        if (!parsed.ok && desired.has(id)) errors.push(...parsed.error.map(({ message }) => `${id}: ${message}`))
+        return parsed.ok ? [parsed.value] : []
       }),
     ])
     const compiled = compileConfiguration({

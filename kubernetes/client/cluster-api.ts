@@ -20,16 +20,16 @@ import {
 import { createConfigurationStateWriter } from "./configuration-state.ts"
 import { getObjectCacheKey } from "./object-cache.ts"
 import { type KubernetesEventCountsByOutcome, createEventRecorder } from "./events.ts"
-import { parseKubernetesNamespace, parseKubernetesNode, getSpeakerPodNameAndIp } from "./facts/cluster.ts"
+import { parseKubernetesNamespace, parseKubernetesNode, getSpeakerPodNameAndIp } from "./parse/cluster.ts"
 import {
   getMetallbConfigApiCollections,
   collectMetallbConfigResources,
   createCustomResourceParser,
   type ConfigurationInformers,
-} from "./facts/configuration.ts"
-import { parseEndpointSlice } from "./facts/endpoints.ts"
-import { createPasswordSecretParser } from "./facts/secret.ts"
-import { parseKubernetesService } from "./facts/service.ts"
+} from "./parse/configuration.ts"
+import { parseEndpointSlice } from "./parse/endpoints.ts"
+import { createPasswordSecretParser } from "./parse/secret.ts"
+import { parseKubernetesService } from "./parse/service.ts"
 import { watchBgpExtrasConfigMap } from "./extras.ts"
 import { createFrrK8sBackend } from "./frr-k8s.ts"
 import { type Informer, type InformerOptions, startInformer } from "./informer.ts"
@@ -147,25 +147,28 @@ export function createKubernetesWatchAndWriteApi(
       // A speaker adds only LoadBalancer Services to its cache. It keeps a cached Service whose type changes later, so that the
       // change is not mistaken for a deletion.
       if (isSpeaker && !isLoadBalancer && previous === undefined) return undefined
-      const facts = parseKubernetesService(object)
+      const service = parseKubernetesService(object)
       const isWritten =
         !isSpeaker &&
         (isLoadBalancer || "conditions" in getObjectAt(object, "status") || previous?.object !== undefined)
       const publishNotReadyAddresses = getObjectAt(object, "spec")["publishNotReadyAddresses"] === true
-      return { object: isWritten ? object : undefined, facts, publishNotReadyAddresses }
+      return { object: isWritten ? object : undefined, service, publishNotReadyAddresses }
     })
     started.service = serviceInformer
     serviceInformer.listen({ changed: (key, service) => writer.observe(key, service?.object) })
-    return createInformerObjectChangeFeed(serviceInformer, (key, service) => (on) => on.service?.(key, service?.facts))
+    return createInformerObjectChangeFeed(
+      serviceInformer,
+      (key, service) => (on) => on.service?.(key, service?.service),
+    )
   }
 
   const startEndpointsTopic = () =>
     createEndpointsChangeFeed(
       addInformer(endpointSliceCollection, (object) => {
-        const facts = parseEndpointSlice(object)
-        if (facts === undefined)
+        const service = parseEndpointSlice(object)
+        if (service === undefined)
           log.error(`EndpointSlice ${getObjectCacheKey(object)} has no label kubernetes.io/service-name and is ignored`)
-        return facts
+        return service
       }),
       isSpeaker ? started.service : undefined,
     )
@@ -199,8 +202,8 @@ export function createKubernetesWatchAndWriteApi(
     return createDebouncedInformerSnapshotFeed(
       [...Object.values(resources), ...others],
       () => {
-        const facts = collectMetallbConfigResources(resources, getNodeInformer(), getNamespaceInformer(), secrets)
-        return (on) => on.configuration?.(facts)
+        const service = collectMetallbConfigResources(resources, getNodeInformer(), getNamespaceInformer(), secrets)
+        return (on) => on.configuration?.(service)
       },
       time,
     )

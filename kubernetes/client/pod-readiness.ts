@@ -1,5 +1,5 @@
 import { matchesLabelSelector } from "../../config/selector.ts"
-import type { ParsedService } from "../../config/facts.ts"
+import type { ParsedService } from "../../config/objects.ts"
 import type { ApiServerClient } from "./cluster.ts"
 import { setEndpointReadiness } from "./endpoint-readiness.ts"
 import { isNotFound } from "./failure.ts"
@@ -20,7 +20,7 @@ const headStartMs = 250
 
 /** The fields of a Service that are needed to remove the Pods of a dead node from its endpoints. */
 export interface ServiceWithPublishNotReadyFlag {
-  readonly facts: ParsedService
+  readonly service: ParsedService
   readonly publishNotReadyAddresses: boolean
 }
 
@@ -49,7 +49,7 @@ export function createPodReadinessWriter(
     const pods = getListItems(listed.value)
     // Change the readiness of the Pods behind LoadBalancer Services before that of the other Pods. kube-proxy applies the first
     // endpoint change at once, but delays further changes by a second.
-    const known = [...services().values()].map(({ facts }) => facts)
+    const known = [...services().values()].map(({ service }) => service)
     const { urgent = [], others = [] } = Object.groupBy(pods, (pod) =>
       isBehindLoadBalancer(pod, known) ? "urgent" : "others",
     )

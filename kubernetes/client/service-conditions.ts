@@ -1,6 +1,6 @@
 import { isDeepStrictEqual } from "node:util"
 import type { DesiredServiceConditions, ServiceStatusWriteResult } from "../../config/cluster-api.ts"
-import type { ServiceCondition } from "../../config/facts.ts"
+import type { ServiceCondition } from "../../config/objects.ts"
 import { omitUndefined } from "../../common/omit-undefined.ts"
 import { getObjectAt, asObjectArray } from "./json.ts"
 import type { ApiClientLogger } from "./log.ts"

@@ -1,5 +1,5 @@
 import type { DesiredL2OrBgpStatusObjects } from "../../config/cluster-api.ts"
-import type { ServiceKey } from "../../config/facts.ts"
+import type { ServiceKey } from "../../config/objects.ts"
 import { type JsonObject, asArray, getObjectAt, asStringMap, asString, asStringArray, asObjectArray } from "./json.ts"
 import { replacePodOwnerReference, type OwnerReference, getUid, getResourceVersion } from "./metadata.ts"
 

@@ -1,5 +1,5 @@
 import type { DesiredL2OrBgpStatusObjects } from "../../config/cluster-api.ts"
-import type { ServiceKey } from "../../config/facts.ts"
+import type { ServiceKey } from "../../config/objects.ts"
 import { omitUndefined } from "../../common/omit-undefined.ts"
 import { ok, type Result } from "../../common/result.ts"
 import type { ApiRequest } from "./cluster.ts"

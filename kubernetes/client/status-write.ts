@@ -1,5 +1,5 @@
 import type { ServiceStatusUpdateRequest, ServiceStatusWriteResult } from "../../config/cluster-api.ts"
-import type { ServiceCondition, ServiceKey } from "../../config/facts.ts"
+import type { ServiceCondition, ServiceKey } from "../../config/objects.ts"
 import { omitUndefined } from "../../common/omit-undefined.ts"
 import { parseIp } from "../../protocols/ip.ts"
 import type { ApiServerClient } from "./cluster.ts"

@@ -1,6 +1,6 @@
 import type { ClusterWatchHandlers } from "../../config/cluster-api.ts"
-import type { ServiceKey } from "../../config/facts.ts"
-import type { ParsedEndpointSlice } from "./facts/endpoints.ts"
+import type { ServiceKey } from "../../config/objects.ts"
+import type { ParsedEndpointSlice } from "./parse/endpoints.ts"
 import type { InformerConnectionState, Informer } from "./informer.ts"
 import type { ApiClientClock } from "./time.ts"
 
@@ -105,9 +105,9 @@ export function createEndpointsChangeFeed(
     },
   })
   informer.listen({
-    changed(slice, facts) {
+    changed(slice, parsed) {
       if (dirty.size === 0) queueMicrotask(flush)
-      indexSlice(slice, facts?.service)
+      indexSlice(slice, parsed?.service)
     },
     listed() {
       flush()

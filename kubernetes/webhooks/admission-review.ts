@@ -1,6 +1,6 @@
 import { omitUndefined } from "../../common/omit-undefined.ts"
 import { err, ok, type Result } from "../../common/result.ts"
-import { parseConfigurationResource } from "../client/facts/resource.ts"
+import { parseConfigurationResource } from "../client/parse/resource.ts"
 import { isObject, type JsonObject, getObjectAt, asString } from "../client/json.ts"
 import type { AdmissionDecision, WebhookValidationRequest } from "./review.ts"
 import type { AdmissionOperation, ValidatingWebhookRule } from "./rules.ts"
@@ -41,14 +41,14 @@ export function readWebhookValidationRequest(
     return err(`request.${field} is not a valid ${kind} of ${apiVersion}`)
   const read = parseConfigurationResource(object, kind)
   // Allow deleting an object that violates the schema. Only the object's name is needed to validate a deletion.
-  const facts = read.ok ? read.value : { name: read.name, labels: {}, spec: {} }
+  const parsed = read.ok ? read.value : { name: read.name, labels: {}, spec: {} }
   if (!read.ok && operation !== "DELETE") {
     const errors = read.error.slice(0, 10).map(({ message }) => message)
     return err(`${kind} ${read.name}: ${errors.join("; ")}`)
   }
   const namespace = asString(getObjectAt(object, "metadata")["namespace"]) || asString(request["namespace"])
-  const name = facts.name || asString(request["name"])
-  return ok({ kind, operation: operation as AdmissionOperation, namespace, object: { ...facts, name } })
+  const name = parsed.name || asString(request["name"])
+  return ok({ kind, operation: operation as AdmissionOperation, namespace, object: { ...parsed, name } })
 }
 
 /** Builds the AdmissionReview that allows or denies a request. */

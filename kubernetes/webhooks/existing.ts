@@ -1,11 +1,11 @@
-import type { MetallbConfigResources, ParsedCustomResource } from "../../config/facts.ts"
+import type { MetallbConfigResources, ParsedCustomResource } from "../../config/objects.ts"
 import type { ConfigurationKind } from "../../config/validation-error.ts"
 import { err, ok, type Result } from "../../common/result.ts"
 import type { ApiServerClient } from "../client/cluster.ts"
 import { type ApiResourceCollection, nodeCollection } from "../client/collections.ts"
-import { parseKubernetesNode } from "../client/facts/cluster.ts"
-import { getMetallbConfigApiCollections } from "../client/facts/configuration.ts"
-import { parseConfigurationResource } from "../client/facts/resource.ts"
+import { parseKubernetesNode } from "../client/parse/cluster.ts"
+import { getMetallbConfigApiCollections } from "../client/parse/configuration.ts"
+import { parseConfigurationResource } from "../client/parse/resource.ts"
 import { type JsonObject, getObjectAt, asString, getListItems } from "../client/json.ts"
 import type { ResourceKindNeededForAdmission } from "./review.ts"
 
@@ -31,7 +31,7 @@ export async function listExistingConfiguration(
     if (listed === undefined) continue
     if (!listed.ok) return err(formatListError(name, needed, collections[name].kind, listed.error))
     found[name] =
-      name === "nodes" ? listed.value.map(parseKubernetesNode) : toValidFacts(listed.value, collections[name])
+      name === "nodes" ? listed.value.map(parseKubernetesNode) : parseValidResources(listed.value, collections[name])
   }
   // The cast is safe, because each spec was validated against the schema of its kind.
   return ok(found as Partial<MetallbConfigResources>)
@@ -47,13 +47,13 @@ function formatListError(
   return `${inner}\nfailed to get existing ${name === "l2Advertisements" ? "v1beta1.L2Advertisement" : kind} objects`
 }
 
-function toValidFacts(
+function parseValidResources(
   objects: readonly JsonObject[],
   { kind }: ApiResourceCollection<ConfigurationKind>,
 ): readonly ParsedCustomResource[] {
   return objects.flatMap((object) => {
-    const facts = parseConfigurationResource(object, kind)
-    return facts.ok ? [facts.value] : []
+    const parsed = parseConfigurationResource(object, kind)
+    return parsed.ok ? [parsed.value] : []
   })
 }
 

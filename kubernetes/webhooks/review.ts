@@ -4,7 +4,7 @@ import type {
   BGPPeerSpec,
   MetallbConfigResources,
   ParsedCustomResource,
-} from "../../config/facts.ts"
+} from "../../config/objects.ts"
 import type { ConfigurationKind } from "../../config/validation-error.ts"
 import { type BgpMode, findBgpModeWarnings } from "../../config/modes.ts"
 import { omitUndefined } from "../../common/omit-undefined.ts"
@@ -75,21 +75,21 @@ export function validateAdmissionRequest(
   }
   const [own] = listsByKind[kind]
   const others = (existing[own] ?? []).filter(({ name }) => name !== object.name)
-  const facts: MetallbConfigResources = { ...emptyFacts, ...existing, [own]: [...others, object] }
-  const compiled = compileConfiguration(withoutForwardReferences(facts), { namespace: installNamespace, mode })
+  const resources: MetallbConfigResources = { ...emptyResources, ...existing, [own]: [...others, object] }
+  const compiled = compileConfiguration(withoutForwardReferences(resources), { namespace: installNamespace, mode })
   if (!compiled.ok) {
     const texts = compiled.error.slice(0, maxErrorsShown).map(({ text }) => text)
     const more = compiled.error.length - texts.length
     return deny([...texts, ...(more > 0 ? [`… and ${more} more`] : [])].join("\n"))
   }
   const isDeprecated = kind === "BGPPeer" && operation === "CREATE" && object.spec["disableMP"] === true
-  const notes = findBgpModeWarnings(mode, facts).filter(
+  const notes = findBgpModeWarnings(mode, resources).filter(
     (note) => note.object.kind === kind && [note.object.name, note.other].includes(object.name),
   )
   return { decision: "allowed", warnings: [...(isDeprecated ? [deprecated] : []), ...notes.map(({ text }) => text)] }
 }
 
-const emptyFacts: MetallbConfigResources = {
+const emptyResources: MetallbConfigResources = {
   pools: [],
   l2Advertisements: [],
   bgpAdvertisements: [],
@@ -103,14 +103,14 @@ const emptyFacts: MetallbConfigResources = {
  * Returns the configuration without its references to BFD profiles, Secrets and community aliases. The webhook does not check
  * these references, because the user may create the referenced objects later.
  */
-function withoutForwardReferences(facts: MetallbConfigResources): MetallbConfigResources {
+function withoutForwardReferences(resources: MetallbConfigResources): MetallbConfigResources {
   return {
-    ...facts,
-    peers: facts.peers.map((peer): ParsedCustomResource<BGPPeerSpec> => {
+    ...resources,
+    peers: resources.peers.map((peer): ParsedCustomResource<BGPPeerSpec> => {
       const { bfdProfile: _, passwordSecret: __, ...spec } = peer.spec
       return { ...peer, spec }
     }),
-    bgpAdvertisements: facts.bgpAdvertisements.map((advertisement): ParsedCustomResource<BGPAdvertisementSpec> => {
+    bgpAdvertisements: resources.bgpAdvertisements.map((advertisement): ParsedCustomResource<BGPAdvertisementSpec> => {
       const communities = advertisement.spec.communities?.filter((text) => text.includes(":"))
       return { ...advertisement, spec: omitUndefined({ ...advertisement.spec, communities }) }
     }),

@@ -1,9 +1,9 @@
 import fc from "fast-check"
-import type { ParsedService } from "../../config/facts.ts"
+import type { ParsedService } from "../../config/objects.ts"
 import { compileConfiguration } from "../../config/compile.ts"
 import { omitUndefined } from "../../common/omit-undefined.ts"
 import { nothing } from "./configuration.ts"
-import { type PoolSpecs, poolFactsOf } from "./pools.ts"
+import { type PoolSpecs, poolResourcesOf } from "./pools.ts"
 import { dualStack, service } from "./service.ts"
 
 /** Small ranges, so that Services compete for addresses. */
@@ -28,7 +28,7 @@ export const arbitraryPools: fc.Arbitrary<PoolSpecs> = fc
       ]),
     ),
   )
-  .filter((specs) => compileConfiguration({ ...nothing, pools: poolFactsOf(specs) }).ok)
+  .filter((specs) => compileConfiguration({ ...nothing, pools: poolResourcesOf(specs) }).ok)
 
 export const serviceKeys = ["x/1", "x/2", "y/1", "y/2", "y/3"]
 

@@ -7,7 +7,7 @@ import type {
   L2AdvertisementSpec,
   ParsedNode,
   ParsedCustomResource,
-} from "../../config/facts.ts"
+} from "../../config/objects.ts"
 
 export const nothing: MetallbConfigResources = {
   pools: [],

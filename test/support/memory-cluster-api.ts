@@ -23,7 +23,7 @@ import type {
   ParsedService,
   ServiceKey,
   SpeakerPodNameAndIp,
-} from "../../config/facts.ts"
+} from "../../config/objects.ts"
 import { nothing } from "./configuration.ts"
 
 /**

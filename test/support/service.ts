@@ -1,6 +1,6 @@
 import { buildDesiredServiceStatus, applyPendingServiceStatusWrite } from "../../decisions/allocation/pending-write.ts"
 import type { AllocationDecision } from "../../decisions/allocation/outcome.ts"
-import type { ParsedService } from "../../config/facts.ts"
+import type { ParsedService } from "../../config/objects.ts"
 
 /** Returns a LoadBalancer Service, by default single-stack IPv4. */
 export function service(key: string, overrides: Partial<ParsedService> = {}): ParsedService {

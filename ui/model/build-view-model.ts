@@ -5,16 +5,16 @@ import {
   findNodeIneligibleReason,
 } from "../../decisions/announcement/node-eligibility.ts"
 import { selectDaemonPods } from "../../admin/connect/pods.ts"
-import { type ParsedClusterObjects, parseClusterObjects } from "../../admin/manifests/facts.ts"
+import { type ParsedClusterObjects, parseClusterObjects } from "../../admin/manifests/parse-objects.ts"
 import { createKubernetesObjectMap, type KubernetesObjectMap } from "../../admin/manifests/objects.ts"
 import {
   type NodesReportingServiceAnnouncement,
   readBgpSessionsAndAnnouncingNodes,
 } from "../../admin/manifests/reported-status.ts"
 import { isBgpSessionEstablished, parseBgpSessionState } from "../../admin/status/session-states.ts"
-import type { ServiceKey } from "../../config/facts.ts"
+import type { ServiceKey } from "../../config/objects.ts"
 import { isObject, type JsonObject, asArray, getObjectAt, asString } from "../../kubernetes/client/json.ts"
-import { getMetallbConfigApiCollections } from "../../kubernetes/client/facts/configuration.ts"
+import { getMetallbConfigApiCollections } from "../../kubernetes/client/parse/configuration.ts"
 import { parseUnresponsiveNodesReport } from "../../kubernetes/client/silent-node-reports.ts"
 import { omitUndefined } from "../../common/omit-undefined.ts"
 import type { Ip } from "../../protocols/ip.ts"
@@ -66,7 +66,10 @@ export function buildClusterViewModel(
     ...Object.values(getMetallbConfigApiCollections(installNamespace)).map(({ kind }) => kind),
   ]
   const configuration = configurationKinds.flatMap(listKind)
-  const facts = parseClusterObjects(createKubernetesObjectMap(configuration, installNamespace), installNamespace)
+  const parsedObjects = parseClusterObjects(
+    createKubernetesObjectMap(configuration, installNamespace),
+    installNamespace,
+  )
   const silent = findSilentNodes(listKind("SilentNodeReport"), atMs)
   const isMissing = (kind: string) => readErrors.has(kind) && listKind(kind).length === 0
   const speakers = getReadinessByNode(listKind("Pod"), "speaker")
@@ -77,7 +80,7 @@ export function buildClusterViewModel(
   const mayRun = (node: string) => getSpeakerState(node) === "ready" || getSpeakerState(node) === "not-known"
   const nodes = isMissing("Node")
     ? [...speakers.keys()].sort().map((name) => ({ name, addresses: [], speaker: getSpeakerState(name) }))
-    : buildNodeModels(facts, getSpeakerState, options.subnets)
+    : buildNodeModels(parsedObjects, getSpeakerState, options.subnets)
   const sessions = listKind("BGPSessionState")
     .map((object) => buildSessionModel(object, mayRun))
     .sort(compareBy(getSessionKey))
@@ -97,13 +100,13 @@ export function buildClusterViewModel(
       .sort(compareBy(({ key }) => key))
   const all = buildServiceModels(listKind("Service"))
   const services = isInScope === undefined ? all : buildServiceModels(listKind("Service").filter(isInScope))
-  const parts = { nodes, services, routers: buildRouterModels(facts), sessions }
+  const parts = { nodes, services, routers: buildRouterModels(parsedObjects), sessions }
   return {
     cluster,
     atMs,
     ...parts,
     pools: getPoolModels(objects, [...configuration, ...all.map(({ addresses }) => addresses)], () =>
-      buildPoolViewModels(facts.configuration, all),
+      buildPoolViewModels(parsedObjects.configuration, all),
     ),
     health: assessClusterHealth({
       ...parts,

@@ -1,6 +1,6 @@
 import { countPoolCapacity } from "../../decisions/allocation/capacity.ts"
 import { findConfigurationWarnings } from "../../admin/manifests/warnings.ts"
-import type { MetallbConfigResources } from "../../config/facts.ts"
+import type { MetallbConfigResources } from "../../config/objects.ts"
 import type { ValidationError } from "../../config/validation-error.ts"
 import { type ParsedPool, parseIpAddressPools } from "../../config/pools.ts"
 import { type Ip, ipToNumber, parseIp } from "../../protocols/ip.ts"

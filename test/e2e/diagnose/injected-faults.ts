@@ -152,7 +152,9 @@ echo 1 | tee /proc/sys/net/ipv4/ip_forward /proc/sys/net/ipv4/conf/eth0/proxy_ar
     "a segment that is cut before the node": {
       service: "web",
       cause: "segment-split",
-      line: new RegExp(`^does not answer at [\\d.]+: node-\\d and node-\\d cannot reach ${leader.name} by ARP on eth0$`),
+      line: new RegExp(
+        `^does not answer at [\\d.]+: node-\\d and node-\\d cannot reach ${leader.name} by ARP on eth0$`,
+      ),
       ...rule(bridge, "bridge", "forward", `arp operation reply arp saddr ip { ${web}, ${leader.address} } drop`),
     },
     "a firewall on the node that drops": {

@@ -1,6 +1,6 @@
 import fc from "fast-check"
 import { omitUndefined } from "../../../common/omit-undefined.ts"
-import type { BFDProfileSpec, BGPAdvertisementSpec, BGPPeerSpec } from "../../../config/facts.ts"
+import type { BFDProfileSpec, BGPAdvertisementSpec, BGPPeerSpec } from "../../../config/objects.ts"
 import type { JsonObject } from "../../../kubernetes/client/json.ts"
 import { endpoints, installNamespace, node, pool, resource, service } from "../../support/cli/small-cluster.ts"
 

@@ -2,7 +2,7 @@
 import test from "ava"
 import { omitUndefined } from "../../../common/omit-undefined.ts"
 import type { Ip } from "../../../protocols/ip.ts"
-import { ip } from "../../support/announcer/facts.ts"
+import { ip } from "../../support/announcer/objects.ts"
 import { runScenario } from "../../support/simulated/run.ts"
 import type { Scenario, TimedFault } from "../../support/simulated/scenario.ts"
 import { formatFailure } from "./report.ts"

@@ -8,7 +8,7 @@ import { createActorRef, startActorSystem, type ActorSystem } from "../../../sup
 import type { ActorEnvironment } from "../../../supervision/environment.ts"
 import { recordingLog } from "../supervision/harness.ts"
 import { MemoryClusterApi } from "../memory-cluster-api.ts"
-import { poolFactsOf, type PoolSpecs } from "../pools.ts"
+import { poolResourcesOf, type PoolSpecs } from "../pools.ts"
 
 /** A controller with an in-memory cluster, and accessors for its results. */
 export interface RunningController {
@@ -37,7 +37,7 @@ export function startController(pools: PoolSpecs, options: RunOptions = {}): Run
   const api = new MemoryClusterApi()
   const duplicates: string[] = []
   api.onService = () => void duplicates.push(...findDuplicates(api))
-  api.configure({ pools: poolFactsOf(pools) })
+  api.configure({ pools: poolResourcesOf(pools) })
   options.before?.(api)
   const log = recordingLog()
   const system = startActorSystem({
@@ -67,7 +67,7 @@ export function startController(pools: PoolSpecs, options: RunOptions = {}): Run
     log,
     duplicates,
     addresses: (key) => (api.services.get(key)?.ingress ?? []).map(({ ip }) => ip).join(" "),
-    pools: (specs) => api.configure({ pools: poolFactsOf(specs) }),
+    pools: (specs) => api.configure({ pools: poolResourcesOf(specs) }),
     metrics: () => query<AllocatorMetrics>((replyTo) => ({ kind: "metrics", replyTo })),
     explain: (key) => query<LatestServiceAllocation | undefined>((replyTo) => ({ kind: "explain", key, replyTo })),
   }

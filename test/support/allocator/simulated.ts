@@ -1,7 +1,7 @@
 import assert from "node:assert/strict"
 import type { ExecutionContext } from "ava"
 import { recomputePastAllocationsAndAnnouncements } from "../../../actors/history/replay.ts"
-import type { ParsedService } from "../../../config/facts.ts"
+import type { ParsedService } from "../../../config/objects.ts"
 import { createSimulator } from "../../../supervision/simulator/environment.ts"
 import { disk } from "../history/disk.ts"
 import { MemoryConfigMap } from "../memory-config-map.ts"

@@ -7,7 +7,7 @@ import type { Actor, Log } from "../../../supervision/actor.ts"
 import type { ActorRef } from "../../../supervision/reference.ts"
 import { createSimulator } from "../../../supervision/simulator/environment.ts"
 import { startActorSystem } from "../../../supervision/system.ts"
-import { ip, node as nodeFacts } from "../announcer/facts.ts"
+import { ip, node as parsedNode } from "../announcer/objects.ts"
 import { memoryLog } from "../kubernetes/client/fake-api.ts"
 import { MemoryClusterApi } from "../memory-cluster-api.ts"
 
@@ -135,7 +135,7 @@ export async function fleet(
 
   for (const name of names) {
     machines.set(name, { state: "on", side: 0, stateSinceMs: 0, sideSinceMs: 0, renewedMs: 0 })
-    cluster.putNode(nodeFacts(name, { internalIPs: [ip(`10.0.0.${names.indexOf(name) + 1}`)] }))
+    cluster.putNode(parsedNode(name, { internalIPs: [ip(`10.0.0.${names.indexOf(name) + 1}`)] }))
   }
   for (const name of names) startSpeaker(name)
   const environment = simulator.environment("controller", { addresses: ["10.0.1.1"] })

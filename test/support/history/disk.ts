@@ -1,5 +1,5 @@
 import type { EventHistoryEntry } from "../../../actors/history/entry.ts"
-import type { ClusterObjectSnapshot } from "../../../actors/history/facts.ts"
+import type { ClusterObjectSnapshot } from "../../../actors/history/snapshots.ts"
 import type { EventHistoryFileStore } from "../../../actors/history/history.ts"
 
 export interface Disk {

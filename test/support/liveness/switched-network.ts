@@ -13,7 +13,7 @@ import {
   SimulatedSwitch,
   type SimulatedSwitchOptions,
 } from "../../../supervision/simulator/switch.ts"
-import { ip } from "../announcer/facts.ts"
+import { ip } from "../announcer/objects.ts"
 import { cluster, type Options } from "./cluster.ts"
 
 export interface NetworkOptions extends Options {

@@ -1,6 +1,6 @@
 import type { Ip } from "../../../protocols/ip.ts"
 import type { SimulatedTrafficKind } from "../../../supervision/simulator/environment.ts"
-import { ip } from "../announcer/facts.ts"
+import { ip } from "../announcer/objects.ts"
 import { fixedRandom } from "../gossip/random.ts"
 import { hostNames } from "../liveness/cluster.ts"
 

@@ -1,6 +1,6 @@
 import type { GossipMember } from "../../../cluster/messages.ts"
 import { gossipNodeMetaVersion, type GossipNodeMeta } from "../../../cluster/node-meta.ts"
-import type { ServiceEndpoints } from "../../../config/facts.ts"
+import type { ServiceEndpoints } from "../../../config/objects.ts"
 import { poolNamed } from "../configuration.ts"
 import { member, plain } from "./harness.ts"
 

@@ -3,11 +3,11 @@ import fc from "fast-check"
 import { allocatedFromPoolAnnotation } from "../../../decisions/allocation/request.ts"
 import { AllocationSimulator } from "../../../admin/planning/allocation.ts"
 import { planManifestChanges } from "../../../admin/planning/plan.ts"
-import type { ParsedService } from "../../../config/facts.ts"
+import type { ParsedService } from "../../../config/objects.ts"
 import type { JsonObject } from "../../../kubernetes/client/json.ts"
 import { arbitraryPools, arbitraryService, serviceKeys } from "../../support/arbitrary-cluster.ts"
 import { nothing } from "../../support/configuration.ts"
-import { type PoolSpecs, poolFactsOf } from "../../support/pools.ts"
+import { type PoolSpecs, poolResourcesOf } from "../../support/pools.ts"
 import { manifest, options, pool, service, set } from "../../support/cli/small-cluster.ts"
 
 const textOf = (addresses: ParsedService["ingress"]) => addresses.map(({ ip }) => ip).join(" ")
@@ -16,7 +16,7 @@ const textOf = (addresses: ParsedService["ingress"]) => addresses.map(({ ip }) =
 const held = (allocation: AllocationSimulator) =>
   Object.fromEntries(
     [...allocation.keys()].sort().flatMap((key) => {
-      const text = textOf(allocation.facts(key)?.ingress ?? [])
+      const text = textOf(allocation.service(key)?.ingress ?? [])
       return text === "" ? [] : [[key, text]]
     }),
   )
@@ -31,11 +31,11 @@ test("a planned state is stable under further reconciles and a controller restar
   const isService = (one: ParsedService | PoolSpecs): one is ParsedService => typeof one["resourceVersion"] === "string"
   const run = (first: PoolSpecs, steps: readonly (ParsedService | PoolSpecs)[], order: readonly string[]) => {
     const allocation = new AllocationSimulator(simulation)
-    let configuration = { ...nothing, pools: poolFactsOf(first) }
+    let configuration = { ...nothing, pools: poolResourcesOf(first) }
     allocation.start([], configuration)
     for (const one of steps) {
       if (isService(one)) {
-        const { ingress = [], annotations = {}, conditions } = allocation.facts(one.key) ?? {}
+        const { ingress = [], annotations = {}, conditions } = allocation.service(one.key) ?? {}
         const from = annotations[allocatedFromPoolAnnotation]
         allocation.updateService({
           ...one,
@@ -44,13 +44,13 @@ test("a planned state is stable under further reconciles and a controller restar
           ...(conditions && { conditions }),
         })
       } else {
-        const next = { ...nothing, pools: poolFactsOf(one) }
+        const next = { ...nothing, pools: poolResourcesOf(one) }
         if (allocation.configure(next).length === 0) configuration = next
       }
       allocation.settle()
       const before = held(allocation)
       for (const key of order) {
-        const facts = allocation.facts(key)
+        const facts = allocation.service(key)
         if (facts === undefined) continue
         const { decision } = allocation.preview(facts)
         t.is(decision.ingress.join(" "), before[key] ?? "", key)
@@ -58,7 +58,7 @@ test("a planned state is stable under further reconciles and a controller restar
       }
       const restarted = new AllocationSimulator(simulation)
       restarted.start(
-        [...allocation.keys()].flatMap((key) => allocation.facts(key) ?? []),
+        [...allocation.keys()].flatMap((key) => allocation.service(key) ?? []),
         configuration,
       )
       restarted.settle()

@@ -15,7 +15,7 @@ import { buildUnsolicitedAdvertisementFrame } from "../../../protocols/ndp/adver
 import { decodeNdpIpMacBinding, buildNeighborSolicitationFrame } from "../../../protocols/ndp/claim.ts"
 import { respondToNdp } from "../../../protocols/ndp/respond.ts"
 import { decodeGossipNodeMeta, encodeGossipNodeMeta } from "../../../cluster/node-meta.ts"
-import { ip } from "../../support/announcer/facts.ts"
+import { ip } from "../../support/announcer/objects.ts"
 import type { Mutator } from "./mutator.ts"
 
 /** A decoder to fuzz, with its seed inputs and the invariants of its results. */

@@ -3,7 +3,7 @@
 import test from "ava"
 import { buildArpRequestFrame } from "../../../protocols/arp/claim.ts"
 import type { ActorEnvironment } from "../../../supervision/environment.ts"
-import { ip } from "../../support/announcer/facts.ts"
+import { ip } from "../../support/announcer/objects.ts"
 import { cluster, web } from "../../support/liveness/cluster.ts"
 import { targets } from "./decoders.ts"
 import { Mutator } from "./mutator.ts"

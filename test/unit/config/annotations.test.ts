@@ -1,7 +1,7 @@
 import test from "ava"
 import { omitUndefined } from "../../../common/omit-undefined.ts"
 import { compileConfiguration } from "../../../config/compile.ts"
-import type { BGPPeerSpec, MetallbConfigResources, ParsedSecret } from "../../../config/facts.ts"
+import type { BGPPeerSpec, MetallbConfigResources, ParsedSecret } from "../../../config/objects.ts"
 import { SecretText } from "../../../config/secret-text.ts"
 import { bgpNamed, node, nothing, peerNamed, poolNamed } from "../../support/configuration.ts"
 

@@ -1,6 +1,6 @@
 import test from "ava"
 import { compileConfiguration } from "../../../config/compile.ts"
-import type { BGPAdvertisementSpec, MetallbConfigResources, L2AdvertisementSpec } from "../../../config/facts.ts"
+import type { BGPAdvertisementSpec, MetallbConfigResources, L2AdvertisementSpec } from "../../../config/objects.ts"
 import { bgpNamed, l2Named, node, nothing, peerNamed, poolNamed } from "../../support/configuration.ts"
 
 /** Tests which advertisements are attached to a pool, and which ones conflict. */

@@ -1,6 +1,6 @@
 import test from "ava"
 import { compileConfiguration, type CompileConfigurationOptions } from "../../../config/compile.ts"
-import type { MetallbConfigResources } from "../../../config/facts.ts"
+import type { MetallbConfigResources } from "../../../config/objects.ts"
 import type { ConfigurationSnapshot } from "../../../config/snapshot.ts"
 import { bgpNamed, communityNamed, l2Named, node, nothing, peerNamed, poolNamed } from "../../support/configuration.ts"
 

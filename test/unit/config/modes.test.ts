@@ -1,6 +1,6 @@
 import test from "ava"
 import { compileConfiguration, type CompileConfigurationOptions } from "../../../config/compile.ts"
-import type { BFDProfileSpec, BGPPeerSpec, MetallbConfigResources } from "../../../config/facts.ts"
+import type { BFDProfileSpec, BGPPeerSpec, MetallbConfigResources } from "../../../config/objects.ts"
 import type { BgpMode } from "../../../config/modes.ts"
 import { SecretText } from "../../../config/secret-text.ts"
 import { bgpNamed, communityNamed, node, nothing, peerNamed, poolNamed } from "../../support/configuration.ts"

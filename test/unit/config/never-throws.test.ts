@@ -1,7 +1,7 @@
 import test from "ava"
 import fc from "fast-check"
 import { compileConfiguration } from "../../../config/compile.ts"
-import type { MetallbConfigResources } from "../../../config/facts.ts"
+import type { MetallbConfigResources } from "../../../config/objects.ts"
 import { bgpModes } from "../../../config/modes.ts"
 import { omitUndefined } from "../../../common/omit-undefined.ts"
 import { node, nothing } from "../../support/configuration.ts"

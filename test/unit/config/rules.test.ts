@@ -1,6 +1,6 @@
 import test from "ava"
 import { compileConfiguration } from "../../../config/compile.ts"
-import type { MetallbConfigResources, LabelSelector } from "../../../config/facts.ts"
+import type { MetallbConfigResources, LabelSelector } from "../../../config/objects.ts"
 import { bgpNamed, l2Named, nothing, peerNamed, poolNamed } from "../../support/configuration.ts"
 
 /** Rules that are rarely violated, because an API server or common sense prevents it. */

@@ -1,7 +1,7 @@
 import test from "ava"
 import { formatDuration, parseDurationMs } from "../../../common/duration.ts"
 import { omitUndefined } from "../../../common/omit-undefined.ts"
-import type { LabelSelector } from "../../../config/facts.ts"
+import type { LabelSelector } from "../../../config/objects.ts"
 import { quoteStringLikeGo } from "../../../config/go-text.ts"
 import { formatCanonicalLabelSelector, matchesLabelSelector, validateLabelSelector } from "../../../config/selector.ts"
 

@@ -6,7 +6,7 @@ import {
   decideServiceCondition,
   serviceReachableCondition,
 } from "../../../decisions/service-conditions.ts"
-import type { ServiceCondition } from "../../../config/facts.ts"
+import type { ServiceCondition } from "../../../config/objects.ts"
 
 const byAlpha = 'split brain: gossip of node "alpha" calls "bravo" dead'
 const byBravo = 'split brain: gossip of node "bravo" calls "alpha" dead'

@@ -39,7 +39,7 @@ export function ServiceDetailsPanel({ service, serviceModel, view, explanation }
       <a class="close" href=${toDashboardHref({ view })} aria-label="Close">✕</a>
       <h2>${service}</h2>
       ${serviceModel === undefined && html`<p class="muted">There is no LoadBalancer Service with this name.</p>`}
-      ${serviceModel && html`<${Facts} serviceModel=${serviceModel} next=${explanation?.order.slice(serviceModel.layer2.length)} />`}
+      ${serviceModel && html`<${ServiceSummary} serviceModel=${serviceModel} next=${explanation?.order.slice(serviceModel.layer2.length)} />`}
       ${explanation && html`<${ExplanationPanel} explanation=${explanation} />`}
       ${serviceModel && html`<${DiagnosisPanel} service=${service} />`}
       <${ServiceEvents} service=${service} />
@@ -47,7 +47,13 @@ export function ServiceDetailsPanel({ service, serviceModel, view, explanation }
   `
 }
 
-function Facts({ serviceModel, next }: { readonly serviceModel: ServiceViewModel; readonly next?: readonly string[] }) {
+function ServiceSummary({
+  serviceModel,
+  next,
+}: {
+  readonly serviceModel: ServiceViewModel
+  readonly next?: readonly string[]
+}) {
   const { addresses, pool, layer2, bgp, problem } = serviceModel
   return html`
     <p class="addresses mono">${addresses.length === 0 ? "no address" : addresses.map((ip) => html`<span>${ip}</span>`)}</p>

@@ -4,7 +4,7 @@ import { selectDesiredBgpPeers } from "../../../../actors/peers/sessions.ts"
 import type { DesiredBgpPeer } from "../../../../actors/session/messages.ts"
 import { compileConfiguration } from "../../../../config/compile.ts"
 import type { Ip } from "../../../../protocols/ip.ts"
-import { endpoints, node as nodeFacts, service, view } from "../../../support/announcer/facts.ts"
+import { endpoints, node as parsedNode, service, view } from "../../../support/announcer/objects.ts"
 import { bgpNamed, node, nothing, peerNamed, poolNamed } from "../../../support/configuration.ts"
 import { birdRouter, frrRouter, gobgpRouter } from "../../../support/prerequisites.ts"
 import { requires } from "../../../support/requires.ts"
@@ -33,7 +33,7 @@ function desired(link: Link, peerASN: number, annotations: Record<string, string
   if (!result.ok) throw new Error(result.error.map(({ text }) => text).join("; "))
   const pool = result.value.pools.get("p")
   if (pool === undefined) throw new Error("no pool")
-  const around = view({ nodes: new Map([["charlie", nodeFacts("charlie")]]), snapshot: result.value })
+  const around = view({ nodes: new Map([["charlie", parsedNode("charlie")]]), snapshot: result.value })
   const { decision } = decideBgpAnnouncement(service(), [address], pool, endpoints("charlie"), around)
   if (decision.kind !== "announce") throw new Error(decision.reason)
   return selectDesiredBgpPeers({ peers: result.value.peers, labels: {}, isDrained: false }, "charlie").map((peer) => ({

@@ -1,7 +1,7 @@
 // Tests BFD with BGP for unnumbered, internal off-link and VRF peers, for a profile change, and for a killed speaker whose
 // router would otherwise keep its routes.
 import test from "ava"
-import type { BGPPeerSpec } from "../../../../config/facts.ts"
+import type { BGPPeerSpec } from "../../../../config/objects.ts"
 import { address, type Bird, type Frr, Network } from "../../../support/bfd/network.ts"
 import { until } from "../../../support/io/namespaces.ts"
 import { birdRouter, frrRouter, vrfDevices } from "../../../support/prerequisites.ts"

@@ -1,7 +1,7 @@
 // Tests planned hand-overs with whole speakers, for several seeds. A client that keeps sending requests always gets a reply.
 import test, { type ExecutionContext } from "ava"
 import type { NodeDrainStatus } from "../../../../actors/announcer/drain-messages.ts"
-import type { ParsedNode } from "../../../../config/facts.ts"
+import type { ParsedNode } from "../../../../config/objects.ts"
 import { ip } from "../../../support/arp/frames.ts"
 import { type Cluster, cluster, type Options, web } from "../../../support/liveness/cluster.ts"
 

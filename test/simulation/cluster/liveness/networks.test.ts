@@ -1,7 +1,7 @@
 // Whole speakers on the networks of real servers: managed switches, second cards, VLANs and slow links.
 import test from "ava"
 import { omitUndefined } from "../../../../common/omit-undefined.ts"
-import { ip, node } from "../../../support/announcer/facts.ts"
+import { ip, node } from "../../../support/announcer/objects.ts"
 import { peakPerSecond } from "../../../support/liveness/model.ts"
 import { type NetworkOptions, switchedNetwork } from "../../../support/liveness/switched-network.ts"
 

@@ -6,7 +6,7 @@ import type { Log } from "../../../../supervision/actor.ts"
 import { decodeArpIpMacBinding } from "../../../../protocols/arp/claim.ts"
 import { startActorSystem } from "../../../../supervision/system.ts"
 import type { ActorEnvironment } from "../../../../supervision/environment.ts"
-import { ip } from "../../../support/announcer/facts.ts"
+import { ip } from "../../../support/announcer/objects.ts"
 import { type Cluster, cluster as speakers, type Options } from "../../../support/liveness/cluster.ts"
 
 const silent: Log = { debug() {}, info() {}, warn() {}, error() {} }

@@ -3,11 +3,11 @@ import test from "ava"
 import { serviceConditionsActor } from "../../../../actors/service-conditions/service-conditions.ts"
 import { serviceSplitBrainCondition } from "../../../../decisions/service-conditions.ts"
 import { speakerReportTtlMs } from "../../../../config/cluster-api.ts"
-import type { ServiceCondition } from "../../../../config/facts.ts"
+import type { ServiceCondition } from "../../../../config/objects.ts"
 import type { Log } from "../../../../supervision/actor.ts"
 import { startActorSystem } from "../../../../supervision/system.ts"
 import { MemoryWitness } from "../../../support/witness/memory-store.ts"
-import { ip } from "../../../support/announcer/facts.ts"
+import { ip } from "../../../support/announcer/objects.ts"
 import { type Cluster, cluster as speakers, type Options, web } from "../../../support/liveness/cluster.ts"
 
 const silent: Log = { debug() {}, info() {}, warn() {}, error() {} }

@@ -1,6 +1,6 @@
 // With externalTrafficPolicy Local, a node that has just got its first Pod has no kube-proxy rules for it yet.
 import test from "ava"
-import { endpoints } from "../../../support/announcer/facts.ts"
+import { endpoints } from "../../../support/announcer/objects.ts"
 import { put } from "../../../support/speaker/harness.ts"
 import { cluster, web } from "../../../support/liveness/cluster.ts"
 

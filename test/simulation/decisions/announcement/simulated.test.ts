@@ -1,7 +1,7 @@
 // Tests election policies with whole speakers, for several seeds: which node answers, whether it keeps the address, and that
 // all agree.
 import test from "ava"
-import { node } from "../../../support/announcer/facts.ts"
+import { node } from "../../../support/announcer/objects.ts"
 import { ip } from "../../../support/arp/frames.ts"
 import { type Cluster, cluster, type Options, web } from "../../../support/liveness/cluster.ts"
 import type { Ip } from "../../../../protocols/ip.ts"

@@ -11,10 +11,10 @@ import { type AddressSharingConstraints, PoolAllocator } from "../../../../decis
 import type { AllocationReason } from "../../../../decisions/allocation/reasons.ts"
 import { onAddressReleased, onServiceReconciled } from "../../../../actors/allocator/reconcile.ts"
 import { AllocationSimulator } from "../../../../admin/planning/allocation.ts"
-import type { ParsedService } from "../../../../config/facts.ts"
+import type { ParsedService } from "../../../../config/objects.ts"
 import type { IpFamily } from "../../../../protocols/ip.ts"
 import { nothing } from "../../../support/configuration.ts"
-import { type PoolSpecs, poolFactsOf, poolsOf } from "../../../support/pools.ts"
+import { type PoolSpecs, poolResourcesOf, poolsOf } from "../../../support/pools.ts"
 import { dualStack, service } from "../../../support/service.ts"
 import { settled, until } from "../../../support/supervision/harness.ts"
 import { startController, type RunningController } from "../../../support/allocator/running.ts"
@@ -80,7 +80,7 @@ test("a release during a reconcile prevents caching and requeues the waiting Ser
     const now = createAllocatorState({ writer: undefined as never, loadBalancerClass: "", namespace: "" }, context)
     const facts = service("ns/web")
     const entry = {
-      facts,
+      service: facts,
       ref: undefined as never,
       last: undefined,
       hasStarted: true,
@@ -150,7 +150,7 @@ test("the cache of exhausted pools does not change any assignment", async (t) =>
     const running = startController(pools)
     const { api, system, addresses } = running
     const uncached = new AllocationSimulator({ loadBalancerClass: "", namespace: "metallb-system" })
-    uncached.start([], { ...nothing, pools: poolFactsOf(pools) })
+    uncached.start([], { ...nothing, pools: poolResourcesOf(pools) })
     const expected = new Map<string, string>()
     for (const { name, ...mode } of steps) {
       const before = api.services.get(name)

@@ -13,12 +13,12 @@ import {
   getRequestedPool,
   getAddressSharingConstraints,
 } from "../../../../decisions/allocation/request.ts"
-import type { IPAddressPoolSpec, ParsedNamespace, ParsedService } from "../../../../config/facts.ts"
+import type { IPAddressPoolSpec, ParsedNamespace, ParsedService } from "../../../../config/objects.ts"
 import { compileConfiguration } from "../../../../config/compile.ts"
 import type { ValidatedAddressPool } from "../../../../config/snapshot.ts"
 import { omitUndefined } from "../../../../common/omit-undefined.ts"
 import { nothing } from "../../../support/configuration.ts"
-import { poolFactsOf, type PoolSpecs, poolsOf } from "../../../support/pools.ts"
+import { poolResourcesOf, type PoolSpecs, poolsOf } from "../../../support/pools.ts"
 import { dualStack, holding, service } from "../../../support/service.ts"
 
 /** MetalLB's allocation rules as tables. Each row has an input and the expected result. */
@@ -27,7 +27,7 @@ const poolsWith = (
   specs: PoolSpecs,
   namespaces: readonly ParsedNamespace[],
 ): ReadonlyMap<string, ValidatedAddressPool> => {
-  const result = compileConfiguration({ ...nothing, pools: poolFactsOf(specs), namespaces })
+  const result = compileConfiguration({ ...nothing, pools: poolResourcesOf(specs), namespaces })
   if (!result.ok) throw new Error(result.error.map(({ text }) => text).join("; "))
   return result.value.pools
 }
@@ -446,7 +446,7 @@ for (const [addresses, avoidBuggyIPs, want] of [
 // Adoption order.
 
 test("of two Services with the same address, the one with more addresses keeps it, then the first by name", (t) => {
-  const entry = (...addresses: string[]) => ({ facts: service("ns/x", holding(...addresses)), last: undefined })
+  const entry = (...addresses: string[]) => ({ service: service("ns/x", holding(...addresses)), last: undefined })
   const order = sortServicesByAddressCount([
     ["ns/waits", entry()],
     ["ns/b", entry("10.0.0.1")],

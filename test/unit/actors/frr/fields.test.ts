@@ -1,7 +1,7 @@
 import { isDeepStrictEqual } from "node:util"
 import test from "ava"
 import { annotationDescriptionsByKind } from "../../../../config/annotations.ts"
-import type { BGPAdvertisementSpec, BGPPeerSpec } from "../../../../config/facts.ts"
+import type { BGPAdvertisementSpec, BGPPeerSpec } from "../../../../config/objects.ts"
 import { bgpAdvertisementSchema } from "../../../../config/resources/bgp-advertisement.ts"
 import { bgpPeerSchema } from "../../../../config/resources/bgp-peer.ts"
 import { SecretText } from "../../../../config/secret-text.ts"

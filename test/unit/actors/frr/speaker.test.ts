@@ -1,7 +1,7 @@
 import test, { type ExecutionContext } from "ava"
 import type { SpeakerConfig } from "../../../../actors/speaker.ts"
 import type { BgpPasswordSecretReader } from "../../../../actors/peers/sessions.ts"
-import type { BGPPeerSpec } from "../../../../config/facts.ts"
+import type { BGPPeerSpec } from "../../../../config/objects.ts"
 import { SecretText } from "../../../../config/secret-text.ts"
 import { toFrrConfigurationSpec } from "../../../../protocols/frr/object.ts"
 import { peerNamed } from "../../../support/configuration.ts"

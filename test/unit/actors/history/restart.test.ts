@@ -18,7 +18,7 @@ import { pollUntil } from "../../../../lab/wait.ts"
 import { createRealActorEnvironment } from "../../../../supervision/real-environment.ts"
 import type { ActorRef } from "../../../../supervision/reference.ts"
 import { startActorSystem } from "../../../../supervision/system.ts"
-import { service } from "../../../support/announcer/facts.ts"
+import { service } from "../../../support/announcer/objects.ts"
 
 const silent = { debug: () => undefined, info: () => undefined, warn: () => undefined, error: () => undefined }
 

@@ -10,7 +10,7 @@ import {
 } from "../../../../actors/layer2/counts.ts"
 import { listArpNdpCountersByAddress } from "../../../../actors/layer2/request-counts.ts"
 import type { Ip } from "../../../../protocols/ip.ts"
-import { ip, node } from "../../../support/announcer/facts.ts"
+import { ip, node } from "../../../support/announcer/objects.ts"
 
 const web = ip("192.0.2.200")
 const macOf = (last: number): string => `02:00:00:00:00:${last.toString(16).padStart(2, "0")}`

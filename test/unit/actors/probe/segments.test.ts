@@ -2,7 +2,7 @@ import test from "ava"
 import type { InterfaceWithAnnounceEligibility } from "../../../../actors/probe/context.ts"
 import type { AnnouncingNode } from "../../../../actors/probe/messages.ts"
 import { selectDiagnosticProbeInterfaces } from "../../../../actors/probe/segments.ts"
-import { ip } from "../../../support/announcer/facts.ts"
+import { ip } from "../../../support/announcer/objects.ts"
 
 const link = (
   name: string,

@@ -1,7 +1,7 @@
 // Counts the work that a change causes: decisions, and the bytes sent to threads and to `troupe status`.
 import { serialize } from "node:v8"
 import test from "ava"
-import { node } from "../../../support/announcer/facts.ts"
+import { node } from "../../../support/announcer/objects.ts"
 import { put, type Speaker, speaker } from "../../../support/speaker/harness.ts"
 import {
   dualStack,

@@ -1,7 +1,7 @@
 // Three speakers with the same facts must agree on the leader, the standbys and the BGP advertisers.
 import test from "ava"
 import { rankElectionCandidates } from "../../../../decisions/announcement/election.ts"
-import { ip, node } from "../../../support/announcer/facts.ts"
+import { ip, node } from "../../../support/announcer/objects.ts"
 import type { MemoryClusterApi } from "../../../support/memory-cluster-api.ts"
 import { member, put, type Speaker, speaker } from "../../../support/speaker/harness.ts"
 import {

@@ -2,8 +2,8 @@
 import test from "ava"
 import { serviceReachableCondition } from "../../../../decisions/service-conditions.ts"
 import { serviceConditionsActor } from "../../../../actors/service-conditions/service-conditions.ts"
-import type { BGPPeerSpec } from "../../../../config/facts.ts"
-import { endpoints, node } from "../../../support/announcer/facts.ts"
+import type { BGPPeerSpec } from "../../../../config/objects.ts"
+import { endpoints, node } from "../../../support/announcer/objects.ts"
 import { bgpNamed, peerNamed } from "../../../support/configuration.ts"
 import { plain, put, sessionReport, speaker } from "../../../support/speaker/harness.ts"
 

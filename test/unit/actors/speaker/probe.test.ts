@@ -1,6 +1,6 @@
 import test from "ava"
 import type { RunDiagnosticProbesReply, RunDiagnosticProbesCommand } from "../../../../actors/probe/messages.ts"
-import { endpoints, service } from "../../../support/announcer/facts.ts"
+import { endpoints, service } from "../../../support/announcer/objects.ts"
 import { type Speaker, speaker } from "../../../support/speaker/harness.ts"
 
 /** The harness's observer replies at once, with no observations. */

@@ -13,7 +13,7 @@ import type { Actor, Log } from "../../../../supervision/actor.ts"
 import type { ActorRef } from "../../../../supervision/reference.ts"
 import { createSimulator } from "../../../../supervision/simulator/environment.ts"
 import { createActorRef, startActorSystem } from "../../../../supervision/system.ts"
-import { ip } from "../../../support/announcer/facts.ts"
+import { ip } from "../../../support/announcer/objects.ts"
 import { Harness } from "./harness.ts"
 
 const quiet: Log = { debug() {}, info() {}, warn() {}, error() {} }

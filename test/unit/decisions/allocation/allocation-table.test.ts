@@ -10,7 +10,7 @@ import {
   getRequestedPool,
   getAddressSharingConstraints,
 } from "../../../../decisions/allocation/request.ts"
-import type { ParsedService } from "../../../../config/facts.ts"
+import type { ParsedService } from "../../../../config/objects.ts"
 import { parseIp } from "../../../../protocols/ip.ts"
 import { arbitraryPools, arbitraryService, serviceKeys } from "../../../support/arbitrary-cluster.ts"
 import { ReferenceTable } from "../../../support/reference-table.ts"

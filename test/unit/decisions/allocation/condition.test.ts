@@ -8,7 +8,7 @@ import {
 } from "../../../../decisions/allocation/condition.ts"
 import { decideAllocation } from "../../../../decisions/allocation/decide.ts"
 import type { AddressAssignmentMethod } from "../../../../decisions/allocation/reasons.ts"
-import type { ParsedService } from "../../../../config/facts.ts"
+import type { ParsedService } from "../../../../config/objects.ts"
 import { omitUndefined } from "../../../../common/omit-undefined.ts"
 import { type PoolSpecs, poolsOf } from "../../../support/pools.ts"
 import { dualStack, holding, service } from "../../../support/service.ts"

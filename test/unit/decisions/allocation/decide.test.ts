@@ -2,7 +2,7 @@ import test from "ava"
 import { AllocationTable } from "../../../../decisions/allocation/allocation-table.ts"
 import { decideAllocation } from "../../../../decisions/allocation/decide.ts"
 import { describeAllocationReason } from "../../../../decisions/allocation/reasons.ts"
-import type { ParsedService } from "../../../../config/facts.ts"
+import type { ParsedService } from "../../../../config/objects.ts"
 import { type PoolSpecs, poolsOf } from "../../../support/pools.ts"
 import { asWritten, dualStack, holding, service } from "../../../support/service.ts"
 

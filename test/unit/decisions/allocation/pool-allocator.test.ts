@@ -1,7 +1,7 @@
 import test from "ava"
 import { type AddressSharingConstraints, PoolAllocator } from "../../../../decisions/allocation/pool-allocator.ts"
 import { describeAddressAllocationError } from "../../../../decisions/allocation/reasons.ts"
-import type { IPAddressPoolSpec } from "../../../../config/facts.ts"
+import type { IPAddressPoolSpec } from "../../../../config/objects.ts"
 import type { IpFamily, Ip } from "../../../../protocols/ip.ts"
 import { poolsOf } from "../../../support/pools.ts"
 

@@ -6,9 +6,9 @@ import {
 } from "../../../../decisions/announcement/bgp.ts"
 import type { SpeakerClusterView } from "../../../../decisions/announcement/cluster-view.ts"
 import { groupPeerRoutesByPathAttributes } from "../../../../actors/session/route-groups.ts"
-import type { ServiceEndpoints, ParsedService } from "../../../../config/facts.ts"
+import type { ServiceEndpoints, ParsedService } from "../../../../config/objects.ts"
 import type { BGPAdvertisement } from "../../../../config/snapshot.ts"
-import { bgp, endpoints, ip, node, pool, service, view } from "../../../support/announcer/facts.ts"
+import { bgp, endpoints, ip, node, pool, service, view } from "../../../support/announcer/objects.ts"
 
 interface Case {
   readonly service?: Partial<ParsedService>

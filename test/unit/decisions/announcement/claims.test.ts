@@ -7,7 +7,7 @@ import {
 } from "../../../../actors/announcer/sticky-claims.ts"
 import { hashIpAddress } from "../../../../cluster/node-meta.ts"
 import type { Ip } from "../../../../protocols/ip.ts"
-import { ip } from "../../../support/announcer/facts.ts"
+import { ip } from "../../../support/announcer/objects.ts"
 
 const web = ip("192.0.2.10")
 const db = ip("192.0.2.11")

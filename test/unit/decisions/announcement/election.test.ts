@@ -1,7 +1,7 @@
 import test from "ava"
 import fc from "fast-check"
 import { rankElectionCandidates } from "../../../../decisions/announcement/election.ts"
-import { ip } from "../../../support/announcer/facts.ts"
+import { ip } from "../../../support/announcer/objects.ts"
 
 /** Nodes alpha, bravo, charlie; the first eight bytes of each digest. */
 const vectors: readonly (readonly [string, readonly (readonly [string, string])[]])[] = [

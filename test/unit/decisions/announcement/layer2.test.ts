@@ -6,9 +6,9 @@ import {
   type Layer2AnnouncementReason,
 } from "../../../../decisions/announcement/layer2-reasons.ts"
 import { decideLayer2Announcement, type Layer2AnnouncementDecision } from "../../../../decisions/announcement/layer2.ts"
-import type { ServiceEndpoints, ParsedService } from "../../../../config/facts.ts"
+import type { ServiceEndpoints, ParsedService } from "../../../../config/objects.ts"
 import type { L2Advertisement } from "../../../../config/snapshot.ts"
-import { endpoints, ip, l2, node, service, view } from "../../../support/announcer/facts.ts"
+import { endpoints, ip, l2, node, service, view } from "../../../support/announcer/objects.ts"
 
 interface Case {
   readonly service?: Partial<ParsedService>

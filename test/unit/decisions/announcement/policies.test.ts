@@ -18,7 +18,7 @@ import type { Layer2ElectionPolicy } from "../../../../config/election-policy.ts
 import type { L2Advertisement } from "../../../../config/snapshot.ts"
 import { omitUndefined } from "../../../../common/omit-undefined.ts"
 import type { Ip } from "../../../../protocols/ip.ts"
-import { endpoints, ip, l2, node, pool, service, snapshot, view } from "../../../support/announcer/facts.ts"
+import { endpoints, ip, l2, node, pool, service, snapshot, view } from "../../../support/announcer/objects.ts"
 
 /** By the hash: charlie, bravo, alpha. */
 const web = ip("192.0.2.10")

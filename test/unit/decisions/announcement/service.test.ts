@@ -5,8 +5,8 @@ import {
   describeBgpAndLayer2DecisionReason,
   type BgpAndLayer2DecisionReason,
 } from "../../../../decisions/announcement/service.ts"
-import type { ParsedService } from "../../../../config/facts.ts"
-import { bgp, endpoints, l2, pool, service, snapshot, view } from "../../../support/announcer/facts.ts"
+import type { ParsedService } from "../../../../config/objects.ts"
+import { bgp, endpoints, l2, pool, service, snapshot, view } from "../../../support/announcer/objects.ts"
 
 const stopped = (reason: string) => ({ kind: "stopped", reason })
 const ignored = { kind: "ignored" }

@@ -3,7 +3,7 @@ import test from "ava"
 import fc from "fast-check"
 import { type AddressWithEligibleNodes, spreadAddressesOverNodes } from "../../../../decisions/announcement/spread.ts"
 import type { Ip } from "../../../../protocols/ip.ts"
-import { ip } from "../../../support/announcer/facts.ts"
+import { ip } from "../../../support/announcer/objects.ts"
 
 const nodesUpTo = (count: number) => Array.from({ length: count }, (_, i) => `node-${String.fromCharCode(97 + i)}`)
 const addresses = (count: number, net = 0) =>

@@ -6,7 +6,7 @@ import {
   type AnnouncementChangeEvent,
 } from "../../../../decisions/announcement/transition.ts"
 import type { WithdrawalReason } from "../../../../decisions/announcement/withdrawal.ts"
-import { ip } from "../../../support/announcer/facts.ts"
+import { ip } from "../../../support/announcer/objects.ts"
 
 const route = (prefix: string) => ({ prefix, localPref: 0, communities: [], peers: [] })
 const routes = [route("192.0.2.10/32")]

@@ -1,6 +1,6 @@
 import test, { type ExecutionContext } from "ava"
 import type { KubernetesResourcesToWatch } from "../../../../config/cluster-api.ts"
-import type { MetallbConfigResources } from "../../../../config/facts.ts"
+import type { MetallbConfigResources } from "../../../../config/objects.ts"
 import { createKubernetesWatchAndWriteApi } from "../../../../kubernetes/client/cluster-api.ts"
 import {
   connectTo,

@@ -1,7 +1,7 @@
 // Tests writing single conditions to Services without affecting addresses or foreign conditions.
 import test from "ava"
 import type { DesiredServiceConditions } from "../../../../config/cluster-api.ts"
-import type { ServiceCondition, ParsedService } from "../../../../config/facts.ts"
+import type { ServiceCondition, ParsedService } from "../../../../config/objects.ts"
 import { isObject, type JsonObject, asArray, getObjectAt } from "../../../../kubernetes/client/json.ts"
 import { embeddedCluster } from "../../../support/kubernetes/client/embedded-cluster.ts"
 import { until } from "../../../support/kubernetes/client/fake-api.ts"

@@ -1,6 +1,6 @@
 import test from "ava"
 import type { DesiredL2OrBgpStatusObjects } from "../../../../config/cluster-api.ts"
-import type { ServiceKey } from "../../../../config/facts.ts"
+import type { ServiceKey } from "../../../../config/objects.ts"
 import { asArray, getObjectAt } from "../../../../kubernetes/client/json.ts"
 import type { EmbeddedApiServer, KubeObject } from "../../../../api-server/index.ts"
 import { custom, customPath, embeddedCluster, ours, send } from "../../../support/kubernetes/client/embedded-cluster.ts"

@@ -1,6 +1,6 @@
 import test, { type ExecutionContext } from "ava"
 import type { ServiceStatusUpdateRequest } from "../../../../config/cluster-api.ts"
-import type { ParsedService } from "../../../../config/facts.ts"
+import type { ParsedService } from "../../../../config/objects.ts"
 import { createKubernetesWatchAndWriteApi } from "../../../../kubernetes/client/cluster-api.ts"
 import { getObjectAt } from "../../../../kubernetes/client/json.ts"
 import { withServiceStatus } from "../../../../kubernetes/client/status-write.ts"

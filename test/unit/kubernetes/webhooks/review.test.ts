@@ -1,5 +1,5 @@
 import test from "ava"
-import type { MetallbConfigResources, ParsedCustomResource } from "../../../../config/facts.ts"
+import type { MetallbConfigResources, ParsedCustomResource } from "../../../../config/objects.ts"
 import {
   precheckAdmissionRequest,
   type WebhookValidationRequest,

@@ -1,5 +1,5 @@
 import { setLruEntry } from "../../../common/collections.ts"
-import type { ParsedSecret } from "../../../config/facts.ts"
+import type { ParsedSecret } from "../../../config/objects.ts"
 import { SecretText } from "../../../config/secret-text.ts"
 import { type JsonObject, getObjectAt, asString } from "../json.ts"
 import { getObjectName } from "../metadata.ts"

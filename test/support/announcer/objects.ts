@@ -1,5 +1,5 @@
 import type { SpeakerClusterView } from "../../../decisions/announcement/cluster-view.ts"
-import type { ServiceEndpoints, ParsedNode, ParsedService } from "../../../config/facts.ts"
+import type { ServiceEndpoints, ParsedNode, ParsedService } from "../../../config/objects.ts"
 import type {
   BGPAdvertisement,
   L2Advertisement,

@@ -1,6 +1,6 @@
 import test from "ava"
 import { inspect, isDeepStrictEqual } from "node:util"
-import type { MetallbConfigResources } from "../../../../config/facts.ts"
+import type { MetallbConfigResources } from "../../../../config/objects.ts"
 import { SecretText } from "../../../../config/secret-text.ts"
 import { embeddedCluster, ours } from "../../../support/kubernetes/client/embedded-cluster.ts"
 import { until } from "../../../support/kubernetes/client/fake-api.ts"

@@ -1,6 +1,6 @@
 import { hashIpAddress } from "../../cluster/node-meta.ts"
 import { apiGroup } from "../../common/api-group.ts"
-import type { ServiceEndpoints, ParsedNode, ParsedService, ServiceKey } from "../../config/facts.ts"
+import type { ServiceEndpoints, ParsedNode, ParsedService, ServiceKey } from "../../config/objects.ts"
 import type { ValidatedAddressPool } from "../../config/snapshot.ts"
 import { omitUndefined } from "../../common/omit-undefined.ts"
 import { parseIp } from "../../protocols/ip.ts"
@@ -92,7 +92,7 @@ export function* serializeAnnouncementInputsForReplay(
       ...others,
       election: election && withoutAddresses(election),
     })
-    yield createFact(atMs, "speaker", speaker)
+    yield createSnapshot(atMs, "speaker", speaker)
     yield* recordChanges(atMs, "node", nodes, before?.nodes, trimNode)
     yield* recordChanges(atMs, "pool", snapshot.pools, before?.snapshot.pools, (pool) => pool)
   }
@@ -106,7 +106,7 @@ export function* serializeAnnouncementInputsForReplay(
     claims: ip && claims?.get(hashIpAddress(ip)),
     order: ip && spread?.orders.get(ip),
   })
-  yield createFact(atMs, `service ${key}`, known)
+  yield createSnapshot(atMs, `service ${key}`, known)
 }
 
 /** Yields history records of an address allocation's inputs. Omits pools that are unchanged since `before` was recorded. */
@@ -124,7 +124,7 @@ export function* serializeIpAllocationInputs(
     hints,
     exchanges: recorded,
   })
-  yield createFact(atMs, `service ${key}`, state)
+  yield createSnapshot(atMs, `service ${key}`, state)
 }
 
 /** Creates a history record that marks an object as deleted. `subject` is a name like "node alpha", or "everything" for all. */
@@ -133,7 +133,7 @@ export const createDeletedObjectSnapshot = (atMs: number, subject: string): Clus
   type: "fact",
   subject,
 })
-const createFact = (atMs: number, subject: string, value: unknown): ClusterObjectSnapshot => ({
+const createSnapshot = (atMs: number, subject: string, value: unknown): ClusterObjectSnapshot => ({
   atMs,
   type: "fact",
   subject,
@@ -148,7 +148,7 @@ function* recordChanges<T>(
   trim: (value: T) => T,
 ): Iterable<ClusterObjectSnapshot> {
   for (const [name, value] of now)
-    if (before?.get(name) !== value) yield createFact(atMs, `${kind} ${name}`, trim(value))
+    if (before?.get(name) !== value) yield createSnapshot(atMs, `${kind} ${name}`, trim(value))
   for (const name of before?.keys() ?? [])
     if (!now.has(name)) yield createDeletedObjectSnapshot(atMs, `${kind} ${name}`)
 }

@@ -4,7 +4,7 @@ import type {
   ParsedNode,
   ParsedCustomResource,
   ParsedSecret,
-} from "../../../config/facts.ts"
+} from "../../../config/objects.ts"
 import type { ConfigurationKind } from "../../../config/validation-error.ts"
 import { omitUndefined } from "../../../common/omit-undefined.ts"
 import { type ApiResourceCollection, metallbCollection } from "../collections.ts"
@@ -37,11 +37,11 @@ export type ConfigurationInformers = { readonly [K in keyof Resources]: Informer
  */
 export function createCustomResourceParser({ kind }: ApiResourceCollection<ConfigurationKind>, log: ApiClientLogger) {
   return (object: JsonObject, previous: ParsedCustomResource | undefined): ParsedCustomResource | undefined => {
-    const facts = parseConfigurationResource(object, kind)
-    if (facts.ok) return facts.value
-    for (const { message } of facts.error.slice(0, 10))
+    const parsed = parseConfigurationResource(object, kind)
+    if (parsed.ok) return parsed.value
+    for (const { message } of parsed.error.slice(0, 10))
       log.error(
-        `${kind} ${facts.name}: ${message}; ${previous ? "its last valid version stays active" : "it is ignored"}`,
+        `${kind} ${parsed.name}: ${message}; ${previous ? "its last valid version stays active" : "it is ignored"}`,
       )
     return previous
   }
@@ -55,12 +55,12 @@ export function collectMetallbConfigResources(
   secrets: Informer<ParsedSecret> | undefined,
 ): MetallbConfigResources {
   return omitUndefined({
-    pools: listFacts(resources.pools),
-    l2Advertisements: listFacts(resources.l2Advertisements),
-    bgpAdvertisements: listFacts(resources.bgpAdvertisements),
-    peers: listFacts(resources.peers),
-    communities: listFacts(resources.communities),
-    bfdProfiles: listFacts(resources.bfdProfiles),
+    pools: listResources(resources.pools),
+    l2Advertisements: listResources(resources.l2Advertisements),
+    bgpAdvertisements: listResources(resources.bgpAdvertisements),
+    peers: listResources(resources.peers),
+    communities: listResources(resources.communities),
+    bfdProfiles: listResources(resources.bfdProfiles),
     passwordSecrets: secrets && [...secrets.values.values()],
     nodes: [...nodes.values.values()],
     namespaces: [...namespaces.values.values()],
@@ -68,5 +68,5 @@ export function collectMetallbConfigResources(
 }
 
 /** Returns an informer's cached resources. The cast is safe, because each spec was validated against its schema. */
-const listFacts = <Spec>(informer: Informer<ParsedCustomResource>) =>
+const listResources = <Spec>(informer: Informer<ParsedCustomResource>) =>
   [...informer.values.values()] as ParsedCustomResource<unknown>[] as ParsedCustomResource<Spec>[]

@@ -1,6 +1,6 @@
 import { isDeepStrictEqual } from "node:util"
 import { firstMetaVersionWithElectionPolicies, type GossipNodeMeta } from "../../cluster/node-meta.ts"
-import type { ServiceEndpoints, ParsedService } from "../../config/facts.ts"
+import type { ServiceEndpoints, ParsedService } from "../../config/objects.ts"
 import type { ConfigurationSnapshot } from "../../config/snapshot.ts"
 import {
   selectL2AdvertisementsForService,
@@ -23,7 +23,7 @@ import {
   type AddressWithEligibleNodes,
   spreadAddressesOverNodes,
 } from "../../decisions/announcement/spread.ts"
-import type { CacheOfServicesAndNodes } from "./facts.ts"
+import type { CacheOfServicesAndNodes } from "./cache.ts"
 import { type KnownGossipMembers, decideFastFailoverState, isLiveGossipMember } from "./members.ts"
 import type { AnnouncerConfig } from "./wiring.ts"
 
@@ -78,11 +78,11 @@ const usesPolicy = ({ pools }: ConfigurationSnapshot, matches: (policy: string) 
  */
 export function updateAddressSpreadOverNodes(
   before: AddressSpreadOverNodesState,
-  facts: CacheOfServicesAndNodes,
+  cache: CacheOfServicesAndNodes,
   view: SpeakerClusterView,
 ): AddressSpreadOverNodesState {
   if (view.election?.kind !== "on") return before
-  const entries = usesPolicy(view.snapshot, (policy) => policy === "spread") ? listSpreadEntries(facts, view) : []
+  const entries = usesPolicy(view.snapshot, (policy) => policy === "spread") ? listSpreadEntries(cache, view) : []
   if (isDeepStrictEqual(entries, before.entries)) return before
   const spread = spreadAddressesOverNodes(entries)
   return { entries, spread: isDeepStrictEqual(spread, before.spread) ? before.spread : spread }

@@ -1,5 +1,5 @@
 import { omitUndefined } from "../../../common/omit-undefined.ts"
-import type { ParsedNamespace, ParsedNode, SpeakerPodNameAndIp, Taint } from "../../../config/facts.ts"
+import type { ParsedNamespace, ParsedNode, SpeakerPodNameAndIp, Taint } from "../../../config/objects.ts"
 import { parseIp } from "../../../protocols/ip.ts"
 import { type JsonObject, getObjectAt, asStringMap, asString, asObjectArray } from "../json.ts"
 import { getObjectName } from "../metadata.ts"

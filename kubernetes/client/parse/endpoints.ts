@@ -1,5 +1,5 @@
 import { omitUndefined } from "../../../common/omit-undefined.ts"
-import type { EndpointSliceEntry, ServiceKey } from "../../../config/facts.ts"
+import type { EndpointSliceEntry, ServiceKey } from "../../../config/objects.ts"
 import { type JsonObject, getObjectAt, asString, asStringArray, asObjectArray } from "../json.ts"
 
 /** The fields that Troupe uses from an EndpointSlice. */

@@ -4,10 +4,10 @@ import {
   parseKubernetesNamespace,
   parseKubernetesNode,
   getSpeakerPodNameAndIp,
-} from "../../../../kubernetes/client/facts/cluster.ts"
-import { parseEndpointSlice } from "../../../../kubernetes/client/facts/endpoints.ts"
-import { parseConfigurationResource } from "../../../../kubernetes/client/facts/resource.ts"
-import { parseKubernetesService } from "../../../../kubernetes/client/facts/service.ts"
+} from "../../../../kubernetes/client/parse/cluster.ts"
+import { parseEndpointSlice } from "../../../../kubernetes/client/parse/endpoints.ts"
+import { parseConfigurationResource } from "../../../../kubernetes/client/parse/resource.ts"
+import { parseKubernetesService } from "../../../../kubernetes/client/parse/service.ts"
 import { isObject } from "../../../../kubernetes/client/json.ts"
 
 test("a Service is converted to facts", (t) => {

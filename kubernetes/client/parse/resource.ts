@@ -1,7 +1,7 @@
 import { apiGroup } from "../../../common/api-group.ts"
 import { omitUndefined } from "../../../common/omit-undefined.ts"
 import { ok } from "../../../common/result.ts"
-import type { ParsedCustomResource } from "../../../config/facts.ts"
+import type { ParsedCustomResource } from "../../../config/objects.ts"
 import type { ConfigurationKind } from "../../../config/validation-error.ts"
 import { type SchemaViolation, validateValueAgainstSchema } from "../../../config/resources/check.ts"
 import { specSchemasByKind } from "../../../config/resources/specs.ts"

@@ -1,5 +1,5 @@
 import { omitUndefined } from "../../../common/omit-undefined.ts"
-import type { ServiceCondition, ParsedService } from "../../../config/facts.ts"
+import type { ServiceCondition, ParsedService } from "../../../config/objects.ts"
 import {
   type JsonObject,
   asArray,

@@ -9,13 +9,13 @@ import type {
   ParsedSecret,
   ParsedService,
   ServiceKey,
-} from "../../config/facts.ts"
-import { parseKubernetesNamespace, parseKubernetesNode } from "../../kubernetes/client/facts/cluster.ts"
-import { getMetallbConfigApiCollections } from "../../kubernetes/client/facts/configuration.ts"
-import { parseEndpointSlice } from "../../kubernetes/client/facts/endpoints.ts"
-import { parseConfigurationResource } from "../../kubernetes/client/facts/resource.ts"
-import { createPasswordSecretParser } from "../../kubernetes/client/facts/secret.ts"
-import { parseKubernetesService } from "../../kubernetes/client/facts/service.ts"
+} from "../../config/objects.ts"
+import { parseKubernetesNamespace, parseKubernetesNode } from "../../kubernetes/client/parse/cluster.ts"
+import { getMetallbConfigApiCollections } from "../../kubernetes/client/parse/configuration.ts"
+import { parseEndpointSlice } from "../../kubernetes/client/parse/endpoints.ts"
+import { parseConfigurationResource } from "../../kubernetes/client/parse/resource.ts"
+import { createPasswordSecretParser } from "../../kubernetes/client/parse/secret.ts"
+import { parseKubernetesService } from "../../kubernetes/client/parse/service.ts"
 import { type JsonObject, getObjectAt, asStringMap, asString } from "../../kubernetes/client/json.ts"
 import { convertBGPPeerToApiVersion } from "../../kubernetes/resources/convert.ts"
 import { doSpeakersIgnoreExcludeFromLbLabel } from "./load-balancer-class.ts"
@@ -96,9 +96,9 @@ function readResources(objects: KubernetesObjectMap, installNamespace: string) {
       const id = getKubernetesObjectId(object, installNamespace)
       if (!isMetalLBResource(object) || id.kind !== kind || id.namespace !== installNamespace) continue
       const current = kind === "BGPPeer" ? convertBGPPeerToApiVersion(object, "v1beta2") : object
-      const facts = parseConfigurationResource(current, kind)
-      if (facts.ok) all.push(facts.value)
-      else unreadable.push({ id, text: facts.error.map(({ message }) => message).join("; ") })
+      const parsed = parseConfigurationResource(current, kind)
+      if (parsed.ok) all.push(parsed.value)
+      else unreadable.push({ id, text: parsed.error.map(({ message }) => message).join("; ") })
     }
   }
   // `parseConfigurationResource` has validated each spec against the schema of its kind.
