@@ -1,3 +1,4 @@
+import { apiGroup } from "../../common/api-group.ts"
 import { isDeepStrictEqual } from "node:util"
 import { parseServiceStatusAddresses } from "../../decisions/allocation/request.ts"
 import type { GossipMember } from "../../cluster/messages.ts"
@@ -143,7 +144,7 @@ function logElection(
   if (now === undefined || (before?.kind === now.kind && (now.kind === "on" || isDeepStrictEqual(before, now)))) return
   if (now.kind === "on")
     return log.info(
-      "all speakers support the troupe.dev/election-policy annotation of L2Advertisements and use fast failover, so the annotation now decides which node announces an address",
+      `all speakers support the ${apiGroup}/election-policy annotation of L2Advertisements and use fast failover, so the annotation now decides which node announces an address`,
       { event: "electionPolicies" },
     )
   log.warn(
