@@ -16,9 +16,8 @@ import type { Actor } from "../supervision/actor.ts"
 import type { ActorRef } from "../supervision/reference.ts"
 
 /**
- * A Kubernetes watch event, with the full state of one object or list. Whenever the watching actor starts, it sends all
- * objects, followed by a `synced` message that lists all Services and Nodes. The subscriber must then remove cached objects
- * that are not in that list.
+ * A message from the Kubernetes watch to its subscriber. It carries full state, not a diff. After every start, the watch sends
+ * all objects and then `synced`. The subscriber must then drop any cached Service or Node that `synced` does not list.
  */
 export type KubernetesWatchMessage =
   | { readonly kind: "service"; readonly key: ServiceKey; readonly service: ParsedService | undefined }

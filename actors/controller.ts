@@ -22,7 +22,7 @@ export interface ControllerConfig extends Pick<AllocatorConfig, "history" | "ret
 /** The messages that make the controller the leader or a standby. Both are idempotent. */
 export type ControllerCommand =
   | { readonly kind: "lead" }
-  /** Makes the controller a standby: stops its child actors and drops pending API writes. Replies after the actors stop. */
+  /** Makes the controller a standby. It stops its child actors and drops pending API writes. `replyTo` is notified afterward. */
   | { readonly kind: "stand-by"; readonly replyTo: ActorRef<"standing by"> }
 
 type Message = ControllerCommand | { readonly kind: "gone"; readonly path: string }

@@ -155,8 +155,8 @@ export const speakerActor: Actor<SpeakerConfig, SpeakerState, Message> = {
   kind: "speaker",
   supervision: {
     strategy: "one_for_one",
-    // A thread that cannot start, for example because its port is in use, must not stop the others. The back-off resets
-    // after five seconds.
+    // Allow unlimited restarts, so that one failing thread (its port may be in use) does not stop the others. The restart delay
+    // resets once a thread has run for five seconds.
     intensity: { restarts: Number.POSITIVE_INFINITY, withinMs: 5_000 },
     backoff: { minMs: 20, maxMs: 5_000, jitter: 0.2 },
   },

@@ -74,8 +74,8 @@ export async function importIpsRetainedForServices(
 }
 
 function findConflicts(imported: RetainedIpsByService, assigned: ReadonlyMap<ServiceKey, readonly Ip[]>) {
-  // Find the addresses that are taken. Services can share an address, so an address does not count as taken by a Service if the
-  // imported record of that Service also lists the address.
+  // Find the assigned addresses that conflict with the import. Skip an assignment that the import also contains: the import may
+  // deliberately share that address between several Services.
   const holders = new Map<Ip, ServiceKey>()
   for (const [key, addresses] of assigned)
     for (const ip of addresses) if (!imported.get(key)?.addresses.includes(ip)) holders.set(ip, key)

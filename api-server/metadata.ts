@@ -23,8 +23,7 @@ export function decodeMetadata(object: KubeObject): ObjectMetadata {
   const known = Object.entries(raw).filter(([key]) => Object.hasOwn(objectMetaSchema.properties ?? {}, key))
   const metadata = dropZeroValues(objectMetaSchema, Object.fromEntries(known)) as ObjectMetadata
   const managed = raw["managedFields"]
-  // A client clears `managedFields` by sending `[{}]`. If `dropZeroValues` removed that value, store an empty list, so that later
-  // code can tell this request from one that omits the field.
+  // A client clears `managedFields` by sending `[{}]`, so never treat a non-empty list as an omitted field.
   if (Array.isArray(managed) && managed.length > 0) metadata.managedFields ??= []
   delete (metadata as Record<string, unknown>)["selfLink"]
   return metadata

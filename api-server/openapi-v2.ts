@@ -27,8 +27,8 @@ export function buildOpenApiV2(
 }
 
 /**
- * Encodes the OpenAPI v2 path entry of a kind as a protobuf NamedPathItem. Field 1 is the URL path, and field 2 is the path item.
- * In the path item, field 8 is the PATCH operation, which has parameters (field 8) and vendor extensions (field 13).
+ * Encodes the OpenAPI v2 path entry of a kind as a protobuf NamedPathItem. The protobuf field numbers are:
+ * NamedPathItem { 1: URL path, 2: PathItem }, PathItem { 8: PATCH Operation }, Operation { 8: parameters, 13: extensions }.
  */
 function encodePathItem(kind: ServedResourceKind): Buffer[] {
   const name = `/${getApiVersionPath(kind)}${kind.isNamespaced ? "/namespaces/{namespace}" : ""}/${kind.resource}/{name}`

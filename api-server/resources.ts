@@ -88,7 +88,7 @@ export class ValidatingObjectStore {
     return this.#insert(target, object, managed)
   }
 
-  /** Replaces or patches an object. `change` gets a copy of the current object in the request's version. */
+  /** Replaces or patches an object. `change` gets a copy of the current object, converted to the request's API version. */
   update(
     target: ApiResourceRequestContext,
     change: ObjectUpdateFunction,

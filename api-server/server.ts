@@ -76,7 +76,7 @@ interface InProcessApiClient {
   list(apiVersion: string, kind: string, namespace?: string): KubeObject[]
   /**
    * Creates an object.
-   * @throws {ApiError} if the server rejects it, as do `put` and `delete`.
+   * @throws {ApiError} if the server rejects the request. `put` and `delete` throw in the same way.
    */
   create(object: JsonObject): KubeObject
   /** Creates or replaces an object, including its status. Ignores `resourceVersion`. */

@@ -3,7 +3,7 @@ import { Command, type ErrorOptions } from "commander"
 const getCommandPath = (command: Command): string =>
   command.parent ? `${getCommandPath(command.parent)} ${command.name()}` : command.name()
 
-/** A commander command with kubectl's behavior for help and errors. */
+/** Extends `Command` from the Commander.js library to handle help and errors as kubectl does. */
 export class CliCommand extends Command {
   override createCommand(name?: string): CliCommand {
     return new CliCommand(name)
@@ -38,7 +38,7 @@ export class CliCommand extends Command {
   }
 }
 
-/** Rewrites what kubectl accepts and commander does not: `-o=json`, and flags such as `-n shop` before the command. */
+/** Rewrites kubectl syntax that the Commander.js parser does not accept: `-o=json`, and `-n shop` before the subcommand. */
 export function normalizeKubectlStyleArguments(args: readonly string[]): string[] {
   const words = args.flatMap((word) => /^(-[nolf])=(.*)$/s.exec(word)?.slice(1) ?? word)
   const leading: string[] = []

@@ -39,18 +39,18 @@ export const addClusterAndNamespaceOptions = (command: CliCommand): CliCommand =
         )
     })
 
-/** Adds the options that select daemons. */
+/** Adds the options that choose which controller or speakers the command connects to. */
 export const addDaemonSelectionOptions = (command: CliCommand): CliCommand =>
   addClusterAndNamespaceOptions(command)
     .option("--node <name>", "Connect only to the speaker on this node")
     .addOption(
-      new Option("--socket <path>", "Connect to a daemon's debug socket at this path").conflicts([
+      new Option("--socket <path>", "Connect directly to the debug socket of a speaker or controller").conflicts([
         ...clusterSelectionFlags,
         "address",
       ]),
     )
     .addOption(
-      new Option("--address <host:port>", "Connect to a daemon's health port at this address").conflicts(
+      new Option("--address <host:port>", "Connect directly to the health port of a speaker or controller").conflicts(
         clusterSelectionFlags,
       ),
     )
@@ -88,7 +88,7 @@ export const addKubectlCompatNamespaceFlags = (
 
 /** Adds --wait and --timeout. */
 export const addWaitOptions = (command: CliCommand): CliCommand =>
-  command.option("--wait", "Repeat until all checks pass").option("--timeout <duration>", "Time limit", "5m")
+  command.option("--wait", "Wait until all checks pass").option("--timeout <duration>", "Time limit", "5m")
 
 /** Returns the option --lb-class. */
 export const createLoadBalancerClassOption = (): Option =>

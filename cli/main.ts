@@ -39,7 +39,7 @@ try {
 } catch (error) {
   if (!(error instanceof UserError)) throw error
   printError(`troupe: ${error.message}`)
-  // Also print the help hint for a message that begins with a flag, because it reports a wrong use of that flag.
+  // Print "See 'troupe ... --help'." after a usage error. A message that starts with a flag, such as "--since ...", is one too.
   if (running !== undefined && (error instanceof UsageError || error.message.startsWith("-")))
     printError(running.formatHelpHint())
   process.exitCode = exitCode.unknown

@@ -64,7 +64,8 @@ export function resolveGossipConfig(config: GossipConfig): Result<ResolvedGossip
   const secret = typeof secretKey === "string" ? Buffer.from(secretKey) : secretKey
   const keys = secret && secret.length > 0 ? deriveMetallbGossipKeys(secret) : []
   const label = Uint8Array.from(Buffer.from(config.label ?? ""))
-  if (label.length > 255) return err(`the gossip label has ${label.length} bytes, but at most 255 are allowed`)
+  if (label.length > 255)
+    return err(`the gossip cluster name (memberlist label) has ${label.length} bytes, but at most 255 are allowed`)
 
   const settings = resolveGossipProtocolSettings(profile)
   const error = validateSettings(settings)

@@ -17,8 +17,8 @@ const types = { flags: 1, subnets: 3, claims: 4, downLinks: 5 } as const
 const flags = { drained: 1, isLivenessOff: 2 } as const
 const headBytes = 3
 /**
- * The maximum number of bytes for subnets in a node's gossip metadata. It leaves room for the addresses that the node claims
- * under the `sticky` election policy.
+ * The maximum number of bytes for subnets in a node's gossip metadata. The limit leaves room for another section: the list of
+ * addresses that the node currently holds, which the `sticky` election policy uses.
  */
 const maxSubnetBytes = 180
 /**
@@ -30,10 +30,7 @@ const ipv6From = 64
 
 type Sections = Pick<GossipNodeMeta, "subnets" | "claims" | "drained" | "isLivenessOff" | "downLinks">
 
-/**
- * Encodes the optional sections of gossip NodeMeta. Includes as many subnets, and as many address claims of the election policy
- * `sticky`, as fit into `budgetBytes`.
- */
+/** Encodes the optional sections of gossip NodeMeta. Omits the subnets and `claims` that do not fit into `budgetBytes`. */
 function encodeNodeMetaSections(
   { subnets, claims, drained, isLivenessOff, downLinks }: Sections,
   budgetBytes: number,
@@ -140,10 +137,7 @@ function decodeSubnets(bytes: Uint8Array): GossipNodeMeta["subnets"] {
   return { list, complete: complete === 1 }
 }
 
-/**
- * The header size of a group of `sticky` address claims in gossip NodeMeta. The claims in a group have the same epoch, which is a
- * sequence number. The header has two bytes for the epoch, and one for the number of claims.
- */
+/** Claims are encoded in groups that share an `epoch`. A group's header has two bytes for the epoch and one for the count. */
 const claimsHeadBytes = 3
 const tagBytes = 3
 const maxGroupSize = 255
@@ -197,7 +191,7 @@ export interface GossipNodeMeta {
   readonly macs: readonly string[]
   /** The subnets of the interfaces that can announce. Absent until they are known. */
   readonly subnets?: NodeInterfaceSubnets
-  /** The addresses that this node holds under the `sticky` election policy. If absent, the node's previous list still applies. */
+  /** The addresses that this node asks to keep announcing (election policy `sticky`). If absent, receivers keep the last list. */
   readonly claims?: readonly NodeClaimToKeepAnnouncingIp[]
   /** True if the node is drained: it hands over its addresses and takes none over. */
   readonly drained?: true
@@ -232,7 +226,7 @@ interface NodeMetaSubnet {
 }
 /** A node's request to keep announcing an address even if a higher-ranked node returns (the election policy `sticky`). */
 export interface NodeClaimToKeepAnnouncingIp {
-  /** The hash of the Service address that the node claims, as computed by `hashIpAddress`. */
+  /** The Service address, hashed by `hashIpAddress` to save space in the gossip metadata. */
   readonly address: number
   /** A counter that orders an address's successive owners (1 to 65535). A new owner uses the highest known value plus 1. */
   readonly epoch: number
@@ -248,7 +242,7 @@ const prefix = [0x54, 0x72] as const
 const headerBytes = 3
 /** The size limit of a node's gossip metadata (the Meta field), as in memberlist. */
 const maxBytes = 512
-/** The maximum number of MACs in the node metadata, by metadata version. Peers learn any further MACs from heartbeats. */
+/** The maximum number of MACs in gossip NodeMeta, by version. Other speakers learn any further MACs from heartbeats. */
 const maxMacs = { 1: 84, 2: 16 } as const
 
 /** Encodes a node's gossip metadata. Omits the subnets and address claims (election policy `sticky`) that do not fit. */

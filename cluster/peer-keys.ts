@@ -15,7 +15,7 @@ export class GossipKeyPerPeerTracker {
     this.#defaultKey = keys[0]
   }
 
-  /** Replaces the keys that encrypt outgoing gossip. The key recorded for a peer is forgotten unless it is in `keys`. */
+  /** Replaces the keys that encrypt outgoing gossip. Peers that used a removed key fall back to the default key. */
   replace(keys: readonly Uint8Array[]): void {
     const find = (old: Uint8Array) => keys.find((key) => Buffer.compare(key, old) === 0)
     this.#keys = keys
@@ -29,7 +29,7 @@ export class GossipKeyPerPeerTracker {
    */
   record(address: string, key: Uint8Array): void {
     if (!this.#keys.includes(key)) return
-    // `#keys[1]` is the key that MetalLB v0.16 derives from the primary gossip secret. Once a peer uses it, use it for new peers.
+    // MetalLB v0.16 derives `#keys[1]` from the primary gossip secret. That key becomes the default once a peer uses it.
     // Keys from other secrets never become the default here, because some nodes may not have those secrets yet.
     if (key === this.#keys[1]) this.#defaultKey = key
     if (this.#byAddress.get(address) === key) return

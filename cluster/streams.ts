@@ -54,7 +54,7 @@ interface Stream {
   /** Undefined until the connection is created. */
   connection: TcpConnection | undefined
   readonly isInbound: boolean
-  /** True once the connection's only incoming gossip message has arrived or is no longer awaited. Later data is discarded. */
+  /** True once this node has stopped waiting for the peer's gossip message. Any later data is discarded. */
   hasReceived: boolean
 }
 
@@ -166,7 +166,7 @@ export class GossipTcpConnectionManager {
       stream.hasReceived = true
       report()
       // Close the connection without a TCP reset, so that sent bytes are not lost. If the peer keeps its side open, the
-      // connection is destroyed at its deadline.
+      // connection is destroyed when `timeoutMs` expires.
       stream.connection?.end()
     }
     const target = omitUndefined<TcpConnectOptions>({ ...to, timeoutMs: Math.max(1, timeoutMs), sourceAddress })

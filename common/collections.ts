@@ -34,7 +34,7 @@ export function findLowerBoundIndex(sorted: readonly string[], value: string): n
 export class SecondaryIndex<Key> {
   readonly #names = new Map<Key, readonly string[]>()
 
-  /** Returns the sorted names that are indexed under `key`, such as the names of the Services that have an address. */
+  /** Returns the sorted names that are indexed under `key`, such as the Services that use a given IP address. */
   get(key: Key): readonly string[] {
     return this.#names.get(key) ?? []
   }

@@ -28,7 +28,7 @@ export function exitOnStdoutError(): void {
     printError(`troupe: standard output cannot be written: ${describeSystemError(error)}`)
     process.exit(1)
   })
-  // A failure of standard error cannot be reported.
+  // If stderr cannot be written, there is nowhere to print the error.
   process.stderr.on("error", () => process.exit(1))
 }
 

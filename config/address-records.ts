@@ -2,7 +2,10 @@ import { omitUndefined } from "../common/omit-undefined.ts"
 import { type Ip, parseIp } from "../protocols/ip.ts"
 import type { ServiceKey } from "./objects.ts"
 
-/** The ConfigMap that records each Service's addresses, under the key `assignments`. The key `retention` holds a duration. */
+/**
+ * The ConfigMap that records each Service's addresses, under the key `assignments`. The key `retention` says how long a released
+ * address stays reserved for its Service.
+ */
 export const retainedServiceIpsConfigMapName = "troupe-address-retention"
 
 /** The size limit for the text of all address retention records. A ConfigMap holds at most 1 MiB. */
@@ -11,8 +14,8 @@ export const maxRetainedServiceIpsConfigMapBytes = 900_000
 /** A record of the addresses that are assigned to a Service, or were last assigned to it. */
 export interface IpsRetainedForService {
   /**
-   * The Service's addresses, in order of preference. There is normally at most one for each IP family. There can be more
-   * shortly after a pool is deleted.
+   * The Service's addresses, in order of preference. There is normally at most one per IP family. After a pool is deleted, the
+   * old addresses from that pool stay listed for a short time, before their replacements.
    */
   readonly addresses: readonly Ip[]
   /** When the Service released the addresses, in Unix milliseconds. Absent while it holds them. */
@@ -29,7 +32,7 @@ export const formatIpsRetainedForService = (
 ): string =>
   `${key} ${addresses.join(",")}${releasedAtMs === undefined ? "" : ` ${new Date(releasedAtMs).toISOString()}`}\n`
 
-/** Formats address retention records as text, one per line, sorted by Service. */
+/** Formats the current or last addresses of each Service as text: one line per Service, in sorted order. */
 export const formatRetainedIpsByService = (records: RetainedIpsByService): string =>
   Array.from(records, ([key, record]) => formatIpsRetainedForService(key, record))
     .sort()

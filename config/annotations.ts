@@ -28,8 +28,7 @@ export const annotationDescriptionsByKind: { readonly [Kind in ConfigurationKind
       [`${apiGroup}/import-maximum`]: "maximum number of routes to import from the BGP peer",
       [`${apiGroup}/import-maximum-action`]: "what to do if the peer sends too many routes (warn or shutdown)",
       [`${apiGroup}/import-table`]: "ID of the kernel routing table for the routes imported from the BGP peer",
-      [`${apiGroup}/import-sources`]:
-        "CIDRs whose outgoing packets use the imported BGP routes, as packets from Service addresses do",
+      [`${apiGroup}/import-sources`]: "source CIDRs that use the imported BGP routes, in addition to Service addresses",
     },
   }
 

@@ -32,11 +32,11 @@ export interface KubernetesWatchAndWriteApi {
    * written or deleted before the first call.
    */
   setDesiredServiceStatuses(desired: DesiredL2OrBgpStatusObjects): void
-  /** Sets all desired BGPSessionStates of a node, and deletes the others. */
+  /** Sets the desired BGPSessionStates of a node. Any other BGPSessionState of that node is deleted. */
   setDesiredSessionStates(desired: DesiredBgpSessionStates): void
   /** Sets the desired status condition of one type on the listed Services. Other Services are unchanged. Controller only. */
   setDesiredServiceConditions(desired: DesiredServiceConditions): void
-  /** Publishes the problems that a speaker has detected for Services, so that the controller sees them for `speakerReportTtlMs`. */
+  /** Reports to the controller the Service problems that a speaker has detected. A report expires after `speakerReportTtlMs`. */
   reportServices(report: ServiceProblemsReport): void
   /** Reports to the controller which nodes do not respond to this speaker. */
   reportSilentNodes(report: UnresponsiveNodesReport): void
@@ -62,7 +62,7 @@ export interface KubernetesResourcesToWatch {
   readonly endpoints?: boolean
   /** If true, watches all Nodes, all Namespaces, and the custom resources in Troupe's namespace. */
   readonly configuration?: boolean
-  /** Includes the peers' password Secrets in `configuration`. */
+  /** If true, the watch of the configuration also covers the password Secrets of BGPPeers. */
   readonly passwordSecrets?: boolean
   readonly nodes?: boolean
   /** If true, watches the ServiceReports, in which speakers list the problems that they detect for Services. */
@@ -82,7 +82,7 @@ export interface ClusterWatchHandlers {
   configuration?(resources: MetallbConfigResources): void
   /** Receives the ServiceReports of all speakers. */
   serviceReports?(reports: readonly ReceivedServiceProblemsReport[]): void
-  /** Receives the SilentNodeReports of all speakers. */
+  /** Receives every speaker's report of the nodes that do not answer its probes. */
   silentNodes?(reports: readonly ReceivedUnresponsiveNodesReport[]): void
   /** Called with the complete list of speaker Pods. */
   speakerPods?(pods: readonly SpeakerPodNameAndIp[]): void
@@ -100,7 +100,7 @@ export interface ServiceStatusUpdateRequest {
   readonly ingress: readonly string[]
   /** Annotations to set (text) or remove (undefined). */
   readonly annotations: Readonly<Record<string, string | undefined>>
-  /** Entries of `status.conditions` to set, or to remove (undefined), by type. Other types stay. */
+  /** Changes to `status.conditions`, by condition type. The value undefined removes a condition. Unlisted types are unchanged. */
   readonly conditions?: Readonly<Record<string, ServiceCondition | undefined>>
 }
 
@@ -121,7 +121,7 @@ export interface KubernetesServiceEvent {
   readonly message: string
   /** Source component: `metallb-controller` or `metallb-speaker`. */
   readonly component: string
-  /** If more than 100 Service Events occur at once, the rest are replaced by one summary Event on this Node. */
+  /** The Node that gets one summary Event in place of the excess Events if more than 100 similar ones occur at once. */
   readonly summaryNode?: string
 }
 
@@ -226,7 +226,7 @@ export interface UnresponsiveNodesReport {
   readonly silentForMs: ReadonlyMap<string, number>
   /** The nodes that answered the speaker in the round of probes that this report describes. */
   readonly answered: readonly string[]
-  /** When `silentForMs` was measured, in Unix milliseconds. Writing the report adds the time since then to each duration. */
+  /** When `silentForMs` was measured, in Unix milliseconds. It is used to bring `silentForMs` up to date at write time. */
   readonly wallMs: number
 }
 

@@ -4,8 +4,8 @@ import { omitUndefined } from "../common/omit-undefined.ts"
 /** Access to a speaker's FRR, through frr-k8s resources or through files shared with a sidecar. */
 export interface FrrBackendApi {
   /**
-   * Sets FRR's desired configuration, and restores it if something else changes it. FRR is not changed before the first call. If
-   * the node has had no BGPPeer since start-up, pass undefined to remove any leftover configuration.
+   * Sets FRR's desired configuration, and reverts later changes by others. FRR is left untouched until the first call.
+   * A `configuration` of undefined removes any leftover configuration. Use it if the node has had no BGPPeer since startup.
    */
   desire(configuration: FrrConfiguration | undefined): void
   /** Calls back with the current status and after each change, until stopped. */

@@ -63,7 +63,7 @@ export function* validateFrrPeers({ peers, nodes }: MetallbConfigResources): Ite
     }
 }
 
-/** Warns about BGPPeers that connect one node to the same router. The built-in speaker opens a session for each. */
+/** Warns if two BGPPeers name the same router and select a common node. The built-in speaker opens a session for each. */
 export function* findDuplicateBgpPeers({ peers, nodes }: MetallbConfigResources): Iterable<BgpBackendWarning> {
   const byRouter = Map.groupBy(peers, ({ spec }) =>
     getNeighborKey({ ...spec, peerAddress: parseIp(spec.peerAddress ?? "") ?? "" }),

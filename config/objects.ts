@@ -38,7 +38,7 @@ export interface ParsedService {
   readonly ingress: readonly { readonly ip: string }[]
   /** The field manager that wrote `ingress`, if it is neither Troupe nor MetalLB. */
   readonly foreignStatusWriter?: string
-  /** `status.conditions` of all writers, by type. Absent if there are none. */
+  /** All entries of `status.conditions` by type, including those that other controllers wrote. Absent if there are none. */
   readonly conditions?: Readonly<Record<string, ServiceCondition>>
 }
 

@@ -94,7 +94,7 @@ export interface ValidatedBgpPeer {
 
 /** The BGPPeer settings that only the FRR backends need. */
 export interface FrrPeerSettings {
-  /** The local ASN in FRR's `router bgp` statement. The ASN that is presented to the peer is `session.myASN`. */
+  /** The ASN in FRR's `router bgp` statement. The peer sees `session.myASN`, which differs if the BGPPeer sets `localASN`. */
   readonly myASN: number
   readonly multihop?: true
   /** The hold time and the keepalive interval. If they are absent, FRR's defaults apply. */
@@ -164,6 +164,6 @@ export interface PeerRouteImportSettings {
   readonly beyondMaximum: "warn" | "shutdown"
   /** The ID of the kernel routing table for imported routes. Several peers may use the same table. */
   readonly table: number
-  /** Traffic from these prefixes, such as the Pod CIDR, also uses the routes imported by BGP instead of the default route. */
+  /** Source prefixes, such as the Pod CIDR, whose packets prefer the imported BGP routes to the node's default route. */
   readonly sources?: readonly string[]
 }

@@ -62,7 +62,7 @@ export const createFrrActorEntryPoint = (host: FrrBackendApi): ThreadEntryPoint<
   config: { host },
 })
 
-/** The default debounce time of FRR reloads. Changes arrive within milliseconds, and a reload takes a second or more. */
+/** The default debounce time of FRR reloads. It batches a burst of configuration changes, as a reload takes a second or more. */
 const defaultDebounceMs = 100
 
 function readDebounceMs(flags: ParsedCommandLineFlags): number {

@@ -55,6 +55,8 @@ export function createPacketCaptureHandler(
       replyTo,
     })
     const reply = await system.ask<CapturedFramesRequest, CapturedFrames>(actor, createRequest, replyTimeoutMs)
-    return reply.ok ? jsonResponse(reply.value) : textResponse("the request for captured packets timed out", 503)
+    return reply.ok
+      ? jsonResponse(reply.value)
+      : textResponse("the speaker timed out while reading its captured packets", 503)
   }
 }

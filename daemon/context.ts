@@ -30,7 +30,7 @@ export interface DaemonFlagsLoggerAndPorts {
   /** The simulated host that the speaker runs on. It is set only by `troupe lab` with a simulated network. */
   readonly simulation?: {
     readonly environment: ActorEnvironment
-    /** Changes the thread definitions so that their actors run in the current thread, on the simulated host. */
+    /** Makes the speaker's actors run in the current thread instead of in worker threads. */
     readonly inlineThreads: (threads: SpeakerConfig["threads"]) => SpeakerConfig["threads"]
   }
 }

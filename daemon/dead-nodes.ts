@@ -14,7 +14,9 @@ export function parseDeadNodeDetectionFlags(
 ): Pick<DeadNodeDetectorConfig, "shouldFence" | "limits"> {
   const mode = flags.text("dead-node-endpoints")
   if (mode !== "report" && mode !== "fence")
-    throw new UserError(`--dead-node-endpoints must be report or fence, got ${JSON.stringify(mode)}`)
+    throw new UserError(
+      `--dead-node-endpoints must be "report" (only report dead nodes) or "fence" (also mark their Pods not ready), got ${JSON.stringify(mode)}`,
+    )
   const after = flags.text("dead-node-after")
   const afterMs = parseDurationMs(after)
   if (afterMs === undefined || afterMs < 0)

@@ -16,8 +16,8 @@ const messages = [
 ]
 
 /**
- * Waits for the daemon's exit code. If the daemon fails with a UserError, logs that error.
- * @throws the error with which `daemonExitCode` rejects, after logging it.
+ * Waits for the daemon's exit code.
+ * @throws any error with which `daemonExitCode` rejects. Only a UserError is logged first.
  */
 export async function awaitDaemonAndLogFatalError(daemonExitCode: Promise<number>): Promise<number> {
   try {

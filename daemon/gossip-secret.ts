@@ -71,9 +71,9 @@ export function loadGossipSecret(
   }
 
   /**
-   * Starts a key rotation whenever the gossip key changes. Watching the Secret is much faster than waiting for kubelet to update
-   * the mounted key file. However, the file may come from a different Secret, so this function polls the file until the watched
-   * Secret has held the same key once.
+   * Starts a key rotation whenever the gossip key changes. Polls the mounted key file at first, because the file may come from
+   * another Secret. Once the watched Secret matches the file's key, only the Secret is used. A watch is much faster than
+   * kubelet's updates of the file.
    */
   function follow(initial: Uint8Array, onChange: (keyring: GossipKeyring) => void): void {
     if (initial.length === 0 || stopped.signal.aborted) return

@@ -48,7 +48,7 @@ interface Self {
 }
 
 /**
- * Starts the history actor.
+ * Starts the actor that records this daemon's event history, which is served at `/debug/history`.
  * @throws {UserError} if `--history-entries` is too large.
  */
 export function startEventHistory(
@@ -140,8 +140,8 @@ function listSubnets(): readonly string[] {
 }
 
 /**
- * Parses the URL parameters of a history request, or returns an error. The `subject` parameters filter the history entries. They
- * are ignored if one of them is this node's name (`self`), because every entry concerns this node.
+ * Parses the URL parameters of a history request, or returns an error. The `subject` parameters filter the history entries.
+ * This node's name (`self`) as a subject matches every entry.
  */
 function parseQuery(
   query: URLSearchParams,

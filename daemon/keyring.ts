@@ -31,7 +31,7 @@ export class GossipKeyRotation {
     this.#onChange = onChange
   }
 
-  /** Returns true if `key` is the newest gossip encryption key, which is the target of any running key rotation. */
+  /** Returns true if `key` is the newest gossip encryption key, even if the rotation to it has not finished yet. */
   isTarget(key: Uint8Array): boolean {
     return Buffer.compare(key, this.#target) === 0
   }

@@ -14,7 +14,7 @@ type RunProbes = (
 
 const maxPerSecond = 10
 
-/** All probe names. `satisfies` makes the compiler check that none is missing. */
+/** The names of the diagnostic probes that a speaker can run. `satisfies` makes the compiler check that none is missing. */
 const probeNames = Object.keys({
   interfaces: 0,
   answerers: 0,

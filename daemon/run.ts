@@ -122,8 +122,8 @@ function hasCpuLimit(): boolean {
 const startCheckMs = 500
 const maxStartMs = 20_000
 /**
- * The CPU usage, as a fraction of one core, above which a daemon is considered to be still starting. Startup exceeds this value
- * even with a CPU limit of 50m.
+ * A daemon counts as still starting while it uses more than this fraction of a CPU core. The value is low enough to work
+ * under a CPU limit of 50m.
  */
 const busyShare = 0.03
 

@@ -54,8 +54,8 @@ import { exportThreadPriorityMetrics, exportGossipMetrics } from "./metrics/comp
 import { queryActor } from "./query-actor.ts"
 
 /**
- * The interval between health checks of the connection to the API server. A check also runs at once if this speaker probes
- * the API server's node and that node stops answering.
+ * The interval between health checks of the connection to the API server. An extra check runs when another node stops
+ * answering, because that node may have hosted the API server.
  */
 const apiHealthCheckMs = 2_000
 /** How long to wait for the results of diagnostic probes. This exceeds each probe's timeout, so a probe can report timing out. */
@@ -247,8 +247,8 @@ export async function runSpeaker(context: DaemonFlagsLoggerAndPorts): Promise<nu
 const kubeletPort = 10_250
 
 /**
- * Returns the TCP ports that this speaker probes to check that other nodes are alive. The usual one is the health port, which
- * listens only on loopback. The node's kernel refuses the connection, which proves that the node is up and wakes no program.
+ * Returns the TCP ports that this speaker probes to check that other nodes are alive. Routine probes use the health port, which
+ * is closed to other hosts. The probed node's kernel answers with a TCP reset, which proves that the node is up.
  */
 const getProbePorts = (flags: ParsedCommandLineFlags, gossipPort = 7946) => ({
   routine: flags.number("health-probe-port") || 17_472,

@@ -6,12 +6,12 @@ export interface DeadNodeEvidence {
   readonly node: string
   /** The speakers' current reports of responsive and unresponsive nodes, by the name of the reporting node. */
   readonly reports: ReadonlyMap<string, NodeLivenessProbeSummary>
-  /** The speakers that were late to report `node` as unresponsive. Their reports may be outdated, and are not confirmed yet. */
+  /** The speakers whose report of `node` as unresponsive was already old on arrival. Each must confirm with a second report. */
   readonly late: ReadonlySet<string>
   readonly nodes: ReadonlyMap<string, KubernetesNodeStatus>
   /** The nodes that currently count as dead, which may include this one. */
   readonly dead: ReadonlySet<string>
-  /** Whether the node answers the controller's own probe. The speakers' reports alone may be stale after a network partition. */
+  /** Whether the node answers a TCP probe from the controller. This guards against stale `reports` after a network partition. */
   readonly answersController: "yes" | "no" | "not-known-yet"
   /** True if the node's kubelet has renewed its Lease since the node was first reported as unresponsive. */
   readonly isLeaseRenewed: boolean
@@ -27,9 +27,9 @@ export interface KubernetesNodeStatus {
   readonly isCordoned: boolean
 }
 
-/** The configured limits on how soon and how many nodes the controller may declare dead. */
+/** The configured limits on declaring nodes dead: a minimum delay, and a maximum number of dead nodes. */
 export interface LimitsOnDeclaringNodesDead {
-  /** How long a node must stay unresponsive, after the speakers have detected that, before it is declared dead. */
+  /** How long a node must stay unresponsive before it is declared dead. The time counts from detection by the speakers. */
   readonly afterMs: number
   /** No further node is declared dead while this many nodes, or a third of all nodes rounded down, are already dead. */
   readonly atOnce: number
@@ -62,8 +62,8 @@ export type DeadNodeVerdict = DecisionWithReasons<"dead" | "not-dead", EvidenceW
 const minConnectedMs = 10_000
 
 /**
- * Decides whether a node is dead. Any evidence that the node is alive wins, because a wrong verdict removes healthy Pods, whereas
- * Kubernetes detects a dead node by itself after about 40 s.
+ * Decides whether a node is dead. Any sign of life wins, because wrongly declaring a node dead removes healthy Pods. Missing a
+ * dead node costs less, because Kubernetes detects it anyway after about 40 s.
  */
 export function decideWhetherNodeIsDead(evidence: DeadNodeEvidence): DeadNodeVerdict {
   const { node, nodes, dead, limits } = evidence
@@ -116,7 +116,7 @@ export function describeEvidenceWhetherNodeIsDead(reason: EvidenceWhetherNodeIsD
     case "silent":
       return `the node has not answered reachability probes from ${reason.to.length === 1 ? "node" : "nodes"} ${reason.to.join(", ")} for ${(reason.forMs / 1000).toFixed(1)} s`
     case "answers":
-      return `the node still answers reachability probes from the speaker on ${reason.to}`
+      return `the node is alive, because it answers reachability probes from the speaker on ${reason.to}`
     case "answers-controller":
       return "the controller can reach the node"
     case "probe-pending":
@@ -126,7 +126,7 @@ export function describeEvidenceWhetherNodeIsDead(reason: EvidenceWhetherNodeIsD
     case "single-report":
       return "only one speaker reports the node as unresponsive, and two are required to declare it dead"
     case "reported-late":
-      return `two speakers must report the node as unresponsive before it is declared dead, and the reports from ${reason.by.join(", ")} do not count because they arrived late`
+      return `two speakers must confirm that the node is unresponsive, but the reports from ${reason.by.join(", ")} were delayed and may be outdated`
     case "too-short":
       return `a node counts as dead only after it has been unresponsive for ${reason.afterMs / 1000} s (--dead-node-after)`
     case "others-silent":

@@ -7,15 +7,15 @@ export interface ServiceConditionDefinition {
   readonly type: string
   readonly reasons: readonly ServiceProblemReason[]
   /**
-   * Reason codes that add detail to a problem, but do not set the Service condition by themselves. If speakers report one of
-   * these codes together with a code from `reasons`, the condition shows the detailed code and its message.
+   * More specific reasons, which count only while speakers also report one of `reasons`. The condition then shows the specific
+   * reason and its message.
    */
   readonly detailedReasons?: readonly ServiceProblemReason[]
   /** The status, such as `True`, that the condition has while a speaker reports a problem listed in `reasons`. */
   readonly status: ServiceCondition["status"]
   /** The condition to write once speakers no longer report any of the problems in `reasons`. */
   readonly resolved: ServiceCondition
-  /** The `reason` of the Event that the controller emits for the Service condition. Absent if the speakers emit the Event. */
+  /** The `reason` of the Event that the controller emits for this condition. Absent if the speakers emit the Event instead. */
   readonly event?: string
 }
 
@@ -48,8 +48,8 @@ export const serviceReachableCondition: ServiceConditionDefinition = {
 /** A problem with a Service, as reported by one speaker. */
 export interface ServiceProblemReportedBySpeaker extends Pick<DetectedServiceProblem, "reason" | "message" | "nodes"> {
   /**
-   * True if the speaker reported the problem after this controller started. An older report may come from a node that no longer
-   * exists. Such a report keeps an existing Service condition set, but never sets a new one.
+   * True if this report was made after the controller started. An older report may come from a node that no longer exists. It can
+   * prevent a Service condition from being resolved, but cannot raise one.
    */
   readonly isFresh: boolean
 }

@@ -25,7 +25,7 @@ export function toCrdHelmTemplate(yaml: string): string {
   return `${header}${wrapInCondition(".Values.crds.enabled", print(document))}`
 }
 
-/** Generates the RBAC template from `deploy/rbac.yaml`, without the ServiceAccounts, which users can name. */
+/** Generates the RBAC template from `deploy/rbac.yaml`. Omits the ServiceAccounts, because their names are configurable. */
 export function toRbacHelmTemplate(yaml: string): string {
   const roles = parseAllDocuments(yaml).filter((document) => document.get("kind") !== "ServiceAccount")
   const texts = roles.map((document) => {
@@ -57,8 +57,8 @@ export function toNodeFencingRbacHelmTemplate(yaml: string): string {
 }
 
 /**
- * Generates the Helm template for the validating webhooks. Helm renders it only if the controller serves webhooks, because the
- * API server would reject every IPAddressPool if it could not call them.
+ * Generates the Helm template for the validating webhooks. Helm renders it only if the controller serves the webhooks.
+ * Unreachable webhooks would make the API server reject every IPAddressPool.
  */
 export function toWebhooksHelmTemplate(yaml: string): string {
   const texts = parseAllDocuments(yaml).map((document) => {

@@ -32,7 +32,7 @@ export function buildHelmValueKeyTree({ properties }: Schema): unknown {
 
 /** Returns a schema that also allows null, which is how YAML reads an empty value such as `tag:`. */
 const nullable = (type: string): Schema => ({ type: [type, "null"] })
-/** Returns the schema of a list or map. Values files often have `{}` for an empty list, or `[]` for an empty map. */
+/** Returns the schema of a list or map. It also accepts `{}` as a list and `[]` as a map, a common mix-up in values files. */
 const collection = (type: "array" | "object"): Schema => ({
   type: ["array", "object", "null"],
   [type === "array" ? "maxProperties" : "maxItems"]: 0,
@@ -171,7 +171,7 @@ function inferSchema(value: unknown, path: readonly string[]): Schema {
   return typeof value.value === "number" ? wholeNumber : text
 }
 
-/** Returns the comment of the key at this index, as one line. */
+/** Returns the YAML comment above the key `map.items[at]`, joined into one line. */
 function getKeyComment(map: YAMLMap, at: number): string {
   const key = map.items[at]?.key
   // The YAML parser stores the comment above the first key on the map node, and not on the key.

@@ -20,7 +20,7 @@ export async function writeFrrImage(file: string, platform: SinglePlatformOciIma
       /(?<=\s)\/\S+(?= \()/g,
     ),
   )
-  // Include a PAM module, because Debian's vtysh needs PAM. The vtysh in the official FRR image does not.
+  // Include a PAM module, because Debian's vtysh needs PAM.
   const pam = fs.globSync("/lib/*/security/pam_permit.so")
   const python = fs.realpathSync("/usr/bin/python3").replace("/bin/", "/lib/")
   const files = [...programs, ...daemons, ...scripts, ...libraries, ...pam, python, "/etc/passwd", "/etc/group"]

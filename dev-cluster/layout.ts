@@ -1,6 +1,6 @@
 import { type TestLabHost, listTestLabHosts, type TestLabLayout, createTestLabLayout } from "../lab/layout.ts"
 
-/** The hosts and addresses of the development cluster: those of a lab, plus a control plane host and Pod CIDRs. */
+/** The hosts and addresses of the development cluster. Adds a control plane host and Pod CIDRs to the virtual test network. */
 export interface DevClusterLayout extends TestLabLayout {
   readonly controlPlane: TestLabHost
   readonly nodes: readonly DevClusterNode[]

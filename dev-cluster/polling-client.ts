@@ -37,7 +37,7 @@ const timeoutMs = 2_000
  */
 const retriedErrors = ["ECONNRESET", "EHOSTUNREACH"]
 
-/** Starts a client in a network namespace that sends ten HTTP requests a second, each on a new connection. */
+/** Starts an HTTP client in a network namespace. The client sends ten requests a second, each on a new connection. */
 export function startHttpPollingClient(namespace: string, ip: string): HttpPollingClient {
   const results: HttpPollResult[] = []
   const child = forkInNetworkNamespace(namespace, fileURLToPath(import.meta.url), [ip])
@@ -65,7 +65,7 @@ export const hasSourcePortOfFailedRequest = (
   failed: readonly HttpPollResult[],
 ): boolean => sourcePort !== undefined && failed.some((other) => other.sourcePort === sourcePort && other.atMs < atMs)
 
-/** Sends HTTP requests at a fixed rate. It does not wait for responses, which would lower the rate on a busy machine. */
+/** Sends HTTP requests at a fixed rate. Does not wait for responses, so that slow responses cannot lower the rate. */
 async function sendForever(host: string): Promise<never> {
   for (let dueMs = performance.now(); ; dueMs += everyMs) {
     await setTimeout(Math.max(0, dueMs - performance.now()))
@@ -89,7 +89,7 @@ function sendRequest(host: string): Promise<Pick<HttpPollResult, "answer" | "err
     const sent = request({ host, port: 80, agent: false, timeout: timeoutMs }, (response) => {
       text(response).then((answer) => resolve({ answer }), failed)
     })
-    // Save the source port while the socket connects. `localPort` is undefined before that, and after a failure.
+    // Save the source port early. `localPort` is set only once the socket starts connecting, and is undefined after a failure.
     sent.on("socket", (socket) => setImmediate(() => (sourcePort = socket.localPort)))
     sent.on("timeout", () => sent.destroy(new Error(`no answer in ${timeoutMs} ms`)))
     sent.on("error", failed)

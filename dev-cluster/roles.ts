@@ -53,7 +53,7 @@ export function readGrantedRbacRules(): readonly GrantedRbacRule[] {
 const getName = (object: JsonObject): string => asString(getObjectAt(object, "metadata")["name"])
 const getNamespace = (object: JsonObject): string => asString(getObjectAt(object, "metadata")["namespace"])
 
-/** Returns true if the rule authorizes the call. */
+/** Returns true if an RBAC rule authorizes a Kubernetes API call. */
 export function isApiCallAllowed({ accounts, namespace, rule }: GrantedRbacRule, call: KubernetesApiCall): boolean {
   const names = asStringArray(rule["resourceNames"])
   const has = (field: string, wanted: string) =>

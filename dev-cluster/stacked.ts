@@ -34,7 +34,7 @@ export async function routeClientToApiServer(
   await runShellOnHost(client, `nft 'add table ip balancer; flush table ip balancer; ${table}'`)
 }
 
-/** Clears a node's sockets, conntrack entries and kube-proxy rules, as a reboot would. They outlive its processes. */
+/** Clears a node's sockets, conntrack entries and kube-proxy rules, as a reboot would. Killing processes leaves these behind. */
 export async function resetHostNetworkState(host: TestLabHost): Promise<void> {
   await runShellOnHost(
     host,
@@ -42,7 +42,7 @@ export async function resetHostNetworkState(host: TestLabHost): Promise<void> {
   )
 }
 
-/** Returns the flags that make the etcd on `host` a member of one cluster, with default timers. */
+/** Returns the etcd flags for `host` in the etcd cluster formed by `members`. The timers keep their defaults. */
 export function buildEtcdArguments(host: TestLabHost, members: readonly TestLabHost[]): readonly string[] {
   const peerUrl = ({ address }: TestLabHost) => `http://${address}:2380`
   return [

@@ -43,7 +43,7 @@ export async function waitForSpeakerRollout(cluster: ClusterAdminClient): Promis
 export const runCliInSpeakerPod = (cluster: ClusterAdminClient, ...args: readonly string[]): Promise<string> =>
   cluster.kubectl([...inSystem, "exec", speakerDaemonSetRef, "--", "/troupe", ...args])
 
-/** Applies the lab's pools, advertisements and BGP peer. */
+/** Applies the demo address pools, advertisements and BGP peer to the development cluster. */
 export async function applyDemoPoolsAndBgpPeer(cluster: DevCluster): Promise<void> {
   await cluster.apply(buildDemoPoolsAndBgpPeer(cluster.layout))
 }

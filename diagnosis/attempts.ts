@@ -12,9 +12,10 @@ export function isDiagnosisConclusive(attempts: readonly ServiceReachabilityDiag
 }
 
 /**
- * Combines two successive diagnoses of one Service. Normally returns the later one, with a warning if an earlier failure has
- * ended. Returns the earlier one if its failed check now has the result `unknown`. That result does not prove recovery, because
- * a host that rejected the earlier probe with an ICMP error may now be rate-limiting such errors.
+ * Combines two successive diagnoses of one Service. Normally returns `later`, with a warning if only `earlier` found a failure.
+ *
+ * Returns `earlier` if the check that failed there is `unknown` in `later`. This does not prove recovery: a host that rejected
+ * the first probe may now be rate-limiting its ICMP errors.
  */
 export function combineSuccessiveDiagnoses(
   earlier: ServiceReachabilityDiagnosis,
@@ -33,7 +34,7 @@ export function combineSuccessiveDiagnoses(
     ...later,
     warnings: [
       ...later.warnings,
-      `the last run of the checks found no failure, but an earlier run did: ${earlier.reason}`,
+      `the last diagnosis attempt found no failure, but an earlier attempt did: ${earlier.reason}`,
     ],
   }
 }

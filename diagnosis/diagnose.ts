@@ -120,12 +120,12 @@ const hasAllAnswers = (input: ServiceDiagnosisInput, { probeNames }: DiagnosisPr
   )
 
 /**
- * Builds the fields of a diagnosis that describe the cause, from the finding of the first failed check. If an earlier check or a
- * network probe did not complete, the cause is only `probable`, because the real cause may have been missed.
+ * Converts the finding of the first failed check into the cause fields of a diagnosis. `isComplete` is false if a preceding check
+ * or a network probe did not finish. The real cause may then have been missed, so the certainty is only `probable`.
  */
 function toCauseFields(finding: DiagnosisFinding, isComplete: boolean) {
   const { cause, certainty = "certain", evidence = [], candidates = [], fix, commands = [] } = finding
-  const caveat = isComplete ? [] : ["Some checks did not complete, so the failure may have another cause."]
+  const caveat = isComplete ? [] : ["Some diagnostic checks did not complete, so the reported cause may be wrong."]
   const sanitize = ({ text, run }: DiagnosisAdvice): DiagnosisAdvice =>
     omitUndefined({ text: text && toSingleLine(text), run: run && toSingleLine(run) })
   return {

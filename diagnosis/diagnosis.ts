@@ -137,7 +137,7 @@ export const diagnosisCauses = [
   "bgp-not-agreed",
   "bgp-hold-timer",
   "bgp-session-down",
-  // Reasons why clients cannot find the announcing node by ARP, NDP or routing. `troupe diagnose` checks them in step `found`.
+  // Reasons why clients cannot find the announcing node by ARP, NDP or routing.
   "interface-down",
   "interface-is-port",
   "interface-unusable",

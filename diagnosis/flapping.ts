@@ -106,7 +106,7 @@ export const checkAnnouncementFlapping = (input: ServiceDiagnosisInput): readonl
       ),
     )
 
-/** Returns warnings about recent disruptions that do not fail the Service's diagnosis. Ignores a single move to another node. */
+/** Returns warnings about recent disruptions that are not failures. Ignores an address that moved to another node only once. */
 export const listServiceDisruptionWarnings = (input: ServiceDiagnosisInput): readonly string[] =>
   groupIntoSeries(input)
     .filter(({ kind, count, isOngoing }) => kind === "session-lost" || (!isOngoing && (kind !== "moved" || count > 1)))

@@ -51,7 +51,7 @@ export interface ServiceDiagnosisInput {
 
 /** The addresses that the controller would allocate to a Service, or the reason why it would not process the Service. */
 export type AllocationPreview =
-  /** The decision that the controller would make now. */
+  /** The allocation decision that the controller would make for the Service now. */
   | { readonly kind: "decided"; readonly verdict: AllocationDecisionWithReasons }
   | { readonly kind: "other-class"; readonly serviceClass: string }
   /** The pool configuration is invalid. Each error message names its object. */
@@ -78,8 +78,8 @@ export type NodeBgpSession = { readonly node: string; readonly families?: readon
 export interface ServiceDisruption {
   readonly kind: "overwritten" | "withdrawn" | "moved" | "session-lost"
   /**
-   * The node that withdrew an address, lost an address to another node, or lost a BGP session. If `kind` is `overwritten`, this
-   * is instead the field manager that overwrote the Service's status, or empty if that is unknown.
+   * The node that the disruption happened on. For `moved`, this is the node that lost the address.
+   * For `overwritten`, this is not a node but the field manager that overwrote the Service's status (empty if unknown).
    */
   readonly by: string
   readonly reason: string

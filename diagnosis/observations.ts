@@ -89,7 +89,7 @@ export interface ResultTypeOfEachDiagnosticProbe {
 
 /** A node's network interfaces and neighbor entries, as reported by the `interfaces` probe. */
 export interface ObservedInterfacesAndNeighbors {
-  /** The interfaces that can answer ARP or NDP, are named in the probe request, or are in the subnet of a Service address. */
+  /** The interfaces that can answer ARP or NDP, plus those in a Service address's subnet or listed for announcing the Service. */
   readonly interfaces: readonly ObservedInterface[]
   /** The ARP and NDP neighbor cache entries of the interfaces in `interfaces`. At most 1,000 are listed. */
   readonly neighbors: readonly ObservedNeighborCacheEntry[]
@@ -139,7 +139,7 @@ export interface NeighborResolutionObservation {
   readonly isInSubnet: boolean
   /** The broadcast ARP or multicast NDP requests for the address, and their replies, including those of ARP proxies. */
   readonly byBroadcast: ArpNdpRequestsAndReplies
-  /** The result of a unicast ARP or NDP request to the announcing node. Sent only if broadcasts failed and its MAC is known. */
+  /** The result of a unicast ARP or NDP request to the announcing node. Absent if broadcasts worked or no target MAC is known. */
   readonly byUnicast?: ArpNdpRequestsAndReplies
   /**
    * The result of an ARP or NDP request for the announcing node's own IP address. The request is sent only if requests for the
@@ -241,15 +241,15 @@ export interface ObservedRoutesBackToClients {
 export interface InterfaceWithRoutesBackToClients {
   readonly interface: string
   readonly rpFilter: number
-  /** The routes that replies to clients take, by IPv4 client prefix. The longest prefix is first, so the first match applies. */
+  /** The return route for each IPv4 client prefix. The longest prefix is first, so the first match applies. */
   readonly sources: readonly ReturnRouteToClientPrefix[]
-  /** The number of prefixes that did not fit into `sources`. If the node has too many routes to read, the rest count as one. */
+  /** The number of prefixes that did not fit into `sources`, plus 1 if the node's routing table was too large to read in full. */
   readonly omittedSources: number
 }
 
 /** A node's route back to the clients in one prefix, and whether their packets pass the node's reverse path filter. */
 export interface ReturnRouteToClientPrefix {
-  /** A range of possible client addresses, such as `203.0.113.0/30` or `0.0.0.0/0`. It is taken from this node's routes. */
+  /** The destination prefix of one of the node's routes, such as `203.0.113.0/30`, or `0.0.0.0/0` for all other clients. */
   readonly prefix: string
   /** True if packets from this prefix pass the reverse path filter of the interface. */
   readonly accepted: boolean

@@ -31,7 +31,7 @@ export const findInterfacesInSubnet = (
       ) !== undefined,
   )
 
-/** Returns the subnet in which the node reaches the address directly, or undefined if it has no such interface. */
+/** Returns the node's directly connected subnet that contains the address, or undefined if there is none. */
 export function findAttachedSubnet(input: ServiceDiagnosisInput, node: string, address: string): Prefix | undefined {
   const cidrs = findInterfacesInSubnet(input, node, address).flatMap(({ addresses }) => addresses)
   return findSubnet(address, cidrs)

@@ -9,8 +9,8 @@ export interface DiagnosticCheckOutcome {
   /** The check's observation, or the reason why it could not run, as one statement without a final period. */
   readonly message: string
   /**
-   * Names what cannot be tested from inside the cluster, such as "UDP port 53". It is set only if `result` is `unknown`. The
-   * summary mentions untestable checks, but its `state` can still be `works`.
+   * Names what cannot be tested from inside the cluster, such as "UDP port 53". Set only if `result` is `unknown`. An untestable
+   * check does not prevent the overall result (`DiagnosticCheckSummary.state`) from being `works`.
    */
   readonly untestable?: string
 }

@@ -5,8 +5,8 @@ import { getCapabilities, setCapabilities } from "./system-calls.ts"
 const version = 0x20080522
 
 /**
- * Makes the calling thread's permitted capabilities effective. The image's Node.js binary has file capabilities without the
- * effective bit, because that bit would prevent Node.js from starting in a container that lacks one of the capabilities.
+ * Makes the calling thread's permitted capabilities effective. The image's Node.js binary has file capabilities, but not the
+ * effective bit. With that bit, Node.js could not start in a container that lacks one of the capabilities.
  */
 export function enablePermittedCapabilities(): SyscallResult<void> {
   const header = Buffer.alloc(8)
@@ -17,5 +17,7 @@ export function enablePermittedCapabilities(): SyscallResult<void> {
   if (status < 0) return toSyscallFailure("cannot read the Linux capabilities of this thread", status)
   for (const set of [0, 12]) sets.writeUInt32LE(sets.readUInt32LE(set + 4), set)
   const result = setCapabilities(header, sets)
-  return result < 0 ? toSyscallFailure("cannot enable the Linux capabilities of this thread", result) : syscallSuccess
+  return result < 0
+    ? toSyscallFailure("cannot enable the permitted Linux capabilities, such as NET_RAW", result)
+    : syscallSuccess
 }

@@ -20,12 +20,12 @@ export class FileDescriptorTable {
     return this.#replace(0, fd + 1)
   }
 
-  /** Removes a file descriptor from the table and only then closes it, because the kernel may reuse the number at once. */
+  /** Stops tracking a file descriptor and then closes it. The order matters, because the kernel may reuse the number at once. */
   close(fd: number): void {
     if (this.#replace(fd + 1, 0)) closeFileDescriptor(fd)
   }
 
-  /** Closes on libuv's thread pool. Closing a packet socket waits for an RCU grace period, which takes tens of milliseconds. */
+  /** Like `close`, but on libuv's thread pool. Closing a packet socket blocks for an RCU grace period (tens of milliseconds). */
   closeInBackground(fd: number): void {
     if (this.#replace(fd + 1, 0)) fs.close(fd, () => undefined)
   }

@@ -27,13 +27,13 @@ export function findRouterLinkLocalAddress(device: string): SyscallResult<string
 /** A Router Solicitation (RFC 4861 §4.1). The kernel adds the checksum. */
 const routerSolicitation = Uint8Array.of(133, 0, 0, 0, 0, 0, 0, 0)
 /**
- * An ICMPv6 Echo Request (RFC 4443 §4.1). Before the router replies, it sends a Neighbor Solicitation, which adds the router to
- * this node's neighbor table. A forwarding host needs that entry to accept Router Advertisements without a MAC address, such as
- * those of BIRD.
+ * An ICMPv6 Echo Request (RFC 4443 §4.1), sent to get the router into this node's neighbor table. To reply, the router first
+ * sends a Neighbor Solicitation, which creates the entry. BIRD's Router Advertisements omit the router's MAC address. With
+ * forwarding enabled, Linux drops such advertisements unless the entry exists.
  */
 const echoRequest = Uint8Array.of(128, 0, 0, 0, 0x42, 0x47, 0, 1)
 
-/** Sends a Router Solicitation. The next connection attempt uses the router that responds. */
+/** Sends a Router Solicitation without waiting for a reply. A router that replies appears in the neighbor table later. */
 function solicit(device: string, index: number): SyscallResult<void> {
   return withIcmpv6Socket(device, index, (socket) => {
     socket.send(echoRequest, "ff02::2")

@@ -20,7 +20,7 @@ export class MulticastMemberships {
   readonly #packetFd: number
   readonly #interfaceIndex: number
   readonly #loop: Pick<PollLoop, "descriptors">
-  /** Maps the MAC of each joined multicast group to the UDP socket that joined it. Only solicited-node groups have a socket. */
+  /** The joined groups, by multicast MAC. The value is a UDP socket for a solicited-node group, and undefined otherwise. */
   readonly #joined = new Map<string, number | undefined>()
   /**
    * The UDP sockets that hold the multicast memberships, newest first. net.core.optmem_max limits each to a few hundred groups.
@@ -55,14 +55,17 @@ export class MulticastMemberships {
     if (udpFd !== undefined) this.#setGroup(udpFd, ipv6SocketOption.leaveGroup, mac)
   }
 
-  /** Closes the UDP sockets that hold IPv6 multicast memberships. The packet socket stays open and keeps its groups. */
+  /** Leaves the IPv6 groups by closing the UDP sockets. The packet socket's Ethernet multicast groups are not affected. */
   close(): void {
     for (const fd of this.#udpFds) this.#loop.descriptors.close(fd)
     this.#udpFds = []
     this.#joined.clear()
   }
 
-  /** Joins the IPv6 multicast group for a MAC address, and returns the descriptor of the UDP socket that holds the membership. */
+  /**
+   * Joins the IPv6 solicited-node group whose multicast MAC is `mac`. Returns the UDP socket that holds the membership, or
+   * undefined if `mac` is not a solicited-node MAC.
+   */
   #listen(mac: Uint8Array): SyscallResult<number | undefined> {
     if (!isSolicitedNode(mac)) return { ok: true, value: undefined }
     for (const fd of this.#udpFds) {

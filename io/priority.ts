@@ -56,7 +56,7 @@ export class RealTimePriorityController {
     return syscallSuccess
   }
 
-  /** Returns the thread from real-time to ordinary scheduling priority. */
+  /** Switches the thread back to ordinary scheduling priority. */
   rest(): void {
     this.#cancelCheck?.()
     this.#cancelCheck = undefined
@@ -87,8 +87,8 @@ export class RealTimePriorityController {
   }
 
   /**
-   * Drops or restores real-time priority depending on the thread's CPU use. Returns "settled" if the priority is unchanged. That
-   * value tells the thread's event loop, `PollLoop`, that this timer callback started no asynchronous work.
+   * Drops or restores real-time priority depending on the thread's CPU use. Like any timer callback, it may return "settled" to
+   * tell the event loop that it started no asynchronous work.
    */
   #checkCpuUse(): "settled" | undefined {
     const share = (readCpuTimeMs() - this.#usedMs) / (performance.now() - this.#checkedMs)
@@ -114,6 +114,6 @@ function readCpuTimeMs(): number {
 export function disableParallelGarbageCollection(): void {
   // Disable the helper threads for garbage collection of the young generation.
   v8.setFlagsFromString("--no-parallel-scavenge")
-  // When set at run time, this flag disables only the helper threads that sweep Node's native objects, despite its name.
+  // When set at run time, this flag only stops the helper threads that free Node's unused native objects.
   v8.setFlagsFromString("--single-threaded-gc")
 }

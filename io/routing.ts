@@ -29,7 +29,7 @@ import {
 import { syscallSuccess, type SyscallResult, toSyscallFailureWithoutErrnoName } from "./outcome.ts"
 import { getInterfaceIndexByName, receiveFromSocket, sendOnSocket } from "./system-calls.ts"
 
-/** Creates a synchronous API for the kernel's routes and rules. The protocol number `protocol` marks those that the API owns. */
+/** Creates a synchronous API for kernel routes and rules. `protocol` tags the ones it adds, like `proto` in `ip route`. */
 export const createKernelRoutingApi = (protocol: number): KernelRoutingApi => ({
   listOwned: () => listOwned(protocol),
   apply: (changes) => apply(changes, protocol),

@@ -27,15 +27,15 @@ interface SecurityOptions {
 }
 
 /**
- * The kernel's `TcpExt` counters of dropped TCP segments. If a counter rises during a connection attempt, its text is shown as
- * the explanation.
+ * Maps the kernel's `TcpExt` counters of dropped TCP segments to explanations for the user. An explanation is shown if its
+ * counter rises during a connection attempt.
  */
 const meanings = {
   md5: [
     ["TCPMD5Failure", "The MD5 signature was wrong, so the passwords differ"],
     [
       "TCPMD5NotFound",
-      "The peer sent no MD5 signature. Either the peer has no password for this node, or it refused the connection",
+      "The peer sent no MD5 signature. Either the peer has no password for this node, or it refused the connection with an unsigned TCP reset",
     ],
     ["TCPMD5Unexpected", "A peer sent a TCP MD5 signature, but this node has no password for that peer's connection"],
   ],
@@ -44,7 +44,7 @@ const meanings = {
     ["TCPAOKeyNotFound", "The TCP-AO KeyID was unknown"],
     [
       "TCPAORequired",
-      "The peer sent no TCP-AO signature. Either the peer has no key for this node, or it refused the connection",
+      "The peer sent no TCP-AO signature. Either the peer has no key for this node, or it refused the connection with an unsigned TCP reset",
     ],
   ],
   ttl: [["TCPMinTTLDrop", "The TTL was too low, so the peer is too many hops away or does not send with TTL 255"]],
@@ -69,10 +69,12 @@ export function explainTcpConnectTimeout(
   })
   if (increases.length > 0) return increases.join("; ")
   const hints = [
-    ...(signed === undefined ? [] : [`a wrong or missing ${signed === "md5" ? "password" : "key"} on either side`]),
+    ...(signed === undefined
+      ? []
+      : [`a wrong or missing ${signed === "md5" ? "TCP MD5 password" : "TCP-AO key"} on either side`]),
     ...(minimumTtl === undefined ? [] : ["TTL security that is enabled on only one side"]),
   ]
   if (hints.length === 0) return undefined
   const names = relevant.map(([name]) => name).join(", ")
-  return `the connection timeout may be caused by ${hints.join(", or ")}. To confirm, check whether the peer's kernel counts dropped segments in ${names}. This host counted none`
+  return `the connection timeout may be caused by ${hints.join(", or ")}. To confirm, check the kernel's TCP drop counters on the peer (${names}). They did not increase on this host`
 }

@@ -3,7 +3,7 @@ import { setFlagsFromString } from "node:v8"
 import { adviseMemory, mallocTrim } from "./system-calls.ts"
 
 const everyMs = 30_000
-/** How long after startup V8's `--optimize-for-size` is set. The flag invalidates the code cache that starting threads load. */
+/** The delay before setting V8's `--optimize-for-size`. The flag invalidates Node's code cache, which threads use to start. */
 const startedMs = 10_000
 
 // From asm-generic/mman-common.h.
@@ -11,9 +11,8 @@ const MADV_DONTNEED = 4
 const MADV_COLD = 20
 
 /**
- * Every 30 seconds, releases the C library's free memory and the mapped pages of the Node.js executable. If those pages count
- * toward this Pod's memory usage, its working set shrinks by 8 to 10 MiB (docs/sizing.md). Also sets V8's flag
- * `--optimize-for-size`, but only after startup, because the flag invalidates Node's code cache.
+ * Every 30 seconds, releases the C library's free memory and unmaps the pages of the Node.js executable. See docs/sizing.md for
+ * the savings. Also sets V8's flag `--optimize-for-size` after startup.
  */
 export function startReleasingUnusedMemory(): void {
   setTimeout(() => setFlagsFromString("--optimize-for-size"), startedMs).unref()
@@ -30,7 +29,7 @@ interface Pages {
   readonly length: number
 }
 
-/** Returns the unmodified read-only mappings of a file. */
+/** Returns the memory ranges in which this process maps `file` read-only. Skips ranges that contain modified pages. */
 function listMappedPages(file: string): readonly Pages[] {
   const mappings = fs.readFileSync("/proc/self/smaps", "utf8").split(/^(?=[\da-f]+-[\da-f]+ )/m)
   return mappings.flatMap((text) => {

@@ -138,15 +138,17 @@ async function runBgpSteps(lab: TestLab, step: DemoStepRunner, victim: string) {
   return {
     shop,
     /**
-     * Checks that the crashes of the actors and the speaker changed no route on the BIRD router. Then deletes the Service, to
-     * prove that BIRD's log would have shown a route change.
+     * Checks that the BIRD router kept its routes through all crashes that the demo caused. Then deletes the Service, to prove
+     * that BIRD does log route changes.
      */
     async end(): Promise<void> {
-      await step("BGP routes survived all crashes of the speaker and its components", () =>
+      await step("BGP routes survived the speaker crashes that this demo caused", () =>
         waitForGracefulRestarts(3 * restartsPerCrash),
       )
       for (const prefix of prefixes)
-        await step(`the router still routes ${prefix} to the nodes`, () => actions.waitForBgpRoute(lab, prefix, names))
+        await step(`after the crashes, the router still routes ${prefix} to the nodes`, () =>
+          actions.waitForBgpRoute(lab, prefix, names),
+        )
       await step('delete the Service "shop" and check that its BGP routes are withdrawn', async () => {
         await lab.kube.remove(buildTestLabServiceManifest("shop"))
         return pollUntil("waiting for the router to remove the BGP routes of the deleted Service", 30_000, async () => {

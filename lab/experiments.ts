@@ -58,7 +58,7 @@ export function createFaultInjector(lab: TestLab): FaultInjector {
       await change(wanted)
       const done = descriptions[target](node, isBroken)
       if (!isBroken) return done
-      if (target === "gossip") return `${done}. No Service address is expected to fail over from ${node}.`
+      if (target === "gossip") return `${done}. No failover is expected: ${node} should keep announcing its addresses.`
       if (ip === undefined) return `${done}. No failover was measured, because ${node} announced no Service by layer 2.`
       const to = await waitForArpReply(lab, ip, { not: node, limitMs: failoverTimeoutMs })
       return `${done}. Failover of ${ip} to ${to} took ${Math.round(performance.now() - startMs)} ms.`

@@ -79,7 +79,7 @@ function defineKeys(lab: TestLab, added: string[]): Readonly<Record<string, Keyb
       label: "kill leader",
       async act() {
         const ip = await actions.readServiceAddress(lab, "web")
-        if (ip === undefined) return "Service web has no address yet"
+        if (ip === undefined) return 'Service "web" has no address yet'
         const leader = await actions.waitForArpReply(lab, ip, { limitMs: 2_000 })
         const killedMs = performance.now()
         await lab.processes.kill(leader)

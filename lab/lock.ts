@@ -68,7 +68,7 @@ export async function acquireTestLabLock(lab: TestLabLayout): Promise<void> {
   }
 }
 
-/** Kills the lab's remaining processes, and removes its namespaces and files. */
+/** Tears down a local test cluster: kills its remaining processes, and removes its network namespaces and files. */
 export async function tearDownTestLab(lab: TestLabLayout): Promise<void> {
   for (const pid of findOrphanedProcesses(lab)) killProcess(pid)
   await removeTestLabNetwork(lab)

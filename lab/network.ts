@@ -21,7 +21,7 @@ export async function buildTestLabNetwork(lab: TestLabLayout): Promise<void> {
       `route add local ${layer2v6} dev lo`,
       `route add local ${bgp6} dev lo`,
     ])
-    // Stop the kernel from answering ARP for Service addresses, which is the speaker's job. NDP needs no such setting.
+    // Only the speaker should answer ARP for Service addresses, so stop the kernel from answering. NDP needs no such setting.
     await setSysctls(node, { "net.ipv4.conf.all.arp_ignore": 1, "net.ipv4.conf.eth0.arp_ignore": 1 })
   }
 }

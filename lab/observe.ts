@@ -54,7 +54,7 @@ async function observeService(
   }
 }
 
-/** Returns true if `ip` is in the IPv4 or IPv6 subnet that the lab's nodes share. */
+/** Returns true if `ip` is in the IPv4 or IPv6 node subnet of the local test cluster. */
 export const isInTestLabNodeSubnet = (ip: string | undefined): ip is string =>
   ip?.startsWith("192.0.2.") === true || ip?.startsWith("2001:db8:1::") === true
 

@@ -50,7 +50,7 @@ export async function detectNetworkNamespaceAccess(): Promise<NetworkNamespaceAc
 
 /**
  * Replaces this process by the same command in a new user and mount namespace. It stays in the machine's network namespace, so
- * that a browser and kubectl reach the web page and the API server.
+ * that a browser can reach the dashboard and kubectl can reach the API server.
  * @throws {UserError} if the process cannot be replaced.
  */
 export function restartThisProcessInUserNamespace(): never {

@@ -71,7 +71,7 @@ export function createProcessSupervisor(
     const logFile = `${directory}/${program.name}.log`
     const child = "start" in program ? program.start(logFile) : spawnProgram(program, logFile)
     entry.child = child
-    // Write a PID file. If this lab is killed, the next lab with the same name uses the file to kill leftover processes.
+    // Write a PID file. If the test cluster is killed, its next run uses the file to kill leftover processes.
     if (child.pid !== undefined) fs.writeFileSync(`${directory}/${program.name}.pid`, `${child.pid}\n`)
     entry.startedMs = performance.now()
     callbacks.changed?.(program.name, true)

@@ -16,7 +16,7 @@ export function listSuggestedTestLabCommands(lab: TestLab): readonly string[] {
 }
 
 const listClientHints = ({ layout }: TestLab): readonly string[] => [
-  "Send a request as the client:",
+  "Send a request from the test lab's client:",
   ...(isInUserNamespace() ? [`  nsenter --target ${process.pid} --user --mount --preserve-credentials \\`] : []),
   `  ip netns exec ${layout.client.namespace} curl http://192.0.2.200/`,
 ]

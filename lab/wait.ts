@@ -2,7 +2,7 @@ import { UserError } from "../common/user-error.ts"
 import { setTimeout } from "node:timers/promises"
 
 /**
- * Polls until the result is neither undefined nor false. `description` starts with "waiting for" and ends the timeout message.
+ * Polls until the result is neither undefined nor false. `description` is for the timeout error, as in "waiting for a route".
  * @throws {UserError} after `limitMs`.
  */
 export async function pollUntil<T>(

@@ -15,7 +15,7 @@ export function rangeToPrefixes(start: Ip, end: Ip): Prefix[] | undefined {
   const blocks: Prefix[] = []
   while (next <= last) {
     let hostBits = 0n
-    // Grow the block while it stays aligned and within the range.
+    // Find the largest CIDR block that starts at `next` and ends within the range.
     while (hostBits < BigInt(bits) && ((next >> hostBits) & 1n) === 0n && next + (2n << hostBits) - 1n <= last)
       hostBits++
     blocks.push(toEnclosingPrefix(ipFromNumber(next, family), bits - Number(hostBits)))

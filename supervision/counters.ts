@@ -11,7 +11,7 @@ export const initialPerThreadActorCounters: PerThreadActorCounters = {
   deadLetters: {},
 }
 
-/** Sums two threads' counts of actors, messages, restarts and dead letters. Dead letters are summed by reason and in total. */
+/** Adds up the actor counters of two threads. */
 export function sumPerThreadActorCounters(
   a: PerThreadActorCounters,
   b: PerThreadActorCounters,

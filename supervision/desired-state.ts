@@ -18,18 +18,18 @@ import type { ActorRef } from "./reference.ts"
 export interface DesiredStateMapUpdate<Header, Key, Value> {
   /** The actor that owns the desired state. When it restarts, it gets a new `uid` and its version numbers start over. */
   readonly owner: ActorRef<FullStateResendRequest>
-  /** The name of the data set that this update belongs to, such as `routes`. One actor can publish several data sets. */
+  /** The name of the replicated map, such as `routes`. One actor can own several maps. */
   readonly topic: string
   /** The version of the desired state that this incremental update applies to. Absent if the update is a full copy. */
   readonly baseVersion?: number
   readonly version: number
   /** The part of the desired state that is not stored by key. An incremental update omits it if it is unchanged. */
   readonly header?: Header
-  /** The changed entries of the desired state. An undefined value deletes the entry. */
+  /** The map entries that changed, or all entries in a full update. An undefined value deletes the entry. */
   readonly entries: ReadonlyMap<Key, Value | undefined>
 }
 
-/** Asks the actor that owns a desired state to send all of it again, because an update was missed. */
+/** Asks the actor that owns a `ReplicatedDesiredStateMap` to resend the whole map, because an update was missed. */
 export interface FullStateResendRequest {
   readonly kind: "resync"
   readonly topic: string
@@ -41,7 +41,7 @@ export interface DesiredStateSavedForActorRestart<Header, Key, Value> {
   readonly entries: ReadonlyMap<Key, Value>
 }
 
-/** How often an actor sends the version number of its desired state to the replicas, so that they notice a lost update. */
+/** How often the owner of a replicated map sends its version number, so that actors with a copy notice a lost update. */
 export const replicaVersionCheckIntervalMs = 10_000
 
 /**
@@ -63,7 +63,7 @@ export class ReplicatedDesiredStateMap<Header, Key, Value> {
     return this.#entries
   }
 
-  /** The part of the desired state that is not stored by key. Undefined until `commit` or `restore` is first called. */
+  /** The settings that apply to the whole map. Undefined until `commit` or `restore` is first called. */
   get header(): Header | undefined {
     return this.#header
   }
@@ -111,15 +111,15 @@ export class ReplicatedDesiredStateMap<Header, Key, Value> {
   }
 
   /**
-   * Returns an empty update that carries only the current version number, so that an actor with a copy of the desired state can
-   * detect a missed update. Returns undefined before the first `commit`.
+   * Returns an update that carries only the map's version number. Its recipients use the number to detect a missed update.
+   * Returns undefined if the map has no version yet.
    */
   versionCheck(): DesiredStateMapUpdate<Header, Key, Value> | undefined {
     if (!this.isPublished) return undefined
     return { ...this.#origin, baseVersion: this.#version, version: this.#version, entries: new Map() }
   }
 
-  /** Restores the desired state that was saved before its actor restarted. Call this method before the first call of `commit`. */
+  /** Restores the map's saved contents after the actor that owns the map restarts. Call it before the first `commit`. */
   restore({ header, entries }: DesiredStateSavedForActorRestart<Header, Key, Value>): void {
     this.#header = header
     this.#entries = new Map(entries)
@@ -138,15 +138,16 @@ export class DesiredStateMapReplica<Header, Key, Value> {
     return this.#entries
   }
 
-  /** The part of the desired state that is stored outside `entries`. Undefined until this replica receives the full state. */
+  /** The settings that apply to the whole map. Undefined until the first full update arrives. */
   get header(): Header | undefined {
     return this.#header
   }
 
   /**
-   * Applies an update to this replica, and returns the changed keys with their previous values. Returns undefined if the update
-   * carries only a version number. If an earlier update was missed, this update is ignored: the replica requests the full state
-   * from the owning actor, and returns undefined.
+   * Applies an update to this copy of the map, and returns the changed keys with their previous values.
+   * Returns undefined and applies nothing in two cases:
+   * - The update carries only a version number.
+   * - An earlier update was missed. This method then asks the sender for the whole map.
    */
   apply(
     update: DesiredStateMapUpdate<Header, Key, Value>,
@@ -156,8 +157,8 @@ export class DesiredStateMapReplica<Header, Key, Value> {
     const isFull = baseVersion === undefined
     const isVersionCheck = baseVersion === version
     if (!isFull && (owner.uid !== this.#ownerUid || baseVersion !== this.#version)) {
-      // This copy of the desired state missed an update, so request the full state from the owning actor. Until it arrives,
-      // repeat the request only when the owner sends a version check, not on every update.
+      // An update was missed, so ask the sender for the whole map. To avoid a request per update, ask again only when the
+      // periodic version-only update arrives.
       if (!this.#isResyncing || isVersionCheck) context.send(owner, { kind: "resync", topic })
       this.#isResyncing = true
       return undefined

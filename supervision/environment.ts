@@ -44,8 +44,8 @@ interface Clock {
 
 interface Timers {
   /**
-   * Calls `run` after the delay. `run` may return `"settled"` to declare that it started no asynchronous work. Threads that use
-   * the custom event loop in `io/poll-loop.ts` then save time by not running Node's event loop afterwards.
+   * Calls `run` after the delay. As an optimization, `run` may return `"settled"` if it started no asynchronous work. `PollLoop`
+   * (io/poll-loop.ts) can then skip handing control to Node's event loop.
    */
   after(delayMs: number, run: () => unknown): CancelFunction
 }
@@ -74,7 +74,7 @@ export interface SocketApi {
    * checksum. Absent if unsupported.
    */
   readonly sendToAllNodes?: (device: string, message: Uint8Array) => NetworkResult<void>
-  /** True if `listenTcp` supports socket options and per-peer keys. */
+  /** True if `listenTcp` supports socket options and per-peer TCP MD5 or TCP-AO keys. */
   readonly supportsTcpListening?: boolean
   /** Returns the ifindex of a device, or 0 if it does not exist. Absent where sockets cannot be bound to devices. */
   readonly interfaceIndex?: (device: string) => number

@@ -282,7 +282,7 @@ export class ChildSupervisor {
   }
 }
 
-/** Returns the given actor instance if it has not exited, or else its nearest predecessor that has not exited. */
+/** Returns the newest actor that has not exited, among `cell` and the earlier actors that had the same path. */
 function findLivePredecessor(cell: ActorInstance | undefined): ActorInstance | undefined {
   while (cell?.phase === "dead") cell = cell.predecessor
   return cell

@@ -9,7 +9,7 @@ export const defaultMailboxLimits: MailboxLimits = { capacity: 10_000, overflow:
  * mailbox's capacity.
  */
 export interface ActorTimerOrLifecycleNotification {
-  /** Builds the message to deliver. Returns undefined if the actor has canceled the timer or watch in the meantime. */
+  /** Builds the message. Returns undefined if the actor has since canceled its timer, or its watch of another actor. */
   open(): { readonly message: unknown } | undefined
 }
 
@@ -58,7 +58,7 @@ export class Mailbox {
     this.#ordinary.push(new Sealed(letter))
   }
 
-  /** Dequeues the next message. Returns `cancelledActorMessageMarker` if its timer or watch has been canceled. */
+  /** Dequeues the next message. Returns `cancelledActorMessageMarker` for a canceled notification, such as a timer event. */
   take(): unknown {
     const lane = this.#urgent !== undefined && this.#urgent.length > 0 ? this.#urgent : this.#ordinary
     const item = lane.shift()
@@ -79,7 +79,7 @@ export class Mailbox {
     }
   }
 
-  /** Drops the oldest message. Runtime notifications, such as timer events, are moved to the back of the queue instead. */
+  /** Drops the oldest message, but skips runtime notifications such as timer events. Those move to the back of the queue. */
   #dropOldestMessage(lane: Fifo<unknown>): { readonly dropped: unknown } | undefined {
     for (let count = lane.length; count > 0; count--) {
       const item = lane.shift()

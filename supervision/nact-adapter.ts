@@ -15,7 +15,7 @@ declare module "nact" {
 /** The timer message that stops an idle actor. It implements the `shutdownAfter` option of the actor library nact. */
 const idle = Symbol("idle")
 
-/** Makes nact's `dispatch`, `query`, `stop` and `spawn` work on our actors. */
+/** Makes `dispatch`, `query`, `stop` and `spawn` from the actor library nact work on Troupe's actors. */
 export class ActorLibraryAdapter {
   readonly #kernel: ActorRuntime
 
@@ -107,7 +107,10 @@ export class ActorLibraryAdapter {
     )
   }
 
-  /** Returns a stand-in nact actor for a recipient that is in another thread, has exited, or is a caller awaiting a reply. */
+  /**
+   * Creates a proxy through which the actor library nact can address `to`. It is needed if `to` is not a live actor in this
+   * thread: an actor in another thread, an exited actor, or the reply address of a query.
+   */
   #createProxy(to: ActorRef<unknown>): Target {
     return {
       dispatch: (message) => this.#kernel.deliver(to, message, false),

@@ -36,7 +36,7 @@ export type ActorSupervisorAction =
 
 /**
  * Decides which child actors to stop and restart after child `id` has exited. The caller performs the returned actions. For a
- * `start` action, it must also set the exited child's `failures` to the action's value, which determines the next back-off.
+ * `start` action, the caller must also copy `action.failures` to the exited child. That count determines the next back-off.
  */
 export function planRestartsAfterActorExit(
   supervisor: ActorSupervisorState,

@@ -6,7 +6,7 @@ export interface ActorRef<in M> {
   readonly thread: string
   /** The actor's full path in the actor tree of all threads, such as `/speaker/layer2/eth0`. */
   readonly path: string
-  /** Identifies one run of the actor, between two restarts. If 0, the reference stays valid when the actor restarts. */
+  /** The ID of the actor's incarnation, which changes on each restart. 0 addresses whichever incarnation is running. */
   readonly uid: number
   readonly [accepts]?: (message: M) => void
 }

@@ -7,7 +7,7 @@ export interface ActorRunQueueEntry {
 
 /** The time for which actors may run before they yield to timers and sockets. */
 const sliceMs = 2
-/** How many actor messages are handled between checks of whether `sliceMs` has passed. Slow messages get one check each. */
+/** The number of messages to handle between two readings of the clock. While messages are slow, the clock is read after each. */
 const checkEvery = 4
 const slowMs = 0.1
 
@@ -48,7 +48,7 @@ export class ActorRunQueue {
     this.#arm()
   }
 
-  /** Calls `run` once, when the current or next time slice for running actors ends, for example to send messages in a batch. */
+  /** Calls `run` once at the end of the current time slice, or of the next if none is running. Used to batch messages. */
   afterSlice(run: () => void): void {
     this.#afterSlice.push(run)
     this.#arm()

@@ -281,7 +281,7 @@ class ThreadHost {
 
   #count({ counted }: Extract<ThreadControlMessage, { counted: unknown }>): void {
     if (this.#cell === undefined) return
-    // Do not count the worker thread's top-level actor twice. The parent thread already counts a proxy for that actor.
+    // Subtract the worker thread's top-level actor, because the parent thread's actor count already includes it.
     const actors = Math.max(0, counted.counters.actors - 1)
     this.#kernel.threadCounters.set(this.#cell.uid, { ...counted, counters: { ...counted.counters, actors } })
   }

@@ -38,7 +38,7 @@ const statusByPhase = {
   dead: "stopping",
 } as const
 
-/** Returns the snapshot of a child that has exited and waits for its restart. */
+/** Returns the actor tree entry for a child actor that has exited and is waiting to be restarted. */
 function snapshotRestartingChild(
   parent: ActorInstance,
   spec: ChildActorSpecWithDefaults,

@@ -42,8 +42,8 @@ interface AddressProbeState {
 const detectTimeoutMs = 2_000
 
 /**
- * Checks by ARP or NDP that an address is unused when the controller asks (`troupe.dev/probe-before-assign`). The probe thread
- * and the ConfigMap watch run only while a pool has that annotation.
+ * At the controller's request, checks by ARP or NDP whether an address is already in use. The probe thread and the ConfigMap
+ * watch run only while a pool has the annotation `troupe.dev/probe-before-assign`.
  */
 export const addressConflictProbeActor: Actor<AddressConflictProbeConfig, AddressProbeState, Message> = {
   kind: "address-probe",
@@ -117,7 +117,7 @@ async function handleRequest(state: AddressProbeState, context: ActorContext<Mes
     encodeNodeAddressConflictProbeResult(request, nodeName, result.ok ? result.value : { kind: "failed" }),
   )
   if (!written.ok)
-    context.log.warn("cannot write the result of an address conflict probe to the ConfigMap", {
+    context.log.warn("cannot report the result of an address conflict probe to the controller", {
       configMap: addressConflictProbeConfigMapName,
       error: written.error,
     })

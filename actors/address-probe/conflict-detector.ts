@@ -10,7 +10,7 @@ import type { ActorEnvironment } from "../../supervision/environment.ts"
 import type { ActorRef } from "../../supervision/reference.ts"
 import { compileInterfaceNamePattern, decideInterfaceArpNdpSupport } from "../layer2/selection.ts"
 
-/** The configuration of the thread that probes addresses. */
+/** The configuration of the thread that checks by ARP or NDP whether an address is already in use. */
 export interface AddressConflictDetectorConfig {
   /** A regular expression in Go's syntax for the names of interfaces that are not probed. */
   readonly excludeInterfaces?: string

@@ -62,7 +62,7 @@ export interface AllocatorServiceRecord {
 interface RunningReconcile {
   readonly key: ServiceKey
   readonly mode: ServiceReconcileRequest["mode"]
-  /** True if an address or Service port may have been freed during this reconcile, so a "pool exhausted" result may be stale. */
+  /** True if an address, or a port of a shared address, may have been freed during this reconcile. The result may be stale. */
   mayHaveChanged: boolean
 }
 
@@ -90,7 +90,7 @@ export interface AllocatorState {
    * assigns new addresses.
    */
   phase: "adopting" | "serving"
-  /** The queue of Services whose existing addresses the pools must still mark as allocated. */
+  /** The queue of Services that already have addresses. Each Service waits to register its addresses with the pools. */
   adopting: Set<ServiceKey>
   /** The queue of Services whose address allocation must be reconciled. */
   readonly converging: ServiceReconcileQueue
@@ -102,11 +102,11 @@ export interface AllocatorState {
   retentionSync: RetainedServiceIpsConfigMapSyncer | undefined
   readonly probes: AddressConflictProbeCoordinator | undefined
   /**
-   * The Services whose allocation is postponed because no pool contains their previous address. After a pool is created, they
-   * wait a few seconds in case a pool with that address is created too. Undefined at all other times.
+   * The Services that wait for the pool of their previous address to be created. Pools are often created one after another, so
+   * the wait lasts a few seconds after each new pool. Undefined when no such wait is running.
    */
   waitingForPool: Set<ServiceKey> | undefined
-  /** The Services whose actor crashed during a reconcile. The reconcile is repeated in the same mode once the actor restarts. */
+  /** The Services whose actor crashed during a reconcile, each with the `mode` to retry once the actor has restarted. */
   readonly crashed: Map<ServiceKey, ServiceReconcileRequest["mode"]>
   /** The Services to reconcile again shortly, because the actor that manages an address pool was restarting. */
   readonly stalled: Set<ServiceKey>

@@ -154,7 +154,7 @@ function onProbeResults(state: AllocatorState, data: ConfigMapData | "timeout", 
   // If another host uses the probed address, record an Event on the first Service that was waiting for the address.
   const { key, uid } = state.services.get(services[0] ?? "")?.service ?? {}
   if (mac === undefined || key === undefined || uid === undefined) return
-  const message = `Skipped ${address} because the host with MAC ${mac} already uses it`
+  const message = `Did not assign ${address} because the host with MAC ${mac} already uses it`
   context.log.warn(message, { op: "allocateIPs", service: key, ip: address, mac })
   const event = { key, uid, type: "Warning", reason: "AddressSkipped", message } as const
   context.send(state.config.writer, { kind: "event", event: { ...event, component: "metallb-controller" } })

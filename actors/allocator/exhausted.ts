@@ -28,7 +28,7 @@ export function cacheExhaustedPools(
   if (found.length > 0) state.directory = { ...state.directory, exhausted: new Set([...exhausted, ...found]) }
 }
 
-/** Removes a pool from the cache of exhausted pools after it released an address. Omit `pool` to clear the whole cache. */
+/** Removes `pool` from the cache of exhausted pools. Call it when an address is freed. Omit `pool` to clear the whole cache. */
 export function invalidateExhaustedPoolCache(state: State, pool?: string): void {
   if (state.running !== undefined) state.running.mayHaveChanged = true
   const { exhausted } = state.directory

@@ -41,9 +41,9 @@ import type { ActorContext } from "../../supervision/actor.ts"
 export type PoolAllocatorActorMessage =
   /** Allows the pool to assign free addresses. Sent once the addresses that Services already have are registered. */
   | { readonly kind: "serve" }
-  /** Tells the pool actor about address reservations: retained addresses, known address conflicts and conflict probe results. */
+  /** Tells the pool actor which addresses to avoid, because they are kept for a former Service or are in use elsewhere. */
   | { readonly kind: "reserve"; readonly reservations: ReservationsByAddress }
-  /** Marks addresses that a Service already has as allocated. This works even before the pool may assign new addresses. */
+  /** Registers a Service's existing addresses with the pool. The pool accepts this message even before `serve`. */
   | {
       readonly kind: "adopt"
       readonly terms: AddressSharingConstraints
@@ -53,7 +53,7 @@ export type PoolAllocatorActorMessage =
   | { readonly kind: "request"; readonly request: PoolAllocationRequest; readonly replyTo: ActorRef<PoolActorReply> }
   | { readonly kind: "release"; readonly key: ServiceKey }
 
-/** A pool actor's reply to a request to mark a Service's existing addresses as allocated, or to allocate addresses to it. */
+/** A pool actor's reply to an `adopt` or `request` message. */
 export type PoolActorReply =
   | { readonly kind: "response"; readonly response: PoolAllocationResponse }
   /** The pool actor has restarted and does not yet know which addresses are free. */
@@ -139,7 +139,7 @@ export type AllocatorInternalMessage =
   | { readonly kind: "retry" | "pool-statuses-due" }
   | { readonly kind: "pool-wait-over" | "retention-due" | "probe-timeout" | "probe-expiry" }
   | { readonly kind: "probe-results"; readonly data: ConfigMapData }
-  /** Makes the allocator check whether it must read or write the address retention ConfigMap or the conflict probe ConfigMap. */
+  /** Does nothing itself. After every message, including this one, the allocator starts any pending work. */
   | { readonly kind: "wake" }
 
 export type AllocatorContext = ActorContext<AllocatorMessage | AllocatorInternalMessage>
@@ -168,7 +168,7 @@ export interface AllocatorMetrics {
   readonly configuring: WorkQueueCounts
   /** Number of Service and configuration updates received. */
   readonly updates: number
-  /** The number of Service updates that count as errors because the reconcile left the Service waiting for an address. */
+  /** How many times a changed Service was still waiting for an address after it was reconciled. */
   readonly updateErrors: number
   readonly configuration: {
     /** True once a valid configuration has been loaded. */
@@ -177,7 +177,7 @@ export interface AllocatorMetrics {
     readonly stale: boolean
     readonly errors: readonly ValidationError[]
   }
-  /** True once all existing Services have been reconciled, or if that is impossible because no configuration has been valid. */
+  /** True once all existing Services have been reconciled. Also true if every configuration so far has been invalid. */
   readonly isReady: boolean
 }
 

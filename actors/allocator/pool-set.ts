@@ -11,8 +11,8 @@ import { findNodeAndPeerAddressesInUse } from "../../decisions/allocation/addres
 import { shouldProbeIpBeforeAssigning } from "../../config/pools.ts"
 
 /**
- * After a pool is created, how long a Service waits for the pool that contains its previous address to appear too. Restoring a
- * backup creates pools one by one. Without this wait, all Services would get new addresses from the first pool.
+ * How long a Service waits for the pool of its previous address to be created. Each new pool restarts the wait. Restoring a
+ * backup creates pools one by one, so without the wait, all Services would get new addresses from the first pool.
  */
 const poolWaitMs = 5_000
 
@@ -75,7 +75,7 @@ function reportConfiguration(
 
 /**
  * Starts, stops and restarts pool actors to match `wanted`, and returns the names of the affected pools. Unchanged pools keep
- * running. Their assignments stay valid, because pools never overlap.
+ * running and keep their allocations.
  */
 function updatePoolActors(
   state: AllocatorState,

@@ -26,8 +26,8 @@ export const poolAllocatorActor: Actor<PoolAllocatorActorConfig, PoolState, Pool
   start({ pool, allocator }, context) {
     const addresses = new PoolAllocator(pool)
     const state: PoolState = { allocator, addresses, isServing: false, lastSent: addresses.getCounters() }
-    // `context.self` becomes invalid when this actor restarts. A `serve` message that was sent before the restart therefore
-    // cannot enable allocation in the restarted pool.
+    // The allocator sends `serve` to this incarnation only. After a restart, a stale `serve` message must not let the pool assign
+    // addresses before it knows which ones are in use.
     context.send(allocator, { kind: "pool-up", pool: pool.name, incarnation: context.self })
     return sendCounters(state, context)
   },

@@ -62,8 +62,8 @@ export class AddressConflictProbeCoordinator {
   }
 
   /**
-   * Stores the MetalLB configuration, and watches the ConfigMap that carries the requests and results of address conflict probes.
-   * Call this method only if a pool enables those probes.
+   * Enables address conflict probes, or updates their configuration. The first call starts watching a ConfigMap for the speakers'
+   * probe results. Call this method only if a pool enables the probes.
    */
   configure(configuration: MetallbConfigResources): void {
     this.#configuration = configuration
@@ -78,12 +78,12 @@ export class AddressConflictProbeCoordinator {
     this.#hasChanges = true // Clears the entries of the previous controller.
   }
 
-  /** Records that a Service waits for the conflict probe of `address`. Pass undefined if it no longer waits. */
+  /** Records that a Service waits for an ARP or NDP check that `address` is unused. Pass undefined to end the wait. */
   setWaiting(key: ServiceKey, address: Ip | undefined): void {
     setOrDelete(this.#waiting, key, address)
   }
 
-  /** Returns true if the Service's address conflict probe timed out and should be skipped. Each timeout is reported only once. */
+  /** Returns true if the address conflict probe for this Service timed out. Clears that flag, so the next call returns false. */
   takeTimeout(key: ServiceKey): boolean {
     return this.#timedOut.delete(key)
   }
@@ -96,7 +96,7 @@ export class AddressConflictProbeCoordinator {
     this.#setResult(address, { kind: "free" })
   }
 
-  /** Starts the next address conflict probe if none is running. Publishes the request and the known conflicts in a ConfigMap. */
+  /** Starts the next address conflict probe if none is running. Writes the probe request and known conflicts to a ConfigMap. */
   advance(): void {
     const context = this.#context
     const [address] = this.#waiting.values()
@@ -121,8 +121,8 @@ export class AddressConflictProbeCoordinator {
   }
 
   /**
-   * Evaluates the results that speakers have written to the ConfigMap for the running address conflict probe. Pass "timeout" to
-   * end the probe with the results so far. Returns undefined if the probe continues, or if no probe is running.
+   * Evaluates the speakers' results for the running address conflict probe. Pass "timeout" to end the probe with the results so
+   * far. Returns undefined if the probe continues, or if no probe is running.
    */
   evaluate(data: ConfigMapData | "timeout"): FinishedAddressConflictProbe | undefined {
     if (data !== "timeout") this.#data = data

@@ -70,7 +70,7 @@ export function reconcileNextService(state: AllocatorState, context: AllocatorCo
     if ([...state.crashed.values()].includes("adopt")) return
     state.phase = "serving"
     state.reservations.markAllChanged()
-    // Reorder the allocation queue. The order depends on each Service's retained addresses, which may have just been loaded.
+    // Reorder the queue. Services with a reserved previous address have priority, and those addresses may have just been loaded.
     for (const key of Array.from(state.converging)) enqueueServiceForAllocation(state, key)
     for (const { incarnation } of pools.values()) if (incarnation) context.send(incarnation, { kind: "serve" })
   }
@@ -112,8 +112,8 @@ export function exemptAddressesFromConflictProbe(
 }
 
 /**
- * Prepares the allocation of a Service's addresses, and sends changed address reservations to the pools. Returns the Service's
- * previous addresses, known address conflicts, and whether a new address must be probed for conflicts.
+ * Collects the extra inputs for allocating a Service's addresses, such as its previous addresses. Also updates the pools on which
+ * addresses to avoid.
  */
 function prepareDecision(
   state: AllocatorState,
@@ -186,7 +186,7 @@ export function onServiceReconciled(
     state.waitingForRelease.add(key)
     if (mayHaveChanged) enqueueServiceForAllocation(state, key)
   } else state.waitingForRelease.delete(key)
-  // Retry only a full reconcile. If adopting existing addresses fails, the Service is requeued when the pool actor restarts.
+  // The mode `adopt` needs no retry timer, because the restart of the pool actor requeues the Service.
   if (mode === "converge" && outcome.kind === "retry") {
     state.stalled.add(key)
     context.timers.set("retry", retryMs, { kind: "retry" })

@@ -16,7 +16,7 @@ const batchMs = 1_000
 const bytesPerMs = 30
 /** The interval between expiry checks of retained addresses, and the maximum backoff after a failed ConfigMap request. */
 const idleMs = 30_000
-/** After this many failed reads of the address retention ConfigMap, allocation starts without Services' former addresses. */
+/** A ConfigMap stores each Service's previous addresses. After this many failed reads, allocation starts without that data. */
 const maxInitialReads = 3
 const fields = { op: "addressRetention", configMap: retainedServiceIpsConfigMapName }
 
@@ -118,7 +118,7 @@ export class RetainedServiceIpsConfigMapSyncer {
     if (result.ok) this.#merge(result.value, nowMs)
     else
       this.#fail(
-        "cannot read the ConfigMap of retained addresses, so a Service may not get its previous address back",
+        "cannot read the ConfigMap that stores the previous addresses of Services, so a Service may not get its address back",
         result.error,
       )
     this.#table.prune(nowMs)
@@ -129,8 +129,8 @@ export class RetainedServiceIpsConfigMapSyncer {
     const text = stored?.data["assignments"]
     const { records, invalidLines } = parseRetainedIpsByService(text ?? "")
     const isIntact = text !== undefined && invalidLines.length === 0
-    // The merge deletes records that were in the previous ConfigMap (`base`) and are now missing. A damaged ConfigMap may have
-    // lost records by accident. In that case, leave the missing records out of `base`, so that they stay in memory.
+    // `merge` treats a Service that is in `base` but not in the new ConfigMap as deleted. A damaged ConfigMap may have lost
+    // Services by accident, so in that case `base` includes only the Services that are still present.
     const base = [...parseRetainedIpsByService(this.#storedText).records].filter(
       ([key]) => isIntact || records.has(key),
     )
@@ -138,7 +138,7 @@ export class RetainedServiceIpsConfigMapSyncer {
     if (!isIntact && this.#table.retentionMs > 0 && (stored !== undefined || this.#isExpected)) {
       this.errors++
       const problem = stored === undefined ? "missing" : "damaged"
-      const message = `the ConfigMap of retained addresses is ${problem} and will be rebuilt from the records in the controller's memory`
+      const message = `the ConfigMap that stores the previous addresses of Services is ${problem}, so the controller rebuilds it from memory`
       this.#context.log.warn(message, { ...fields, invalidLines: invalidLines.length })
     }
     this.#stored = stored

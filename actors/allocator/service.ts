@@ -88,7 +88,7 @@ export const serviceAllocationActor: Actor<ServiceAllocationConfig, ServiceState
   },
 }
 
-/** Asks the status writer actor for a pending update of the Service's status, which the Kubernetes watch does not show yet. */
+/** Fetches the Service's pending status write from the writer actor. A write is pending until the Kubernetes watch shows it. */
 async function fetchPendingWrite(
   state: ServiceState,
   service: ParsedService,
@@ -202,8 +202,8 @@ async function decideAndApply(
 }
 
 /**
- * Returns the cached "pool exhausted" response to an allocation request, if any. Bypasses the cache if the Service may have had
- * an address from that pool, because releasing that address would make the cached response stale.
+ * Returns a cached "pool exhausted" response, if any. Skips the cache if the Service may hold an address in the requested pool,
+ * because that address could become available to the request.
  */
 const findCachedResponse = (
   { isCertain, assignment }: ServiceState,
@@ -214,7 +214,7 @@ const findCachedResponse = (
     ? rejectIfPoolIsKnownToBeExhausted(exhausted, request)
     : undefined
 
-/** Returns true if a reconcile freed an address or port of the Service, or if the Service's previous addresses are uncertain. */
+/** Returns true if a reconcile freed an address or port. Also true if this actor did not know all the Service's addresses. */
 const mayHaveReleased = (before: ServiceState, current: ServiceState): boolean =>
   !before.isCertain || hasReleasedAddressOrPort(before.assignment, current.assignment)
 
@@ -239,7 +239,7 @@ async function sendRequest(
   return { state: replaceAssignment(state, assignment, pools, context), response }
 }
 
-/** Replaces the Service's address assignment. Pools that the new assignment does not use release the Service's addresses. */
+/** Replaces the Service's address assignment. Releases the Service's addresses in every pool that `next` does not use. */
 function replaceAssignment(
   state: ServiceState,
   next: MultiPoolAddressAssignment | undefined,

@@ -14,8 +14,8 @@ import type { ServiceStatusWriterMessage } from "./messages.ts"
 const maxInFlight = 16
 const backoffMs = { min: 200, max: 30_000 }
 /**
- * The maximum number of possible values of `status.loadBalancer.ingress` that are remembered per Service. The actual value is
- * unknown until the watch delivers the result of a write.
+ * The writer remembers this many recent values of a Service's `status.loadBalancer.ingress`. Any of them may be the current value
+ * until the watch shows the result of the latest write.
  */
 const maxBaseIngresses = 4
 
@@ -144,8 +144,8 @@ const createEntry = (service: ParsedService, desired: DesiredServiceStatus): Ent
 })
 
 /**
- * Sets the next status to write for a Service. If the watch has not delivered the previous status write yet, `service` has a
- * stale `resourceVersion`, so the entry keeps the version that the previous write returned.
+ * Sets the next status to write for a Service. If `service` is older than the last status write, its `resourceVersion` is stale
+ * and is ignored.
  */
 function updateEntry(entry: Entry, service: ParsedService, desired: DesiredServiceStatus): Entry {
   if (!entry.basedOn.includes(service.resourceVersion)) return createEntry(service, desired)
@@ -154,7 +154,7 @@ function updateEntry(entry: Entry, service: ParsedService, desired: DesiredServi
   return { ...withoutNext(entry), desired, basedOn, baseIngresses, isWritten: false, phase: "ready", isSettled: false }
 }
 
-/** Returns the newest status that is to be written for a Service, even if it still waits for an earlier write to complete. */
+/** Returns a Service's newest pending status write. That write may still be queued behind an earlier one. */
 function getLatestPendingWrite(entry: Entry | undefined): PendingServiceStatusWrite | undefined {
   if (entry?.next === undefined) return entry
   const { service, desired } = entry.next

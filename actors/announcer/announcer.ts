@@ -101,7 +101,7 @@ export const announcerActor: Actor<AnnouncerConfig, AnnouncerActorState, Announc
   },
 }
 
-/** Updates and publishes derived data, such as gossip metadata, if a field of `state` is not identical to that of `before`. */
+/** Propagates changes between `before` and `state` to layer 2, BGP, gossip and the status reporter. */
 function propagateChanges(
   before: AnnouncerActorState,
   state: AnnouncerActorState,
@@ -113,8 +113,7 @@ function propagateChanges(
     joinWhenReady(state, context)
     if (!isSame(getStateAffectingAllAnnouncements(before), getStateAffectingAllAnnouncements(state))) {
       state.pending.isDirty = true
-      // Schedule an update of the layer 2 table and the BGP routes. If the cluster view changed, re-evaluating the Services
-      // already schedules that update.
+      // A changed `view` needs no update here. It causes Services to be re-evaluated, which then updates layer 2 and BGP.
       if (state.view === before.view) schedulePublishingAddressesAndRoutes(state, context)
     }
   }
@@ -237,7 +236,7 @@ function handle(state: AnnouncerActorState, message: AnnouncerMessage, context: 
         schedulePublishingAddressesAndRoutes(state, context)
       return
     case "evaluate-due":
-      // A Service actor's reply schedules publishing to layer 2 and BGP. If no request was sent, schedule the publishing now.
+      // Each finished evaluation schedules an update of layer 2 and BGP. If no evaluation starts, schedule that update here.
       if (!startEvaluatingQueuedServices(state, context)) schedulePublishingAddressesAndRoutes(state, context)
       return
     case "decided":
@@ -368,7 +367,7 @@ function logJoinBlocker(
 /** How long elections wait for a complete member list after gossip starts. */
 const memberListTimeoutMs = 2_000
 
-/** Starts the timeout after which elections accept an incomplete gossip member list. Does nothing before a join attempt. */
+/** Limits how long elections wait for a complete gossip member list. Does nothing until this node tries to join gossip. */
 function scheduleAcceptMembers({ members }: AnnouncerActorState, context: ActorContext<AnnouncerMessage>): void {
   if (members.joined !== undefined) context.timers.set("settle", memberListTimeoutMs, { kind: "settle" })
 }
@@ -385,7 +384,7 @@ function onMembership(
   yieldToWitness(state, context)
 }
 
-/** Recomputes which addresses this node must withdraw because the split-brain witness has a newer claim from another node. */
+/** Recomputes which addresses this node must withdraw to end a split brain. */
 function yieldToWitness(
   state: AnnouncerActorState,
   { environment, timers, log }: ActorContext<AnnouncerMessage>,

@@ -27,7 +27,7 @@ export interface CacheOfServicesAndNodes {
   readonly endpoints: Map<ServiceKey, ServiceEndpoints>
   /** The Services whose new endpoints are kept out of layer 2 elections until a hold-down time ends. Mutated in place. */
   readonly stabilizing: Map<ServiceKey, EndpointHoldDownState>
-  /** The Services whose endpoints the current watch has listed. When the watch has synced, all other endpoints are evicted. */
+  /** The Services whose endpoints have arrived since the watch started. On `synced`, the cache drops all other endpoints. */
   readonly listedEndpoints: Set<ServiceKey>
   readonly nodes: ReadonlyMap<string, ParsedNode>
   /** True once the Kubernetes watches have delivered their initial list of objects. */

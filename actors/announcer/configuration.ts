@@ -27,7 +27,7 @@ export interface SpeakerConfigurationState {
   readonly reported: ConfigurationCondition | undefined
   /** Counts configurations that were rejected because a Service would lose its pool. */
   readonly updateErrors: number
-  /** The work queue metrics of configuration changes. */
+  /** Records metrics about applying configuration changes, such as how long each attempt takes. */
   readonly meter: WorkQueueMetricsRecorder
 }
 
@@ -50,8 +50,8 @@ export type ConfigurationActivationResult =
   | { readonly kind: "unchanged"; readonly notes: readonly string[] }
   | { readonly kind: "invalid"; readonly errors: readonly ValidationError[] }
   /**
-   * The configuration is valid but is not applied, because it has no pool for the addresses of a Service that this node
-   * announces. The speaker tries again when its announcements change.
+   * The configuration is valid, but applying it would leave an announced Service without a pool. The speaker tries again when its
+   * announcements change.
    */
   | { readonly kind: "refused"; readonly service: ServiceKey }
 
@@ -132,7 +132,7 @@ function listErrorTexts(verdict: ConfigurationActivationResult): readonly string
   return verdict.kind === "refused" ? [`${verdict.service}: ${refusalMessage}`] : []
 }
 
-/** Logs whether a configuration was accepted. Consecutive refusals that protect the same Service's pool are logged only once. */
+/** Logs whether a configuration was accepted. Repeated refusals because of the same Service are logged only once. */
 export function logConfigurationActivation(
   verdict: ConfigurationActivationResult,
   { refusedFor }: SpeakerConfigurationState,

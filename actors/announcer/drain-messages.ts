@@ -1,7 +1,7 @@
 import type { ServiceKey } from "../../config/objects.ts"
 import type { ReasonNodeCannotAnnounce } from "../../decisions/announcement/node-eligibility.ts"
 
-/** Which Services other nodes take over when this speaker shuts down. Sent once the layer 2 hand-over has been requested. */
+/** The reply to a shutdown request. It summarizes how this speaker's layer 2 Services move to other nodes. */
 export interface ShutdownHandOverPlan {
   readonly kind: "prepared"
   /** The number of Services that other nodes take over when this speaker shuts down. */

@@ -25,7 +25,7 @@ export interface NodeDrainState {
   readonly isPublished: boolean
   /** True while the speaker shuts down. */
   readonly isLeaving: boolean
-  /** The Services to re-evaluate before this node tells other speakers that it is drained. Undefined if that is not pending. */
+  /** The Services to re-evaluate before this node publishes a new drain state. Undefined if no state change is pending. */
   readonly waitingFor: Set<ServiceKey> | undefined
   /** The recipient of the `ShutdownHandOverPlan`. Set only during a shutdown. */
   readonly replyTo: ActorRef<ShutdownHandOverPlan> | undefined
@@ -47,8 +47,8 @@ export const createNodeDrainState = (): NodeDrainState => ({
 })
 
 /**
- * Returns the Services that this node must re-evaluate before it tells other speakers that it is drained. Omits Services whose
- * actors have not started. Returns an empty set if `canDecide` is false, because the speaker cannot evaluate Services yet.
+ * Returns the Services whose announcements must be recomputed before other speakers learn that this node is drained. Each Service
+ * has its own actor, and only Services with a started actor count. The set is empty if `canDecide` is false.
  */
 export const listServicesBlockingNodeDrain = (records: CachedServicesByKey, canDecide: boolean): Set<ServiceKey> =>
   new Set(canDecide ? [...records].flatMap(([key, { starts }]) => (starts > 0 ? [key] : [])) : [])

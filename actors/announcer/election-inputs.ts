@@ -119,7 +119,7 @@ function buildSpreadEntry(
   const context = buildLayer2ElectionContext(service, ips, advertisements, endpoints, view, shared)
   if (context.policies?.isSpread !== true) return undefined
   const nodes = listNodesInLayer2Election(view, speakers)
-  // Node preferences take priority over `spread`: only the nodes with the highest preference score get addresses.
+  // The election policy `spread` balances addresses only among the nodes that best match `preferredNodeSelectors`.
   const selectPreferred = (among: readonly string[]): readonly string[] => {
     const scores = among.map((node) => computeNodePreferenceScore(node, advertisements))
     const maxScore = Math.max(...scores)

@@ -39,7 +39,7 @@ function buildView(state: AnnouncerActorState): SpeakerClusterView | undefined {
   const { snapshot } = configuration
   if (snapshot === undefined) return undefined
   const { drained, withoutDrainSupport } = findDrainedNodes(drain, members, config.nodeName)
-  // Speakers that ignore drains matter only while a node is being drained. At other times, omit `withoutDrainSupport`.
+  // Some speakers, such as MetalLB's, do not support drains. Elections need to know them only while a node is being drained.
   const isRelevant = drained !== undefined || cache.nodes.values().some(hasDrainingTaint)
   const isMetallbSpeaker = (member: GossipMember) =>
     member.name !== config.nodeName && member.nodeMeta === undefined && isLiveGossipMember(member)
@@ -116,8 +116,8 @@ function queueAffected(state: AnnouncerActorState, before: SpeakerClusterView, v
   const { cache, pending } = state
   const change = findAnnouncementInputChanges(before, view)
   if (change === "all") return queueAll(state)
-  // The `reports` actor needs the number of nodes that advertise each Service by BGP. That number depends on the BGPPeers' node
-  // selectors, so it can change even if this node's announcements stay the same.
+  // A Service's status report counts the nodes that advertise it by BGP. That count depends on the BGPPeers' node selectors, so
+  // refresh the reports even if this node's announcements stay the same.
   const { peers } = view.snapshot
   const hasSamePeers =
     peers.every(({ nodeSelectors }) => nodeSelectors.length === 0) && isDeepStrictEqual(peers, before.snapshot.peers)
@@ -266,7 +266,7 @@ function requestDecision(
   return true
 }
 
-/** Stores a changed Service and queues it for evaluation. Starts an actor for a new Service that this speaker manages. */
+/** Stores a changed Service and queues the decision whether to announce it. Starts an actor for a new managed Service. */
 export function storeAndQueueServiceForEvaluation(
   state: AnnouncerActorState,
   key: ServiceKey,
@@ -295,12 +295,12 @@ export function storeAndQueueServiceForEvaluation(
   queueAnnouncementDecision(state, key, context)
 }
 
-/** A speaker evaluates all Services before it announces any, but does not wait for a Service whose actor restarted this often. */
+/** The speaker announces nothing until every Service's actor has replied. It skips an actor after this many restarts. */
 const maxBlockingStarts = 3
 
 /**
- * Queues a Service's announcement decision after the Service's actor has started or restarted. Returns true if the actor has
- * crashed so often that the announcer now stops waiting for its first decision, so that other Services can be announced.
+ * Handles the start or restart of a Service's actor, which decides whether to announce that Service. Returns true if the actor
+ * has now crashed too often. The announcer then proceeds without this Service.
  */
 export function onServiceAnnouncementActorStarted(
   state: AnnouncerActorState,

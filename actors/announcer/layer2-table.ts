@@ -47,8 +47,8 @@ export const createLayer2AddressTableState = (table: Layer2AddressTableState["ta
 })
 
 /**
- * How long this node remembers that it took over or gave up an address. After this time, the layer 2 thread's periodic status
- * report includes the change.
+ * The time within which the layer 2 thread's periodic report shows that this node took over or gave up an address. Until then,
+ * the announcer remembers the change itself.
  */
 const reportWithinMs = 1500
 
@@ -106,7 +106,7 @@ export function createIpOwnershipChangeLookup({ report, taken, yielded }: Layer2
 export interface ArpNdpResponderEntryInputs {
   readonly config: Pick<AnnouncerConfig, "livenessConfig">
   readonly cache: Pick<CacheOfServicesAndNodes, "records" | "byAddress">
-  /** The addresses that this node withdrew because an external store (the witness) shows a newer claim by another node. */
+  /** The addresses that this node withdrew to end a split brain. */
   readonly yieldedToWitness: ReadonlySet<string>
   /** The addresses that this node took over from failed nodes. */
   readonly taken: ReadonlySet<Ip>
@@ -115,9 +115,8 @@ export interface ArpNdpResponderEntryInputs {
 }
 
 /**
- * Builds the entry for an address in the layer 2 thread's table. An address has an entry if this node announces it, is a
- * standby for it, or is handing it over to another node. Otherwise the result is undefined. A shared address is announced on
- * the interfaces of all its Services.
+ * Returns this node's ARP and NDP role for an address: it announces the address, is a backup for it, or is handing it over to
+ * another node. Returns undefined if this node has no role. A shared address uses the interfaces of all its Services.
  */
 export function buildArpNdpResponderEntry(
   ip: Ip,
@@ -149,8 +148,8 @@ export function buildArpNdpResponderEntry(
       interfacesOf: failoverRank.interfacesOf,
     })
   }
-  // The layer 2 thread stops answering ARP and NDP as soon as an address leaves its table. Keep the address in the table only
-  // while another node is taking it over.
+  // This node is no longer the leader for the address. Removing the entry stops ARP and NDP replies at once, so keep the entry
+  // while the new leader takes over.
   if (
     previousEntry === undefined ||
     (previousEntry.role === "standby" && !handingOver.has(ip)) ||

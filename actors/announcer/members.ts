@@ -27,7 +27,7 @@ export interface KnownGossipMembers {
 export interface GossipMembersForLayer2Election {
   /** The names of the live speakers that take part in layer 2 elections. */
   readonly speakers: ReadonlySet<string> | "unknown"
-  /** The newest member list from gossip, even if elections do not use it yet. Undefined until gossip reports after its start. */
+  /** The newest gossip member list, even if elections do not use it yet. Undefined until the gossip thread first reports. */
   readonly received?: readonly GossipMember[]
   /** False while a newly started speaker waits for gossip to discover the other speakers. */
   readonly isSettled: boolean
@@ -75,8 +75,8 @@ export function useLatestGossipMembersForElections({
 }
 
 /**
- * Returns true for an alive or suspect member. As in MetalLB, a suspect stays a candidate until it is declared dead,
- * because all speakers must agree on the candidates.
+ * Returns true for an alive or suspect member. As in MetalLB, a suspect takes part in layer 2 elections until it is declared
+ * dead, because all speakers must agree on the candidates.
  */
 export const isLiveGossipMember = ({ state }: GossipMember): boolean => state === "alive" || state === "suspect"
 
@@ -109,7 +109,7 @@ export function planGossipSyncOnAddressConflict(
   if (event.kind !== "contested") return { next: members, syncWith: undefined }
   const { by } = event
   const lastSyncMs = new Map([...members.lastSyncMs].filter(([, atMs]) => nowMs - atMs < syncIntervalMs))
-  // Start at most one gossip push/pull per speaker and `syncIntervalMs`, even if both nodes announce several of the same IPs.
+  // Rate-limit gossip push/pull for each peer, because conflicts over several addresses may involve the same peer.
   if (lastSyncMs.has(by)) return { next: members, syncWith: undefined }
   return { next: { ...members, lastSyncMs: lastSyncMs.set(by, nowMs) }, syncWith: by }
 }
@@ -143,7 +143,7 @@ export function decideFastFailoverState(
   if (byName.size === 0) return { off: "gossip is starting" }
   const sendsHeartbeats = ({ nodeMeta }: GossipMember) => nodeMeta !== undefined && nodeMeta.isLivenessOff !== true
   const other = byName.values().find((member) => isLiveGossipMember(member) && !sendsHeartbeats(member))
-  return other === undefined ? "on" : { off: `node ${other.name} has no fast failover` }
+  return other === undefined ? "on" : { off: `node ${other.name} uses no heartbeats` }
 }
 
 /**
@@ -177,8 +177,8 @@ export function updateKnownGossipMembers(
 }
 
 /**
- * Builds a placeholder gossip member, in the state dead, for each node that has a speaker Pod. This way, ARP and NDP
- * announcements from a speaker that never joined gossip are not mistaken for address conflicts.
+ * Builds a placeholder gossip member, marked dead, for each node with a speaker Pod. The layer 2 thread looks up the MAC of every
+ * member. It can then tell a speaker that never joined gossip from a foreign device that uses a Service's address.
  */
 function buildMembersFromPods(
   nodes: ReadonlyMap<string, ParsedNode>,
@@ -193,7 +193,7 @@ function buildMembersFromPods(
   })
 }
 
-/** Returns a member's gossip metadata. If it omits the subnets or `sticky` address claims, the previous ones are kept. */
+/** Returns a member's gossip metadata. A missing `subnets` or `claims` field keeps its value from `before`. */
 function mergeNodeMeta(member: GossipMember, before: GossipNodeMeta | undefined): GossipNodeMeta | undefined {
   const { nodeMeta } = member
   if (nodeMeta === undefined) return isLiveGossipMember(member) ? undefined : before

@@ -39,8 +39,8 @@ export type AnnouncerCommand =
   /** Gives a restarted announcer actor the last valid configuration, to use if the latest configuration is invalid. */
   | { readonly kind: "last-valid"; readonly snapshot: ConfigurationSnapshot }
   /**
-   * Restores the layer 2 address table after the announcer actor has restarted. The actor must resend this table if the layer 2
-   * thread also restarts before all Services have been re-evaluated.
+   * Gives a restarted announcer its previous layer 2 address table. If the layer 2 thread restarts too, the announcer sends it
+   * this table until a new one is computed.
    */
   | {
       readonly kind: "restore"
@@ -68,8 +68,8 @@ export type AnnouncerCommand =
 /** A query that selects the Services in a speaker's status. The default is the first page of all Services. */
 export interface SpeakerStatusQuery {
   /**
-   * Selects one Service, and requests its layer 2 election result for every node. If absent, the election results in a large
-   * cluster cover only the best-ranked nodes.
+   * Selects one Service. Its status then lists how every node fared in the layer 2 election. Without this field, a large cluster
+   * lists only the best-ranked nodes.
    */
   readonly service?: ServiceKey
   /** The Services to list. `announced` selects those that this node announces. */
@@ -125,7 +125,7 @@ export interface Layer2ElectionPoliciesStatus {
  */
 export interface SplitBrainDetectionStatus extends Omit<SplitBrainDetectorStatusReport, "kind"> {
   readonly onSplit: ReactionToSplitBrain
-  /** The addresses that this node withdrew because the split-brain witness shows that another node claimed them more recently. */
+  /** The addresses that this node withdrew to end a split brain. */
   readonly yielded: readonly string[]
 }
 

@@ -14,7 +14,7 @@ export interface PendingAnnouncementWork {
   readonly addresses: Set<Ip>
   /** The prefixes whose BGP routes must be computed again. */
   readonly prefixes: Set<string>
-  /** The Services whose announcement state must be sent again to the actor that reports their status (`reports`). */
+  /** The Services whose status must be reported again. */
   readonly reports: Set<ServiceKey>
   /**
    * The Services that have not been evaluated yet. No addresses or routes are published until this set is empty. Otherwise a

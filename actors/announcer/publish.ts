@@ -21,7 +21,7 @@ import { computeClaimsToKeepLeadership, buildOwnGossipMetadata } from "./sticky-
 import type { AnnouncerConfig, AnnouncerMessage } from "./wiring.ts"
 import { buildAnnouncedIpsMessage } from "./witness.ts"
 
-/** Schedules sending changed addresses to the layer 2 thread and changed routes to BGP, after the announcer's queued messages. */
+/** Schedules an update of the layer 2 addresses and BGP routes. Messages that are already in the mailbox are handled first. */
 export function schedulePublishingAddressesAndRoutes(
   { pending }: AnnouncerActorState,
   context: ActorContext<AnnouncerMessage>,
@@ -167,14 +167,14 @@ export function resendAddressesRoutesOrServices(
   }
 }
 
-/** Recomputes which addresses this node claims under the election policy `sticky`, and schedules the next recomputation. */
+/** Recomputes which addresses this node asks to keep in future layer 2 elections, and schedules the next recomputation. */
 export function updateClaimsToKeepLeadership(
   state: AnnouncerActorState,
   context: ActorContext<AnnouncerMessage>,
 ): void {
   const { config, cache, members, layer2, witness, sticky, pending } = state
-  // After a restart, this node knows what it announces only once it has evaluated all Services. Until then, do not change which
-  // addresses it claims under the election policy `sticky`.
+  // After a restart, change nothing until all Services have been evaluated. Before that, this node does not know which addresses
+  // it announces.
   if (!layer2.table.isPublished || pending.undecided.size > 0) return
   const nowMs = context.environment.clock.monotonicMs()
   const records: CacheOfServicesAndNodes["records"] = state.view?.election?.kind === "on" ? cache.records : new Map()
@@ -194,7 +194,7 @@ export function publishGossipMetadata(state: AnnouncerActorState, context: Actor
   context.send(config.gossip, { kind: "node-meta", nodeMeta })
 }
 
-/** Sends the addresses that this node announces to the split-brain witness, if they changed. */
+/** Tells the split-brain detector which addresses this node announces, if they changed. */
 export function sendAnnouncedIpsToSplitBrainDetector(
   state: AnnouncerActorState,
   context: ActorContext<AnnouncerMessage>,
@@ -206,7 +206,7 @@ export function sendAnnouncedIpsToSplitBrainDetector(
   context.send(config.witness.ref, command)
 }
 
-/** Sends the changed Services to the `reports` actor, which writes their status. Does nothing until all are evaluated once. */
+/** Sends changed Services to the status reporter actor. Does nothing until the announcer has first published its BGP routes. */
 export function publishServicesToStatusReporter(
   state: AnnouncerActorState,
   context: ActorContext<AnnouncerMessage>,
@@ -231,8 +231,8 @@ export function sendLayer2StateToStatusReporter(
 }
 
 /**
- * Updates this node's layer 2 and BGP announcements after a drain has started or ended, or a shutdown has begun. Then records the
- * drain state for this node's gossip metadata. Call it after all Services have been re-evaluated.
+ * Applies a drain, an undrain or a shutdown to this node's layer 2 and BGP announcements. The next gossip update then carries the
+ * new drain state. Call this function after all Services have been re-evaluated.
  */
 export function publishNodeDrainState(state: AnnouncerActorState, context: ActorContext<AnnouncerMessage>): void {
   publishLayer2AddressesAndBgpRoutes(state, context)
@@ -269,7 +269,7 @@ export function resendAllServiceIpsToLayer2Thread(
     )
 }
 
-/** Subscribes to a newly started gossip, layer 2 or split-brain witness thread, and sends the thread the state that it needs. */
+/** Subscribes to a component that has just started or restarted, and sends it the state that it needs. */
 export function initializeStartedWorkerThread(
   state: AnnouncerActorState,
   thread: "gossip" | "layer2" | "witness",

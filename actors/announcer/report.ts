@@ -13,8 +13,8 @@ import type { KnownGossipMembers } from "./members.ts"
 import type { SplitBrainTrackingState } from "./witness.ts"
 
 /**
- * Yields each Service key with a description of how this node announces that Service, for the actor that writes status objects.
- * The description is undefined if the Service was deleted or has not been evaluated yet.
+ * Yields each Service key with the data for that Service's status report. The data is undefined if the Service was deleted or has
+ * not been evaluated yet.
  */
 export function* listAnnounceableServices(
   keys: readonly ServiceKey[],

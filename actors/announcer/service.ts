@@ -51,7 +51,7 @@ export interface AnnouncementDecisionResult {
 export interface LocalServiceAnnouncementState {
   /** The Service's addresses. Empty if it has no valid address in a pool. */
   readonly ips: readonly Ip[]
-  /** The addresses in `ips` that use layer 2. One is left out if the Service has two pools and only one pool uses layer 2. */
+  /** The addresses in `ips` that use layer 2. A dual-stack Service may have one address from a pool that does not use layer 2. */
   readonly layer2Ips: readonly Ip[]
   /** How this node announces the Service, if it does. The same object is reused until the announcement changes. */
   readonly announcement: ServiceAnnouncement | undefined

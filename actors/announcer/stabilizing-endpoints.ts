@@ -9,8 +9,8 @@ import { isEndpointReady, listEndpointNodes, listServingEndpoints } from "../../
  */
 const delayMs = 3_000
 /**
- * The time for which layer 2 elections ignore the first endpoint on a node, if all of the Service's older endpoints are
- * terminating. It is shorter than `delayMs`, because the terminating endpoints may stop serving soon.
+ * Layer 2 elections briefly ignore a node that has just become able to serve a Service, so that kube-proxy can catch up. This
+ * shorter delay applies if the endpoints on all other nodes are terminating, because those may stop serving soon.
  */
 const shortDelayMs = 1_000
 
@@ -22,7 +22,7 @@ export interface EndpointHoldDownState {
    * hold-down time, and only the nodes that are still within that time are listed.
    */
   readonly sinceMs: ReadonlyMap<string, number>
-  /** The monotonic time at which the next hold-down ends, so that a new endpoint starts to count in layer 2 elections. */
+  /** The monotonic time at which the next ignored endpoint starts to count in layer 2 elections. */
   readonly dueMs: number
 }
 

@@ -37,7 +37,7 @@ export interface AnnouncerActorState {
   readonly routes: ReplicatedDesiredStateMap<BgpPeerSelectionInputs, string, AdvertisedRoutesForPrefix>
   /** The Services and their announcements, as sent to the actor that writes status objects and Events. */
   readonly services: ReplicatedDesiredStateMap<NodeWideAnnouncementState, ServiceKey, AnnounceableService>
-  /** The live gossip members, ARP and NDP counters and address conflicts that were last sent to the status reporter actor. */
+  /** The network health data that was last sent to the status reporter actor. */
   networkState: NetworkHealthObservations | undefined
 }
 

@@ -62,7 +62,7 @@ export function buildSpeakerStatus(
   })
 }
 
-/** The size limit of one page of the speaker's status, measured as the JSON length of its Services. */
+/** The speaker's status lists Services in pages. A page ends once its JSON reaches this size. */
 const pageBytes = 48_000
 const maxListedMembers = 64
 

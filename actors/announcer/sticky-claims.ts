@@ -20,7 +20,7 @@ import type { AnnouncerConfig } from "./wiring.ts"
  */
 export interface LeaderStickinessState {
   /**
-   * The addresses that this node claims under the election policy `sticky`. Undefined until addresses are first sent to the layer
+   * The addresses that this node asks to keep in future layer 2 elections. Undefined until addresses are first sent to the layer
    * 2 thread.
    */
   readonly claiming: ClaimsToKeepLeadership | undefined
@@ -33,13 +33,13 @@ export const initialLeaderStickinessState: LeaderStickinessState = { claiming: u
 export interface AnnouncedIpWithStickyLeader {
   /** True if this node would win the election for the address if all nodes were alive and the policy `sticky` were off. */
   readonly isDefaultLeader: boolean
-  /** True if this node has just taken the address over from a failed node. It then need not wait `claimAfterMs` to claim it. */
+  /** True if this node just took the address over from a failed node. The node then asks to keep the address without delay. */
   readonly isTakenOver: boolean
 }
 
-/** This node's claims to keep announcing addresses under the election policy `sticky`, and the time of its next claim. */
+/** The addresses that this node asks to keep in future layer 2 elections. Each such request is called a claim. */
 export interface ClaimsToKeepLeadership {
-  /** The claims by which this node keeps its addresses, most important first. Gossip sends only those that fit into NodeMeta. */
+  /** One request per address that this node wants to keep, most important first. Gossip sends only as many as fit. */
   readonly claims: readonly NodeClaimToKeepAnnouncingIp[]
   /** For each address, the time since which this node has announced it without interruption. */
   readonly sinceMs: ReadonlyMap<Ip, number>
@@ -48,8 +48,8 @@ export interface ClaimsToKeepLeadership {
 }
 
 /**
- * How long this node must announce an address before it claims the right to keep it under the election policy `sticky`. During a
- * gossip partition, two nodes may announce an address for up to 1.5 seconds. The one that backs off must not make a claim.
+ * How long this node must announce an address before it asks to keep it in future elections. During a gossip partition, a second
+ * node may announce the address for up to 1.5 seconds before it withdraws. This delay stops that node from asking too.
  */
 const claimAfterMs = 2000
 const maxEpoch = 65_535
@@ -84,8 +84,8 @@ export function claimLeadershipOfAnnouncedIps(
       isDefaultLeader: isDefaultLeader && (claims.get(address)?.isDefaultLeader ?? true),
     })
   }
-  // Sort the address claims by importance, because only the first ones may fit into the gossip metadata. First come addresses
-  // that this node would lose without the election policy `sticky`. Among equals, existing claims precede new ones.
+  // Gossip metadata has limited space, so sort the most important addresses first: those that this node would lose in a normal
+  // election. Among equals, existing entries precede new ones.
   const places = new Map(before.claims.map(({ address }, i) => [address, i]))
   const getPlace = (address: number) => places.get(address) ?? before.claims.length
   const inOrder = [...claims].sort(
@@ -96,24 +96,24 @@ export function claimLeadershipOfAnnouncedIps(
 }
 
 /**
- * How long a node waits after a takeover before it claims the address under the election policy `sticky`. The delay lets one
- * gossip update carry the claims to many addresses.
+ * After taking over an address, a node waits this long before it asks to keep the address in future elections. The delay batches
+ * many addresses into one gossip update.
  */
 export const leadershipClaimBatchDelayMs = 10
 
-/** The inputs from which this node computes which addresses it claims under the election policy `sticky`. */
+/** The inputs for computing which addresses this node asks to keep in future layer 2 elections. */
 export interface LeaderStickinessInput {
   readonly nodeName: string
   readonly records: CachedServicesByKey
   readonly members: Pick<KnownGossipMembers, "byName" | "membership">
   readonly layer2: Layer2AddressTableState
-  /** The addresses that this node withdrew because the split-brain witness shows that another node announced them later. */
+  /** The addresses that this node withdrew to end a split brain. */
   readonly yieldedToWitness: ReadonlySet<string>
 }
 
 /**
- * Computes the addresses that this node claims under the election policy `sticky`, which keeps an address on its current node.
- * All speakers must elect the same node, so even this node ignores its own claim until the claim is published through gossip.
+ * Computes which addresses this node asks to keep in future layer 2 elections (the election policy `sticky`). The result affects
+ * elections only after gossip has published it, even on this node, because all speakers must elect the same node.
  */
 export function computeClaimsToKeepLeadership(
   before: ClaimsToKeepLeadership | undefined,
@@ -133,7 +133,7 @@ export function computeClaimsToKeepLeadership(
   return claimLeadershipOfAnnouncedIps({ claims, sinceMs }, held, (address) => epochs.get(address), nowMs)
 }
 
-/** Returns this node's address claims for the election policy `sticky`. After a restart, recovers them from gossip's NodeMeta. */
+/** Returns the addresses that this node asks to keep. After a restart, recovers them from this node's old gossip metadata. */
 const getOwnClaims = (
   claiming: ClaimsToKeepLeadership | undefined,
   nodeName: string,
@@ -143,7 +143,7 @@ const getOwnClaims = (
   byName.get(nodeName)?.nodeMeta?.claims ??
   membership.received?.find(({ name }) => name === nodeName)?.nodeMeta?.claims
 
-/** Returns the addresses with the election policy `sticky` that this node announces, or none if it has no usable interface. */
+/** Returns the announced addresses that this node may ask to keep. Returns none if the node has no usable interface. */
 function findHeldAddresses(
   { records, layer2, yieldedToWitness }: LeaderStickinessInput,
   nowMs: number,
@@ -155,9 +155,8 @@ function findHeldAddresses(
     const { failoverRank, announcement } = decided ?? {}
     const [ip] = failoverRank?.ips ?? []
     if (failoverRank?.sticky === undefined || ip === undefined) continue
-    // Under the election policy `sticky`, the node with the newest claim keeps an address. A node may claim an address only if it
-    // is the elected announcer or has just taken the address over. Without this rule, two nodes would keep claiming the address
-    // from each other after a network partition.
+    // A node may ask to keep an address only if it is the elected leader or has just taken the address over. The newest request
+    // wins, so without this rule two nodes would take the address from each other repeatedly after a network partition.
     const isTakenOver = isJustTaken(ip)
     const isLeader = announcement?.layer2?.interfacesMissing === false && !isYielded(ip) && !yieldedToWitness.has(ip)
     if (isTakenOver || isLeader) held.set(ip, { isDefaultLeader: failoverRank.sticky.isDefaultLeader, isTakenOver })
@@ -175,8 +174,8 @@ export function buildOwnGossipMetadata(
   view: SpeakerClusterView | undefined,
 ): GossipNodeMeta | undefined {
   if (config.gossip === undefined || config.livenessConfig === undefined || report?.macs === undefined) return undefined
-  // Under the election policy `sticky`, this node's NodeMeta holds its claims to addresses. After a restart, wait to learn the
-  // old claims from gossip, because publishing new NodeMeta would overwrite them.
+  // The gossip metadata lists the addresses that this node asks to keep. After a restart, wait until gossip has delivered the old
+  // list, because publishing now would overwrite it.
   if (claiming === undefined && members.membership.received === undefined) return undefined
   return omitUndefined({
     version: gossipNodeMetaVersion,

@@ -42,7 +42,7 @@ export function findAnnouncementWarnings({
     if (reason.rule === "conflicting-local-pref") {
       addWarning("error", describeBgpAnnouncementReason(reason), { event: "skipping should announce bgp" })
     } else if (reason.rule === "node-ineligible" && !wouldMetallbStillElectNode(reason.reason)) {
-      // Warn only if MetalLB would also exclude this node. A drain is intentional, and its route withdrawal is logged elsewhere.
+      // Warn only about reasons that also stop MetalLB from announcing. A drain is intentional and needs no warning.
       const message = `this node may not announce Services because ${describeNodeIneligibleReason(reason.reason)}`
       addWarning("warn", message, {
         event: "skipping should announce bgp",

@@ -16,7 +16,7 @@ import type { AnnouncementDecisionResult } from "./service.ts"
 export interface AnnouncerConfig {
   readonly nodeName: string
   readonly api: Pick<KubernetesWatchAndWriteApi, "recordEvent" | "reportConfiguration">
-  /** The gossip actor. Absent if gossip is off; every node of the cluster is then a candidate. */
+  /** The gossip actor. Absent if gossip is off. Every node of the cluster then takes part in layer 2 elections. */
   readonly gossip?: ActorRef<GossipCommand>
   readonly layer2: ActorRef<Layer2Command>
   readonly peers: ActorRef<BgpPeerManagerCommand>

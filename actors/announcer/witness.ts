@@ -15,9 +15,9 @@ import type { Layer2AddressTableState } from "./layer2-table.ts"
 export interface SplitBrainTrackingState {
   readonly report: SplitBrainDetectorStatusReport | undefined
   readonly lastSent: SplitBrainDetectorCommand | undefined
-  /** The addresses that this node withdrew because the split-brain witness shows that another node announced them later. */
+  /** The addresses that this node withdrew to end a split brain. */
   readonly yielded: ReadonlySet<string>
-  /** For each split-brain conflict, the time since which gossip has reported the other node as alive. The key is `IP NODE`. */
+  /** For each split brain, when this node began to see the other node as alive in gossip. The key is `IP NODE`. */
   readonly aliveSinceMs: ReadonlyMap<string, number>
 }
 
@@ -29,9 +29,8 @@ export const initialSplitBrainTrackingState: SplitBrainTrackingState = {
 }
 
 /**
- * Recomputes which addresses this node must stop announcing because the split-brain witness has a newer claim from another node.
- * If the addresses are unchanged, the previous set is reused. Call this function again at the returned `dueMs`, unless that is
- * infinity.
+ * Recomputes which addresses this node must withdraw to end a split brain. Reuses the previous set if it is unchanged. Call this
+ * function again at the returned `dueMs`, unless that is infinity.
  */
 export function updateIpsWithdrawnForSplitBrain(
   witness: SplitBrainTrackingState,
@@ -45,7 +44,7 @@ export function updateIpsWithdrawnForSplitBrain(
   const conflicts = witness.report?.conflicts ?? []
   const since = new Map<string, number>()
   for (const { ip, node } of conflicts) {
-    // Measure how long a split brain lasts only while gossip reports the other node as alive. A suspect node may be partitioned.
+    // Run the timer only while the other node is alive in gossip. A suspect node may be unreachable from this one.
     if (inputs.members.get(node)?.state !== "alive") continue
     const pair = `${ip} ${node}`
     since.set(pair, witness.aliveSinceMs.get(pair) ?? nowMs)
@@ -67,7 +66,7 @@ export function updateIpsWithdrawnForSplitBrain(
   }
 }
 
-/** Logs when this node stops announcing an address because the witness store shows a split brain, and when it may resume. */
+/** Logs each address that this node withdraws to end a split brain, and each address that it may announce again. */
 export function logSplitBrainWithdrawals(
   before: SplitBrainTrackingState,
   { yielded, report }: SplitBrainTrackingState,
@@ -86,7 +85,7 @@ export function logSplitBrainWithdrawals(
     )
   }
   for (const ip of before.yielded.difference(yielded)) {
-    log.info("this node may again announce the address that it withdrew when Redis (--witness) showed a split brain", {
+    log.info("this node is allowed to announce the address again, after withdrawing it to end a split brain", {
       event: "witnessResume",
       ip,
     })
@@ -94,8 +93,8 @@ export function logSplitBrainWithdrawals(
 }
 
 /**
- * Builds the message that lists this node's announced addresses, for the actor that records them in the split-brain witness.
- * Returns undefined until the layer 2 thread has been told which addresses to answer for.
+ * Builds the message that tells the split-brain detector which addresses this node announces. Returns undefined until the layer 2
+ * thread has been sent its addresses.
  */
 export function buildAnnouncedIpsMessage(
   witness: SplitBrainTrackingState,

@@ -12,7 +12,7 @@ export type ReactionToSplitBrain = "report" | "settle" | "fence"
 /** The valid reactions to a split brain. */
 export const validReactionsToSplitBrain: readonly ReactionToSplitBrain[] = ["report", "settle", "fence"]
 
-/** The settings for handling a split brain: which actor communicates with the witness, and how this node reacts. */
+/** The actor that detects split brains, and this node's reaction to them. */
 export interface SplitBrainHandlingConfig {
   readonly ref: ActorRef<SplitBrainDetectorCommand>
   readonly onSplit: ReactionToSplitBrain
@@ -22,19 +22,19 @@ interface SplitBrainWithdrawalContext {
   readonly self: string
   readonly onSplit: ReactionToSplitBrain
   /**
-   * Returns how long the other node in a split brain has been alive according to gossip. Time before the split brain was reported
-   * does not count. Returns undefined if gossip does not show that node as alive.
+   * Returns how long gossip has shown the conflicting node as alive, counted from the start of the conflict at the earliest.
+   * Returns undefined if that node is not alive.
    */
   readonly getAliveMs: (conflict: SplitBrainAddressConflict) => number | undefined
 }
 
 /**
- * With the split-brain reaction `settle`, how long gossip must show the other announcing node as alive before this node withdraws
- * the address. Gossip detects a network partition in less time, so this delay shows that the two nodes can reach each other.
+ * How long a split brain must last, with the other node alive in gossip, before this node withdraws the address. The delay rules
+ * out a network partition, which gossip would detect sooner. It applies only if `onSplit` is `settle`.
  */
 export const splitBrainAddressWithdrawalDelayMs = 20_000
 
-/** Returns the addresses that this node must withdraw, because another node claimed them later in the split-brain witness. */
+/** Returns the addresses that this node must withdraw to end a split brain. The node that began announcing last wins. */
 export function selectIpsToWithdrawForSplitBrain(
   alreadyWithdrawn: ReadonlySet<string>,
   conflicts: readonly SplitBrainAddressConflict[],

@@ -282,7 +282,7 @@ function onExited(state: BfdActorState, key: string, exit: ActorExit, context: S
   if (entry.isClosing) return onClosed(state, key, context)
   const { counters, state: was, lastDown } = entry.report
   const nowMs = context.environment.clock.wallMs()
-  const error = `the session was restarted after an internal error: ${exit.error ?? exit.reason}`
+  const error = `the BFD session was restarted after an internal error: ${exit.error ?? exit.reason}`
   const previousCounters =
     was === "up" ? sumBfdCounters(counters, { ...zeroBfdCounters, sessionDownEvents: 1 }) : counters
   const down = was === "up" ? { lastDown: { atMs: nowMs, diagnostic: error } } : omitUndefined({ lastDown })
@@ -348,7 +348,7 @@ function schedulePublish(state: BfdActorState, context: Self): BfdActorState {
   return { ...state, isPublishScheduled: true }
 }
 
-/** Sends the state of all BFD sessions to the subscribers. All reports use the urgent mailbox queue, so they arrive in order. */
+/** Sends the state of all BFD sessions to the subscribers. Every report must use `sendUrgent`, or reports could be reordered. */
 function publish(state: BfdActorState, context: Self): BfdActorState {
   const report = buildReport(state)
   for (const subscriber of state.subscribers) context.sendUrgent(subscriber, report)

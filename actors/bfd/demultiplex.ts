@@ -60,8 +60,8 @@ export function findSessionForBfdPacket<Owner>(
 }
 
 /**
- * Returns the reason to drop an Echo packet that is addressed to this node. Returns undefined to accept the packet, which
- * requires that a single-hop BFD peer sent it.
+ * Returns the reason to drop an Echo packet that is addressed to this node, or undefined to accept it. Only packets from a
+ * single-hop BFD peer are accepted.
  */
 export function findBfdEchoDropReason(
   lookupTable: BfdSessionLookupTable<unknown>,

@@ -122,7 +122,7 @@ export interface BfdCounters {
    * restarts do not count. This lets subscribers notice a failure that began and ended between two reports.
    */
   readonly pathLosses: number
-  /** How often the BFD session's actor has notified its parent that the session's state, settings or error changed. */
+  /** The number of changes to the session's state, settings or error that were reported to the parent actor. */
   readonly notifications: number
   readonly sendErrors: number
 }

@@ -113,7 +113,7 @@ function startCapture(
   const { clock, packets } = environment
   const sockets: PacketSocket[] = []
   const problems: string[] = []
-  // Frames are timed on the monotonic clock plus this offset, because the wall clock has only millisecond resolution.
+  // Timestamps are the monotonic time plus this offset to wall time. The wall clock alone has only millisecond resolution.
   const wallMs = clock.wallMs() - clock.monotonicMs()
   const interfaces = packets.interfaces()
   const chosen = interfaces.ok ? selectInterfaces(address, interfaces.value) : []

@@ -37,8 +37,8 @@ interface StoredReport {
   readonly report: ReceivedUnresponsiveNodesReport
   readonly atMs: number
   /**
-   * The unresponsive nodes that the speaker must confirm in another report, each with the time at which that wait began. A node
-   * needs confirmation if it had already been unresponsive for over `maxPromptSilenceMs` when the speaker first reported it.
+   * The unresponsive nodes that the speaker reported with a delay, so the information may be stale. A later report must confirm
+   * each node. The value is the time at which the controller began to wait for that confirmation.
    */
   readonly late: ReadonlyMap<string, number>
 }
@@ -55,7 +55,7 @@ interface DeadNodesState {
   hasListedReports: boolean
   /** The nodes that are declared dead, each with the reasons. */
   readonly dead: Map<string, DeadNodeVerdict>
-  /** For each node that speakers report as unresponsive but that is not declared dead, the reasons why not. */
+  /** The nodes that are reported as unresponsive but not declared dead. Each value explains why the node is not declared dead. */
   suspected: ReadonlyMap<string, DeadNodeVerdict>
   /** For each unresponsive node, the last logged reason why it is not declared dead. */
   readonly loggedRules: Map<string, string>
@@ -69,8 +69,8 @@ interface DeadNodesState {
    */
   readonly leases: Map<string, { readonly readMs: number; readonly first?: string; readonly isRenewed: boolean }>
   /**
-   * The last time that any speaker stopped reporting a node as unresponsive. A network partition may have ended at that time, so
-   * the controller ignores the results of TCP probes that it made before then.
+   * When a node last disappeared from a speaker's list of unresponsive nodes. A network partition may have ended then, so the
+   * controller ignores its own earlier TCP probes.
    */
   lastRecoveryMs: number
   /** The time and result of this controller's last TCP probe of each unresponsive node. */
@@ -81,13 +81,13 @@ interface DeadNodesState {
 }
 
 /**
- * A speaker's first report of a node is late if the node was already unresponsive for longer than this. A second report must then
- * confirm that the node is unresponsive.
+ * If a speaker takes longer than this to report an unresponsive node, the report may be stale. A second report must then confirm
+ * that the node is still unresponsive.
  */
 const maxPromptSilenceMs = 1_000
 /**
- * If a speaker's first report of an unresponsive node is late, a second report must confirm it. This is the minimum time between
- * the two reports. It gives the speaker time to probe the node again.
+ * The minimum time between a delayed report of an unresponsive node and the report that confirms it. This gives the speaker time
+ * to probe the node again.
  */
 const confirmAfterMs = 400
 /** How long a speaker's report of unresponsive nodes stays valid. Speakers renew it about every second or faster. */
@@ -196,7 +196,7 @@ function storeReports(state: DeadNodesState, reports: readonly ReceivedUnrespons
     for (const [node, forMs] of report.silentForMs) {
       const isNewAndLate = !before?.report.silentForMs.has(node) && forMs > maxPromptSilenceMs
       const sinceMs = before?.late.get(node)
-      // A report that follows a long gap may be stale, so it cannot confirm a late report. Wait for the speaker's next report.
+      // After a long gap between reports, this one may be stale. It cannot confirm that the node is still unresponsive.
       const hasGap = before !== undefined && nowMs - before.atMs >= reportTtlMs
       if (isNewAndLate || (sinceMs !== undefined && hasGap)) late.set(node, nowMs)
       else if (sinceMs !== undefined && nowMs - sinceMs < confirmAfterMs) late.set(node, sinceMs)
@@ -250,7 +250,7 @@ function logSuspicion(
   const rule = verdict.reasons.at(-1)?.rule
   if (rule === undefined || rule === "probe-pending" || rule === loggedRules.get(node)) return
   loggedRules.set(node, rule)
-  context.log.info("a speaker reports a node as unresponsive, but the conditions for declaring it dead are not met", {
+  context.log.info("a speaker reports a node as unresponsive, but the controller has not declared it dead", {
     event: "nodeSuspected",
     node,
     reason: describeVerdict(verdict),

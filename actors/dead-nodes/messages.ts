@@ -3,7 +3,7 @@ import type { ActorRef } from "../../supervision/reference.ts"
 /** Requests a `DeadNodeDetectionStatus`. */
 export interface DeadNodeDetectionStatusRequest {
   readonly kind: "status"
-  /** A node to include in the `DeadNodeDetectionStatus` even if no speaker reports that node as unresponsive. */
+  /** An extra node to include in the reply. By default, the reply lists only dead and unresponsive nodes. */
   readonly node?: string
   readonly replyTo: ActorRef<DeadNodeDetectionStatus>
 }
@@ -18,7 +18,8 @@ export interface DeadNodeDetectionStatus {
     /** Human-readable reasons why the node is or is not declared dead. */
     readonly reasons: readonly string[]
   }[]
-  /** The number of nodes declared dead since the controller started. `returns` counts those that recovered. */
+  /** The number of nodes declared dead since the controller started. */
   readonly deaths: number
+  /** The number of dead nodes that have recovered. */
   readonly returns: number
 }

@@ -30,7 +30,7 @@ interface FrrState {
   /** The desired BGP peers. Undefined before the first update. */
   readonly peers: readonly DesiredBgpPeer[] | undefined
   readonly table: DesiredBgpPeerTable
-  /** True once this speaker has had a BGP peer. Until then, it only removes any FRR configuration from before its start. */
+  /** True once this speaker has had a BGP peer. Until then, the speaker only clears leftover FRR configuration. */
   readonly isConfigured: boolean
   /** The configuration that was last sent to FRR. It includes empty `router bgp` blocks that are about to be removed. */
   readonly lastSent: FrrConfiguration
@@ -45,8 +45,8 @@ interface FrrState {
 
 const reportEveryMs = 100
 /**
- * How long an FRR `router bgp` block stays configured after its last neighbor is removed. This must be longer than frr-k8s and
- * FRR need to apply the removal of the neighbors.
+ * How long an FRR `router bgp` block stays configured after its last neighbor is removed. frr-k8s and FRR must finish removing
+ * the neighbors within this time.
  */
 const emptyRouterLingerMs = 60_000
 const emptyConfiguration: FrrConfiguration = { routers: [], bfdProfiles: [] }

@@ -47,8 +47,8 @@ export function buildFrrConfiguration(peers: readonly DesiredBgpPeer[]): FrrConf
 }
 
 /**
- * Returns empty copies of the `router bgp` blocks that are missing from `next`. Removing a whole block makes FRR close its
- * sessions without a NOTIFICATION, so peers with graceful restart would keep the routes. The block is therefore emptied first.
+ * Returns the `router bgp` blocks that `next` removes, without their neighbors, so that FRR can remove the neighbors first.
+ * Removing a whole block closes its sessions without a NOTIFICATION, so peers with graceful restart would keep the routes.
  */
 export const findRemovedFrrRouters = (before: FrrConfiguration, next: FrrConfiguration): readonly FrrRouter[] =>
   before.routers

@@ -64,7 +64,7 @@ export function describeAnnouncementReasons(
 
 const maxCandidates = 3
 
-/** Summarizes an election as leader and standbys. `troupe explain` shows the scores and hashes. */
+/** Summarizes a layer 2 election by naming the elected node and the nodes that are next in line. */
 function summarizeLayer2(reason: Layer2AnnouncementReason): string {
   if (reason.rule !== "election") return describeLayer2AnnouncementReason(reason)
   const names = reason.candidates.map(({ node }) => node)

@@ -49,7 +49,7 @@ export class EventHistoryBuffer {
     const line = JSON.stringify(entry)
     const position = this.#dropped + this.#lines.length
     const subject = getSubject(entry)
-    // After a daemon restart, only address assignments and decision input snapshots remain in effect. Announcements do not.
+    // A daemon restart ends all ongoing state, such as announcements. Only address assignments and object snapshots stay valid.
     if (entry.type === "started") this.#deactivate(/^(?!address |fact )/)
     if (entry.type === "fact" && entry.subject === "everything" && entry.value === undefined) this.#deactivate(/^fact /)
     if (subject !== undefined) {
@@ -138,8 +138,8 @@ export class EventHistoryBuffer {
   }
 
   /**
-   * Stops keeping the `ClusterObjectSnapshot` of each Service that has no address and is not announced. Deleting such a Service
-   * writes no history entry, so its snapshot would be kept forever. The Service's next decision writes a new snapshot.
+   * Removes the snapshots of Services that have no address and no announcement from `#active`. Deleting such a Service writes no
+   * history entry, so nothing else would remove its snapshot.
    */
   #dropIdleServices(): void {
     const listSubjects = (service: string) => ["address", "bgp", "layer2"].map((kind) => `${kind} ${service}`)
@@ -150,7 +150,7 @@ export class EventHistoryBuffer {
     }
   }
 
-  /** Marks history entries as no longer in effect if their key, such as `bgp default/web`, matches `pattern`. */
+  /** Removes the keys that match `pattern` from `#active`, so that a full history no longer keeps their entries. */
   #deactivate(pattern: RegExp): void {
     for (const subject of this.#active.keys()) if (pattern.test(subject)) this.#active.delete(subject)
   }

@@ -46,7 +46,7 @@ export function reconstructStateFromHistory(
         break
       case "announcement-ended":
         if (entry.protocol === "bgp") change(entry.ips, (address) => ({ ...address, bgp: removeName(address.bgp, by) }))
-        // Remove the announcer only if no other node was elected. Otherwise it answers ARP and NDP until a `handed-over` entry.
+        // If `entry.to` names a successor, the old node keeps answering ARP and NDP until the history shows `handed-over`.
         else if (entry.to === undefined) change(entry.ips, (address) => replaceAnnouncer(address, by))
         break
       case "taken-over":
@@ -88,7 +88,7 @@ export function reconstructStateFromHistory(
 const addName = (names: readonly string[], name: string) => (names.includes(name) ? names : [...names, name])
 const removeName = (names: readonly string[], name: string) => names.filter((other) => other !== name)
 
-/** Replaces `node` with `to` as the layer 2 announcer. Does nothing if another node announces the address. */
+/** Changes the address's layer 2 announcer from `node` to `to`. Does nothing unless `node` is the current announcer. */
 function replaceAnnouncer(address: AnnouncedAddress, node: string, to?: string): AnnouncedAddress {
   if (address.layer2 !== node) return address
   const { layer2: _, ...rest } = address

@@ -203,8 +203,8 @@ function persist(state: EntriesState, lines: readonly string[]): EntriesState {
 }
 
 /**
- * Returns the length at which the history file is rotated. A new file starts with entries that describe the current state.
- * Their total length is `activeCharacters`, and the threshold is at least twice that.
+ * Returns the size, in characters, at which the history file is rotated. Each new file starts with a copy of the current state
+ * (`activeCharacters` long), so the size must leave room beyond that copy.
  */
 const computeRotationThreshold = ({ maxEntries }: EventHistoryConfig, activeCharacters: number): number =>
   Math.max(maxEntries * memoryBudgetPerHistoryEntryChars, 2 * activeCharacters)

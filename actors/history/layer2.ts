@@ -40,6 +40,6 @@ export function buildLayer2HistoryEntry({
 }
 
 const conflictActions = {
-  defended: "this node repeated its ARP or NDP announcement to defend the address against the other host",
+  defended: "this node repeated its ARP or NDP announcement to keep the Service address",
   ceased: "this node has stopped answering ARP or NDP for the address",
 } as const

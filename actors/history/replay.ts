@@ -30,7 +30,7 @@ import type { AllocationRequestAndPoolResponse } from "./messages.ts"
 
 /** The result of recomputing a daemon's recorded allocation or announcement decisions with this version of Troupe. */
 export interface EventHistoryReplayResult {
-  /** The node whose speaker recorded the history. Absent if a controller recorded it, or if no decision inputs were recorded. */
+  /** The node whose speaker recorded the history. Absent for a controller's history, or if the speaker's snapshot is missing. */
   readonly nodeName?: string
   /** The number of recorded allocation and announcement decisions that had the same result when they were replayed. */
   readonly same: number
@@ -40,15 +40,15 @@ export interface EventHistoryReplayResult {
 }
 
 /**
- * An allocation or announcement decision that had a different result when replayed. `was` is the recorded result, and `now` is
- * the new one. If the replay made a request to a pool for which the history has no response, `now` is that request.
+ * An allocation or announcement decision whose replayed result (`now`) differs from the recorded result (`was`). A replay stops
+ * if it needs an address pool's response that was not recorded. `now` is then the unanswered request.
  */
 export interface MismatchWithRecordedOutcome {
   readonly was: Decision
   readonly now: EventHistoryEntry | Unchanged | AllocationRequest
 }
 
-/** The result of a replayed decision that changes neither the Service's addresses nor its announcement. */
+/** Means that `troupe history replay` computed no change to the Service's addresses or announcement. */
 interface Unchanged {
   readonly type: "unchanged"
   readonly reason?: string
@@ -115,7 +115,7 @@ function replayAllocation(
   const { atMs, service: key } = entry
   const inputs = snapshots.getService(key)
   if (inputs === undefined) return undefined
-  // A deleted Service has no allocation to recompute. Return the recorded result, so that the replay reports no difference.
+  // A deleted Service has no allocation to recompute, so count the history entry as a match.
   if (inputs === "gone") return entry
   const { service, hints = {}, exchanges } = inputs
   if (exchanges === undefined) return undefined
@@ -151,7 +151,7 @@ function runWithRecordedResponses(
   return step.value
 }
 
-/** Holds the recorded decision inputs (nodes, pools and Services) as they were at the current point of a replay. */
+/** Holds the latest snapshot of each node, pool and Service while `troupe history replay` reads through the history. */
 class SnapshotStore {
   readonly #bySubject = new Map<string, unknown>()
   #isComplete = false
@@ -167,10 +167,10 @@ class SnapshotStore {
     if (!subject.startsWith("service ")) this.#view = undefined
   }
 
-  /** Returns what the history recorded about a Service for replay, `gone` if it was deleted, or undefined if data is missing. */
+  /** Returns the Service's latest snapshot, or `gone` if the Service was deleted. Returns undefined if snapshots are missing. */
   getService(key: ServiceKey): RecordedServiceAndElectionInputs | "gone" | undefined {
     const snapshot = this.#bySubject.get(`service ${key}`) as RecordedServiceAndElectionInputs | "gone" | undefined
-    // Report a deleted Service even if the history is incomplete, because replaying its decision needs no other recorded data.
+    // `gone` is usable even if other snapshots are missing, because the result for a deleted Service does not depend on them.
     return this.#isComplete || snapshot === "gone" ? snapshot : undefined
   }
 

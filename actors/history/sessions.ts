@@ -28,7 +28,7 @@ export function buildBgpSessionHistoryEntries(
   return entries
 }
 
-/** Returns entries for the BFD sessions that went up or down between two reports. */
+/** Compares the old and new BFD session states, and returns a history entry for each session that went up or down. */
 export function buildBfdHistoryEntries(
   before: readonly BfdSessionReport[],
   now: readonly BfdSessionReport[],

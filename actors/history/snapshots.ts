@@ -22,15 +22,15 @@ export interface ClusterObjectSnapshot {
   readonly atMs: number
   readonly type: "fact"
   /**
-   * The object whose state is recorded, such as `speaker`, `node alpha`, `pool default` or `service default/web`. A record with
-   * the subject `everything` and no `value` invalidates all earlier records. It marks the start or a rotation of the history.
+   * The object whose state is recorded, such as `speaker`, `node alpha`, `pool default` or `service default/web`. The special
+   * subject `everything` stands for all objects. Without a `value`, it invalidates all earlier snapshots.
    */
   readonly subject: string
   /** The state of the object that `subject` names, such as a node, a pool or a Service. Absent if the object was deleted. */
   readonly value?: unknown
 }
 
-/** Creates a history marker. Only decisions after the marker can be replayed, because inputs of earlier ones were dropped. */
+/** Marks where a truncated history becomes complete. `troupe history replay` can recompute only the entries after this mark. */
 export const createHistoryTruncationMarker = (atMs: number): ClusterObjectSnapshot => ({
   atMs,
   type: "fact",
@@ -38,7 +38,7 @@ export const createHistoryTruncationMarker = (atMs: number): ClusterObjectSnapsh
   value: "above",
 })
 
-/** Returns true if a JSON line is a `ClusterObjectSnapshot`. A substring test is safe, as JSON escapes quotes in strings. */
+/** Returns true if a JSON line is a `ClusterObjectSnapshot`. String values cannot match, because their quotes are escaped. */
 export const isSerializedClusterObjectSnapshot = (line: string): boolean => line.includes('"type":"fact"')
 
 /** Returns true if parsed JSON from a file or another daemon has the form of a `ClusterObjectSnapshot`. */
@@ -55,12 +55,12 @@ export const isClusterObjectSnapshot = (value: unknown): value is ClusterObjectS
 /** A speaker's view of the cluster, as the event history stores it. Nodes and pools have their own history records. */
 export type SpeakerClusterViewSnapshot = Omit<SpeakerClusterView, "nodes" | "snapshot" | "hasFailoverRanks">
 
-/** The recorded inputs of the decisions about one Service, from which they can be replayed. */
+/** The data that `troupe history replay` needs to recompute one Service's address allocation or announcement. */
 export interface RecordedServiceAndElectionInputs {
   readonly service: ParsedService
   readonly endpoints?: ServiceEndpoints
   readonly shared?: SharedAddressElectionInput
-  /** For the election policy `sticky`: the sequence number of each node's claim to announce the Service's first address. */
+  /** The nodes that ask to keep announcing the Service's first address (election policy `sticky`). The highest number wins. */
   readonly claims?: ReadonlyMap<string, number>
   /** The nodes that the election policy `spread` prefers for the Service's first IP address, best first. */
   readonly order?: readonly string[]
@@ -72,7 +72,7 @@ export interface RecordedServiceAndElectionInputs {
   readonly hints?: AddressAllocationHints
 }
 
-/** If an allocation sends more requests than this to address pools, the history records none of those requests. */
+/** The most address pool requests (such as assign or release) to record per allocation. Above this limit, none are recorded. */
 const maxExchanges = 50
 
 /**
@@ -109,7 +109,7 @@ export function* serializeAnnouncementInputsForReplay(
   yield createSnapshot(atMs, `service ${key}`, known)
 }
 
-/** Yields history records of an address allocation's inputs. Omits pools that are unchanged since `before` was recorded. */
+/** Yields snapshots of the Service and the pools for `troupe history replay`. Skips the pools that are the same in `before`. */
 export function* serializeIpAllocationInputs(
   atMs: number,
   key: ServiceKey,
@@ -127,7 +127,7 @@ export function* serializeIpAllocationInputs(
   yield createSnapshot(atMs, `service ${key}`, state)
 }
 
-/** Creates a history record that marks an object as deleted. `subject` is a name like "node alpha", or "everything" for all. */
+/** Creates a snapshot that marks `subject`, such as `node alpha`, as deleted. `everything` invalidates all earlier snapshots. */
 export const createDeletedObjectSnapshot = (atMs: number, subject: string): ClusterObjectSnapshot => ({
   atMs,
   type: "fact",
@@ -153,7 +153,7 @@ function* recordChanges<T>(
     if (!now.has(name)) yield createDeletedObjectSnapshot(atMs, `${kind} ${name}`)
 }
 
-/** Removes the per-address data of the election policies `sticky` and `spread`, which is stored in each Service's record. */
+/** Returns `election` without the per-address data (`claims` and `spread`). Each Service's snapshot stores that data instead. */
 const withoutAddresses = (election: Layer2ElectionPolicyInputs): Layer2ElectionPolicyInputs =>
   election.kind === "off" ? election : { ...election, claims: new Map(), spread: emptyAddressSpreadOverNodes }
 

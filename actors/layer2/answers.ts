@@ -13,8 +13,8 @@ export const includesInterface = (interfaces: ArpNdpResponderEntry["interfaces"]
   interfaces === "all" || interfaces.includes(name)
 
 /**
- * Returns `here` if the election makes this node announce an address on the interface `interfaceName`, and `elsewhere` if only on
- * other interfaces. Returns undefined if this node is not elected.
+ * Returns `here` if this node is elected to announce the address on `interfaceName`. Returns `elsewhere` if this node is elected,
+ * but uses only other interfaces. Returns undefined if this node is not elected.
  */
 export function checkIfAnnouncedOnInterface(
   interfaceName: string,
@@ -39,7 +39,7 @@ export function applyFailoverToElectionResult(
 
 const none: ReadonlySet<Ip> = new Set()
 
-/** Returns the addresses for which a layer 2 election override, such as a takeover, began or ended since `before`. */
+/** Returns the addresses whose failover state differs between `before` and `after`, such as a newly taken-over address. */
 export const diffAddressesTakenOverOrGivenUp = (
   before: AddressesTakenOverOrGivenUp,
   after: AddressesTakenOverOrGivenUp,

@@ -31,8 +31,8 @@ export function updateAnnouncementBursts(
 }
 
 /**
- * Schedules another burst of gratuitous ARP or NDP for addresses that this node already announces. This burst has one
- * announcement fewer than that of a new address, and has lower priority than a new address's first announcement.
+ * Schedules another burst of gratuitous ARP or NDP packets for addresses that this node already announces. The burst is one
+ * packet shorter than a new address's burst. A new address's first packet takes priority.
  */
 export function restartAnnouncementBursts(
   bursts: GratuitousAnnouncementSchedule,

@@ -44,8 +44,8 @@ export class ArpNdpFrameCounter {
   #isEmpty = true
 
   /**
-   * `onFirstCount` signals that `take` has new counts to collect. It is called for the first ARP or NDP frame after each `take`.
-   * It is also called with `isUrgent` set for the first ARP or NDP probe from `troupe diagnose`, because that command is waiting.
+   * `onFirstCount` tells the caller to collect the ARP and NDP frame counts with `take()`. It fires on the first frame after each
+   * collection. The first probe from `troupe diagnose` also fires it, with `isUrgent` set, because that command is waiting.
    */
   constructor(onFirstCount: (isUrgent: boolean) => void) {
     this.#onFirstCount = onFirstCount
@@ -107,7 +107,7 @@ const counters: readonly ArpNdpCounterName[] = ["requestsReceived", "responsesSe
 export class NodeWideArpNdpFrameCounter {
   readonly #counts = { ...createCounts(), requesters: new Map<Ip, readonly ArpNdpRequester[]>() }
   readonly #changed = new Set<Ip>()
-  /** The addresses that have left this node's address table, but whose ARP and NDP counters are still kept, oldest first. */
+  /** The addresses that this node no longer handles, but whose ARP and NDP counters are still kept. Oldest first. */
   readonly #departed = new Set<Ip>()
   readonly #table: ReadonlyMap<Ip, unknown>
 

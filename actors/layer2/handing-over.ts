@@ -3,8 +3,8 @@ import type { ActorRef } from "../../supervision/reference.ts"
 import type { AddressHandOverReply } from "./messages.ts"
 
 /**
- * A hand-over of this node's addresses to other nodes that is still in progress. It lists the interfaces that have not
- * finished, and the actors to notify when they have.
+ * Tracks an ongoing hand-over of this node's addresses to other nodes. `waitingFor` names the interfaces that are still handing
+ * over addresses. `waiters` are the actors to notify at the end.
  */
 export interface AddressHandOverToOtherNodes {
   readonly waiters: readonly ActorRef<AddressHandOverReply>[]
@@ -34,8 +34,8 @@ export const markAddressHandOverDoneOnInterface = (
   handOver && { ...handOver, waitingFor: new Set([...handOver.waitingFor].filter((other) => other !== interfaceName)) }
 
 /**
- * Notifies the actors in `handOver.waiters` once every interface has finished handing its addresses over to other nodes. Returns
- * `handOver` while the hand-over is still in progress, and undefined afterward.
+ * Notifies `handOver.waiters` if all interfaces have handed their addresses over to other nodes. Returns the new state: undefined
+ * if the hand-over is complete, otherwise `handOver` unchanged.
  */
 export function notifyWaitersIfAddressesHandedOver(
   handOver: AddressHandOverToOtherNodes | undefined,

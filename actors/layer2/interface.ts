@@ -52,7 +52,7 @@ export type MessageFromLayer2InterfaceActor =
 /** Per-interface settings from the speaker's flags. */
 export interface InterfaceArpNdpSettings {
   readonly receive?: "all-multicast" | "promiscuous"
-  /** Interval of periodic announcements. If absent, only new addresses are announced. */
+  /** The interval at which gratuitous ARP or NDP is repeated after an address's initial burst. Absent for no periodic repeats. */
   readonly repeatMs?: number
 }
 
@@ -62,16 +62,16 @@ interface InterfaceDesiredState {
   readonly link: NetworkInterface
   readonly arp: boolean
   readonly ndp: boolean
-  /** The addresses to re-evaluate, because their layer 2 election result has changed. A new actor re-evaluates all addresses. */
+  /** The addresses whose layer 2 election result has changed. On its first message, the interface actor checks all addresses. */
   readonly changed: readonly Ip[]
   /**
-   * The settings for detecting failed nodes on this interface. Undefined turns the detection off. `frozen` turns it off for the
-   * speaker's shutdown, but the interface still answers for the addresses that it took over from failed nodes.
+   * The settings for detecting failed nodes on this interface. Both undefined and `frozen` turn detection off. Undefined also
+   * releases the addresses taken over from failed nodes. `frozen` keeps them, and is used while the speaker shuts down.
    */
   readonly watch: Layer2FailureDetectionConfig | "frozen" | undefined
   /**
-   * The Service addresses that this node had taken over from failed nodes on this interface, before the interface's actor
-   * restarted. The actor restores these takeovers when it starts failure detection, and ignores the field afterwards.
+   * The Service addresses that this interface has taken over from failed nodes. A restarted interface actor uses this field to
+   * restore those takeovers. The field is read only when failure detection starts.
    */
   readonly taken: ReadonlySet<Ip> | undefined
 }
@@ -92,13 +92,13 @@ export interface Layer2InterfaceActorState {
   readonly activity: InboundArpNdpActivityTracker
   readonly desired: InterfaceDesiredState | undefined
   /**
-   * Says for each address whether this node announces it on this actor's interface, or only on other interfaces. It lists the
-   * addresses that this node is elected for, but not those taken over from failed nodes.
+   * The addresses whose layer 2 election this node has won. The value says whether they are announced on this interface or only
+   * on others. Addresses taken over from failed nodes are not included.
    */
   readonly answers: Map<Ip, AnnouncedOnThisOrOtherInterface>
   /**
-   * The layer 2 election results that are not in effect yet, if any. They take effect when the failure detection actor
-   * acknowledges them, or after `watchLateMs` at the latest.
+   * New layer 2 election results that are not yet applied to `answers`. The failure detection actor gets to check them first (see
+   * `applyDesired`).
    */
   readonly waiting: Map<Ip, AnnouncedOnThisOrOtherInterface> | undefined
   /** The Service addresses to which fast failover or address conflict detection applies on this interface. */
@@ -111,7 +111,7 @@ export interface Layer2InterfaceActorState {
   /** The addresses that this interface announces. An address is listed only while its ARP or NDP socket is open. */
   readonly announced: Set<Ip>
   readonly bursts: GratuitousAnnouncementSchedule
-  /** This interface's name. Set only while the parent actor waits for all addresses to be handed over to other nodes. */
+  /** Set while the parent actor waits for this interface to hand over its addresses. Holds the interface name for the reply. */
   readonly handingOver?: string
 }
 type Self = ActorContext<Layer2InterfaceActorMessage>
@@ -120,7 +120,7 @@ type Self = ActorContext<Layer2InterfaceActorMessage>
 const flushMs = 2000
 const urgentFlushMs = 200
 const limitRetryMs = 100
-/** The maximum time that new election results wait for the failure detection actor's acknowledgment before they take effect. */
+/** How long the failure detection actor may take to check new election results. After that, they are applied unchecked. */
 const watchLateMs = 50
 
 /** Answers ARP and NDP on one interface, and announces new addresses. */
@@ -132,7 +132,7 @@ export const layer2InterfaceActor: Actor<
   kind: "interface",
   supervision: {
     strategy: "one_for_one",
-    // A failure detection actor that keeps crashing must not stop the interface from answering.
+    // Allow unlimited restarts, so that a crash loop in failure detection does not stop this actor from answering ARP and NDP.
     intensity: { restarts: Number.POSITIVE_INFINITY, withinMs: 5_000 },
     backoff: { minMs: 20, maxMs: 5_000, jitter: 0.2 },
   },
@@ -187,8 +187,8 @@ export const layer2InterfaceActor: Actor<
 }
 
 /**
- * Applies the interface's new desired state. New layer 2 election results take effect after the failure detection actor has
- * checked which addresses other nodes still answer for, or after a timeout. This keeps two nodes from announcing one address.
+ * Applies new settings and layer 2 election results. The failure detection actor checks the results first, because another node
+ * may still answer for an address. The results take effect when that actor replies, or after `watchLateMs`.
  */
 function applyDesired(
   before: Layer2InterfaceActorState,
@@ -233,7 +233,7 @@ function applyDesired(
     return commit({ ...state, watch: undefined, isWatchStarted: false }, overrides, context)
   }
   const next = { ...state, watch: state.watch ?? spawnWatch(state, context), generation: state.generation + 1 }
-  // Limit how long new election results wait for the failure detection actor. Later results must not restart the timer.
+  // Set a deadline for the failure detection actor to check the election results. Do not extend a running deadline.
   if (before.waiting === undefined) context.timers.set("watch-late", watchLateMs, { kind: "watch-late" })
   if (state.isWatchStarted) updateWatch(next, readsAll ? undefined : changed, context)
   return state.watch === undefined && taken !== undefined
@@ -294,8 +294,8 @@ function updateWatch(state: Layer2InterfaceActorState, changed: readonly Ip[] | 
 }
 
 /**
- * Returns this node's deviations from the layer 2 election, as the initial state of a new failure detection actor. If this node
- * announces an address that it neither won in the election nor took over from a failed node, adds the address to `handingOver`.
+ * Returns the failover state that a new failure detection actor starts with, such as the addresses taken over from failed nodes.
+ * Addresses that this node still announces after losing their election are listed in `handingOver`.
  */
 function getInheritedOverrides(
   { overrides, announced }: Layer2InterfaceActorState,

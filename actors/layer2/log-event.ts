@@ -34,30 +34,36 @@ export function logServiceIpOwnershipEvent(
     }
     case "split-brain": {
       const { ip, node, mac } = event
-      return log.error("split brain: a node that gossip considers dead also announces an address of this node", {
-        event: "splitBrain",
-        ip,
-        node,
-        mac,
-        ...logFields,
-      })
+      return log.error(
+        "split brain: a node that gossip considers dead also announces a Service address that this node owns",
+        {
+          event: "splitBrain",
+          ip,
+          node,
+          mac,
+          ...logFields,
+        },
+      )
     }
     case "conflict": {
       const { ip, mac, answer } = event
-      return log.error("address conflict: a host outside the cluster claims an address of this node", {
-        event: "conflict",
-        ip,
-        mac,
-        answer,
-        ...logFields,
-      })
+      return log.error(
+        "address conflict: a host outside the cluster claims a Service address that this node announces",
+        {
+          event: "conflict",
+          ip,
+          mac,
+          answer,
+          ...logFields,
+        },
+      )
     }
     case "handed-over": {
       const { ip, to, mac, afterMs } = event
       const fields = { event: "handOver", ip, to, mac, afterMs: Math.round(afterMs), ...logFields }
       if (mac === undefined)
         return log.warn(
-          "the address hand-over timed out before this node saw another node announce the address",
+          "this node stopped answering for a Service address, but saw no other node take it over in time",
           fields,
         )
       return log.info("another node has taken over an address from this node", fields)

@@ -77,13 +77,13 @@ export interface ArpNdpResponderEntry {
   /** The nodes that rank higher than this node in the election, highest first. The list includes failed nodes. */
   readonly ahead?: readonly string[]
   /**
-   * The nodes that outrank this node in the election only from the view of a speaker with outdated gossip data. Such a speaker
-   * may not know that those nodes are drained, or that this node claims the address under the election policy `sticky`.
+   * Extra nodes that a speaker with outdated gossip data may rank above this node. That speaker may not know that those nodes are
+   * drained, or that this node has asked to keep the address (election policy `sticky`).
    */
   readonly aheadWithStaleGossip?: readonly string[]
   /**
-   * The interfaces on which other nodes would announce the address, by node name. Set only if this node is a standby. It lists
-   * the nodes that rank higher in the election, except those that use all interfaces.
+   * Maps each node in `ahead` to the interfaces on which it would announce the address. Omits nodes that use all interfaces. Set
+   * only if `role` is `standby`.
    */
   readonly interfacesOf?: Readonly<Record<string, readonly string[]>>
 }
@@ -112,8 +112,8 @@ export interface Layer2FailureDetectionConfig {
 }
 
 /**
- * The layer 2 thread's report: the state of the interfaces, and frame totals since it started. Changed totals are sent
- * at most once a second.
+ * The layer 2 thread's report: the state of the interfaces, and the ARP and NDP frame counters since the thread started. Counter
+ * changes are reported at most once a second.
  */
 export interface Layer2StatusReport {
   readonly kind: "layer2-report"
@@ -125,7 +125,7 @@ export interface Layer2StatusReport {
   readonly macs?: readonly string[]
   /** The subnets of the interfaces that can currently answer ARP or NDP. */
   readonly subnets?: NodeInterfaceSubnets
-  /** The interfaces that are down, and those of their subnets that no answering interface is in. Absent if all are up. */
+  /** The interfaces that are down, and their subnets. Omits subnets that a working interface also has. Absent if all are up. */
   readonly down?: { readonly interfaces: readonly string[]; readonly subnets: NodeInterfaceSubnets["list"] }
   /**
    * True if this layer 2 report is incremental. Its ARP and NDP counters then list only the addresses whose counts have changed

@@ -52,7 +52,7 @@ export class StateSharedByLayer2Interfaces {
     for (const mac of this.#ports.keys()) if (!macs.has(mac)) this.#ports.delete(mac)
   }
 
-  /** Returns true if the address is in a subnet of this interface, or is outside the subnets of all interfaces. */
+  /** Returns true if the address is in a subnet of this interface. An address outside all local subnets is on-link everywhere. */
   isOnLink(ip: Ip, interfaceName: string): boolean {
     const matches = this.#subnets.filter(({ prefix }) => prefixContains(prefix, ip))
     return matches.length === 0 || matches.some(({ name }) => name === interfaceName)
@@ -81,7 +81,7 @@ export class StateSharedByLayer2Interfaces {
     )
   }
 
-  /** Reserves and returns the next time to ask another speaker for an ARP or NDP test. All interfaces share one rate limit. */
+  /** Reserves a time slot for asking another speaker to probe an address by ARP or NDP. All interfaces share one rate limit. */
   reserveCheckMs(): number {
     this.#nextCheckMs = Math.max(this.#clock.monotonicMs(), this.#nextCheckMs) + checkIntervalMs
     return this.#nextCheckMs

@@ -1,7 +1,7 @@
 import type { AddressesTakenOverOrGivenUp, Layer2FailoverCounters } from "../../cluster/liveness/state.ts"
 import { nodeFailureCauses } from "../../protocols/heartbeat/message.ts"
 
-/** No exceptions to the election result: this node has neither taken over nor given up any address. */
+/** The empty failover state: this node has neither taken over nor given up any address. */
 export const noAddressesTakenOverOrGivenUp: AddressesTakenOverOrGivenUp = { taken: new Set(), yielded: new Set() }
 
 /** Adds two sets of layer 2 failover counters, such as takeovers, address conflicts and heartbeat pings. */

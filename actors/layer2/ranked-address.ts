@@ -6,8 +6,8 @@ import { includesInterface } from "./answers.ts"
 import type { ArpNdpResponderEntry, Layer2FailureDetectionConfig } from "./messages.ts"
 
 /**
- * Returns this node's role for an address, such as elected or standby, and the nodes that outrank it in the layer 2 election.
- * Returns undefined if neither failover nor conflict detection applies to the address on the interface `link`.
+ * Returns this node's role in an address's layer 2 election, such as elected or standby, and the nodes that rank higher. Returns
+ * undefined if the failure detection on `link` should ignore the address.
  */
 export function getOwnElectionRankForAddress(
   { link, arp, ndp }: { readonly link: NetworkInterface; readonly arp: boolean; readonly ndp: boolean },
@@ -18,7 +18,7 @@ export function getOwnElectionRankForAddress(
   if (address === undefined || !includesInterface(address.interfaces, link.name)) return undefined
   if (!(getIpFamily(ip) === "ipv4" ? arp : ndp)) return undefined
   const { role, ahead = [], aheadWithStaleGossip, interfacesOf } = address
-  // Do not watch this node's own addresses for conflicts without gossip, which is needed to tell speakers from other hosts.
+  // Conflict detection needs gossip to tell speakers from other hosts. If gossip is off, skip the addresses this node has won.
   if (role === "own" && livenessConfig.gossip === undefined) return undefined
   const elsewhere = ahead.filter((name) => interfacesOf?.[name]?.includes(link.name) === false)
   return omitUndefined({

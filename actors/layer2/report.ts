@@ -12,8 +12,8 @@ import type { NodesMonitoredOnInterfaceReport } from "./watch.ts"
 export const formatLinkMac = memoize(({ mac }: NetworkInterface) => formatMac(mac))
 
 /**
- * Returns the MACs of the interfaces that answer ARP or NDP. Interfaces that have a subnet come first, because gossip NodeMeta
- * holds only 16 MACs. Within each group, the order is by interface index.
+ * Returns the MACs of the interfaces that answer ARP or NDP. Gossip publishes only the first 16, so interfaces that have a subnet
+ * come first. Each group is sorted by interface index.
  */
 export function listLayer2InterfaceMacs(answering: Layer2RootActorState["answering"]): readonly string[] {
   const links = Array.from(answering.values(), ({ link }) => link).sort((a, b) => a.index - b.index)
@@ -44,8 +44,8 @@ function describeDownLinks({ down, answering }: Layer2RootActorState): NonNullab
 }
 
 /**
- * Applies one interface's report to the heartbeat results by interface, and returns the new map. An interface on which no nodes
- * are monitored is removed from the map, because Pod interfaces come and go.
+ * Returns a copy of `nodesByInterface` with one interface's heartbeat results replaced. Removes an interface that monitors no
+ * nodes, so that short-lived Pod interfaces do not pile up in the map.
  */
 export function updateHeartbeatResultsByInterface(
   nodesByInterface: Layer2RootActorState["monitoredNodes"],
@@ -101,8 +101,8 @@ const collectHeartbeats = (watchReports: Layer2RootActorState["watchReports"]) =
   )
 
 /**
- * Maps each address for which this node gets no ARP or NDP reply to the node that announces it. Omits the address if this node
- * does get replies from the announcing node on another interface.
+ * Returns the addresses that do not answer this node's ARP or NDP requests, each with its announcing node. Skips announcing nodes
+ * that do answer on another interface.
  */
 function findUnreachableAddresses(
   watchReports: Layer2RootActorState["watchReports"],

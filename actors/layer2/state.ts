@@ -34,8 +34,8 @@ export interface Layer2RootActorState {
   readonly stopWatching: CancelFunction | undefined
   readonly table: DesiredStateMapReplica<GlobalLayer2Settings, Ip, ArpNdpResponderEntry>
   /**
-   * The addresses that this node had taken over from failed nodes before the layer 2 thread restarted. They are kept until
-   * the next election results arrive.
+   * The addresses that this node took over from failed nodes before the layer 2 thread restarted. Interface actors use this set
+   * to restore the takeovers. The next election update replaces the set.
    */
   readonly takenBefore: ReadonlySet<Ip> | undefined
   /** The names of the interfaces that run a failure detection actor. */

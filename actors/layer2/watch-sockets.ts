@@ -22,7 +22,7 @@ const harmless: ReadonlySet<string> = new Set(["ether-type", "operation", "not-g
 
 /** The sockets on one interface that exchange heartbeats and receive the ARP and NDP replies and announcements of other hosts. */
 export class NodeFailureDetectionSockets {
-  /** The network interface to which the sockets are bound. A caller may assign a newer object with the same index and MAC. */
+  /** The interface to which the sockets are bound. The caller may update this field if the index and MAC stay the same. */
   link: NetworkInterface
   /** False if a socket could not be opened. The error has been logged. */
   isOpen = true

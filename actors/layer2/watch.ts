@@ -68,8 +68,8 @@ export interface NodesMonitoredOnInterfaceReport {
 }
 
 /**
- * A message that configures the failure detection actor of one interface. `generation` is the message's sequence number. The
- * actor acknowledges the message by repeating that number in an `overrides` reply.
+ * A message that configures the failure detection actor of one interface. `generation` is a sequence number, which the actor
+ * echoes in its reply as an acknowledgment.
  */
 interface LivenessDesiredState {
   readonly kind: "desired"
@@ -78,9 +78,9 @@ interface LivenessDesiredState {
   readonly arp: boolean
   readonly ndp: boolean
   readonly desired: SpeakerLivenessMonitorConfig
-  /** The addresses to remove. If present, `desired.addresses` holds only the addresses that have changed. */
+  /** The addresses to remove. Present only in an incremental update, where `desired.addresses` lists only changed addresses. */
   readonly removed?: readonly Ip[]
-  /** The interface's exceptions to the election result, such as takeovers. A newly started failure detection actor keeps them. */
+  /** The failover state that a newly started failure detection actor inherits, such as addresses taken over from failed nodes. */
   readonly adopt: AddressesTakenOverOrGivenUp
 }
 
@@ -88,7 +88,7 @@ export type NodeFailureDetectorMessage =
   | LivenessDesiredState
   /** Makes the failure detector report its counters and state. */
   | { readonly kind: "count" }
-  /** Makes the failure detector send its pending election overrides and announcements, and log a batch of queued events. */
+  /** Makes the failure detector publish failover changes, trigger pending gratuitous ARP or NDP, and log some queued events. */
   | { readonly kind: "flush" }
   | { readonly kind: "failed"; readonly error: Error }
 

@@ -148,7 +148,7 @@ function onNodeChanged(
 ) {
   const { nodes, config } = state
   setOrDelete(nodes, name, node)
-  // NotReady nodes are not probed, because Kubernetes has already removed them from all Services.
+  // NotReady nodes are not probed, because Kubernetes has already marked their endpoints as not ready.
   const probed = [...nodes].flatMap(([key, node]) =>
     hasNotReadyTaint(node) || node.internalIPs.length === 0 ? [] : key,
   )
@@ -176,8 +176,8 @@ function schedule(state: NodeWatchState, probeRound: NodeLivenessProbeRound, con
 }
 
 /**
- * Schedules the TCP probe round `next` if it would start earlier than the scheduled round. If a round is already running, `next`
- * replaces it only if `next` is thorough and the running round is not. A thorough round probes several ports per node.
+ * Replaces the scheduled round of TCP probes with `next` if `next` starts earlier. A running round is replaced only to upgrade it
+ * to a thorough round, which probes several ports per node.
  */
 function scheduleEarlier(state: NodeWatchState, next: NodeLivenessProbeRound, context: ActorContext<Message>): void {
   const { probeRound, planned } = state

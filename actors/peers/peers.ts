@@ -272,8 +272,8 @@ const buildStatus = ({ bgp, bfd }: PeersState): BgpPeeringStatus =>
   })
 
 /**
- * The delay before a session's change to or from Established, or a change of its BFD status, is written to its BGPSessionState
- * object. Other changes wait for `longWriteDelayMs`.
+ * The delay before BGPSessionState objects are written after a BGP session goes up or down, or its BFD status changes. Other
+ * changes wait for `longWriteDelayMs`.
  */
 const shortWriteDelayMs = 1_000
 const longWriteDelayMs = 10_000

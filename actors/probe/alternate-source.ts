@@ -18,8 +18,8 @@ export interface SourceAndDestinationIps {
 const anyLinkLocal = "fe80::1" as Ip
 
 /**
- * Finds source and destination IPs for testing a router's BGP port. The router requires no password from a source that is not its
- * BGP neighbor, so this uses a second address of this node, or else link-local addresses. Returns undefined if neither exists.
+ * Finds source and destination IPs for testing a router's BGP port without a password. Only the configured neighbor address needs
+ * the password, so this picks another address of this node, or else link-local addresses. Returns undefined if neither exists.
  */
 export async function findIpsToTestBgpPortWithoutPassword(
   { link, peer, gateway }: NextHopToBgpPeer,

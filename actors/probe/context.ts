@@ -24,14 +24,14 @@ export interface DiagnosticProbeContext {
 /** An interface of this node, and whether its speaker can announce there. */
 export interface InterfaceWithAnnounceEligibility extends NetworkInterface {
   readonly canAnnounce: boolean
-  /** The first reason why the speaker cannot answer ARP or NDP on this interface, if any. */
+  /** Why the speaker cannot answer ARP or NDP on this interface, if anything prevents it. Only one reason is given. */
   readonly restriction?: ObservedInterface["restriction"]
 }
 
 /** The maximum number of neighbor entries that are read from the kernel. A node with many Pods has many irrelevant ones. */
 export const maxNeighborEntriesToRead = 20_000
 
-/** Returns the interfaces with `canAnnounce` and `restriction` added. `exclude` matches the names of ignored interfaces. */
+/** Determines for each interface whether the speaker can answer ARP or NDP on it. `exclude` matches the names to ignore. */
 export function markInterfacesThatCanAnnounce(
   interfaces: readonly NetworkInterface[],
   exclude: InterfaceNamePattern | undefined,

@@ -93,7 +93,7 @@ export class TcpUdpPortProber {
     const result = await new Promise<TcpUdpPortProbeOutcome>((resolve) => {
       const end = (outcome: Omit<TcpUdpPortProbeOutcome, "afterMs">) => {
         const afterMs = roundToTenthOfMs(clock.monotonicMs() - sentMs)
-        // Resolve the promise in an `immediate` callback, because the poll loop runs no promise callbacks between frames.
+        // Resolve in an `immediate` callback, because this thread's custom event loop runs no microtasks after a packet handler.
         this.#environment.immediate(() => resolve({ ...outcome, afterMs }))
       }
       const waiting = { segment, isUdp, end }

@@ -28,7 +28,7 @@ export type RunDiagnosticProbesReply =
   /** This speaker manages no Service of that name. */
   | { readonly kind: "unknown-service" }
 
-/** The names of the `troupe diagnose` probes that run in a worker thread: all except those that only read ARP/NDP statistics. */
+/** The names of the `troupe diagnose` probes that run in a worker thread. Reading ARP and NDP statistics needs no such thread. */
 export type NetworkProbeName = Exclude<DiagnosticProbeName, ArpNdpStatisticName>
 export type ArpNdpStatisticName = "receivedRequests" | "clients"
 

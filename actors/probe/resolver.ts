@@ -46,8 +46,8 @@ export class NeighborResolver {
   }
 
   /**
-   * Sends one request as soon as the rate limit allows, by broadcast or to the MAC `to`. An ARP request has a sender address only
-   * with `hasSender`; without one it changes no host's cache (RFC 5227 §2.1.1).
+   * Sends one request as soon as the rate limit allows, by broadcast or to the MAC `to`. Unless `hasSender` is true, an ARP
+   * request uses the sender IP 0.0.0.0, which changes no host's ARP cache (RFC 5227 §2.1.1).
    * @throws {Error} if the request cannot be sent.
    */
   async request(target: Ip, to?: string, hasSender = false): Promise<SentArpNdpRequest> {

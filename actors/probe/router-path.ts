@@ -27,7 +27,7 @@ export function findNextHopToBgpPeer(
   { host, links }: Pick<DiagnosticProbeContext, "host" | "links">,
 ): DiagnosticProbeResult<NextHopToBgpPeer> {
   const peer = parseIp(transport.remote.address) ?? parseIp(address)
-  if (peer === undefined) return toProbeFailure("not-known", "the address of the BGP peer is not known yet")
+  if (peer === undefined) return toProbeFailure("not-known", "the unnumbered BGP peer has not been discovered yet")
   // A link-local peer cannot be found by a route lookup.
   const named = links.find(({ name }) => name === transport.interface)
   if (named !== undefined) return toProbeSuccess({ link: named, peer })

@@ -6,10 +6,10 @@ import { findOwnAddressInSameSubnet } from "./resolver.ts"
 const maxLinks = 4
 
 /**
- * Selects the interfaces on which clients would resolve the address. The first rule that matches applies:
- * 1. The first interface in the address's subnet.
- * 2. The interfaces that the L2Advertisement names. They are assumed to have the same names on all nodes.
- * 3. The segment of the announcing node, and interfaces without an address, such as a VLAN for Service traffic.
+ * Selects this node's interfaces on which to send ARP or NDP probes for the address. The first rule that matches applies:
+ * 1. Use the first interface whose subnet contains the address.
+ * 2. Use the interfaces that the L2Advertisement names. They are assumed to have the same names on all nodes.
+ * 3. Use the interfaces that share a subnet with the announcing node, plus unnumbered ones, such as a VLAN for Service traffic.
  */
 export function selectDiagnosticProbeInterfaces(
   address: Ip,
@@ -30,7 +30,7 @@ export function selectDiagnosticProbeInterfaces(
   return [...shared, ...unnumbered].slice(0, maxLinks)
 }
 
-/** Returns the IP address of the announcing node that is in a subnet of this node's interface `link`, if there is one. */
+/** Returns an IP address of the announcing node. Only addresses in a subnet of this node's interface `link` qualify. */
 export const findAnnouncingNodeIpInLocalSubnet = (
   link: Pick<InterfaceWithAnnounceEligibility, "addresses">,
   family: IpFamily,

@@ -31,7 +31,7 @@ export function pickAddressInPrefix(
 }
 
 /**
- * Sorts return routes by client prefix, longest first. Omits a route whose closest covering prefix has the same `rp_filter`
+ * Sorts the routes back to clients, longest prefix first. Omits a route if the next less specific route has the same `rp_filter`
  * result and return path.
  */
 export function removeRedundantReturnRoutes(
@@ -51,8 +51,8 @@ export function removeRedundantReturnRoutes(
 }
 
 /**
- * Returns true if this node treats two source prefixes alike: `rp_filter` gives the same result, and replies leave by the same
- * interface. Gateways are compared only if `rp_filter` drops the packets, so that the Pod subnets of all nodes can be merged.
+ * Returns true if two source prefixes have the same `rp_filter` result and return interface. If `rp_filter` drops them, their
+ * gateways must match too. Accepted prefixes may differ in gateway, so that the report need not list every node's Pod subnet.
  */
 const hasSameResult = (a: ReturnRouteToClientPrefix, b: ReturnRouteToClientPrefix): boolean =>
   a.accepted === b.accepted && a.returnInterface === b.returnInterface && (a.accepted || a.gateway === b.gateway)

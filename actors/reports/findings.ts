@@ -23,7 +23,7 @@ export const emptyServiceProblemsReport: LastWrittenServiceProblemsReport = {
 /** The interval at which a ServiceReport is renewed. The controller ignores a report that is not renewed. */
 const repeatReportMs = 15_000
 
-/** Writes the Services' problems to this node's ServiceReport when they change, and every 15 seconds while there are any. */
+/** Reports detected Service problems to the controller in a ServiceReport object: on change, and every 15 s while any remain. */
 export function reportServiceProblemsIfDue(
   lastReport: LastWrittenServiceProblemsReport,
   allProblems: readonly DetectedServiceProblem[],

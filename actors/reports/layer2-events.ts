@@ -39,8 +39,8 @@ export function toLayer2KubernetesEvent(
       return { ip, type: "Warning", reason: "addressConflict", message }
     }
     case "handed-over": {
-      // Record a Kubernetes Event only if there is a reason to report, such as a drain. Other hand-overs need none from this
-      // node: a rolling update is routine, and a failure is reported by the node that takes over.
+      // Record a Kubernetes Event only if this node became ineligible to announce, for example by a drain. A speaker shutdown is
+      // routine and needs no Event. A node failure is reported by the node that takes over.
       if (handOverReason === undefined) return undefined
       const { ip, to, mac } = event
       const outcome =

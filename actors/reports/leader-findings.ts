@@ -19,9 +19,9 @@ interface CounterSample {
   readonly replies: number
 }
 
-/** The minimum time for which this node counts ARP and NDP packets before it reports why a Service is unreachable. */
+/** The minimum time to count ARP and NDP packets for an unreachable Service, to learn whether requests or replies get lost. */
 const minObservationMs = 20_000
-/** The extra time to count ARP and NDP packets for each unreachable Service, because addresses are probed one at a time. */
+/** Added to `minObservationMs` for each unreachable Service, because other nodes probe the addresses one at a time. */
 const perServiceMs = 2_000
 
 /** Returns true if this node announces the Service by layer 2, but other nodes report that the Service is unreachable. */

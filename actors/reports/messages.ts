@@ -20,11 +20,11 @@ export interface AnnounceableServicesUpdate {
   readonly update: DesiredStateMapUpdate<NodeWideAnnouncementState, ServiceKey, AnnounceableService>
 }
 
-/** The node-wide state that the announcer actor sends to the status reporter actor along with the Services. */
+/** The part of an `AnnounceableServicesUpdate` that applies to the whole node and not to a single Service. */
 export interface NodeWideAnnouncementState {
   /**
-   * True once the announcer actor has told the layer 2 thread which addresses to answer for. While this is false, ServiceL2Status
-   * objects are left unchanged, because the thread may still be using an earlier set of addresses.
+   * True once the announcer actor has told the layer 2 thread which addresses to answer for. Until then, ServiceL2Status objects
+   * are left unchanged, because the thread may still answer for the addresses from before an announcer restart.
    */
   readonly hasLayer2Table: boolean
 }
@@ -52,7 +52,7 @@ export interface NetworkHealthObservations {
   readonly liveMembers: ReadonlySet<string>
   /** The addresses that this node does not announce although it is their leader, because another device answers for them. */
   readonly yielded: readonly string[]
-  /** Maps each address that does not answer ARP or NDP probes to the node that should announce it. */
+  /** Maps each address that does not answer this node's ARP or NDP probes to the node that should announce it. */
   readonly silentLeaders: ReadonlyMap<string, string>
   /**
    * The number of ARP and NDP requests and replies per address since the layer 2 thread started. The announcer updates these
@@ -64,7 +64,7 @@ export interface NetworkHealthObservations {
   }
   /** The MACs of this node's interfaces. */
   readonly macs: readonly string[]
-  /** The addresses that another node also claims, according to the split-brain witness. */
+  /** The addresses that another node also announces, according to the external store (Redis) used to detect split brain. */
   readonly conflicts: readonly SplitBrainAddressConflict[]
   /** Why this node moves its addresses to other nodes, such as a drain. Absent in normal operation and during a shutdown. */
   readonly handOverReason?: string

@@ -256,7 +256,7 @@ function checkFindings(before: ReportsState, context: ActorContext<Message>): Re
     ...findServicesWithoutArpOrNdpReply(services, networkState),
     ...own.findings,
     ...state.withoutSession,
-    // A ServiceReport has a size limit. Sort by Service, so that all speakers report the same Services if the limit is reached.
+    // The report to the controller has a size limit. Sort by Service, so that all speakers truncate to the same Services.
   ].sort((a, b) => Number(a.service > b.service) - Number(a.service < b.service))
   const reporting = { self: config.nodeName, nowMs, api: config.api, log: context.log }
   return scheduleCheck(

@@ -35,7 +35,7 @@ export class AnnouncementStatusTracker {
 
   /**
    * Applies an update to this actor's copy of the Services, and returns the keys of the changed Services. Returns undefined if
-   * the update carries only a version number, or if an earlier update was missed.
+   * the update is only a check that the copy is current, or if an earlier update was missed.
    */
   applyServices({ update }: AnnounceableServicesUpdate, context: Sender): readonly ServiceKey[] | undefined {
     const previous = this.#services.apply(update, context)
@@ -80,13 +80,13 @@ export class AnnouncementStatusTracker {
   }
 
   /**
-   * Returns the ServiceL2Status and ServiceBGPStatus changes to write. The first result for each protocol lists all Services,
-   * so that stale objects from an earlier speaker process get deleted.
+   * Returns the ServiceL2Status and ServiceBGPStatus changes to write. The first write of each kind lists all Services, so that
+   * stale objects from an earlier speaker process get deleted.
    */
   takeChanges(): readonly Omit<DesiredL2OrBgpStatusObjects, "nodeName">[] {
     const { header, entries } = this.#services
     if (header === undefined) return []
-    // ServiceL2Status objects need the layer 2 election results. Until those are known, keep the Services marked as changed.
+    // Do not clear `#dirty` until the layer 2 election results are known. The ServiceL2Status objects still have to be written.
     const dirty = header.hasLayer2Table ? drainSetToArray(this.#dirty) : [...this.#dirty]
     const isKnown = { layer2: header.hasLayer2Table, bgp: this.peers !== undefined }
     return (["layer2", "bgp"] as const).flatMap((kind) => {

@@ -56,7 +56,7 @@ export function findServicesWithoutBgpSession(
     if (bgp?.bgpOnlyNodeCount === undefined) return []
     const carrying = listPeers(known)
     const present = conditions?.[serviceReachableCondition.type]
-    // Skip the reporting delay if the Service's `Reachable` condition already shows a BGP outage (`NoSession`).
+    // Do not wait for `reportDelayMs` if the Service's `Reachable` condition already shows a BGP outage (`NoSession`).
     const hasCondition = present?.status === serviceReachableCondition.status && present.reason === "NoSession"
     const isLost = (peer: DesiredBgpPeersWithoutRoutes[number]) => {
       const sinceMs = missingSinceMs.get(peer.name)

@@ -96,8 +96,8 @@ export function listSplitBrainServiceProblems(
 }
 
 /**
- * Rebuilds this speaker's report from a Service's split-brain condition, so that the condition survives a speaker restart.
- * Returns undefined unless the Service has an address in `yielded`, which lists those that this node gave up to another node.
+ * Keeps reporting the split brain that a Service's condition already shows. Otherwise, a speaker restart would clear the
+ * condition. Applies only if this node has given up one of the Service's addresses to another node (`yielded`).
  */
 function buildFindingFromCondition(
   { conditions, ips }: AnnounceableService,

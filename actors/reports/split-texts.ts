@@ -33,5 +33,5 @@ export const describeSplitBrainDetectedInRedis = (
   { ip, node, macs, epoch, ownEpoch }: SplitBrainAddressConflict,
 ): string => {
   const [own, other] = [`node "${self}" (${ownMacs.join(", ")})`, `node "${node}" (${macs.join(", ")})`]
-  return `split brain: Redis (--witness) shows that ${own} and ${other} both announce ${ip}, so traffic may reach either node. Redis numbers announcements in the order in which they start, and gave these the numbers ${ownEpoch} and ${epoch}`
+  return `split brain: Redis (--witness) shows that ${own} and ${other} both announce ${ip}, so traffic may reach either node. Their announcements have the sequence numbers ${ownEpoch} and ${epoch} (higher is newer)`
 }

@@ -66,7 +66,7 @@ export const createAdjRibOut = (context: BgpUpdateEncodingParameters, endOfRibDu
   wanted: 0,
 })
 
-/** Sets the desired routes, and recomputes the pending UPDATEs from the routes already sent. */
+/** Sets the desired routes. Compares them with the routes already sent to compute the pending UPDATEs. */
 export function setRoutesToAdvertise(ribOut: AdjRibOut, routes: readonly BgpRoutesWithSameAttributes[]): AdjRibOut {
   const { context, sent } = ribOut
   const diff = diffAdjRibOut(routes, sent, context, ribOut.sentBaseline)

@@ -57,7 +57,7 @@ function advertise(state: AdvertiserState, context: ActorContext<SendRouterAdver
       context.log.warn("cannot send Router Advertisements to BGP peers", { op: "advertiseRouter", device, error })
     }
     scheduleNext(retryMs)
-    // Without Router Advertisements, routers may forget this node. Reset `sent`, so that the next ones are sent more often.
+    // Reset `sent` to return to the short initial interval, so that routers rediscover this node quickly once sending works.
     return { device, sent: 0, error }
   }
   if (state.sent === 0) {
@@ -72,10 +72,7 @@ function advertise(state: AdvertiserState, context: ActorContext<SendRouterAdver
 /** The actors that send IPv6 Router Advertisements, by interface name. */
 export type RouterAdvertisersByInterface = ReadonlyMap<string, ActorRef<SendRouterAdvertisementMessage>>
 
-/**
- * Runs one actor that sends IPv6 Router Advertisements on each interface with an unnumbered BGP peer. Stops the actors of other
- * interfaces.
- */
+/** Runs one Router Advertisement actor per interface that has an unnumbered BGP peer. Stops the actors of other interfaces. */
 export function reconcileRouterAdvertisers<M>(
   advertisers: RouterAdvertisersByInterface,
   peers: readonly DesiredBgpPeer[],

@@ -287,7 +287,7 @@ function onExited(state: BgpState, name: string, exit: ActorExit, context: BgpCo
   const entry = state.peers.get(name)
   if (entry === undefined) return state
   if (entry.isClosing) return onClosed(state, name, context)
-  const crashReason = `the session was restarted after an internal error: ${exit.error ?? exit.reason}`
+  const crashReason = `the BGP session was restarted after an internal error: ${exit.error ?? exit.reason}`
   const { imports: _imports, ...known } = entry
   const peers = new Map(state.peers).set(name, { ...known, isAlive: false, crashReason })
   const next = syncKernelRoutes({ ...state, peers }, context)

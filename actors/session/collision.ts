@@ -65,9 +65,9 @@ export function onInboundConnection(
 }
 
 /**
- * Returns true if a new inbound connection means that the peer has restarted: the session uses graceful restart (RFC 4724 §5) and
- * is past its first seconds, in which a new connection counts as a collision. After a restart, the connection must be accepted,
- * or the peer would have no routes until the hold timer expires.
+ * Returns true if a new inbound connection means that the peer has restarted (graceful restart, RFC 4724 §5). Refusing that
+ * connection would leave the peer without routes until the hold timer expires. During a session's first seconds, a new connection
+ * counts as a collision instead.
  */
 const hasRestarted = (
   { sinceMs }: BgpPeerActorState,

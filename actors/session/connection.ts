@@ -34,7 +34,7 @@ export interface BgpConnection {
 }
 
 export interface BgpConnectionHandlers {
-  /** Delivers events for the BGP state machine, in order. It is never called while the peer actor handles a message. */
+  /** Called with events for the BGP state machine, in order. Never called from within the peer actor's message handler. */
   events(events: readonly BgpFsmEvent[]): void
   /** Called when the buffer has space again after `write` returned false. */
   drained(): void
@@ -109,7 +109,7 @@ function createConnection(
   let pendingChunks = 0
   let isClosed = false
   let stopLinger = (): void => {}
-  /** Cancels the Send Hold Timer. Defined while the socket's buffer is full. */
+  /** Cancels the Send Hold Timer, which runs only while the socket's buffer is full. Undefined at other times. */
   let cancelSendHold: (() => void) | undefined
 
   const tcp = startTcp({

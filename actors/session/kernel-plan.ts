@@ -36,8 +36,8 @@ export interface RoutesImportedFromBgpPeer {
 }
 
 /**
- * The prefixes that this node advertises to one peer. Packets with a source address in these prefixes are routed by `table`,
- * which holds the routes imported from that peer.
+ * A source-based routing policy for one BGP peer. Packets with a source address in `prefixes` are routed by `table`. `prefixes`
+ * are those advertised to the peer, and `table` holds the routes imported from the peer.
  */
 export interface SourceBasedRoutingPolicy {
   readonly table: number

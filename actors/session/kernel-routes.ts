@@ -28,7 +28,7 @@ export interface KernelRouteSyncStatusMessage {
 }
 
 export type KernelRoutesActorMessage =
-  /** Sets all routes imported from BGP peers, and the prefixes that policy routing rules match as source addresses. */
+  /** Sets all routes imported from BGP peers, and the source-based routing policies. */
   | {
       readonly kind: "desired"
       readonly imports: readonly RoutesImportedFromBgpPeer[]
@@ -220,8 +220,8 @@ function recordChange(installed: NonNullable<KernelRoutesState["installed"]>, ch
 }
 
 /**
- * Records an error of a kernel route update, unless one is already recorded. Logs the error if route import is in use and the
- * last status report did not have the same error.
+ * Records a failed kernel route update. Only the first error is kept. The error is not logged if it was already reported, or if
+ * no route import is configured.
  */
 function recordError(state: KernelRoutesState, error: string, log: KernelContext["log"]): void {
   if (state.error !== undefined) return

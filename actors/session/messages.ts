@@ -141,7 +141,7 @@ export interface BgpSessionReport {
   readonly state: "idle" | "connect" | "active" | "open-sent" | "open-confirm" | "established"
   /** The time of the last change of `state`, in Unix milliseconds. */
   readonly sinceMs: number
-  /** The time at which the session last left Established, in Unix milliseconds. Absent if it has not since the actor started. */
+  /** When the session last left Established, in Unix milliseconds. Absent if that has not happened since the actor started. */
   readonly lostMs?: number
   /**
    * When the BGP session's TCP MD5 password or TCP-AO key last changed, in Unix milliseconds. Absent if neither has changed

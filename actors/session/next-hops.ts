@@ -28,7 +28,7 @@ export function selectNextHops(inputs: NextHopInputs): Readonly<Record<IpFamily,
 export const needsNextHopFromInterface = (settings: BgpPeerSettings, local: Ip): boolean =>
   listBgpSessionIpFamilies(settings).some((family) => family !== getIpFamily(local))
 
-/** Returns true if next hop `next` is usable, and `before` is unreachable or is no longer an address of the interface. */
+/** Returns true if the new next hop (`next`) is usable, and the old one (`before`) is unreachable or gone from the interface. */
 export function shouldReplaceNextHop(
   next: BgpNextHopSelection,
   before: BgpNextHopSelection,

@@ -143,8 +143,8 @@ function onStateChanged(
 }
 
 /**
- * Records why the BGP session went down. If the reason is a TCP error, appends the last non-TCP failure to the text, because many
- * routers refuse connections for a while after a NOTIFICATION.
+ * Records why the BGP session went down. Many routers refuse connections for a while after a NOTIFICATION, and those TCP errors
+ * would hide the real cause. The text of a TCP error therefore also includes the last non-TCP failure.
  */
 function withLastError(state: BgpPeerActorState, reason: BgpSessionDownReason | undefined): BgpPeerActorState {
   if (reason === undefined) return state

@@ -47,7 +47,7 @@ export function sendImportedBgpRoutesToParent(
   return state
 }
 
-/** Sends a ROUTE-REFRESH (RFC 2918), because routes that were dropped at the prefix limit may now be within the limit. */
+/** Sends a ROUTE-REFRESH (RFC 2918) to recover routes dropped at the prefix limit. Called once there is room under the limit. */
 export function requestRouteRefresh(state: BgpPeerActorState): BgpPeerActorState {
   const { importing, session } = state
   const connection = getCurrentBgpConnection(state)

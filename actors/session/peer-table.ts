@@ -21,8 +21,8 @@ export class DesiredBgpPeerTable {
   #peers: readonly DesiredBgpPeer[] = []
 
   /**
-   * Applies an incremental update, and returns all desired BGP peers with their routes. Returns undefined if nothing was applied:
-   * either the update carries only a version number, or an earlier update was missed.
+   * Applies an incremental update, and returns all desired BGP peers with their routes. Returns undefined if the update is only a
+   * check that this table is current, or if an earlier update was missed.
    */
   apply(
     { update }: DesiredBgpPeersUpdate,
@@ -54,7 +54,7 @@ export class DesiredBgpPeerTable {
 
 const defaultLocalPref = 100
 
-/** Gives iBGP routes without a LOCAL_PREF the default that FRR uses. Does nothing if the backend is FRR. */
+/** Sets the default LOCAL_PREF on iBGP routes that have none. Skipped for the FRR backend, which applies this default itself. */
 function withDefaultLocalPref(
   { session, frr }: DesiredBgpPeersWithoutRoutes[number],
   groups: readonly BgpRoutesWithSameAttributes[],

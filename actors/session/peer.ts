@@ -41,7 +41,7 @@ export const bgpPeerActor: Actor<BgpPeerActorConfig, BgpPeerActorState, BgpPeerA
     rejected: createRejectedRouteCounts(),
   }),
   receive: (state, message, context) => report(handle(state, message, context), context),
-  /** Drops all connections without a NOTIFICATION. Without an earlier `close` message, this is a restart and not a shutdown. */
+  /** Drops all connections without a NOTIFICATION, as for a restart. For a clean shutdown, first send `close` to this actor. */
   stop(state) {
     for (const connection of state.open.values()) connection.destroy()
   },
@@ -151,8 +151,8 @@ const selectCeaseSubcode = (before: DesiredBgpPeer | undefined, { session }: Des
     : ceaseSubcode.peerDeconfigured
 
 /**
- * On a drained node, keeps advertising routes that are no longer desired, with the GRACEFUL_SHUTDOWN community, and withdraws
- * them `drainMs` later. Further changes of the desired routes do not extend that time.
+ * On a drained node, delays the withdrawal of routes by `drainMs`. In the meantime, the routes are advertised with the
+ * GRACEFUL_SHUTDOWN community. Further route changes do not extend the delay.
  */
 function withGracefulShutdown(
   state: BgpPeerActorState,

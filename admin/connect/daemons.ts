@@ -43,8 +43,8 @@ export interface SelectedControllersAndSpeakers {
 }
 
 /**
- * Finds the controllers and speakers that the options select, and calls `use` with them. The options name either one daemon (by
- * socket or address) or a lab or cluster. Inside a Pod, or without a cluster, the speaker on this machine is used.
+ * Finds the controllers and speakers that the options select (one daemon, a cluster or a local test lab), and calls `use` with
+ * them. The default is the current kubeconfig's cluster. In a Pod or without a kubeconfig, it is the speaker on this machine.
  * @throws {UserError} if none is found.
  */
 export async function withSelectedDaemons<T>(
@@ -83,7 +83,7 @@ function isLocalSpeaker(
   return !isNamed && (defaultFiles === undefined || defaultFiles === "pod")
 }
 
-/** Returns true if the options select all daemons of a cluster or lab, and not a single one. */
+/** Returns true if the options select all daemons of a cluster or lab. Returns false if they select one daemon or node. */
 export const areAllDaemonsSelected = async (options: DaemonSelectionOptions): Promise<boolean> =>
   (options.socket ?? options.address ?? options.node) === undefined &&
   !isLocalSpeaker(options, await selectCluster(options))

@@ -210,7 +210,7 @@ function readResponse(name: string, options: http.RequestOptions): Promise<strin
       })
     })
     const abort = () => request.destroy(new Error("the request timed out"))
-    // A forwarded connection is not a socket, so the `timeout` option does not apply to it.
+    // The `timeout` option works only on real sockets. A Kubernetes port-forward stream needs this separate timer.
     const timer = setTimeout(abort, options.timeout).unref()
     request.on("timeout", abort).on("error", fail)
     request.on("close", () => clearTimeout(timer))

@@ -21,8 +21,8 @@ export function getTestLabRootDirectory(): string {
 }
 
 /**
- * Returns true if the parent directory of the labs exists and belongs to this user. Another owner could put a malicious
- * kubeconfig there.
+ * Returns true if the directory that holds the local test clusters (labs) exists and belongs to this user. Another owner could
+ * put a malicious kubeconfig there.
  */
 export const isTestLabRootOwnedByCurrentUser = (): boolean =>
   getTestLabRootDirectory() === "/run" ||
@@ -75,5 +75,5 @@ export function listRunningTestLabs(): string[] {
     .filter((name) => readTestLabProcessId(name) !== undefined)
 }
 
-/** Returns the name of a lab for titles and messages. */
+/** Returns the name of a local test cluster (lab) for titles and messages. */
 export const formatTestLabDisplayName = (name: string): string => (name === "lab" ? "lab" : `lab ${name}`)

@@ -24,6 +24,6 @@ export async function readStreamTail(
   return { text: text.slice(begin), omittedBytes: total - Buffer.byteLength(text.slice(begin)) }
 }
 
-/** Returns the tail that `readStreamTail` read. If the start of the stream was cut off, a first line says by how many bytes. */
+/** Returns `text`. If its start was cut off, prepends a line with the number of omitted bytes. */
 export const prependTruncationNote = ({ text, omittedBytes }: Awaited<ReturnType<typeof readStreamTail>>): string =>
   omittedBytes === 0 ? text : `[the first ${omittedBytes} bytes were omitted]\n${text}`

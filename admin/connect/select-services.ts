@@ -28,7 +28,7 @@ export const getLoadBalancerIngressIps = (service: JsonObject | undefined): read
   )
 
 /**
- * Returns a test for objects that match -n and -l. Without -n, every namespace matches.
+ * Returns a predicate that filters objects by the flags -n (namespace) and -l (labels). Without -n, every namespace matches.
  *
  * @throws {UsageError} if the selector is malformed.
  */

@@ -1,7 +1,7 @@
 import { UsageError } from "../../common/user-error.ts"
 
 /**
- * Parses `NAME` or `NAMESPACE/NAME`. Returns a function from the default namespace to the Service's key.
+ * Parses `NAME` or `NAMESPACE/NAME`. The returned function takes the default namespace and returns `namespace/name`.
  * @throws {UsageError} if the name is malformed or contradicts -n.
  */
 export function parseServiceName(

@@ -210,8 +210,8 @@ function listSessions(
 }
 
 /**
- * Maps endpoint addresses to Pod names. Skips malformed names, because they appear in suggested shell commands and the API
- * server does not validate them.
+ * Maps endpoint addresses to Pod names. The names end up in suggested shell commands, and the API server does not validate
+ * them, so malformed names are skipped.
  */
 function mapPodNames(slices: readonly JsonObject[]): ReadonlyMap<string, string> {
   const endpoints = slices.flatMap((slice) => asArray(slice["endpoints"]).filter(isObject))

@@ -20,7 +20,7 @@ import { listSpeakerStatusCollections } from "../manifests/reported-status.ts"
 import { readSpeakerStatuses } from "../status/read.ts"
 import type { ObservedClusterState } from "./diagnosis-index.ts"
 
-/** The maximum number of speakers to ask for the status of every Service. The other speakers' announcements are computed. */
+/** At most this many speakers are asked for their full list of Services. What the other speakers announce is predicted. */
 const maxFullStatuses = 8
 
 /** Options that tell `gatherClusterState` which Troupe installation and which Services to read. */

@@ -12,7 +12,7 @@ import { listServiceAddresses } from "../../diagnosis/text.ts"
 import type { ControllerOrSpeakerProcess } from "../connect/daemons.ts"
 import { RateLimitError, requestServiceDiagnosticProbes } from "../connect/debug-client.ts"
 
-/** Each ARP or NDP probe delays the node's next probe request by this long. A speaker accepts at most 10 requests per second. */
+/** The time to allow per ARP or NDP probe when pacing requests to a speaker. A speaker accepts at most 10 requests per second. */
 const packetIntervalMs = 150
 /** The maximum number of Services that one node probes at a time. It keeps the queue for the speaker's rate limiter short. */
 const maxServicesPerNode = 4
@@ -132,7 +132,7 @@ function subtractCounters(
       const earlier = old.observation
         .find(({ address }) => address === counts.address)
         ?.probes.find((probe) => probe.mac === count.mac && probe.interface === count.interface)
-      // If the count of broadcast requests has decreased, the speaker's counters were reset, so there is nothing to subtract.
+      // A count that has decreased means that the speaker reset its counters. Use the new reading as it is.
       if (earlier === undefined || earlier.byBroadcast > count.byBroadcast) return count
       return {
         ...count,

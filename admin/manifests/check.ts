@@ -154,8 +154,8 @@ function toConfigurationFinding(
 }
 
 /**
- * Compiles the configuration and returns its errors. Advertisements conflict only if they select a common node, so if there are
- * no Nodes, the configuration is compiled again with a placeholder node.
+ * Compiles the configuration and returns its errors. Conflicts between advertisements show up only on a node that both select.
+ * If the input has no Nodes, a second pass with a placeholder node looks for these conflicts.
  */
 function compileErrors(
   resources: MetallbConfigResources,

@@ -32,7 +32,7 @@ export interface ParsedClusterObjects {
   readonly endpoints: ReadonlyMap<ServiceKey, ServiceEndpoints>
   readonly nodes: ReadonlyMap<string, ParsedNode>
   readonly configuration: MetallbConfigResources
-  /** The nodes that have a speaker Pod with an IP address. If none is known, it is "off" and all nodes count as speakers. */
+  /** The nodes that have a speaker Pod with an IP address. "off" means that no such Pod is known, so all nodes are counted. */
   readonly speakers: ReadonlySet<string> | "off"
   /** True if the speakers run with `--ignore-exclude-lb`. */
   readonly ignoresExcludeLabel: boolean

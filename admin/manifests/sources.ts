@@ -30,7 +30,7 @@ export async function readManifestFileContents(
 }
 
 /**
- * Reads, parses and classifies manifests. A kustomization in a file's directory or its parent shows whether the file is a patch.
+ * Reads, parses and classifies manifests. Also reads nearby kustomization files to find out which manifests are patches.
  * @throws {UserError} if a file cannot be read.
  */
 export async function loadManifests(

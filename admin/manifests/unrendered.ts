@@ -112,8 +112,8 @@ function withKustomizedNamespace(
 }
 
 /**
- * Finds unexpanded variables such as `${NAME}` and `{{` templates in the fields that the load balancer reads. `name` is absent
- * for a template. `spec.password` is skipped, because a password may contain any characters.
+ * Finds unexpanded placeholders (`${NAME}` or `{{`) in the fields that the load balancer reads. For a variable, the result
+ * includes its name. Skips `spec.password`, because a password may contain any characters.
  */
 function findVariables(object: JsonObject): readonly { readonly field: string; readonly name?: string }[] {
   if (!isMetalLBResource(object) && getObjectAt(object, "spec")["type"] !== "LoadBalancer") return []

@@ -68,7 +68,7 @@ export function* findConfigurationWarnings(resources: MetallbConfigResources): I
   yield* findUnknownAnnotations("BGPPeer", resources.peers)
 }
 
-/** Finds annotations that have Troupe's prefix but are not defined. */
+/** Warns about annotations that have Troupe's prefix but that Troupe does not support on this kind. */
 function* findUnknownAnnotations(
   kind: ConfigurationKind,
   all: readonly ParsedCustomResource<unknown>[],

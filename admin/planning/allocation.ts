@@ -45,7 +45,7 @@ interface SimulationOptions {
 
 /** The maximum number of reconciles per Service in a simulated allocation, so that Services cannot requeue each other forever. */
 const maxReconcilesPerService = 50
-/** The simulation's time. It is far in the future, so simulated address releases sort after all real releases in the cluster. */
+/** The simulated time. It is far in the future, so an address freed in the simulation counts as the most recently freed. */
 const nowMs = Number.MAX_SAFE_INTEGER
 
 /**
@@ -64,7 +64,7 @@ export class AllocationSimulator {
     const { namespace, objects } = options
     const readConfigMap = (name: string) =>
       asStringMap(objects?.get(toKubernetesObjectKey({ kind: "ConfigMap", namespace, name }))?.["data"])
-    // After `troupe addresses import`, the ConfigMap of retained addresses may lack `retention`. Assume the default, 168h.
+    // This ConfigMap remembers each Service's addresses. `troupe addresses import` may leave `retention` unset, so assume 168h.
     const { assignments = "", retention = assignments === "" ? "0" : "168h" } = readConfigMap(
       retainedServiceIpsConfigMapName,
     )
@@ -113,8 +113,8 @@ export class AllocationSimulator {
   }
 
   /**
-   * Reconciles the queued Services until the queue is empty. Set `expectsPools` if more pools will be applied later. A Service
-   * then stays queued until a pool contains its retained address, unless the Service already has or requests an address.
+   * Reconciles the queued Services until the queue is empty. Set `expectsPools` if more pools will be applied later.
+   * A Service that could get its previous address back from such a pool then stays queued.
    */
   settle({ expectsPools = false } = {}): readonly SimulatedAllocationDecision[] {
     const results: SimulatedAllocationDecision[] = []

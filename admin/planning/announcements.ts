@@ -24,19 +24,19 @@ export interface ActiveSpeakerConfiguration extends Pick<ParsedClusterObjects, "
   /** Returns the other Services that share an IP address, and therefore a layer 2 election, with this Service. */
   readonly listSharers: (service: ParsedService) => readonly ServiceWithEndpoints[]
   /**
-   * The configuration with all BGPPeers and BGPAdvertisements, whichever nodes they select. If it is invalid, the previous one is
-   * used. Without a previous one, only the valid resources are used. Absent if there is no valid configuration at all.
+   * The cluster-wide configuration, with the BGPPeers and BGPAdvertisements of all nodes. If the resources are invalid, this is
+   * the previous configuration, or else their valid subset. Absent if neither exists.
    */
   readonly clusterWide?: ConfigurationSnapshot
-  /** The validation errors in the current MetalLB resources, from compiling them for the whole cluster. */
+  /** The validation errors in the current MetalLB resources. Node selectors do not limit which resources are checked. */
   readonly errors: readonly ValidationError[]
   /** The invalid objects that were left out of the compiled configuration, as `Kind name`. Absent if there are none. */
   readonly omitted?: readonly string[]
 }
 
 /**
- * Compiles the MetalLB resources into the configuration of each node. If the result is invalid for a node, that node keeps its
- * configuration from `before`. Without `before`, the invalid resources are left out.
+ * Compiles the MetalLB resources into one configuration per node. A node whose new configuration is invalid keeps its previous
+ * one, passed in `before`. If `before` is omitted, the invalid resources are left out instead.
  */
 export function compileSpeakerConfiguration(
   parsedObjects: ParsedClusterObjects,
@@ -109,7 +109,7 @@ function compileValidSubset(configuration: MetallbConfigResources, namespace: st
   }
 }
 
-/** The cluster state for predicting which nodes announce a Service. `speakers: "off"` assumes a speaker on every node. */
+/** The cluster state that is needed to predict which nodes announce a Service. */
 export interface AnnouncingNodePredictionInputs {
   readonly nodes: ReadonlyMap<string, ParsedNode>
   readonly speakers: ReadonlySet<string> | "off"
@@ -122,8 +122,8 @@ export interface AnnouncingNodePredictionInputs {
 export const emptyNodesAnnouncingService: NodesAnnouncingService = { bgp: [], verdicts: new Map() }
 
 /**
- * Predicts which nodes announce a Service, by computing each speaker's decision. Once the layer 2 winner is known, the remaining
- * speakers that did not win skip the layer 2 election. Set `electsOnEveryNode` to run the election for every speaker.
+ * Predicts which nodes announce a Service, by computing each speaker's decision. Once the layer 2 winner is known, the election
+ * is not repeated for the losing nodes. Set `electsOnEveryNode` to run the election for every node.
  */
 export function predictServiceAnnouncingNodes(
   service: ParsedService,
@@ -161,7 +161,7 @@ export function predictServiceAnnouncingNodes(
       if (selected.length > 0) bgp.push({ node, prefix, peers: selected })
     }
   }
-  // Recompute the elected node's announcement decision, because the loop above may have skipped the layer 2 election there.
+  // The loop above may have skipped the layer 2 election for the winning node, so compute that node's decision again.
   const own = leader === undefined ? undefined : snapshots.get(leader)
   if (leader !== undefined && own !== undefined) {
     const verdict = decideOn(leader, own, true)

@@ -2,7 +2,7 @@ import type { SpeakerStatus } from "../../actors/announcer/messages.ts"
 import type { ServiceAnnouncementVerdict } from "../../decisions/announcement/service.ts"
 import type { ServiceKey } from "../../config/objects.ts"
 
-/** The state that running speakers report. It takes precedence over predictions from the API objects. */
+/** The live state, as reported by the speakers. It takes precedence over predictions from the API objects. */
 export interface StateReportedBySpeakers {
   /**
    * Returns whether a node's speaker announces a Service, and why. Returns undefined if the speaker was not queried or does not

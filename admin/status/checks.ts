@@ -22,7 +22,7 @@ export function checkSpeakerHealth(
       ({ node, synced }): DiagnosticCheckOutcome =>
         synced
           ? { result: "passed", message: `the speaker on ${node} is running` }
-          : { result: "unknown", message: `the speaker on ${node} has not completed its initial sync` },
+          : { result: "unknown", message: `the speaker on ${node} has not synced with the API server yet` },
     ),
     ...[...silent].map((message): DiagnosticCheckOutcome => ({ result: "unknown", message })),
   ]

@@ -30,7 +30,7 @@ function describe({ state, to, isOnlyCandidate }: NodeDrainProgressForService): 
     case "moved":
       return to === undefined ? "other nodes announce it" : `moved to ${to}`
     case "retained":
-      return "still announced: the next speaker ignores drains"
+      return "still announced: the standby node ignores drains"
     case "unannounced":
       return "not announced"
   }

@@ -88,16 +88,16 @@ export function describeSpeakerStatus(status: SpeakerStatus): string {
 
 function describeHeartbeats(interfaces: Readonly<Record<string, Layer2HeartbeatStatus>>): string[][] {
   const rows = Object.entries(interfaces).map(([name, { responsive, unresponsive }]) => {
-    if (responsive.length === 0) return ["heartbeats", `${name}: no speaker acks heartbeats; failover is slower`]
+    if (responsive.length === 0) return ["heartbeats", `${name}: no other speaker answers; failover is slower`]
     const missing = unresponsive.length === 0 ? "" : `; no answer from ${unresponsive.join(", ")}`
     return ["heartbeats", `${name}: monitors ${responsive.join(", ")}${missing}`]
   })
-  return rows.length > 0 ? rows : [["heartbeats", "no other speaker is monitored by heartbeats"]]
+  return rows.length > 0 ? rows : [["heartbeats", "this speaker monitors no other speaker"]]
 }
 
 function describePolicies({ state, reason, claims }: Layer2ElectionPoliciesStatus): string {
   if (state === "off") return `policies are off: ${reason}`
-  return `election policies are on; ${claims} IPs are pinned to this node`
+  return `policies are on; "sticky" keeps ${claims} IPs on this node`
 }
 
 function describeWitness({ displayUrl, up, claims, conflicts, yielded }: SplitBrainDetectionStatus): string {

@@ -93,8 +93,8 @@ interface FieldValueWithSchema {
 }
 
 /**
- * Returns the children of a value that a field manager can own separately, keyed by `FieldPathSet` path element, such as
- * `f:name`. Scalars and atomic values have none.
+ * Returns the fields or list items of `value` that can have their own field manager. Each key is a `managedFields` path element,
+ * such as `f:name`. The result is empty for scalars and atomic values.
  */
 function listChildFields(schema: OpenApiSchema | undefined, value: unknown): Map<string, FieldValueWithSchema> {
   const parts = new Map<string, FieldValueWithSchema>()

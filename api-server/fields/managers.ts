@@ -27,7 +27,7 @@ export interface ManagedFieldsWriteContext {
   /** The timestamp for the `managedFields` entry, in RFC 3339 format and whole seconds. */
   readonly time: string
   readonly schema: OpenApiSchema | undefined
-  /** The top-level fields that the write ignores and so does not own, such as `status` in a write to the main resource. */
+  /** The top-level fields that this request cannot change, such as `status`. The manager does not become their owner. */
   readonly ignored: readonly string[]
 }
 

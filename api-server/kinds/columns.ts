@@ -2,7 +2,7 @@ import { formatAge } from "../duration.ts"
 import { formatJsonValue, getValueAt, isObject, type KubeObject, getArrayAt, getStringAt } from "../object.ts"
 import type { TableColumn } from "./kind.ts"
 
-// The columns of `kubectl get` for each kind, as kube-apiserver fills them.
+// This file defines the columns that `kubectl get` shows for each kind. They match those of kube-apiserver.
 
 export type TableCellRenderer = TableColumn["cell"]
 export const defineColumn = (name: string, cell: TableCellRenderer, type = "string", priority = 0): TableColumn => ({

@@ -32,7 +32,7 @@ const hasSelector = (service: KubeObject): boolean => {
   return isObject(selector) && Object.keys(selector).length > 0
 }
 
-/** Returns the defaults, validation and allocation for Services. Cluster IPs and node ports come from `allocator`. */
+/** Creates the REST strategy for Services. Cluster IPs and node ports come from `allocator`. */
 export function createServiceRestStrategy(allocator: ClusterIpAndNodePortAllocator): ApiServerRestStrategy {
   return {
     applyDefaults,
@@ -235,7 +235,7 @@ function assignFamilies(
   return []
 }
 
-/** Sets the IP families of a headless Service without a selector, which can be dual-stack in any cluster. */
+/** Sets the IP families of a headless Service that has no selector. Such a Service can be dual-stack in any cluster. */
 function assignHeadlessFamilies(spec: JsonObject, wanted: string[], primary: string): readonly ApiErrorStatusCause[] {
   spec["ipFamilyPolicy"] ??= "RequireDualStack"
   if (wanted.length === 0) wanted.push(primary)

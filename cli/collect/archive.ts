@@ -38,7 +38,7 @@ export function startSupportArchive(
     const entry = { name: `${directory}/${name}`, size: body.length, mtime: new Date(nowMs), mode: 0o600 }
     const stream = pack.entry(entry)
     stream.end(body)
-    // After a write error, the tar entry's stream never closes. The output pipeline `written` then rejects and ends the wait.
+    // After a write error, `stream` never closes. Also wait on `written`, which rejects in that case.
     await Promise.race([once(stream, "close"), written])
     files++
     bytes += body.length

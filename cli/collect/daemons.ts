@@ -152,7 +152,7 @@ export const createPodProxyDebugClient = (
     try {
       return { status: 200, body: (await readStreamTail(opened.value, bodyLimitBytes)).text }
     } catch {
-      return { failure: "the daemon's response ended unexpectedly" }
+      return { failure: "the Pod's HTTP response was cut off" }
     }
   },
 })
@@ -162,7 +162,7 @@ function request(options: http.RequestOptions): Promise<DebugResult> {
     const fail = (error: Error) => resolve({ failure: error.message })
     const pending = http.get(
       omitUndefined({
-        // An HTTP agent would open its own connection instead of using the forwarded one.
+        // Leave `agent` unset if the caller supplies a connection, such as a port-forward. An agent would open its own.
         agent: options.createConnection === undefined ? false : undefined,
         ...options,
         headers: { connection: "close" },

@@ -52,7 +52,7 @@ function redactApplied(text: string, onSecret: RedactedSecretCallback): string {
     const applied: unknown = JSON.parse(text)
     if (isObject(applied)) return `${JSON.stringify(redactSecretsInObject(applied, onSecret))}\n`
   } catch {
-    // The annotation is not valid JSON, so it is replaced completely.
+    // Secrets cannot be located in invalid JSON, so return the placeholder instead of the whole annotation.
   }
   return redactedPlaceholder
 }
@@ -137,7 +137,7 @@ function redactArguments(values: readonly unknown[], onSecret: RedactedSecretCal
 
 const pem = /-----BEGIN ([A-Z ]*PRIVATE KEY)-----[\s\S]*?(?:-----END \1-----|$)/g
 const bearer = /\b((?:bearer|basic)\s+)([A-Za-z0-9._~+/=-]{8,})/gi
-/** Matches `password: x`, `"token":"x"` and `secret=x`, also if escaped in JSON or followed by a YAML block scalar. */
+/** Matches `password: x`, `"token":"x"` and `secret=x`. The quotes may be JSON-escaped, and `x` may be a YAML block scalar. */
 const assigned =
   /((?:password|passwd|passphrase|secret|secret[-_]?key|token|api[-_]?key|private[-_]?key|credentials?)\\?["']?[ \t]*[:=][ \t]*)([|>][+-]?[ \t]*\n(?:[ \t].*(?:\n|$))+|\\?"(?:[^"\\]|\\(?!").)*\\?"|'[^'\n]*'|[^\s"',;{}[\]]+)/gi
 /** Matches FRR's syntax: `neighbor 192.0.2.1 password x`, `key-string x`. */

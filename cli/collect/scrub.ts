@@ -1,8 +1,8 @@
-/** `troupe collect` searches its files for a secret only if the secret has `minLength` to `maxLength` characters. */
+/** `SecretScrubber` ignores secrets that are shorter than `minLength` or longer than `maxLength` characters. */
 const minLength = 6
 const maxLength = 8 * 1024
 const lineOfKey = 24
-/** Limits on the length and number of suspected secrets to redact. Any user can put suspected secrets in an annotation. */
+/** Limits for strings that only look like secrets. Any user can create such strings, so their size and number are capped. */
 const maxUncertainLength = 512
 const maxPerPrefix = 16
 
@@ -77,7 +77,7 @@ export class SecretScrubber {
 const hashAt = (text: string, at: number): number =>
   ((text.charCodeAt(at) * 31 + text.charCodeAt(at + 1)) * 31 + text.charCodeAt(at + 2)) & 0xffff
 
-/** Returns the forms that a secret can take inside longer base64 text. The form depends on the secret's byte offset modulo 3. */
+/** Returns the base64 strings that reveal a secret inside a larger encoded value. Covers all three byte alignments. */
 function listBase64Forms(bytes: Buffer): readonly string[] {
   return [0, 1, 2].flatMap((offset) => {
     const encoded = Buffer.concat([Buffer.alloc(offset), bytes])

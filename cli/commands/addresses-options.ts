@@ -21,7 +21,7 @@ Exit code: 0 exported; 1 the cluster could not be read.`)
     ),
     "refuse",
   )
-    .requiredOption("-f, --filename <path>", "output of troupe addresses export, or - for standard input")
+    .requiredOption("-f, --filename <path>", "File written by `troupe addresses export`, or - for standard input")
     .notes(`
 Run it before you create the Services or the pools. A Service that already has an address keeps it.
 

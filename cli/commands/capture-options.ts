@@ -6,7 +6,10 @@ import { addClusterAndNamespaceOptions, addServiceFilterOptions, daemonSelection
 export function addCaptureCommand(program: CliCommand, exit: (code: number) => void): void {
   addServiceFilterOptions(addClusterAndNamespaceOptions(program.command("capture <target...>")))
     .description("Capture an address's ARP, NDP, BGP and BFD packets")
-    .option("-w, --write <file>", "Output file, or - (default: standard output, unless it is a terminal)")
+    .option(
+      "-w, --write <file>",
+      "Output file, or - for standard output. Required unless the output is piped or redirected",
+    )
     .option("--nodes <names>", "Capture only on these nodes (comma-separated)")
     .option("--seconds <number>", "Stop after this time (default: at Ctrl-C)")
     .option("--packets <number>", "Stop after this many packets", "100000")

@@ -76,12 +76,12 @@ async function listLeftovers(
   const holder = held.find(isHeld)
   if (holder !== undefined)
     throw new UserError(
-      `Troupe's controller ${asString(getObjectAt(holder, "spec")["holderIdentity"])} is still running. Go back to MetalLB or uninstall Troupe first.`,
+      `Troupe's controller ${asString(getObjectAt(holder, "spec")["holderIdentity"])} is still running. Before you clean up, uninstall Troupe or go back to MetalLB (see docs/from-metallb.md).`,
     )
   const speakers = detectLoadBalancerInstallation(await listAll(daemonSetCollection))
   if (speakers?.isTroupe === true)
     throw new UserError(
-      `Troupe's speakers are still running in ${speakers.namespace}. Go back to MetalLB or uninstall Troupe first.`,
+      `Troupe's speakers are still running in ${speakers.namespace}. Before you clean up, uninstall Troupe or go back to MetalLB (see docs/from-metallb.md).`,
     )
   return [
     ...(await listAll(serviceCollection)).flatMap(findLeftoverConditions),

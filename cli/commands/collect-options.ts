@@ -5,12 +5,15 @@ import { addKubectlCompatNamespaceFlags, addClusterAndNamespaceOptions } from ".
 export function addCollectSupportArchiveCommand(program: CliCommand, exit: (code: number) => void): void {
   addKubectlCompatNamespaceFlags(addClusterAndNamespaceOptions(program.command("collect")))
     .description("Create a support archive, without secrets")
-    .option("--out <file>", "Output file, or - (default: troupe-collect-<time>.tar.gz)")
+    .option("--out <file>", "Output file, or - for standard output (default: troupe-collect-<time>.tar.gz)")
     .option("--since <duration>", "Collect only logs newer than this duration, such as 90m (default: all)")
-    .option("--max-log-size <MiB>", "Size limit of each log. The newest part is kept", "10")
+    .option("--max-log-size <MiB>", "Size limit of each log file in the archive. The newest part is kept", "10")
     .option("--max-size <MiB>", "Size limit of the uncompressed archive", "500")
     .option("--socket <path...>", "Also collect from the daemons at these debug sockets")
-    .option("--local", "Also collect this host's network state, and query its Troupe daemon")
+    .option(
+      "--local",
+      "Also collect the network state of the machine that runs this command, and query the Troupe process on it",
+    )
     .notes(`
 The archive contains the metallb.io resources, Services, EndpointSlices, Nodes and Namespaces; the Pods, workloads, ConfigMaps,
 Leases and Events of Troupe's namespace; the daemons' current and previous logs, metrics, actor trees and status; and an

@@ -4,8 +4,8 @@ import { parseResourceArgument } from "../../admin/connect/target.ts"
 import { UserError } from "../../common/user-error.ts"
 
 /**
- * Resolves the arguments of `troupe diagnose` to Services. Sets `name` for a single Service, or `only` for several. If neither is
- * set, all Services are diagnosed.
+ * Resolves the arguments of `troupe diagnose` to Services. Returns `{ name }` for one named Service, `{ only }` for a set of
+ * Services, or `{}` for all Services.
  * @throws {UserError} if the name or the selector matches no Service.
  */
 export async function resolveServicesToDiagnose(

@@ -6,7 +6,7 @@ import { addKubectlCompatNamespaceFlags, addDaemonSelectionOptions, createOutput
 const codes =
   "Exit code: 0 the change took effect or, without --wait, has started; 2 --wait timed out; 1 the change was refused, or the speaker did not respond."
 
-/** Returns the node name from the command's arguments. The word `node` alone is taken as the name, not as a resource type. */
+/** Returns the node name from `NAME`, `node NAME` or `node/NAME`. `troupe drain node` drains a node that is named "node". */
 const parseNodeName = (words: readonly string[]): string | undefined =>
   parseResourceArgument(words, ["node"]).name ?? words[0]
 
@@ -14,7 +14,7 @@ const parseNodeName = (words: readonly string[]): string | undefined =>
 export function addDrainCommands(program: CliCommand, exit: (code: number) => void): void {
   const addCommonOptions = (command: CliCommand): CliCommand =>
     addKubectlCompatNamespaceFlags(addDaemonSelectionOptions(command))
-      .option("--wait", "Wait until the change has taken effect")
+      .option("--wait", "Wait until the drain or undrain is complete")
       .option("--timeout <duration>", "Time limit for --wait", "30s")
       .addOption(createOutputOption())
   addCommonOptions(program.command("drain [node...]"))

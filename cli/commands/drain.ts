@@ -50,7 +50,7 @@ export async function runDrainCommand(nodeName: string | undefined, options: Dra
       await setTimeout(pollMs)
       status = await sendNodeDrainOperation(speaker.at, "status", false)
     }
-    // Hide the Services and routes right after an undrain, because the speaker has not yet re-evaluated what to announce.
+    // After `troupe undrain`, omit the Services and routes from the output. The speaker may not have updated them yet.
     const shown = action === "undo" ? { ...status, services: [], routes: {} } : status
     if (isStructuredOutput(options.output)) printJsonOrYaml(options.output, shown)
     else print(describeDrainStatus(shown))
@@ -84,8 +84,8 @@ function selectOnlySpeaker(daemons: readonly ControllerOrSpeakerProcess[]): Cont
 }
 
 /**
- * Drains or undrains a speaker, or reads its drain status. Uses the speaker's debug socket if there is one. In a cluster,
- * changes the Node's drain taint instead.
+ * Drains or undrains a speaker, or reads its drain status. If the speaker is reached by its debug socket, the change is sent
+ * there. If it is reached through the Kubernetes API, the Node's drain taint is added or removed.
  */
 async function applyAction(
   { name, at }: ControllerOrSpeakerProcess,

@@ -101,7 +101,7 @@ function isServed({ allocation, announcements }: ServiceIpAndAnnouncementExplana
   return allocation.state !== "assigned" || isAnnounced
 }
 
-/** Fetches one Service's status from the speakers at the --socket paths and from those of the selected lab. */
+/** Fetches one Service's status from the speakers given by --socket and, for a local `troupe lab` cluster, from its speakers. */
 async function querySpeakers(options: ExplainCommandOptions, service: string): Promise<readonly Answer[]> {
   const { socket = [], state } = options
   const named = socket.map((path): ControllerOrSpeakerProcess => ({ name: path, at: path }))

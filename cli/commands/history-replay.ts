@@ -39,7 +39,7 @@ export async function runReplayEventHistoryCommand(files: readonly string[], opt
     print(`${same} of ${same + differences.length} decisions were reproduced`)
     if (unknown > 0)
       print(
-        `${unknown} past address assignments or announcements cannot be recomputed because the event history lacks the cluster state of that time`,
+        `${unknown} more decisions were not checked, because the event history lacks the cluster state of that time`,
       )
   }
   for (const error of silent) printError(`troupe: ${error}`)
@@ -64,7 +64,7 @@ function replayRecording({ name, entries }: SavedEventHistory): EventHistoryRepl
     // Replaying failed, so the history file was either written by an incompatible Troupe version or edited.
     const { version } = entries.findLast((entry) => entry.type === "started") ?? { version: "unknown" }
     throw new UserError(
-      `Cannot recompute the address assignments and announcements in the event history of ${name} (written by Troupe version ${version}): ${describeSystemError(thrown)}`,
+      `Cannot replay the event history of ${name} (written by Troupe version ${version}): ${describeSystemError(thrown)}`,
     )
   }
 }

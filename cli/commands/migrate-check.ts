@@ -86,7 +86,7 @@ export function describeMigrationCheck({ installed, findings, ready, next }: Mig
       formatMigrationFindingSection(titles[impact], byImpact[impact] ?? []),
     ),
     "",
-    ready ? "Nothing was changed. Next step:" : "Nothing was changed. After you have resolved the findings above:",
+    ready ? "Nothing was changed. Next step:" : "Nothing was changed. Resolve the findings above before this step:",
     next.replace(/^/gm, "  "),
   ].join("\n")
 }

@@ -36,7 +36,7 @@ export interface PlanConfigChangeOptions extends ClusterOrFilesOptions {
 
 /**
  * Runs `troupe plan` and returns the exit code.
- * @throws {UserError} if the files are unreadable, empty or not rendered, or the cluster cannot be read.
+ * @throws {UserError} if the files are unreadable, empty or unrendered templates, or if the cluster cannot be read.
  */
 export async function runPlanConfigChangeCommand(options: PlanConfigChangeOptions): Promise<number> {
   const { output } = options
@@ -158,7 +158,7 @@ function describeChange({ service, addresses, pool, announcements, notes }: Pred
   ]
 }
 
-/** Formats which node announces a Service by layer 2 before and after. Returns no line if node and addresses stay the same. */
+/** Formats a Service's old and new layer 2 announcing node. Returns no line if neither the node nor the addresses change. */
 function describeLayer2Change(
   { before, after }: PredictedServiceChange["announcements"]["layer2"],
   hasMoved: boolean,

@@ -51,7 +51,7 @@ Exit code: 0 valid, possibly with warnings; 2 invalid; 1 the input is unreadable
     .addOption(createInstallNamespaceOption())
     .addOption(createStateOption())
     .addOption(createLoadBalancerClassOption())
-    .option("--exit-code", "Also exit with code 2 if the manifests would change a Service")
+    .option("--exit-code", "Exit with code 2 if the output lists a change to any Service")
     .addOption(createOutputOption())
     .notes(`${clusterSelectionHelpText}
 

@@ -14,7 +14,7 @@ export function parseSinceOptionToUnixMs(text: string, nowMs: number): number {
  */
 export function parseTimeMs(option: string, text: string): number {
   const isWellFormed = /^\d{4}-\d\d-\d\d([ T]\d\d:\d\d(:\d\d(\.\d{1,3})?)?(Z|[+-]\d\d:\d\d)?)?$/.test(text)
-  // `Date.parse` reads a date without a time as UTC, so add a time.
+  // `Date.parse` reads a bare date as UTC. Append `T00:00` to get midnight in local time.
   const ms = isWellFormed ? Date.parse(text.length === 10 ? `${text}T00:00` : text.replace(" ", "T")) : Number.NaN
   if (Number.isNaN(ms)) throw new UserError(`${option} ${text}: expected a time such as "2026-12-17 03:12"`)
   return ms

@@ -156,7 +156,7 @@ function listBehaviorChanges(
       impact: "different",
       kind: "IPAddressPool",
       names: selectNames(pools, ({ spec }) => spec.serviceAllocation !== undefined && spec.autoAssign !== false),
-      text: "Troupe retains a released address for its previous Service. If only retained addresses are left in this pool, a new Service gets a free address from another eligible pool. See docs/backup.md.",
+      text: "Troupe reserves a released address for the Service that last used it. If this pool has only such addresses left, a new Service gets a free address from another eligible pool. See docs/backup.md.",
     },
     {
       isApplicable: !wasFrr && bgpAdvertisements.some(({ spec }) => !spec.localPref),

@@ -37,8 +37,8 @@ export interface MigrationCheckResult {
 }
 
 /**
- * Predicts what changes if Troupe `version` replaces the installed MetalLB. `unreadable` has an error message for each resource
- * kind that may be absent and could not be listed, such as PrometheusRule. Performs no I/O.
+ * Predicts what changes if Troupe `version` replaces the installed MetalLB. Performs no I/O.
+ * `unreadable` holds the errors from listing optional resources, such as PrometheusRules.
  */
 export function checkMigrationFromMetallb(
   objects: readonly JsonObject[],
@@ -263,8 +263,8 @@ function describeNextStep(
       `Replace MetalLB's chart in charts/ with ${chart}.`,
       `Upgrade the Helm release ${release.name} with your edited chart ${release.chart}.`,
     ].join("\n")
-  // Advise users of MetalLB's chart to use Troupe's chart. The plain manifests name their objects differently, and would install
-  // a second load balancer.
+  // Users of MetalLB's chart need Troupe's chart. Troupe's plain YAML manifests use other object names than the charts, so
+  // applying them would install a second load balancer.
   if (by === "chart" || typeof by === "object")
     return `Make your deployment tool use ${chart} instead of MetalLB's chart.\nKeep the release name. For a subchart, use the alias metallb.`
   return by === "operator"

@@ -6,7 +6,7 @@ import type { HelmRelease } from "./release.ts"
 
 const roles = /(:controller|:speaker|-controller|-pod-lister|-prometheus|-metrics-reader)$/
 
-/** Name patterns, by kind, of the objects in both MetalLB's and Troupe's chart. Helm updates them instead of deleting them. */
+/** Matches the names of the objects that Troupe's chart also contains. A Helm upgrade from MetalLB does not delete these. */
 const replacedNames: Readonly<Record<string, RegExp>> = {
   ClusterRole: roles,
   ClusterRoleBinding: roles,

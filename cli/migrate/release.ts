@@ -22,7 +22,7 @@ export interface HelmRelease {
    * defaults, because Helm does not record which subchart values the user set.
    */
   readonly values: JsonObject
-  /** Objects that MetalLB's chart rendered. `template` is relative to that chart. */
+  /** The objects that MetalLB's chart rendered. `template` is the path of the template file within that chart. */
   readonly objects: readonly { readonly template: string; readonly object: JsonObject }[]
   /** Objects of the parent chart and of its other subcharts. */
   readonly parentObjects: readonly JsonObject[]
@@ -31,7 +31,7 @@ export interface HelmRelease {
 /** The maximum decompressed size of a Helm release. The Secret that stores the compressed release holds at most 1 MiB. */
 const maxBytes = 64 * 1024 * 1024
 
-/** Reads the newest deployed revision from Helm's Secrets. Returns undefined if it is missing or has no speaker. */
+/** Reads the newest deployed revision of a Helm release. Returns undefined if there is none, or if it deploys no speaker. */
 export function findHelmRelease(secrets: readonly JsonObject[], name: string): HelmRelease | undefined {
   const [newest] = secrets
     .filter(({ type }) => type === "helm.sh/release.v1")
@@ -74,8 +74,8 @@ function decodeRecord(data: string): JsonObject {
 }
 
 /**
- * Clears the Helm values whose defaults differ between MetalLB's chart and Troupe's. Helm does not record whether the user set a
- * subchart's value, so this assumes that the user did not. At worst, that causes a needless migration warning.
+ * Unsets the subchart values that are probably just MetalLB's defaults, where Troupe's defaults differ. Helm does not record
+ * whether the user set these values. At worst, a wrong guess causes a needless migration warning.
  */
 function withoutChangedDefaults(values: JsonObject): JsonObject {
   const { metricsPort } = getObjectAt(values, "prometheus")

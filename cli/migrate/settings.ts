@@ -76,8 +76,8 @@ export interface HelmChartRenderInput {
 }
 
 /**
- * Predicts the flags and environment variables that Troupe's chart gives a daemon when rendered with MetalLB's Helm values.
- * Without `chart`, returns those of the plain manifests. A test compares the result with Helm's output.
+ * Predicts a daemon's flags and environment variables after the migration. `chart` holds MetalLB's Helm values, which Troupe's
+ * chart will get. Omit `chart` for Troupe's plain YAML manifests. A test compares the result with Helm's output.
  */
 export function predictDaemonSettingsAfterMigration(
   component: MetallbComponent,

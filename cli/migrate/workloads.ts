@@ -54,7 +54,7 @@ export function readWorkloadsToMigrate(
     const workload = { component, live, applied, before }
     if (by === "operator") return { ...workload, after: before }
     if (by !== "manifests" && release === undefined) return { ...workload, after: undefined }
-    // Find the `env` entries that were added by hand. The upgrade to Troupe keeps them, but replaces all of the `args`.
+    // Find the `env` entries that were added by hand. They survive the upgrade to Troupe, unlike `args` that were added by hand.
     const readVariables = (object: JsonObject) =>
       readDaemonSettings(component, { env: findDaemonContainer(object, component)?.["env"] })
     const addedManually = [...readVariables(live)].filter(([name]) => !readVariables(applied).has(name))
@@ -108,7 +108,7 @@ export function* checkDaemonSettingChanges(
       yield createMigrationFinding(
         "first",
         subject,
-        `${change} Copy the current setting into Troupe's manifests before you apply them.`,
+        `${change} Copy this ${isFlag ? "flag" : "variable"} from MetalLB's manifests into Troupe's before you apply them.`,
       )
     else if (!isFlag)
       yield createMigrationFinding("first", subject, `${change} Set this environment variable again after the upgrade.`)

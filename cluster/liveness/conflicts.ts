@@ -6,7 +6,7 @@ import type { ArpNdpAddressClaim, SpeakerLivenessMonitorContext } from "./state.
 
 /** An address conflict: another host has recently claimed one of this node's addresses in an ARP or NDP packet. */
 interface Dispute {
-  /** The conflicting ARP or NDP packet to handle at `dueMs`. If this is undefined at `dueMs`, the conflict ends. */
+  /** The conflicting ARP or NDP packet that is waiting to be handled. If none is waiting at `dueMs`, the conflict is over. */
   claim: ArpNdpAddressClaim | undefined
   dueMs: number
   defendedMs: number
@@ -37,7 +37,7 @@ export class AddressConflictHandler {
   readonly #detector: HeartbeatFailureDetector
   readonly #ownership: Layer2AddressOwnershipTracker
   readonly #disputes = new Map<Ip, Dispute>()
-  /** The ARP or NDP lookups that find the MAC of a gossip member whose NodeMeta lists none, by the member's IP address. */
+  /** ARP or NDP lookups for the gossip members that do not publish their MACs. The key is the member's IP address. */
   readonly #lookups = new Map<Ip, { readonly name: string; readonly sentMs: number; mac?: string }>()
   /** A cache of member names by MAC, built on demand. */
   #names: Map<string, string> | undefined
@@ -77,8 +77,8 @@ export class AddressConflictHandler {
     const dispute = this.#disputes.get(ip) ?? createDispute()
     if (dispute.claim !== undefined) return
     const nowMs = this.#context.host.nowMs()
-    // A competing speaker that does not answer heartbeats will not give up the address, so do not wait for it to do so. Wait
-    // only 10 ms, so that the two frames of a gratuitous ARP (request and reply) cause a single reaction.
+    // Skip the grace period for an unresponsive speaker, because it will not give up the address. The remaining 10 ms let both
+    // frames of a gratuitous ARP (request and reply) arrive, so that this node reacts only once.
     const isUnresponsive = name !== undefined && this.#detector.peers.get(name)?.cause !== undefined
     const isUrgent = isUnresponsive && (this.#ownership.getState(ip) === "taken" || !this.#isAhead(name, ip))
     const delayMs = name === undefined || isUrgent ? 10 : graceMs
@@ -117,15 +117,15 @@ export class AddressConflictHandler {
   #onAnnouncement(ip: Ip, name: string): void {
     const peer = this.#detector.peers.get(name)
     const isReplaced = peer?.failure !== undefined && this.#isAhead(name, ip) && this.#ownership.isTakenOver(ip)
-    // A speaker that was declared down still sends gratuitous ARP or NDP, so the network probably filters its heartbeats.
-    // However, if its heartbeats do arrive, the speaker can send but not receive, and it still counts as down.
+    // The peer was declared down but has just sent gratuitous ARP or NDP. If no heartbeats arrive from it, the network probably
+    // filters them. A peer whose heartbeats do arrive can send but not receive, so it still counts as down.
     if (
       isReplaced &&
       !peer.isFiltered &&
       this.#context.host.nowMs() - peer.lastSeenMs > toleratedSpeakerProcessStallMs
     ) {
       peer.isFiltered = true
-      // Use TCP probes instead of heartbeats to notice if the peer fails again, because its speaker may only be restarting.
+      // This node now ignores the peer's missing heartbeats, so use TCP probes to notice another failure.
       this.#detector.forwarding.track(peer)
       this.#ownership.evaluateAll()
     }
@@ -155,7 +155,7 @@ export class AddressConflictHandler {
     // If two nodes announce the same address and exchange no heartbeats, only the one that ranks higher in the election defends
     // the address with gratuitous ARP or NDP. Clients then settle on that node.
     const isOutranked = this.#isAhead(by, ip) && this.#detector.peers.get(by)?.mac === undefined
-    // A higher-ranked speaker that left gossip and now announces has restarted. A defense would move the clients twice more.
+    // A higher-ranked speaker that announces after leaving gossip has restarted. Let it keep the clients, to avoid flapping.
     const hasRestarted = this.#isAhead(by, ip) && members.get(by)?.state === "left"
     const defended = !isOutranked && !hasRestarted && dispute.defences++ < maxDefences
     counts.contests++
@@ -167,8 +167,8 @@ export class AddressConflictHandler {
     dispute.reportedMs = nowMs
     host.report({ kind: "contested", ip, by, mac, defended })
     if ((members.get(by)?.state ?? "dead") !== "dead") return
-    // Another node announces the address although gossip considers it dead. Report a split brain, unless that node ranks higher
-    // in the election and exchanges heartbeats with this node. In that case, its speaker may just have restarted.
+    // Gossip considers the announcing node dead, which suggests a split brain. The exception is a higher-ranked node that has
+    // sent heartbeats on this segment: its speaker may just have restarted.
     if (this.#isAhead(by, ip) && !isOutranked) return
     counts.splits++
     host.report({ kind: "split-brain", ip, node: by, mac })

@@ -27,7 +27,7 @@ export interface HeartbeatFailureDetectorListener {
   dependsOn(name: string): boolean
   /** Returns true if this node would take over at least one address if the peer failed. */
   isNextAfter(name: string): boolean
-  /** Returns the speakers to query in the next heartbeat pings. A query asks if the speaker answers ARP or NDP for an address. */
+  /** Returns the speakers that this node needs to ask, by heartbeat ping, whether they answer ARP or NDP for an address. */
   listQueriedPeers(): Iterable<string>
   buildPingPayload(name: string): SpeakerHeartbeatMessage["addresses"]
   buildAckPayload(ping: SpeakerHeartbeatMessage): Pick<SpeakerHeartbeatMessage, "addresses" | "sample">
@@ -60,7 +60,7 @@ const portProbeIntervalMs = 10_000
 export class HeartbeatFailureDetector {
   readonly peers = new Map<string, RemoteSpeakerLivenessState>()
   readonly forwarding: LiveNodesWithFailedSpeaker
-  /** This node ignores heartbeat pings until this time. That forces other nodes to take over after a hand-over has timed out. */
+  /** Until this time, this node ignores heartbeat pings, so that other nodes declare it down and take over its addresses. */
   mutedUntilMs = 0
   readonly #context: SpeakerLivenessMonitorContext
   readonly #listener: HeartbeatFailureDetectorListener
@@ -76,7 +76,7 @@ export class HeartbeatFailureDetector {
   #subjects: readonly RemoteSpeakerLivenessState[] = []
   /** The speakers that monitor this node with heartbeat pings. */
   #monitors: readonly RemoteSpeakerLivenessState[] = []
-  /** True if no speaker was answering heartbeats when this thread stalled. The next ack means that this node has rejoined. */
+  /** True if no monitored speaker was answering when this process was paused. If so, the next ack triggers `onRejoin`. */
   #wasIsolatedBeforePause = false
   #nextRoundMs = Infinity
   #nextHelloMs = 0
@@ -103,7 +103,7 @@ export class HeartbeatFailureDetector {
     return dueMs
   }
 
-  /** A speaker that monitors this node with heartbeats: its predecessor in the ring of live speakers, sorted by name. */
+  /** The name of this node's predecessor in the ring of live speakers. The predecessor monitors this node with heartbeats. */
   get firstMonitor(): string | undefined {
     return this.#ring.at(-1)?.name
   }
@@ -129,8 +129,8 @@ export class HeartbeatFailureDetector {
     for (const peer of this.peers.values()) {
       const member = members.get(peer.name)
       const hasChanged = member?.state !== before.get(peer.name)?.state
-      // This node does not ping every speaker, so the heartbeat state of the others can become stale. Forget such a speaker when
-      // gossip stops listing it as alive. If it is still running, its next heartbeat broadcast adds it again.
+      // If this node does not ping a peer, that peer's state can become stale. Forget the peer when gossip stops listing it as
+      // alive. If the peer is still running, its next hello broadcast adds it again.
       const isUnwatched =
         member?.state !== "alive" && hasChanged && peer.failure === undefined && !this.#isRelevant(peer)
       if (!config.liveness || isUnwatched || (member === undefined && !peer.isResponsive)) {
@@ -138,8 +138,8 @@ export class HeartbeatFailureDetector {
         this.#suspects.delete(peer)
         this.#deferred.delete(peer)
       } else if (hasChanged) {
-        // The speaker's gossip state changed, perhaps because of a new firewall rule, so test its gossip port again. A refused
-        // connection counts as a crash of the speaker only if that port is known to be open.
+        // A new firewall rule may have caused the gossip state change. Test the peer's gossip port again, so that a firewall's
+        // refusal is not mistaken for a crash of the speaker.
         this.#retestPort(peer)
         if (peer.suspicion?.cause !== undefined) peer.suspicion.dueMs = this.#context.host.nowMs()
       }
@@ -150,8 +150,8 @@ export class HeartbeatFailureDetector {
   }
 
   /**
-   * Sends a heartbeat ping to another speaker, unless one was just sent. A `deferred` ping waits for the rate limit. While no
-   * live speaker is known on this layer 2 segment, only speakers that are already in `peers` are pinged.
+   * Sends a heartbeat ping to another speaker, unless one was just sent. With `deferred`, the ping waits until the rate limit has
+   * spare capacity. Unknown speakers are not pinged while this node has no live peer on the segment.
    */
   probe(name: string, when: "now" | "deferred" = "now"): void {
     const peer = this.#ring.length > 0 ? this.#getPeer(name) : this.peers.get(name)
@@ -205,7 +205,7 @@ export class HeartbeatFailureDetector {
     if (peer.cause !== undefined) this.probe(peer.name)
     else if (message.kind === "hello") peer.helloMs = peer.lastSeenMs
     else if (message.kind === "alert") this.#onAlert(peer, message.suspects)
-    // If none of the speakers that this node monitors answers, ping this heartbeat's sender. An ack proves that the link works.
+    // No monitored speaker answers, so this node's own link may be broken. Ping the sender, whose ack would rule that out.
     else if (!this.#subjects.some((subject) => subject.isResponsive)) this.probe(peer.name)
   }
 
@@ -214,8 +214,8 @@ export class HeartbeatFailureDetector {
     const { host, members } = this.#context
     const member = members.get(name)
     if (peer === undefined || member === undefined) return
-    // A reply to the TCP probe shows that the probed node's kernel is running, but the reply may have come over another network.
-    // Record that the kernel is alive only if the node's address is on this layer 2 segment, or if its speaker process is gone.
+    // The TCP reply shows that the peer's kernel is running. Ignore a reply that may have come over another network, because the
+    // peer may be cut off from this segment. After a speaker crash, any reply counts: the crash explains the missing heartbeats.
     const hasCrashed = result === "refused" || peer.failure?.cause === "process-dead"
     if (hasCrashed || host.isNeighbor(member.address)) peer.kernelSeenMs = host.nowMs()
     if (result === "accepts" && !peer.isPortOpen) {
@@ -234,7 +234,7 @@ export class HeartbeatFailureDetector {
     this.#nextRoundMs =
       nowMs + layer2HeartbeatIntervalMs - ((nowMs + this.#options.clockOffsetMs) % layer2HeartbeatIntervalMs)
     for (const peer of this.#subjects) this.#ping(peer)
-    // Answer each new hello broadcast from a speaker that monitors this node with a ping, so that it discovers this node.
+    // If a speaker that should monitor this node has broadcast a hello, ping that speaker so that it discovers this node.
     for (const peer of this.#monitors) if (peer.helloMs > peer.pingedMs) this.#defer(peer)
     const queried = [...this.#listener.listQueriedPeers()].flatMap((name) => this.peers.get(name) ?? [])
     for (const peer of queried.sort((a, b) => a.pingedMs - b.pingedMs).slice(0, numberOfPeersMonitoringEachNode))
@@ -316,8 +316,8 @@ export class HeartbeatFailureDetector {
     for (const { name } of ping.suspects) {
       const peer = this.#getPeer(name)
       if (peer === undefined) continue
-      // Another node asks whether this node can reach the peer. Ping the peer only if the question is repeated, because a single
-      // question may only mean that one of the peer's acks was late.
+      // The ping's sender suspects that `peer` is down. Ping `peer` only if the suspicion is reported repeatedly, because a
+      // single report may result from one late ack.
       const isRepeated = nowMs - peer.queriedMs < 2 * layer2HeartbeatIntervalMs
       peer.queriedMs = nowMs
       if (peer.failure !== undefined) suspects.push({ name, cause: peer.failure.cause, isConfirmed: true })
@@ -373,8 +373,8 @@ export class HeartbeatFailureDetector {
     const { suspicion } = peer
     if (suspicion === undefined || suspicion.confirmation !== undefined) return
     if (this.#subjects.includes(peer)) this.#ping(monitor)
-    // This node does not monitor the suspected speaker. Ask the alert's sender to confirm the failure only if this node would
-    // take over one of that speaker's addresses. If every node asked, the sender would be flooded with pings.
+    // This node does not monitor `peer`. Ask `monitor` to confirm the failure only if this node would take over an address from
+    // `peer`. If every node asked, `monitor` would be flooded with pings.
     else if (this.#listener.isNextAfter(peer.name)) {
       suspicion.monitors = [...(suspicion.monitors ?? []), monitor].slice(-numberOfPeersMonitoringEachNode)
       this.#probePort(peer)
@@ -390,7 +390,7 @@ export class HeartbeatFailureDetector {
     }
   }
 
-  /** Pings a suspected speaker again. Declares it down once it has been silent long enough and other evidence agrees. */
+  /** Pings a suspected speaker again. Declares it down if it stays silent and this node's own link is ruled out as the cause. */
   #investigate(peer: RemoteSpeakerLivenessState, suspicion: PeerNodeFailureEvidence, nowMs: number): void {
     if (suspicion.hasLinkTestFailed === true && this.#context.host.receivedMs() >= (suspicion.linkTestMs ?? 0)) {
       // This node's own link was down and is back, so restart the timeouts of the suspected speakers. Announce this node's
@@ -412,8 +412,8 @@ export class HeartbeatFailureDetector {
       if (isSubject) this.#send("alert", undefined, { suspects: [{ name: peer.name }] })
       this.#publishNodes()
     }
-    // If this node cannot probe the gossip port of the suspected speaker, it relies on a third node's failure report. The third
-    // node must already have declared the speaker down, because a mere suspicion can result from lost probes.
+    // If the peer's gossip port is not known to be open, TCP probes prove nothing, so rely on another node's report. That node
+    // must have declared the peer down. A mere suspicion is not enough, because it can result from lost packets.
     const isConfirmed = suspicion.confirmation?.isConfirmed === true
     const canAdopt = isConfirmed && !peer.isPortOpen && suspicion.pings > 1 && evidence.silentMs >= evidence.timeoutMs
     const cause = suspicion.cause ?? (canAdopt ? suspicion.confirmation?.cause : undefined)
@@ -438,7 +438,7 @@ export class HeartbeatFailureDetector {
     if (isRetry && (isSubject || monitor !== undefined)) this.#ping(peer)
     else if (isRetry || (!isSubject && nowMs - peer.pingedMs >= evidence.silentMs / 4)) this.#defer(peer)
     if (isRetry && monitor !== undefined && !isConfirmed) this.#ping(monitor)
-    // Keep probing a gossip port that accepts connections. A killed speaker's port can stay open until its memory is freed.
+    // Probe the gossip port again if it still accepts connections. The port of a killed process can take a while to close.
     if (suspicion.port !== "accepts" || cause !== undefined || nowMs < peer.nextPortProbeMs) return
     peer.nextPortProbeMs = nowMs + 2 * computeHeartbeatPingRetryIntervalMs(evidence.timeoutMs)
     this.#probePort(peer)
@@ -457,12 +457,12 @@ export class HeartbeatFailureDetector {
     const { cause, confirmation, linkTestMs } = suspicion
     if (confirmation !== undefined) return `${confirmation.by} cannot reach ${peer.name} either`
     const member = members.get(peer.name)
-    if (member?.state !== "alive") return `${peer.name} is not a live gossip member`
+    if (member?.state !== "alive") return `gossip does not list ${peer.name} as alive either`
     const isOnlyPeer = this.#ring.length === 1 && this.#ring[0] === peer && peer.ackedMs > -Infinity
     if (cause !== "process-dead" && !(isOnlyPeer && silentMs >= toleratedSpeakerProcessStallMs)) return undefined
     // Test this node's own link before declaring another speaker down. A node that receives no packets must not take over.
     if (linkTestMs !== undefined && host.receivedMs() >= linkTestMs)
-      return "this node still receives ARP or NDP packets, so its own network link is not the cause of the missed heartbeats"
+      return "this node still receives ARP or NDP packets, so its own network link works"
     if (
       linkTestMs === undefined ||
       host.nowMs() - linkTestMs >= Math.max(toleratedSpeakerProcessStallMs, timeoutMs, silentMs / 8)
@@ -489,8 +489,8 @@ export class HeartbeatFailureDetector {
   }
 
   /**
-   * Returns how long to wait for a heartbeat ack from `peer`. If this node does not monitor `peer`, the timeout of the last
-   * speaker in the list of monitored speakers is used as an estimate.
+   * Returns how long to wait for a heartbeat ack from `peer`. If this node does not monitor `peer`, the timeout of a monitored
+   * speaker serves as an estimate.
    */
   #getTimeoutMs(peer: RemoteSpeakerLivenessState): number {
     if (peer.ackedMs === -Infinity && peer.mac !== undefined && this.#subjects.includes(peer))

@@ -10,8 +10,8 @@ export class LiveNodesWithFailedSpeaker {
   /** When `tick` must send the next TCP probes to the nodes whose speaker has failed. */
   dueMs = Infinity
   /**
-   * The time of the last heartbeat ack from any other speaker. Without recent acks, this node's own link may be down, so
-   * unanswered TCP probes are not counted.
+   * The time of the last heartbeat ack from any speaker. Without recent acks, this node's own link may be down. An unanswered
+   * TCP probe then does not count as evidence that the probed node is down.
    */
   lastAckMs = -Infinity
   readonly #context: SpeakerLivenessMonitorContext
@@ -32,8 +32,8 @@ export class LiveNodesWithFailedSpeaker {
   }
 
   /**
-   * Starts TCP probes that check whether a node is still up after its speaker's heartbeats have stopped. Probing ends when the
-   * node stops answering, when gossip no longer lists the speaker as alive, or after `maxGratuitousArpNdpDelayOnTakeoverMs`.
+   * Starts TCP probes that check whether the node of a failed speaker is still up. The probes have a time limit. They end earlier
+   * if the node stops answering, or if gossip no longer lists the speaker as alive.
    */
   track(peer: RemoteSpeakerLivenessState): void {
     const nowMs = this.#context.host.nowMs()
@@ -49,7 +49,7 @@ export class LiveNodesWithFailedSpeaker {
     peer.isFiltered = false
   }
 
-  /** Checks by TCP whether the nodes of failed speakers are still up. Returns the nodes for which this call ended the checks. */
+  /** Sends the TCP probes that are due. Returns the peers that this call has stopped tracking. */
   tick(): readonly RemoteSpeakerLivenessState[] {
     const { host, members } = this.#context
     const nowMs = host.nowMs()

@@ -19,8 +19,8 @@ export class HeartbeatSendQueue {
   readonly #host: Pick<SpeakerLivenessMonitorEnvironment, "nowMs" | "send" | "countDrop">
   readonly #queues = { high: new Map<string, Queued>(), normal: new Map<string, Queued>() }
   /**
-   * The time at which the token bucket was empty. The current number of tokens is computed from it. The bucket starts empty, so
-   * that repeated restarts cannot exceed the rate limit.
+   * The state of the token bucket, stored as a time: the bucket holds one token for each `frameIntervalMs` since this time.
+   * The bucket starts empty, so that repeated restarts cannot exceed the rate limit.
    */
   #emptyMs: number
 
@@ -35,8 +35,8 @@ export class HeartbeatSendQueue {
   }
 
   /**
-   * The earliest time at which a low-priority ping may be sent. Such a ping must not delay regular heartbeats, so it waits until
-   * the token bucket of the heartbeat rate limit lacks at most one token.
+   * The earliest time at which a low-priority ping may be sent. Such a ping waits until the token bucket is almost full, so that
+   * it does not delay regular heartbeats.
    */
   get spareMs(): number {
     return this.#emptyMs + (maxHeartbeatFramesPerBurst - 1) * frameIntervalMs
@@ -46,8 +46,8 @@ export class HeartbeatSendQueue {
   send(message: SpeakerHeartbeatMessage, mac: string | undefined, priority: "high" | "normal"): void {
     if (this.dueMs === Infinity && this.#takeToken()) return this.#host.send([message], mac)
     const queue = this.#queues[priority]
-    // Queue only the newest heartbeat of each kind for a recipient. Compare `sentMs`, because an old ping may be replayed, and
-    // its ack must not replace a newer ack.
+    // Queue only the newest heartbeat of each kind for a recipient. Decide by `sentMs`, not by order of arrival. Otherwise, the
+    // ack for a replayed old ping could replace a newer ack.
     const key = `${message.kind} ${message.to || message.suspects[0]?.name} ${message.session}`
     const queued = queue.get(key)
     if (queued === undefined && queue.size >= maxQueued) this.#host.countDrop("heartbeat-queue-full")

@@ -16,7 +16,7 @@ import {
 } from "./settings.ts"
 import type { AddressesTakenOverOrGivenUp, SpeakerLivenessMonitorContext, OwnElectionRankForAddress } from "./state.ts"
 
-/** The state of an address that this node answers for or has given up. An address for which it is only a standby has no entry. */
+/** This node's state for one address. There is no entry while this node only waits to take over if another node fails. */
 type Entry =
   | Active
   /** This node leaves the address to the node `holder` for as long as heartbeats confirm that `holder` answers for it. */
@@ -30,8 +30,8 @@ interface Active {
    * The reason why this node answers for the address:
    * - `own`: this node is elected.
    * - `taken`: this node has taken the address over from a failed node.
-   * - `covering`: the previous node still forwards traffic, although its speaker has failed. This node answers ARP and NDP
-   *   requests but sends no gratuitous announcements, so existing clients keep using the previous node.
+   * - `covering`: another node's speaker has failed, but that node still forwards traffic. This node answers ARP and NDP
+   *   requests in place of the failed speaker, but sends no gratuitous announcements, which would break existing connections.
    */
   readonly state: "own" | "taken" | "covering"
   announcedMs: number
@@ -65,7 +65,7 @@ const isActive = (entry: Entry | undefined): entry is Active => entry?.state ===
  */
 export class Layer2AddressOwnershipTracker {
   readonly table = new Map<Ip, OwnElectionRankForAddress>()
-  /** For each peer speaker, the addresses to query in the next heartbeats: does that speaker answer ARP or NDP for them? */
+  /** The open questions for each peer, by peer name. Heartbeat pings ask the peer whether it answers for these addresses. */
   readonly queries = new Map<string, Set<Ip>>()
   /** The time of the next scheduled action: ending an address hand-over, or repeating a gratuitous announcement. */
   dueMs = Infinity
@@ -129,8 +129,8 @@ export class Layer2AddressOwnershipTracker {
   }
 
   /**
-   * Stores this node's role and rank in the layer 2 election for an address. Set `wasAnswered` if the interface answered ARP or
-   * NDP for the address before failure detection started. A newly stored address then starts in the state `own`.
+   * Stores this node's role and rank in the layer 2 election for an address. Set `wasAnswered` if the interface already answered
+   * ARP or NDP for the address before this tracker was created. The tracker then treats this node as the current owner.
    */
   upsert(watched: OwnElectionRankForAddress, wasAnswered: boolean): void {
     if (wasAnswered && !this.table.has(watched.ip)) this.#set(watched.ip, { state: "own", announcedMs: -Infinity })
@@ -145,7 +145,7 @@ export class Layer2AddressOwnershipTracker {
   evaluateAll(): void {
     this.#previousDependencies = this.#dependencies
     this.#dependencies = new Set()
-    // Without other speakers on the segment, there is nothing to take over, so skip their addresses. A Pod's veth is an example.
+    // On a segment without peers, such as a Pod's veth, there is nothing to take over. Evaluate only addresses with an entry.
     for (const ip of (this.#detector.peers.size === 0 ? this.#entries : this.table).keys()) this.evaluate(ip)
     this.#previousDependencies.clear()
     for (const name of this.queries.keys()) if (!this.#isReachable(name)) this.queries.delete(name)
@@ -190,8 +190,8 @@ export class Layer2AddressOwnershipTracker {
   }
 
   /**
-   * Returns the Service addresses for the next heartbeat ping to the node `name`, which replies whether it announces them. Each
-   * entry also says how strongly this node claims the address. Addresses that do not fit are sent in later pings.
+   * Returns the addresses to ask the speaker `name` about in the next heartbeat ping. Each comes with this node's precedence,
+   * which decides who yields if both nodes answer for the address. Addresses that do not fit are sent in later pings.
    */
   buildPingPayload(name: string): readonly ServiceIpClaimInHeartbeat[] {
     const ips = this.queries.get(name)
@@ -202,8 +202,8 @@ export class Layer2AddressOwnershipTracker {
   }
 
   /**
-   * Returns whether this node announces each address in another speaker's heartbeat ping. If that speaker has just stopped
-   * announcing an address that this node announces, this node repeats its gratuitous ARP or NDP, so that clients switch over.
+   * Builds the reply to a ping's questions: for each address, whether this node answers for it, and with what precedence.
+   * If the sender has just released one of this node's addresses, repeats the gratuitous ARP or NDP so that clients switch over.
    */
   buildAckPayload({ from, addresses }: SpeakerHeartbeatMessage): readonly ServiceIpClaimInHeartbeat[] {
     return addresses.map(({ ip, precedence }) => {
@@ -234,7 +234,7 @@ export class Layer2AddressOwnershipTracker {
     if (this.queries.get(from)?.size === 0) this.queries.delete(from)
   }
 
-  /** Schedules the end of this node's ARP and NDP replies for an address in hand-over, once another host answers for it. */
+  /** Called when another host answers for an address. If this node is handing the address over, it stops answering shortly. */
   onSuccessor(ip: Ip, to: string | undefined, mac: string): void {
     const entry = this.#entries.get(ip)
     if (entry?.state !== "handing-over" || entry.successor !== undefined) return
@@ -311,8 +311,8 @@ export class Layer2AddressOwnershipTracker {
   }
 
   /**
-   * Sends gratuitous ARP or NDP for an address that another speaker has stopped announcing, because clients may be using that
-   * speaker's MAC. If this node was delaying gratuitous ARP or NDP to keep clients on a failed speaker's node, it stops delaying.
+   * Handles an address that another speaker has stopped announcing. Clients may still use that speaker's MAC, so this node sends
+   * gratuitous ARP or NDP. This also ends the state `covering`, in which gratuitous announcements are held back.
    */
   #onReleased(ip: Ip): void {
     const { peers, forwarding } = this.#detector
@@ -326,8 +326,8 @@ export class Layer2AddressOwnershipTracker {
   }
 
   /**
-   * Returns the failure of the node `name` as detected by heartbeats, which can be faster than gossip. Returns undefined if no
-   * failure is known, or if missing heartbeats do not prove that the node has stopped answering ARP or NDP for `ip`.
+   * Returns the cause if the heartbeat detector has declared the node `name` down. Ignores that verdict if the network filters
+   * the node's heartbeats, or if the node is not expected on this segment.
    */
   #getFailure(name: string, { ip, elsewhere }: OwnElectionRankForAddress): FailureOfOtherSpeaker | undefined {
     const { peers } = this.#detector
@@ -365,8 +365,8 @@ export class Layer2AddressOwnershipTracker {
   }
 
   /**
-   * Starts answering ARP and NDP for the address. However, a node that gossip has declared dead may still answer heartbeats. If
-   * such a node ranks higher in the election, this node leaves the address to it.
+   * Starts answering ARP and NDP for the address, or yields the address to a higher-ranked node. This node yields if the other
+   * node is dead according to gossip but still answers heartbeats.
    */
   #succeed(
     { ip, role, ahead }: OwnElectionRankForAddress,
@@ -387,7 +387,7 @@ export class Layer2AddressOwnershipTracker {
     this.#set(ip, { state, announcedMs: host.nowMs() })
     if (from === undefined || failure === undefined) return
     const { cause, reasons } = failure
-    // Query the unresponsive node by ARP or NDP. A reply shows that its speaker is running and the network drops its heartbeats.
+    // The peer's heartbeats may only be filtered. To find out, send the peer an ARP or NDP request for the address.
     if (state === "covering" && cause !== "process-dead") host.resolve(ip, this.#detector.peers.get(from)?.mac)
     counts.takeovers = { ...counts.takeovers, [cause]: (counts.takeovers[cause] ?? 0) + 1 }
     host.report({ kind: "taken-over", ip, from, cause, reasons })
@@ -418,8 +418,8 @@ export class Layer2AddressOwnershipTracker {
   }
 
   /**
-   * Resolves a conflict in which this node and another speaker both answer ARP or NDP for an address. The node whose claim has
-   * the lower precedence yields. Returns true if this node must keep checking by heartbeat whether the other still answers.
+   * Handles an address for which both this node and the speaker `from` answer ARP or NDP. This node yields if it loses the
+   * comparison of their election ranks. Returns true if heartbeat pings must keep asking `from` about the address.
    */
   #contest(
     ip: Ip,

@@ -13,11 +13,11 @@ export interface PeerNodeFailureEvidence {
   port?: "accepts" | "refused"
   /** Why the suspected speaker has failed, according to this node's own evidence. Absent until that evidence is sufficient. */
   cause?: NodeFailureCause
-  /** When this node last tested its own link with ARP or NDP. It does so if no other node confirms the peer's failure. */
+  /** When this node last tested its own link with ARP or NDP, to rule the link out as the cause of the missed heartbeats. */
   linkTestMs?: number
   /** True if this node has tested its own link with ARP or NDP requests and got no reply. */
   hasLinkTestFailed?: boolean
-  /** The nodes that reported the suspected speaker as down in an alert. This node pings them to ask for confirmation. */
+  /** The nodes that have broadcast that this peer is down. This node pings them to ask for confirmation. */
   monitors?: readonly RemoteSpeakerLivenessState[]
   /**
    * A report from another node (`by`) that also cannot reach the suspected speaker. `isConfirmed` is true if the reporting node
@@ -52,7 +52,7 @@ export class RemoteSpeakerLivenessState {
   ackedMs = -Infinity
   /** The number of heartbeat pings since the peer's last reply. A pause or link outage of this node does not reset the count. */
   unansweredPings = 0
-  /** When another speaker last asked this node whether it can reach this peer speaker. */
+  /** When a ping from another speaker last listed this peer as suspected of being down. */
   queriedMs = -Infinity
   suspicion: PeerNodeFailureEvidence | undefined
   failure: FailureOfOtherSpeaker | undefined

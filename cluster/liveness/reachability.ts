@@ -72,8 +72,8 @@ export class ArpNdpReachabilityChecker {
     }
     const subject = this.#subject
     subject.sampledMs = host.nowMs()
-    // Alternate the ARP or NDP requests between two addresses: `sample`, which the peer speaker says it announces, and the
-    // unanswered address that was tested longest ago. After `minMisses` unanswered requests in a row, test only `sample`.
+    // Alternate between testing `sample`, the address in this ack, and retrying the oldest address that got no reply.
+    // After `minMisses` unanswered requests in a row, test only `sample`.
     const [oldest = sample] = this.#unanswered.keys()
     const ip = subject.requests++ % 2 === 0 && subject.misses < minMisses ? oldest : sample
     const { sinceMs = host.nowMs(), misses = 0 } = this.#unanswered.get(ip) ?? {}

@@ -78,7 +78,7 @@ export class SpeakerLivenessMonitor {
 
   /**
    * Applies new layer 2 election results. If `removed` is given, `desired.addresses` lists only the changed addresses.
-   * `inherited` lists the takeovers and hand-overs that began on this interface before this liveness monitor started.
+   * `inherited` lists the addresses that the interface had taken over or was handing over before this object was created.
    */
   update(
     desired: SpeakerLivenessMonitorConfig,
@@ -101,8 +101,8 @@ export class SpeakerLivenessMonitor {
       this.#detector.update(before)
       this.#conflicts.invalidate()
       ownership.evaluateAll()
-      // After a member's gossip state changes, announce this node's addresses again, as MetalLB does, because that member may
-      // have announced them too. This is not needed if heartbeats reliably show whether the member is up.
+      // A member whose gossip state has changed may have announced this node's addresses. Announce them again, as MetalLB does.
+      // Skip this if heartbeats already track the state of every changed member.
       const changed = before.size === 0 ? [] : members.filter(({ name, state }) => state !== before.get(name)?.state)
       if (changed.some(({ name }) => !this.#detector.covers(name))) this.#reannounce()
     }
@@ -161,7 +161,7 @@ export class SpeakerLivenessMonitor {
   }
 }
 
-/** Caches a map from name to member for each gossip member list, so that the monitors of all interfaces share one map. */
+/** Caches the result of `indexByName` for each member list, so that all interfaces share one map. */
 const indexes = new WeakMap<SpeakerLivenessMonitorConfig["members"], SpeakerLivenessMonitorContext["members"]>()
 
 function indexByName(members: SpeakerLivenessMonitorConfig["members"]): SpeakerLivenessMonitorContext["members"] {

@@ -10,8 +10,8 @@ export const minHeartbeatAckTimeoutMs = 15
 /** The minimum number of unanswered heartbeat pings before another speaker is declared down because of a timeout. */
 export const minMissedPingsForFailure = 6
 /**
- * The extra wait before a speaker that misses heartbeats is declared down. A pause of up to 300 ms then causes no failover. The
- * wait is skipped if a TCP probe shows that the speaker has crashed or that its node is unreachable.
+ * Added to the heartbeat failure timeout, so that a speaker process can stall for 300 ms without causing a failover.
+ * Not added if a TCP probe shows that the speaker has crashed or that its node is unreachable.
  */
 export const toleratedSpeakerProcessStallMs = 310
 /** Extends the heartbeat timeout for a node from which no heartbeat has ever arrived on this layer 2 segment. */
@@ -19,13 +19,13 @@ export const extraTimeoutForFirstHeartbeatMs = 600
 /** If a timer is late by more than this, the speaker assumes that its own process was paused. */
 export const processPauseDetectionThresholdMs = 100
 /**
- * How long this node may keep answering ARP and NDP for an address after another node is elected for it. The time is longer
- * if this node remains a candidate (`standby`), because the elected node's speaker may still be starting.
+ * The longest time that this node keeps answering ARP and NDP for an address while it waits for the newly elected node.
+ * The key is this node's new role. A `standby` waits longer, to allow for an elected speaker that is still starting.
  */
 export const addressHandOverTimeoutMs = { standby: 10_000, "handing-over": 2000 } as const
 /**
- * The longest delay of gratuitous ARP and NDP after a takeover from a failed speaker. The delay keeps clients on the old node
- * while its kernel still forwards traffic. It normally ends sooner, when gossip declares the speaker dead.
+ * The longest time to hold back gratuitous ARP and NDP after another speaker fails. That speaker's node may still forward
+ * traffic, and moving its clients would break their connections. Normally, gossip declares the speaker dead before this limit.
  */
 export const maxGratuitousArpNdpDelayOnTakeoverMs = 10_000
 /** Time in which gossip normally resolves a disagreement about the election. */

@@ -14,7 +14,7 @@ export interface MissedHeartbeatEvidence {
   readonly silentMs: number
   /** How long to wait for the peer speaker to acknowledge a heartbeat ping. */
   readonly timeoutMs: number
-  /** The result of a TCP probe of the peer's gossip port. It is `unknown` unless a probe has confirmed that the port was open. */
+  /** The result of the latest TCP probe of the peer's gossip port. Always `unknown` until the port has accepted a probe. */
   readonly port: "unknown" | "no-answer" | "accepts" | "refused"
   /** Whether the peer has ever been seen on this segment. */
   readonly wasSeen: boolean

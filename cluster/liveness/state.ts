@@ -36,21 +36,22 @@ export interface RemoteSpeakerGossipMember {
   readonly state: "alive" | "dead" | "left"
 }
 
-/** This node's role and rank in the election of the node that announces one address. */
+/** This node's position in the layer 2 election for one address. */
 export interface OwnElectionRankForAddress {
   readonly ip: Ip
   /**
-   * This node's role for the address. `own` means that it is elected. `standby` means that it takes over if all higher-ranked
-   * nodes fail. `handing-over` means that it is no longer a candidate.
+   * - `own`: this node is elected to announce the address.
+   * - `standby`: this node takes over if all higher-ranked nodes fail.
+   * - `handing-over`: this node can no longer be elected, but answers ARP and NDP until the newly elected node does.
    */
   readonly role: "own" | "standby" | "handing-over"
   /** The nodes that rank higher than this node in the election, highest first. The list includes failed nodes. */
   readonly ahead: readonly string[]
-  /** The nodes that outrank this node in the election, but whose L2Advertisements for the address exclude this interface. */
+  /** The nodes in `ahead` that would announce the address only on other interfaces, according to the L2Advertisements. */
   readonly elsewhere?: readonly string[]
   /**
-   * The nodes that outrank this node only in the view of a speaker with stale gossip. Such a speaker may not know yet that those
-   * nodes are drained, or that this node claims the address under the election policy `sticky`. None of them is in `ahead`.
+   * The nodes that are not in `ahead`, but that a speaker with stale gossip may rank above this node. For example, that speaker
+   * may not know yet that those nodes are drained.
    */
   readonly aheadWithStaleGossip?: readonly string[]
 }
@@ -84,13 +85,13 @@ export interface SpeakerLivenessMonitorEnvironment {
   /** Returns when the last ARP or NDP packet arrived on the interface. */
   receivedMs(): number
   /**
-   * Reserves and returns the next time at which this interface may ask another speaker to test an address by ARP or NDP. All
-   * interfaces of the node share one rate limit.
+   * Returns the earliest time for this interface's next ARP or NDP reachability check. Each call reserves one slot in a rate
+   * limit that all interfaces of the node share.
    */
   reserveCheckMs(): number
   /** Sends gratuitous ARP or an unsolicited Neighbor Advertisement. `once` sends one, and `burst` sends a series. */
   announce(ip: Ip, mode: "burst" | "once"): void
-  /** Returns true if the address lies in a subnet of this interface, or outside the subnets of all interfaces. */
+  /** Returns true if the address is in a subnet of this interface. Also returns true if no interface has a matching subnet. */
   isOnLink(ip: Ip): boolean
   /** Returns true if the address lies in a subnet of this interface and of no other, so that packets to it use this segment. */
   isNeighbor(ip: Ip): boolean
@@ -114,8 +115,8 @@ export interface AddressesTakenOverOrGivenUp {
   /** The addresses that this node has taken over, because all higher-ranked nodes are down on this segment. */
   readonly taken: ReadonlySet<Ip>
   /**
-   * The addresses that this node has taken over from a failed speaker whose node still forwards traffic. No gratuitous ARP or
-   * NDP is sent for them, so existing clients keep using that node. Absent if empty.
+   * The addresses in `taken` for which this node holds back gratuitous ARP and NDP. The previous node's kernel still forwards
+   * their traffic, and moving the clients would break their connections. Absent if empty.
    */
   readonly unannounced?: ReadonlySet<Ip>
   /** The addresses for which this node won the election, but currently does not answer ARP or NDP. */
@@ -140,7 +141,7 @@ export interface Layer2FailoverCounters {
   readonly probesMissed: number
 }
 
-/** The shared state of one interface. It is used to detect failed nodes, track address ownership and handle address conflicts. */
+/** The state that the failure detector, the ownership tracker and the conflict handler of one interface share. */
 export interface SpeakerLivenessMonitorContext {
   readonly host: SpeakerLivenessMonitorEnvironment
   readonly counts: { -readonly [Name in keyof Layer2FailoverCounters]: Layer2FailoverCounters[Name] }

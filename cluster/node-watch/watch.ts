@@ -38,7 +38,7 @@ export interface NodeLivenessProbeRoundResult {
 export interface NodeLivenessProbeSummary {
   /** How long each unresponsive node has not answered probes. Empty if all nodes answer. */
   readonly silentForMs: ReadonlyMap<string, number>
-  /** The nodes that answered in the round of liveness probes that produced these findings. */
+  /** The nodes that answered in this round of liveness probes. */
   readonly answered: readonly string[]
 }
 
@@ -51,20 +51,20 @@ export const nodeLivenessProbeTimeoutMs = 250
 const watchedNodes = 3
 /** The maximum number of nodes that a speaker probes for liveness at a time. This is enough to recognize a network partition. */
 const maxProbed = 32
-/** The delay between routine rounds of liveness probes is this value times the number of nodes probed: four probes per second. */
+/** The delay between routine rounds of liveness probes, per probed node. */
 const perNodeMs = 250
 /** The interval between TCP probes of a node whose speaker answers layer 2 heartbeats, which already show that it is alive. */
 const withHeartbeatsEveryMs = 5_000
 const silenceIntervalMs = 1_000
 /**
- * For `forMs` after a node stops answering, probe rounds are only `pauseMs` apart, so that this speaker soon reports it again.
- * The controller waits for that second report if the first one arrives late, for example during an etcd leader election.
+ * For `forMs` after a node stops answering, probe rounds are only `pauseMs` apart. Each round sends a report to the controller.
+ * If one report is delayed, for example by an etcd leader election, the controller waits for the next one to confirm it.
  */
 const newSilence = { forMs: 4_000, pauseMs: 100 }
-/** The duration of a node's silence after which probing slows down. Kubernetes has noticed the failure by then. */
+/** Liveness probes slow down once a node has been unresponsive for this long. Kubernetes has noticed the failure by then. */
 const longSilentMs = 60_000
 const longSilenceIntervalMs = 15_000
-/** How often this speaker probes all other nodes, even those that never answered a probe. `maxProbed` limits their number. */
+/** How often a round of liveness probes covers all other nodes (at most `maxProbed`), even those that have never answered. */
 const fullRoundIntervalMs = 60_000
 /**
  * If a round of node probes exceeds its timeout by more than this, this process was probably paused. Missing replies are then
@@ -147,8 +147,8 @@ export function planNodeLivenessProbeRound(schedule: NodeLivenessProbeSchedule, 
 }
 
 /**
- * Records which nodes answered a round of liveness probes, and plans the next round. If the result has `silence`, which lists the
- * unresponsive nodes, the caller must report it to the controller.
+ * Records which nodes answered a round of liveness probes, and plans the next round. The returned `silence` lists the
+ * unresponsive nodes. If it is set, the caller must report it to the controller.
  */
 export function applyNodeLivenessProbeResults(
   before: NodeLivenessProbeSchedule,
@@ -166,8 +166,8 @@ export function applyNodeLivenessProbeResults(
   const probedAllMs = nodes.length >= Math.min(before.others.length, maxProbed) ? nowMs : before.probedAllMs
   const watch = { ...before, answeredMs, probedAllMs }
   if (!isThorough || isLate) {
-    // A round of liveness probes is unreliable if it probed each node only once, or if this process may have been paused. Do not
-    // report such a round to the controller. If a node has just stopped answering, start a thorough round at once.
+    // These probe results are too unreliable to report: the round had no retries, or this process may have been paused.
+    // If a node has just stopped answering, probe again at once, with retries.
     const hasNewSilence = silent.some((node) => !before.silentSinceMs.has(node))
     return { watch, next: hasNewSilence ? planImmediateRound(watch) : planNodeLivenessProbeRound(watch, nowMs) }
   }

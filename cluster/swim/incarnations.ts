@@ -12,12 +12,12 @@ export const maxGossipIncarnationNumber = 0xffff_0000
  * this node after a restart, because it has then lost its own previous number.
  */
 const maxInitialIncarnation = 0x8000_0000
-/** The allowed growth of a gossip member's incarnation per second. At this rate, growing by 2³¹ takes eight months. */
+/** The allowed increase of a gossip incarnation number per second. Forged messages thus need months to reach the maximum. */
 const perSecond = 100
 const burst = 1000
 /**
- * The margin between this node's gossip incarnation number and the highest number that other members would accept. The margin
- * lets this node still raise the number to refute a report that it has failed.
+ * This node keeps its gossip incarnation number this far below the limit that other members enforce. That leaves room to
+ * raise the number when this node must refute a suspicion.
  */
 const reserve = 500
 
@@ -25,8 +25,8 @@ const computeAvailableSteps = ({ incarnationBudget }: GossipMemberRecord, nowMs:
   Math.min(burst, incarnationBudget.steps + ((nowMs - incarnationBudget.atMs) / 1000) * perSecond)
 
 /**
- * A token bucket limits how fast a node's gossip incarnation number may grow. Returns the bucket after charging it for the
- * increase from the node's current number to `incarnation`.
+ * A token bucket limits how fast a node's gossip incarnation number may grow. Each increment costs one token.
+ * Returns the state of the bucket after the number has been raised to `incarnation`.
  */
 export function rateLimitSwimIncarnationIncrease(
   node: GossipMemberRecord | undefined,
@@ -41,7 +41,7 @@ export function rateLimitSwimIncarnationIncrease(
 
 /**
  * Returns the highest gossip incarnation number that this node accepts for the node `name`. `isVerified` is true if this node
- * fetched the number over TCP directly from that node. For this node's own number, any configured peer counts as a source.
+ * fetched the number over TCP from a trusted source: the node `name`, or any configured peer if `name` is this node.
  */
 export function computeMaxAcceptedGossipIncarnation(
   { name: self }: Pick<GossipProtocolState, "name">,

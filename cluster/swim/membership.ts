@@ -198,8 +198,8 @@ function refute(context: GossipStateMachineContext, self: GossipMemberRecord, ac
   adjustOwnGossipHealthScore(context, 1)
   storeNode(context, node)
   const { name, addr, port, meta, vsn, incarnation } = node
-  // A broadcast replaces any queued broadcast with the same key. Use this node's address as the key, as memberlist does, so that
-  // a broadcast whose key is this node's name stays queued.
+  // A broadcast replaces any queued broadcast with the same key, which is normally the node's name. Like memberlist, use the
+  // address instead, so that this refutation does not replace another broadcast about this node.
   broadcast(context, formatGossipNodeAddress(addr), { kind: "alive", node: name, addr, port, meta, vsn, incarnation })
 }
 
@@ -231,7 +231,7 @@ function leaveTemporarily(context: GossipStateMachineContext): void {
   rejectGossipMessage(
     context,
     "incarnations-used-up",
-    `this node is leaving the gossip cluster for ${Math.round(awayMs / 1000)} s to reset its incarnation number (the version of its membership record), which has reached the maximum`,
+    `this node leaves the gossip cluster and rejoins in ${Math.round(awayMs / 1000)} s, because the version counter of its membership record has reached the maximum`,
   )
   draft.leaving = "away"
   onGossipMemberDeadMessage(context, {

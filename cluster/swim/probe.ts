@@ -71,7 +71,7 @@ function probe(context: GossipStateMachineContext, target: GossipMemberRecord): 
   draft.probe = { target: name, incarnation, seqNo, deadlineMs: nowMs + durationMs, ...counts }
   const ping: GossipPing = { kind: "ping", node: name, seqNo, ...getOwnGossipAddressPortAndName(context) }
   if (target.state === "suspect") {
-    // Include the suspect message with the ping, so that the node learns of the suspicion and can refute it.
+    // Send a gossip `suspect` message with the ping, so that the target learns that it is suspected and can refute that.
     const accusation: GossipMemberSuspectMessage = { kind: "suspect", node: name, incarnation, from: draft.name }
     const payload = encodeGossipCompoundMessage([encodeGossipUdpMessage(ping), encodeGossipUdpMessage(accusation)])
     context.effects.push({
@@ -129,8 +129,8 @@ export function onGossipMemberProbeDeadline(context: GossipStateMachineContext):
   // If the deadline timer is late by more than one probe interval, this process was paused. Do not suspect the probed node.
   if (nowMs - deadlineMs > draft.settings.probeIntervalMs) return endProbe(context, 1)
   onGossipMemberSuspectMessage(context, { kind: "suspect", node: target, incarnation, from: draft.name })
-  // Nodes that ping the target for this node send a negative acknowledgment (nack) if it does not answer. If the nacks are
-  // missing too, this node's own network may be at fault, so give later probes more time by worsening its health score.
+  // Each relay of an indirect ping sends a nack if the target does not answer. Missing nacks suggest a fault in this node's
+  // own network. They worsen this node's health score, which gives later probes more time.
   endProbe(context, nacksExpected > 0 ? nacksExpected - nacksReceived : 1)
 }
 

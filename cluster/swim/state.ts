@@ -106,8 +106,8 @@ export interface GossipProtocolState extends GossipProtocolConfig {
   /** This node's health score, as in memberlist's Lifeguard extension. 0 is healthy, and higher is worse. */
   readonly score: number
   /**
-   * This node's progress in leaving the gossip cluster. `away` means that it has left temporarily, to reset the version number of
-   * its member entry (the incarnation number), which has reached its maximum.
+   * This node's progress in leaving the gossip cluster. `away` means that the node has left temporarily to reset its incarnation
+   * number. That happens when the number reaches its maximum.
    */
   readonly leaving: "no" | "in-progress" | "done" | "away"
   readonly suspicions: ReadonlyMap<string, GossipMemberFailureSuspicion>

@@ -76,8 +76,8 @@ export function stepGossipStateMachine(
     case "reply":
       onGossipTrafficReceived(context)
       onGossipTcpReplyOrFailure(context, event.exchange, event.message)
-      // A restarted node learns from the reply to its join that the others still list it as gone. It is about to announce its
-      // addresses, so its refutation must not wait for the next gossip interval.
+      // The reply can make this node raise its incarnation, for example if gossip still lists it as dead after a restart.
+      // Broadcast the new `alive` message at once, because this node is about to announce its addresses.
       if (context.draft.incarnation > state.incarnation) sendBroadcasts(context)
       break
     case "no-reply":
@@ -128,7 +128,7 @@ function start(context: GossipStateMachineContext): void {
   draft.nextProbeMs = nowMs + probeIntervalMs
   setGossipProtocolTimer(context, "probe", probeIntervalMs)
   draft.nextGossipMs = nowMs + gossipIntervalMs
-  // Jitter keeps nodes that started together from synchronizing at the same time.
+  // Jitter keeps nodes that started together from running their gossip push/pull at the same time.
   if (pushPullIntervalMs > 0)
     setGossipProtocolTimer(context, "push-pull", pushPullIntervalMs * (1 + random.u32() / 2 ** 32))
 }

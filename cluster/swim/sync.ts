@@ -207,7 +207,7 @@ function advanceRound(context: GossipStateMachineContext, round: GossipJoinAttem
     if (!peer) break
     waiting = rest
     if (!stillMissing.has(toEndpointKey(peer))) {
-      // The peer is already a gossip member or is no longer expected to be one. Skip it, and count the join as successful.
+      // The peer has joined the gossip cluster meanwhile, or was removed from `peers`. Count it as joined to avoid a retry.
       joined++
       continue
     }

@@ -17,7 +17,7 @@ import {
 
 type Target = Pick<GossipMemberRecord, "addr" | "port">
 
-/** The end of a gossip ping's timeout is reserved for reading an ack from the socket, because Node.js runs timers before I/O. */
+/** The grace period for reading a gossip ack that is already in the socket buffer. Node.js runs timers before I/O. */
 const readMs = 5
 
 /**
@@ -66,7 +66,7 @@ export function onMemberPingAck(context: GossipStateMachineContext, seqNo: numbe
   return true
 }
 
-/** Waits a further `readMs` before a pinged member is reported as unresponsive, because its ack may be in the socket buffer. */
+/** Starts a short grace period before a gossip ping counts as unanswered. The ack may already be in the socket buffer. */
 export function startGracePeriodForGossipAck(context: GossipStateMachineContext, seqNo: number): void {
   if (context.draft.verifications.has(seqNo)) setGossipProtocolTimer(context, `unverified/${seqNo}`, readMs)
 }

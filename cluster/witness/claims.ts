@@ -7,9 +7,8 @@ import type { SplitBrainStoreResponse, StoredAddressOwnershipClaim } from "./mes
 const splitAfterMs = 3000
 
 /**
- * The split brain witness records a claim for each node that announces an address. Another node's claim conflicts if it has
- * coexisted with this node's claim for `splitAfterMs`, or if this node has no claim. Returns the conflicting claim with the
- * highest sequence number, or undefined.
+ * Finds another node that announces the same address, according to the records in Redis. If this node has a record too (`own`),
+ * the two records must have overlapped for `splitAfterMs`. If several nodes qualify, returns the record with the highest `epoch`.
  */
 export function findOtherNodeClaimingSameAddress({
   own,

@@ -5,7 +5,7 @@ import type { ActorRef } from "../../supervision/reference.ts"
  * announces. A new claim increments the address's epoch counter. Claims expire unless renewed. Times use the store's clock.
  */
 export interface SplitBrainDetectionStore {
-  /** The store's address for display, without the password. */
+  /** The URL of the Redis server for display, without the password. */
   readonly displayUrl: string
   /** Sends the requests to the store that detects split brains. Returns one response each, in order. Rejects on failure. */
   exchange(
@@ -16,12 +16,12 @@ export interface SplitBrainDetectionStore {
   close(): void
 }
 
-/** Identifies this node in the address claims that its speaker records in the split-brain witness, an external store. */
+/** Identifies this node in Redis, where each speaker records the addresses that it announces. */
 export interface SplitBrainDetectorIdentity {
   readonly node: string
   /** The MAC addresses that the node uses in its ARP and NDP announcements. */
   readonly macs: readonly string[]
-  /** How long the split-brain witness keeps its record that this node announces an address, unless the record is renewed. */
+  /** How long Redis keeps this node's record of an announced address, unless the record is renewed. */
   readonly ttlMs: number
 }
 
@@ -29,8 +29,8 @@ export interface SplitBrainDetectorIdentity {
 export interface SplitBrainStoreRequest {
   readonly ip: string
   /**
-   * `claim` records in the split-brain witness that this node announces the address, and `release` deletes that record. `watch`
-   * only reads other nodes' records. `epoch` is the sequence number of this node's existing record, if any.
+   * The `claim` operation stores a record in Redis: this node announces the address. `release` deletes that record. `watch` only
+   * reads other nodes' records. `epoch` is the sequence number of this node's existing record, if any.
    */
   readonly operation:
     | { readonly kind: "claim"; readonly epoch?: number }
@@ -40,13 +40,13 @@ export interface SplitBrainStoreRequest {
 
 /** The nodes that now claim an address, as returned by the external store that detects split brains (the witness). */
 export interface SplitBrainStoreResponse {
-  /** The requesting node's own claim to the address, as stored in the split-brain witness. Set only for a `claim` request. */
+  /** This node's own record for the address in Redis. Set only if the request's operation was `claim`. */
   readonly own?: StoredAddressOwnershipClaim
-  /** Other nodes' unexpired claims to the address, as stored in the split-brain witness. The Redis store returns at most 8. */
+  /** The unexpired records of other nodes that announce the address. Redis returns at most 8. */
   readonly others: readonly StoredAddressOwnershipClaim[]
 }
 
-/** A record in the split-brain witness that a node announces an address. Times are in milliseconds on the witness's clock. */
+/** A record in Redis: `node` announces an address. Times are in milliseconds on the Redis server's clock. */
 export interface StoredAddressOwnershipClaim {
   readonly node: string
   readonly macs: readonly string[]
@@ -57,7 +57,7 @@ export interface StoredAddressOwnershipClaim {
 
 /** Messages to the actor that detects split brains by recording this node's announced addresses in an external store. */
 export type SplitBrainDetectorCommand =
-  /** `claim` lists the addresses that this node announces. `watch` lists those that it gave up after a split brain. */
+  /** The `claim` field lists the addresses that this node announces. `watch` lists those it withdrew to end a split brain. */
   | {
       readonly kind: "announced"
       readonly macs: readonly string[]
@@ -76,28 +76,28 @@ export interface SplitBrainDetectorStatusReport {
   readonly displayUrl: string
   /** Whether the external store that detects split brains is reachable. Undefined until the first request has completed. */
   readonly up: boolean | undefined
-  /** The number of addresses that this node claims in the split-brain witness. */
+  /** The number of announced addresses that this node has recorded in Redis for split-brain detection. */
   readonly claims: number
-  /** The number of announced addresses missing from the split-brain witness, because this node sends at most `maxClaims`. */
+  /** The number of announced addresses that are not recorded in Redis, because they exceed the limit `maxClaims`. */
   readonly unclaimed: number
   /**
-   * The claims of other nodes in the split-brain witness that conflict with this node. Each is for an address that both nodes
-   * have claimed for at least `splitAfterMs`, or that this node has given up after an earlier conflict.
+   * The addresses that another node announces too, according to Redis. An overlap shorter than `splitAfterMs` does not count.
+   * An address stays listed after this node withdraws it, as long as the other node announces it.
    */
   readonly conflicts: readonly SplitBrainAddressConflict[]
   readonly counts: SplitBrainDetectorCounters
 }
 
 /**
- * A record in the split-brain witness store that shows that another node claims an address. This node either announces the same
- * address or has given it up after a conflict.
+ * A split brain found in Redis: another node announces the address `ip`. This node either announces `ip` too, or has withdrawn it
+ * because of the conflict.
  */
 export interface SplitBrainAddressConflict {
   readonly ip: string
   readonly node: string
   readonly macs: readonly string[]
   readonly epoch: number
-  /** The sequence number of this node's claim to the address in the witness store. Absent if this node gave the address up. */
+  /** The `epoch` (sequence number) of this node's own record in Redis. Absent if this node has withdrawn the address. */
   readonly ownEpoch?: number
 }
 

@@ -20,7 +20,7 @@ export interface SplitBrainDetectorConfig {
 
 /** How often this node renews the records of its announced addresses in the external store that detects split brain. */
 const renewEveryMs = 1000
-/** How long the external store that detects split brains keeps this node's claim to an address without a renewal. */
+/** How long Redis keeps this node's record of an announced address, unless the record is renewed. */
 const ttlMs = 5000
 /** The timeout of a request to the external store that detects split brains. A response after the timeout is ignored. */
 const exchangeTimeoutMs = 2000
@@ -39,9 +39,9 @@ type Announced = Omit<Extract<SplitBrainDetectorCommand, { readonly kind: "annou
 interface WitnessState {
   readonly config: SplitBrainDetectorConfig
   readonly announced: Announced
-  /** Maps each address that this node claims to the claim's epoch, a sequence number from the split-brain witness. */
+  /** For each announced address, the epoch (sequence number) that Redis gave to this node's record. */
   readonly epochs: ReadonlyMap<string, number>
-  /** The addresses that this node no longer announces, but that the split-brain witness may still record for this node. */
+  /** The addresses that this node no longer announces. Their records must still be deleted from Redis. */
   readonly released: ReadonlySet<string>
   readonly inFlight: { readonly exchange: number; readonly requests: readonly SplitBrainStoreRequest[] } | undefined
   /** True if this node's announced addresses have changed since it last sent them to the split-brain witness store. */
@@ -96,15 +96,15 @@ export const splitBrainDetectorActor: Actor<SplitBrainDetectorConfig, WitnessSta
 }
 
 /**
- * Updates the queue of addresses whose claims this node must delete from the split-brain witness store. Adds the addresses that
- * this node no longer announces, and removes those that it announces again.
+ * Queues the deletion of this node's Redis records for the addresses that it no longer announces. Cancels a queued deletion if
+ * the address is announced again.
  */
 function release(state: WitnessState): WitnessState {
   const { epochs, announced } = state
   const claimed = new Set(announced.claim)
   const released = new Set([...state.released].filter((ip) => !claimed.has(ip)))
   for (const ip of epochs.keys()) if (!claimed.has(ip)) released.add(ip)
-  // Limit the number of pending deletions from the split-brain witness. A claim that is not deleted expires in a few seconds.
+  // Limit the queue of deletions. A Redis record that is not deleted expires in a few seconds anyway.
   const bounded = new Set([...released].slice(-maxClaims))
   return { ...state, epochs: new Map([...epochs].filter(([ip]) => claimed.has(ip))), released: bounded }
 }
@@ -124,7 +124,7 @@ function buildRequests({ announced, epochs, released }: WitnessState): readonly 
   ]
 }
 
-/** Records this node's addresses in the split-brain witness. Postpones that if a request is pending or the last one failed. */
+/** Sends the announced addresses to Redis. The send is deferred if the previous request is still pending or has failed. */
 function exchange(state: WitnessState, context: Self): WitnessState {
   if (state.inFlight !== undefined || state.failuresInARow > 0) return { ...state, isDirty: true }
   return startExchange(state, context)
@@ -161,7 +161,7 @@ function onResponses(state: WitnessState, answers: readonly SplitBrainStoreRespo
     const answer = answers[i]
     if (answer === undefined) continue
     const { own } = answer
-    // If this node started or stopped announcing the address during this request, the next one corrects the split-brain witness.
+    // The announced addresses may have changed during this request. If so, the next request brings Redis up to date.
     if (operation.kind === "release") released.delete(ip)
     if (operation.kind === "claim" && own !== undefined) {
       if (claimed.has(ip)) epochs.set(ip, own.epoch)
@@ -200,8 +200,8 @@ const isKnown = (conflicts: readonly SplitBrainAddressConflict[], ip: string): b
   conflicts.some((conflict) => conflict.ip === ip && conflict.ownEpoch !== undefined)
 
 /**
- * Handles a failed request to the split-brain witness store. This node keeps announcing its addresses. It forgets the known
- * address conflicts once the failures have lasted so long that the records in the store would have expired.
+ * Handles a failed request to Redis. This node keeps announcing its addresses. After several failures in a row, it forgets the
+ * known address conflicts, because they may be out of date.
  */
 function onFailure(state: WitnessState, reason: string, context: Self): WitnessState {
   const { config } = state

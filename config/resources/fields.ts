@@ -22,7 +22,7 @@ export const labelSelectorSchema = (description: string) =>
         ),
         { description: "Label selector requirements. All of them must match.", "x-kubernetes-list-type": "atomic" },
       ),
-      matchLabels: stringMapSchema("Labels that must all be present with these values."),
+      matchLabels: stringMapSchema("Labels that an object must have, with these values, to be selected."),
     },
   )
 

@@ -70,8 +70,8 @@ export const integerSchema = (details: SchemaDetails = {}): TypedOpenApiSchema<n
 })
 
 /**
- * Returns the schema of a string enum. Its TypeScript type is `string`, because `validateTypesAgainstSchema` does not check the allowed
- * values.
+ * Returns the schema of a string enum. The TypeScript type is plain `string`: `validateTypesAgainstSchema` checks only types, so
+ * a validated value can still be outside the enum.
  */
 export const enumSchema = (
   details: OpenApiSchemaKeywords & Required<Pick<OpenApiSchemaKeywords, "enum">>,

@@ -76,7 +76,7 @@ export const controllerFlags = buildFlagsFromDefinitions([
   { name: "deployment", env: "METALLB_DEPLOYMENT", help: "Name of the Deployment that owns the memberlist Secret." },
   {
     name: "resources-secret",
-    help: "Name of the Helm chart's Secret that lists pools, advertisements and peers. The controller creates these resources. If empty, none are created. MetalLB has no such flag.",
+    help: "Name of the Helm chart's Secret that lists pools, advertisements and peers. The controller creates these resources, unless this flag is empty. MetalLB has no such flag.",
   },
   {
     name: "leader-elect",
@@ -189,7 +189,7 @@ export const speakerFlags = buildFlagsFromDefinitions([
   {
     name: "layer2-max-packets-per-second",
     default: 0,
-    help: "Maximum number of ARP and NDP packets sent per second to each switch port, for switches with ARP inspection. Replies to clients have priority over announcements. 0 means no limit.",
+    help: "Maximum number of ARP and NDP packets sent per second on each interface, including its VLANs. Use it for switches with ARP inspection. Replies to clients have priority over announcements. 0 means no limit.",
   },
   {
     name: "layer2-promiscuous",
@@ -215,7 +215,7 @@ export const speakerFlags = buildFlagsFromDefinitions([
   {
     name: "witness-prefix",
     default: "troupe:",
-    help: "Prefix of all keys in the --witness Redis server. Use a different prefix for each cluster.",
+    help: "Prefix of all keys in the Redis server that detects split brains (--witness). Use a different prefix for each cluster.",
   },
   {
     name: "witness-split",

@@ -15,9 +15,9 @@ interface Connection {
 }
 
 /**
- * Limits the number of connections to one port. At a limit, the oldest idle connection of the busiest source address is closed.
- * A connection counts as idle unless the server is handling a fully received request from it, so slow clients cannot hold on to
- * connections.
+ * Limits the connections to one port, in total and per source address. To make room, it closes the oldest idle connection of the
+ * source with the most connections. A connection that is still sending its request counts as idle, so that slow clients cannot
+ * block others.
  */
 export class HttpConnectionLimiter {
   readonly #limits: HttpConnectionLimits

@@ -75,7 +75,7 @@ export class HttpRequestQueue {
       return true
     }
     this.#onRefused("pipelining")
-    // Node may have buffered thousands of pipelined requests on this socket. Stop its HTTP parser through a private field,
+    // Node.js may have buffered thousands of pipelined requests on this socket. Stop the HTTP parser through a private field,
     // because no public API does that.
     const { parser } = socket as { parser?: { onIncoming: () => number } | null }
     if (parser) parser.onIncoming = () => -1
@@ -87,7 +87,7 @@ export class HttpRequestQueue {
   #track(socket: Socket): Set<ServerResponse> {
     const responses = new Set<ServerResponse>()
     this.#byConnection.set(socket, responses)
-    // Node emits no `close` event for a response that is queued behind another, so clean up when the socket closes.
+    // Node.js emits no `close` event for a response that is queued behind another, so clean up when the socket closes.
     socket.once("close", () => {
       for (const response of responses) this.#remove(response)
     })

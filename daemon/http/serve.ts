@@ -196,8 +196,8 @@ function checkHead(
 }
 
 /**
- * Sends an HTTP response. Pass the request as `unread` if its body was not read. If that request has a body, the connection is
- * closed after the response.
+ * Sends an HTTP response. If the request's body was not read, the caller must pass the request in the `unread` parameter.
+ * An unread body causes the connection to be closed after the response.
  */
 function send(response: http.ServerResponse, result: HttpHandlerResponse, unread?: http.IncomingMessage): void {
   const { status, type, headers, body, bytes } = result

@@ -90,7 +90,7 @@ export function exportAllocatorMetrics(
   )
   exporter.counter(
     "troupe_address_retention_evictions_total",
-    "Times that a Service's retained addresses were dropped early because the address retention ConfigMap was full",
+    "Times that a Service's former addresses stopped being reserved for it because the address retention ConfigMap was full",
     [],
     toUnlabeledMetricSample(retention.evictions),
   )
@@ -126,7 +126,7 @@ export function exportAllocatorMetrics(
   )
 }
 
-/** Exports `troupe_leader`, and client-go's gauge if leader election is on. */
+/** Exports the gauge `troupe_leader`. If leader election is on, also exports client-go's `leader_election_master_status`. */
 export function exportLeaderElectionMetrics(
   exporter: MetricsExporter,
   { role, lease }: Pick<ControllerLeadership, "role" | "lease">,

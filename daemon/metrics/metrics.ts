@@ -84,7 +84,7 @@ export function exportCommonDaemonMetrics(
   )
   exporter.counter(
     "troupe_dead_letters_total",
-    "Internal messages that could not be delivered to an actor, by reason",
+    "Messages between internal components that could not be delivered, by reason",
     ["reason"],
     toLabeledMetricSamples(system.deadLetters()),
   )

@@ -20,7 +20,7 @@ export function exportSplitBrainDetectorMetrics(
   )
   exportGauge(
     "unclaimed",
-    "Addresses that this node announces without split-brain detection, because a node registers only a limited number of addresses in Redis",
+    "Addresses that this node announces without split-brain detection, because they exceed the detection's per-node limit",
     unclaimed,
   )
   exportGauge(
@@ -35,7 +35,7 @@ export function exportSplitBrainDetectorMetrics(
   )
   exportCounter(
     "split_brains_total",
-    "Times that the Redis server that detects split brains showed another node announcing one of this node's addresses",
+    "Split brains detected through Redis, in which another node announced one of this node's addresses",
     counts.splits,
   )
   exportCounter("failures_total", "Failed requests to the Redis server that detects split brains", counts.failures)

@@ -45,8 +45,8 @@ export function configureSplitBrainDetection(
 }
 
 /**
- * Returns a client for the Redis server that detects split brains. The client connects on first use. After each failure it
- * reconnects and rereads the password and CA files, because they may appear late or change.
+ * Returns a client for Redis, where speakers record their addresses to detect split brains. The client connects on first use.
+ * After each failure it reconnects and rereads the password and CA files, because they may appear late or change.
  */
 function openLazily(displayUrl: string, open: () => Promise<SplitBrainDetectionStore>): SplitBrainDetectionStore {
   let opened: Promise<SplitBrainDetectionStore> | undefined

@@ -12,8 +12,8 @@ import type { RedisConnectionOptions } from "./address.ts"
 
 const addressesPerScript = 64
 /**
- * How long Redis keeps an address's epoch counter, which gives each claim to the address its number. The counter must outlive
- * every claim, even the claim of a node that is cut off from the network.
+ * How long Redis keeps an address's epoch counter. The counter numbers the successive announcers of the address. It must outlast
+ * every announcement, even by a node that is cut off from the network.
  */
 const counterTtlMs = 30 * 24 * 3600 * 1000
 const connectWithinMs = 2000

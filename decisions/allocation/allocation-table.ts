@@ -14,12 +14,12 @@ import { groupAddressesByPool } from "./pool-index.ts"
 import type { AddressAllocationError } from "./reasons.ts"
 import { TombstoneMap } from "./tombstone-map.ts"
 
-/** A request to assign or release addresses. The controller's pool actors handle it, or an `AllocationTable` in a simulation. */
+/** A request to assign or release addresses. The controller sends it to pool actors. A simulation uses `AllocationTable`. */
 export type AllocationRequest = PoolAllocationRequest | { readonly kind: "release"; readonly key: ServiceKey }
 
 /**
- * A request to assign addresses from `pool` to a Service. On success, the Service releases its addresses in all other pools. A
- * dual-stack Service that uses two pools keeps its address in the second one, `otherPool`.
+ * A request to assign addresses from `pool` to a Service. On success, the Service releases its addresses in every other pool
+ * except `otherPool`. That field lets a dual-stack Service use two pools.
  */
 export type PoolAllocationRequest = AddressAssignmentOptions & {
   readonly pool: string
@@ -37,7 +37,7 @@ export type PoolAllocationRequest = AddressAssignmentOptions & {
 /** A pool's response to an allocation request: the addresses that the Service now holds in the pool, or why the pool refused. */
 export type PoolAllocationResponse = Result<readonly Ip[], AddressAllocationError>
 
-/** The addresses of a Service across pools. A dual-stack Service can hold addresses in two. */
+/** A Service's addresses, grouped by pool. A dual-stack Service can have addresses from two pools. */
 export interface MultiPoolAddressAssignment extends AddressAssignment {
   readonly byPool: ReadonlyMap<string, readonly Ip[]>
 }
@@ -53,8 +53,8 @@ export function handlePoolAllocationRequest(
 }
 
 /**
- * Returns a Service's assignment after `pool` has assigned `addresses`. Old addresses stay only if they are from `otherPool`, the
- * second pool of a Service that uses two pools.
+ * Returns a Service's assignment after `pool` has assigned `addresses`. They replace the Service's old addresses, except those
+ * from the second pool of a dual-stack Service (`otherPool`).
  */
 export function mergeNewAddressesIntoAssignment(
   before: MultiPoolAddressAssignment | undefined,

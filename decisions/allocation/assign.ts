@@ -67,8 +67,8 @@ export function* assignExactlyTheseAddresses(
 }
 
 /**
- * Returns the addresses that an exhausted pool can still assign as a last resort, one per requested IP family. At least one of
- * them is retained for its previous Service or already in use on the network.
+ * Extracts an exhausted pool's last-resort addresses from its refusal, one per requested IP family. At least one of them is not
+ * free: it is reserved for the Service that last had it, or is used elsewhere on the network.
  */
 export const listFallbackIpsOfExhaustedPool = (
   refusal: AddressAllocationError,
@@ -76,9 +76,9 @@ export const listFallbackIpsOfExhaustedPool = (
   refusal.kind === "pool-exhausted" && refusal.fallback !== undefined ? [refusal.fallback] : []
 
 /**
- * Assigns addresses that are retained for a Service or used elsewhere, as a last resort when no free address is left. Each of the
- * `offers` has one address per IP family. An offer ranks as low as its least preferred address. The best offer is assigned,
- * together with the addresses in `keep`. Returns undefined if `offers` is empty.
+ * Assigns last-resort addresses when no free address is left, together with the addresses in `keep`. Each entry of `offers` is
+ * one set of candidates, with one address per IP family. Sets are compared by their worst address, and the best set is assigned.
+ * Returns undefined if `offers` is empty.
  */
 export function* assignFallbackIpsOfExhaustedPools(
   context: ServiceAddressAllocationContext,
@@ -100,8 +100,8 @@ export function* assignFallbackIpsOfExhaustedPools(
 }
 
 /**
- * Assigns one address of each IP family from the named pools, in addition to the addresses in `keep`. If no address is free, the
- * last resort is an address that is retained for another Service, or that is in use although no pool assigned it.
+ * Assigns one address of each IP family from the named pools, in addition to the addresses in `keep`. If no address is free, it
+ * takes one that is reserved for another Service, or even one that is used elsewhere, such as by a node.
  */
 export function* assignFromPool(
   context: ServiceAddressAllocationContext,
@@ -142,8 +142,8 @@ export function* assignFromPool(
 }
 
 /**
- * Runs the allocation `steps`. Checks new addresses as the pool's `troupe.dev/exclude` and `troupe.dev/probe-before-assign`
- * annotations require. If an ARP or NDP probe is still needed, returns the error `probe-pending` and tries no other pool.
+ * Runs the coroutine `steps`, and applies each pool's `troupe.dev/exclude` and `troupe.dev/probe-before-assign` annotations to
+ * new addresses. If an ARP or NDP probe is still needed, returns the error `probe-pending` and tries no other pool.
  */
 export function* withAddressConflictChecks<T>(
   { service, pools, hints }: ServiceAddressAllocationContext,

@@ -99,7 +99,7 @@ function* restoreRetained(
       const pool = findPoolContainingAddresses(pools, [address])
       const use = hints.knownUses?.get(address)
       if (pool !== undefined && isEligible(pool) && use === undefined) return true
-      // Avoid a duplicate reason: `tryKeepCurrentAddresses` has already recorded why the Service loses a current address.
+      // Skip the addresses in the Service's status. `tryKeepCurrentAddresses` has already recorded why they cannot be kept.
       if (!parseServiceStatusAddresses(service).includes(address))
         reasons.push({
           kind: "not-restored",
@@ -128,7 +128,7 @@ function* chooseFromPools(
   options: FamilyOptions,
 ): AddressAllocationCoroutine<GrantedAddressesOrError> {
   let firstRefusal: AddressAllocationError | undefined
-  // In a requested pool, MetalLB tries IPv4 before IPv6 regardless of the primary family.
+  // Try dual-stack first, then IPv4, then IPv6. Like MetalLB, ignore the primary family if the Service names its pool.
   for (const families of options.toSorted((a, b) => b.length - a.length || (a.includes("ipv4") ? -1 : 1))) {
     const granted = yield* assignFromPool(context, names, families)
     if (granted.ok) return granted
@@ -140,9 +140,9 @@ function* chooseFromPools(
 }
 
 /**
- * Assigns addresses to a Service that requests no pool. It first tries the pools whose `serviceAllocation` selects the Service,
- * and then the unrestricted pools. In each group, a pool that has all wanted IP families wins, regardless of priority. If no
- * address is free, it takes the one that has been retained longest, and as a last resort one that is known to be used elsewhere.
+ * Assigns addresses to a Service that requests no pool. Pools whose `serviceAllocation` selects the Service come before
+ * unrestricted pools. In each group, a pool that has all wanted IP families wins, regardless of priority.
+ * If no address is free, `assignFallbackIpsOfExhaustedPools` picks a last-resort address.
  */
 function* chooseFromAnyPool(
   context: ServiceAddressAllocationContext,
@@ -159,8 +159,8 @@ function* chooseFromAnyPool(
   for (const tier of [pinned, open])
     for (const families of options)
       for (const { name: pool } of tier) {
-        // If a pool can supply both IP families only by using a reserved address, do not ask it again for a single family.
-        // `addFamily` would later add the second family, so the Service would get the reserved address anyway.
+        // Skip a pool that has already offered last-resort addresses for both IP families. Taking only its free address would not
+        // help: `addFamily` would later assign the last-resort address of the other family anyway.
         if (!acceptable.includes(families) || offers.has(pool)) continue
         const response = yield { kind: "take", pool, terms, families, keep: [] }
         if (response.ok)
@@ -169,8 +169,8 @@ function* chooseFromAnyPool(
         const [addresses] = listFallbackIpsOfExhaustedPool(response.error)
         if (addresses === undefined) continue
         offers.set(pool, { addresses, families })
-        // A PreferDualStack Service takes an address retained for another Service if it would otherwise lose an IP family. So if
-        // no offered address is known to be in use, rule out the options with fewer families.
+        // For a PreferDualStack Service, taking an address reserved for another Service is better than losing an IP family.
+        // So rule out the less preferred family combinations, unless one of these addresses is in use on the network.
         if (addresses.every(({ knownUse }) => knownUse === undefined))
           acceptable = options.slice(0, options.indexOf(families) + 1)
       }

@@ -25,7 +25,7 @@ export function checkServiceMayUsePool(
 
 /** The pools from which a Service that names no pool can get an address, in the order in which they are tried. */
 export interface RankedAutoAssignPools {
-  /** Pools whose `serviceAllocation` selects the Service, by priority and then by name. */
+  /** The pools whose `serviceAllocation` selects the Service, sorted by priority and then by name. */
   readonly pinned: readonly ValidatedAddressPool[]
   /** The pools without a `serviceAllocation`, which any Service may use, sorted by name. */
   readonly open: readonly ValidatedAddressPool[]

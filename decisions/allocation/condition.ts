@@ -65,15 +65,15 @@ export function buildAddressAssignedCondition(
 }
 
 /**
- * Returns true if the Service's status must be written just to update its `AddressAssigned` condition. The condition is not added
- * to a Service that has all its addresses, so that migrating from MetalLB does not modify any Service.
+ * Returns true if the `AddressAssigned` condition alone justifies a status write. A missing condition does not, if the Service
+ * has all its addresses. This avoids rewriting every Service after a migration from MetalLB.
  */
 export function needsAddressAssignedConditionUpdate(
   { conditions }: ParsedService,
   wanted: ServiceCondition | undefined,
   isWaitingForRelease: boolean,
 ): boolean {
-  // Do not write the condition `ProbePending`. The conflict probe ends within seconds, and the status is written then.
+  // Do not write the status just to say that an ARP or NDP probe of the address is pending. The probe ends within seconds.
   if (wanted?.reason === refusalReason["probe-pending"]) return false
   const present = conditions?.[addressAssignedConditionType]
   if (present === undefined) return wanted !== undefined && (wanted.status !== "True" || isWaitingForRelease)
@@ -123,7 +123,7 @@ function buildUnassigned(
     return { status: "False", reason: refusalReason[last.error.kind], message: keeps + describeAllocationReason(last) }
   if (last?.kind === "no-pools" || last?.kind === "no-cluster-ips" || last?.kind === "dual-stack-needs-two-cluster-ips")
     return { status: "False", reason: unservable[last.kind], message: describeAllocationReason(last) }
-  // The Service's cluster IPs have no valid combination of IP families, so its load-balancer addresses were left unchanged.
+  // The only remaining case: the Service's IP families could not be determined from its cluster IPs.
   return {
     status: "Unknown",
     reason: "UnknownFamily",

@@ -29,8 +29,8 @@ export interface DesiredServiceAddresses {
   /** The desired `status.loadBalancer.ingress`. */
   readonly ingress: readonly string[]
   /**
-   * The name of the pool that the addresses come from, or two names separated by a comma. If this field is absent and `ingress`
-   * is not empty, the Service keeps its current addresses and pool annotation.
+   * The name of the pool that the addresses come from, or two names separated by a comma. Absent if the Service gets no address,
+   * or if its current addresses and annotations must be left unchanged.
    */
   readonly pool?: string
   /** True if the Service must be requeued when another Service releases an address or port. */
@@ -57,7 +57,7 @@ export interface ServiceAddressAllocationContext {
   readonly events: UnsentServiceEvent[]
 }
 
-/** Adds an Event of type Warning, which is sent only if the address allocation changes the Service. */
+/** Queues a Kubernetes Event of type Warning. The Event is dropped if the allocation leaves the Service unchanged. */
 export function addWarningEvent(context: ServiceAddressAllocationContext, reason: string, message: string): void {
   context.events.push({ type: "Warning", reason, message })
 }
@@ -67,7 +67,7 @@ export function addNormalEvent(context: ServiceAddressAllocationContext, reason:
   context.events.push({ type: "Normal", reason, message })
 }
 
-/** Adds `address-in-use` to the allocation decision's reasons for each address known to be used elsewhere, such as by a node. */
+/** Checks whether something else, such as a node, uses any of `addresses`. Adds the reason `address-in-use` for each match. */
 export function noteIpsAlreadyInUseOnNetwork(
   { hints, reasons }: ServiceAddressAllocationContext,
   addresses: readonly Ip[],
@@ -83,8 +83,8 @@ export const getNormalizedLoadBalancerIps = ({ ingress }: ParsedService): readon
   ingress.filter(({ ip }) => ip !== "").map(({ ip }) => parseIp(ip) ?? "<nil>")
 
 /**
- * Builds the final allocation decision, with its annotations, condition and Events. Only the IP addresses are compared with the
- * Service's current load balancer status, because the API server adds other fields to that status.
+ * Builds the final allocation decision, with its annotations, condition and Events. To detect a change in the load balancer
+ * status, it compares only the IP addresses, because the API server adds other fields to that status.
  */
 export function buildAllocationVerdict(
   { service, pools, reasons, events }: ServiceAddressAllocationContext,

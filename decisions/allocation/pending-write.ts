@@ -13,7 +13,7 @@ export interface PendingServiceStatusWrite {
   readonly isWritten: boolean
   /** The `resourceVersion` values that the Service is known to have had before this status write. */
   readonly basedOn: readonly string[]
-  /** The IP lists that `status.loadBalancer.ingress` may have had before this write. The Service watch may still deliver them. */
+  /** The possible old values of `status.loadBalancer.ingress`. There can be several, as a failed write may have taken effect. */
   readonly baseIngresses: readonly (readonly string[])[]
 }
 
@@ -22,8 +22,8 @@ export const getIngressIps = ({ ingress }: ParsedService): readonly string[] =>
   ingress.map(({ ip }) => ip).filter((ip) => ip !== "")
 
 /**
- * Returns true if the cached Service (`service`) does not show the controller's status write yet. Either its resource version is
- * from before the write, or the write has not succeeded yet and the Service still has its old addresses.
+ * Returns true if the cached `service` does not show `pendingWrite` yet. An old resource version indicates that. Until the API
+ * server accepts the write, old addresses in the status indicate it too.
  */
 export function isServiceStatusWritePending(pendingWrite: PendingServiceStatusWrite, service: ParsedService): boolean {
   if (pendingWrite.uid !== service.uid) return false
@@ -55,9 +55,9 @@ export const isServiceOlderThanPendingStatusWrite = (
 ): boolean => pendingWrite?.basedOn.includes(service.resourceVersion) === true
 
 /**
- * Returns the status to write to a Service after an allocation, or undefined if no write is needed. `observed` is the Service as
- * the watch last delivered it. `withPendingWrite` is that Service with the controller's pending status write applied.
- * `isObservedStale` is true if the watch has not delivered that write yet.
+ * Returns the status to write to a Service after an allocation, or undefined if no write is needed.
+ * `observed` is the Service from the watch. `isObservedStale` is true if it predates the controller's last status write.
+ * `withPendingWrite` is `observed` with that write applied.
  */
 export function buildDesiredServiceStatus(
   observed: ParsedService,

@@ -113,9 +113,9 @@ export class PoolAllocator {
   }
 
   /**
-   * Assigns the lowest free address of each IP family, searching the pool's ranges in order. The Service also keeps the addresses
-   * in `keep`. If only reserved addresses are left, such as those retained for a Service, returns an error whose `fallback` lists
-   * the best remaining address of each family, as ranked by `compareIpsByAllocationPreference`.
+   * Assigns the lowest free address of each IP family, searching the pool's ranges in order. The Service also keeps the
+   * addresses in `keep`. Returns an error if a family has no free address. The error's `fallback` may suggest last-resort
+   * addresses, such as one that is reserved for another Service.
    */
   take(
     terms: AddressSharingConstraints,
@@ -216,7 +216,7 @@ export class PoolAllocator {
     if (this.#updateFreeSpace(address)) this.#available[getIpFamily(address)]++
   }
 
-  /** Updates the index of shareable addresses. It lists `address` by the sharing key and Pod selector of its latest Service. */
+  /** Moves `address` to the given sharing key and Pod selector in the index of shareable addresses. An empty key removes it. */
   #reindex(
     address: Ip,
     used: AddressUsers,

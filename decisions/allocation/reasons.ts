@@ -33,7 +33,7 @@ export type AddressAllocationError =
       readonly pool: string
       readonly wanted: readonly IpFamily[]
       readonly free: readonly IpFamily[]
-      /** Addresses to assign if none is free, one per wanted family. At least one is retained for a Service or used elsewhere. */
+      /** Last-resort addresses, one per wanted family. They may be reserved for another Service or used elsewhere. */
       readonly fallback?: readonly CandidateAddressForAllocation[]
     }
   | { readonly kind: "address-excluded"; readonly address: Ip; readonly pool: string }
@@ -97,7 +97,7 @@ export type AllocationReason =
 
 /** The IP family of a single-stack Service, or `dual`. */
 export type IpFamilyOrDualStack = IpFamily | "dual"
-/** How a Service's address was chosen. Earlier methods take precedence. `assignmentMethodDescriptions` explains each one. */
+/** How a Service's address was chosen, listed in order of precedence. `assignmentMethodDescriptions` explains each value. */
 export type AddressAssignmentMethod =
   | "requested-addresses"
   | "retained"
@@ -231,7 +231,7 @@ export function describeAllocationReason(reason: AllocationReason): string {
     case "not-probed":
       return reason.cause === "timed-out"
         ? `${reason.address} was assigned without a conflict probe because no speaker returned a result in time`
-        : `before assigning ${reason.address}, the controller would request an ARP or NDP probe to check that no other host uses it`
+        : `this prediction skips the controller's ARP or NDP check that no other host uses ${reason.address}`
     case "family-not-added":
       return `cannot assign additional IP in PreferDualStack: ${describeAddressAllocationError(reason.refusal)}`
     case "not-assigned":
@@ -248,8 +248,8 @@ function describeRestoreFailure(cause: AddressAllocationError): string {
 }
 
 /**
- * Describes the allocation details that the Service's condition omits. They tell whether the Service got its previous address
- * back. They also name any address that was retained for another Service, is already in use, or was not probed for conflicts.
+ * Describes the allocation details that the `AddressAssigned` condition omits: whether the Service got its previous address back,
+ * and whether an address was reserved for another Service, is already in use, or was not probed for conflicts.
  */
 export const describeAddressReuseAndConflicts = (reasons: readonly AllocationReason[]): readonly string[] =>
   reasons.flatMap((reason) => {

@@ -62,8 +62,8 @@ export function parseRequestedAddresses(service: ParsedService): Result<readonly
 }
 
 /**
- * Returns true if a PreferDualStack Service with one address should get a second. Unlike in MetalLB, the Service must have two
- * cluster IPs and must not request an address. Otherwise the next reconcile would remove the second address again.
+ * Returns true if a PreferDualStack Service with one address should get a second. Unlike MetalLB, it returns false if the Service
+ * has only one cluster IP or requests an address. In those cases, the next reconcile would remove the second address again.
  */
 export function canAddSecondIpFamily(service: ParsedService, addresses: readonly string[]): boolean {
   if (addresses.length !== 1 || service.clusterIPs.length !== 2 || !prefersDualStack(service)) return false
@@ -85,7 +85,7 @@ export const isRequestingOneOfItsDualStackIps = (
   requested.length === 1 &&
   requested.every((ip) => current.includes(ip))
 
-/** Reads what determines whether a Service can share an address, as in MetalLB: `allow-shared-ip`, ports and selector. */
+/** Returns the Service's `allow-shared-ip` key, ports and selector. As in MetalLB, they control address sharing. */
 export function getAddressSharingConstraints(service: ParsedService): AddressSharingConstraints {
   const selector = Object.entries(service.selector).sort(([a], [b]) => (a < b ? -1 : 1))
   return {

@@ -16,18 +16,18 @@ type Pools = ReadonlyMap<string, ValidatedAddressPool>
 export interface AddressAllocationHints {
   /** The addresses that were last assigned to a Service with this namespace and name, in order of preference. */
   readonly retained?: readonly Ip[]
-  /** Any other known use of the Service's previous, current or requested addresses. For example, one may belong to a node. */
+  /** The Service's previous, current or requested addresses that are also used by something else, such as a node. */
   readonly knownUses?: AddressesInUse
   /**
-   * With `required`, a new address is first probed for conflicts by ARP or NDP, if its pool enables probes. With `timed-out`, the
-   * probe is skipped because no speaker responded in time. Absent in a simulated allocation.
+   * Whether to probe a new address for conflicts by ARP or NDP, in pools that enable probes. `timed-out` skips the probe, because
+   * no speaker responded in time. Absent in a simulated allocation.
    */
   readonly probing?: "required" | "timed-out"
 }
 
 /**
- * Tracks the reasons not to assign an address: it is retained for a Service, is used elsewhere, or has a conflict according to a
- * probe. The data is independent of the pools, so it survives their reconfiguration.
+ * Tracks reserved addresses. An address is reserved if it is kept for the Service that last had it, is known to be in use (for
+ * example by a node), or got a reply to an ARP or NDP probe. Reservations survive changes to the pools.
  */
 export class AddressReservationTracker {
   readonly retention: TableOfIpsRetainedForServices
@@ -41,7 +41,7 @@ export class AddressReservationTracker {
   }
 
   /**
-   * Sets the addresses that `source` uses although no pool assigned them, and discards its previous list. `source` is a Service's
+   * Replaces the list of addresses that `source` uses without an allocation from a pool. `source` is a Service's
    * `namespace/name`, or `configuration` for addresses such as those of nodes and BGP peers.
    */
   setKnownUses(source: string, uses: AddressesInUse | undefined): void {
@@ -61,7 +61,7 @@ export class AddressReservationTracker {
     }
   }
 
-  /** Forgets the in-use addresses that `setKnownUses` recorded for a Service, unless that Service is in `services`. */
+  /** Undoes `setKnownUses` for each Service that no longer exists. `services` lists the existing Services. */
   pruneKnownUses(services: ReadonlySet<ServiceKey>): void {
     for (const source of this.#usesBySource.keys())
       if (source !== "configuration" && !services.has(source)) this.setKnownUses(source, undefined)
@@ -82,7 +82,7 @@ export class AddressReservationTracker {
     return omitUndefined({ retained, knownUses: knownUses.size > 0 ? knownUses : undefined })
   }
 
-  /** Returns true if the Service neither has nor requests an address, and the address retained for it is not in any pool. */
+  /** Returns true if the Service's previous address is outside all pools. False if the Service has or requests an address. */
   isRetainedPoolMissing(service: ParsedService, pools: Pools): boolean {
     const [address] = this.retention.records.get(service.key)?.addresses ?? []
     if (address === undefined || service.ingress.length > 0) return false
@@ -91,7 +91,7 @@ export class AddressReservationTracker {
     )
   }
 
-  /** Marks all address reservations as changed, so that `takeChanges` returns them. Recreated pool allocators need them all. */
+  /** Makes the next `takeChanges` call return every reserved address. Use it to initialize newly created pool allocators. */
   markAllChanged(): void {
     for (const map of [this.retention.byAddress, this.#sourcesByAddress, this.#probes])
       for (const address of map.keys()) this.#changed.add(address)

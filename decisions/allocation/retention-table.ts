@@ -15,17 +15,17 @@ import { findPoolContainingAddresses } from "./pool-index.ts"
 import { getAddressSharingConstraints } from "./request.ts"
 
 /**
- * How long a Service's original address is remembered after its pool was deleted and the Service got another address. When all
- * pools are deleted one by one, Services briefly move to the remaining pools. They should later get their originals back.
+ * How long to remember a Service's address from a deleted pool after the Service gets a replacement address. Deleting all pools
+ * one by one briefly moves Services to the remaining pools. The Services should later get their original addresses back.
  */
 const replacementGraceMs = 60_000
 
 /** Remembers the addresses most recently assigned to each Service, by namespace and name. Times are Unix milliseconds. */
 export class TableOfIpsRetainedForServices {
   readonly retentionMs: number
-  /** A counter that is incremented whenever an address retention record in this table changes. */
+  /** Incremented whenever a Service's entry in this table changes. */
   revision = 0
-  /** How many address retention records were dropped to fit the size limit of the ConfigMap that stores them. */
+  /** How many entries were dropped from this table to fit the size limit of the ConfigMap that stores the table. */
   evictions = 0
   readonly #records = new Map<ServiceKey, IpsRetainedForService>()
   readonly #byAddress = new Map<Ip, readonly FormerOwnerOfRetainedAddress[]>()
@@ -33,8 +33,8 @@ export class TableOfIpsRetainedForServices {
   readonly #onChange: (address: Ip) => void
 
   /**
-   * Creates an empty table of each Service's last addresses. It stays empty if `retentionMs` is 0. `onChange` is called with an
-   * address when the Services that it is reserved for may have changed.
+   * Creates an empty table, which stays empty if `retentionMs` is 0. `onChange` is called for an address whenever its list of
+   * former owners in `byAddress` may have changed.
    */
   constructor(retentionMs: number, onChange: (address: Ip) => void) {
     this.retentionMs = retentionMs
@@ -80,9 +80,8 @@ export class TableOfIpsRetainedForServices {
   }
 
   /**
-   * Applies the changes that another controller made to the saved address retention records, from version `base` to version
-   * `stored`. Skips Services that currently hold addresses. The addresses of a merged record count as released until `update`
-   * reports that the Service holds them.
+   * Merges another controller's changes to the saved copy of this table. The changes are the difference from `base` to `stored`.
+   * Skips Services that currently hold addresses. Merged addresses are marked as released until `update` says otherwise.
    */
   merge(base: RetainedIpsByService, stored: RetainedIpsByService, nowMs: number): void {
     for (const key of new Set([...base.keys(), ...stored.keys()])) {
@@ -94,8 +93,8 @@ export class TableOfIpsRetainedForServices {
   }
 
   /**
-   * Removes expired records. If the rest exceed the size limit, it also removes records of released addresses, oldest first, and
-   * finally records of addresses that are still assigned.
+   * Removes expired entries from this table. If the table is still too large, removes the entries of released addresses, oldest
+   * first, and then the entries of assigned addresses.
    */
   prune(nowMs: number): void {
     for (const [key, { addresses, sinceMs }] of this.#replacements) {
@@ -115,7 +114,7 @@ export class TableOfIpsRetainedForServices {
     }
   }
 
-  /** Removes an address from the retention records of the Services that released it, so that it is no longer reserved. */
+  /** Stops reserving an address for the Services that released it. */
   #forget(address: Ip): void {
     for (const { service, releasedAtMs } of this.#byAddress.get(address) ?? []) {
       const addresses = this.#records.get(service)?.addresses.filter((ip) => ip !== address) ?? []

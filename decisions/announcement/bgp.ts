@@ -164,8 +164,8 @@ function canOverlap(a: BGPAdvertisement, b: BGPAdvertisement, pool: ValidatedAdd
 }
 
 /**
- * Returns the first pair of overlapping BGPAdvertisements whose LOCAL_PREF values differ. Validation rejects pairs that always
- * conflict, but a pair can also conflict only when both advertisements select the same Service.
+ * Returns the first pair of overlapping BGPAdvertisements whose LOCAL_PREF values differ. Configuration validation does not catch
+ * all such pairs, because it skips advertisements with Service selectors.
  */
 function findLocalPrefConflict(overlapping: readonly Pair[]): readonly [LocalPref, LocalPref] | undefined {
   const found = overlapping.find(([a, b]) => a.localPref !== b.localPref)
@@ -177,7 +177,7 @@ function findLocalPrefConflict(overlapping: readonly Pair[]): readonly [LocalPre
   ]
 }
 
-/** Returns the first pair of BGPAdvertisements that both set the MED or the AS path prepend count, to different values. */
+/** Returns the first pair of BGPAdvertisements that disagree on the MED or the AS path prepend count. Ignores unset values. */
 function findAttributeConflict(
   overlapping: readonly Pair[],
 ): { readonly attribute: Attribute; readonly between: readonly [AttributeValue, AttributeValue] } | undefined {
@@ -213,7 +213,7 @@ export function describeBgpAnnouncementReason(reason: BgpAnnouncementReason): st
       return `advertisements '${a.advertisement}' and '${b.advertisement}' have conflicting ${reason.attribute} (${a.value} vs ${b.value})`
     }
     case "node-ineligible":
-      return `this node is not eligible: ${describeNodeIneligibleReason(reason.reason)}`
+      return `this node is not eligible to announce the Service: ${describeNodeIneligibleReason(reason.reason)}`
     case "no-local-endpoints":
       return "externalTrafficPolicy is Local and this node has no ready endpoint"
     case "only-terminating-endpoints":

@@ -40,7 +40,7 @@ export interface Layer2ElectionContext {
   readonly advertisements: readonly L2Advertisement[]
   /** The endpoints per node. Undefined unless `externalTrafficPolicy` is Local. */
   readonly local: LocalEndpointCounts | undefined
-  /** Makes the election prefer nodes with a ready local endpoint. Empty while any MetalLB speaker runs, for compatibility. */
+  /** The endpoint counts by which the election ranks nodes. For compatibility, this is `{}` while any MetalLB speaker runs. */
   readonly preferred: Pick<ElectionPolicyRankingCriteria, "local">
   /**
    * The node whose own IP address is also an address of the Service. Only that node can win the layer 2 election. Undefined while
@@ -53,7 +53,7 @@ export interface Layer2ElectionContext {
 
 /** The inputs of the single layer 2 election that is held for all Services that share an address. */
 export interface SharedAddressElectionInput {
-  /** The addresses of all Services in this shared layer 2 election. The election hashes the first one with each node's name. */
+  /** The addresses of all Services that share the address. The election hashes `ips[0]` with each node's name. */
   readonly ips: readonly [Ip, ...Ip[]]
   /** The `namespace/name` of the first few Services that share the address, sorted. They are used only in messages. */
   readonly services: readonly ServiceKey[]
@@ -151,8 +151,8 @@ export function findExclusionReasonIgnoringLiveness(
   const reason = findNodeExclusion(node, context)
   const { speakers } = context.view
   if (reason !== undefined || typeof speakers === "string" || !hasLostLink(node, context)) return reason
-  // Exclude a node with a down link only if another candidate's link is up. If the link is down on all candidates, clients may
-  // still reach the address through another interface.
+  // This node has lost its link to the address's network. Exclude it from the election only if another candidate still has a
+  // link. If none has, clients may still reach the address through another interface.
   const hasAlternative = speakers
     .values()
     .some((other) => findNodeExclusion(other, context) === undefined && !hasLostLink(other, context))
@@ -215,7 +215,7 @@ export function describeElectionExclusion(reason: ReasonNodeCannotBeLayer2Leader
     case "link-down":
       return "the node's link to the network of the Service's address is down"
     case "drain-unsupported":
-      return "the node's speaker would not take the address over from a drained node, because that speaker does not support draining"
+      return "the node's speaker does not recognize drains, so it cannot take over from a drained node"
     case "network-unavailable":
     case "exclude-label":
     case "out-of-service":

@@ -10,8 +10,9 @@ export interface SpeakerClusterView {
   readonly snapshot: ConfigurationSnapshot
   readonly nodes: ReadonlyMap<string, ParsedNode>
   /**
-   * The nodes whose speaker is alive according to gossip, even if it is suspected to have failed. `off` means that gossip is
-   * disabled, so every Node counts as alive. `unknown` means that gossip has not listed its members yet, so no election is held.
+   * The nodes whose speaker is alive or suspect according to gossip. There are two special values:
+   * - `off`: gossip is disabled, so every Node counts as alive.
+   * - `unknown`: gossip has not listed its members yet, so no election is held.
    */
   readonly speakers: ReadonlySet<string> | "off" | "unknown"
   /** The nodes with a speaker, alive or not, according to gossip or the speaker Pods. If absent, any Node may have a speaker. */
@@ -36,6 +37,6 @@ export interface SpeakerClusterView {
   readonly leaving?: boolean
   /** True if fast failover is on. The speaker then also computes which nodes rank before this node in each election. */
   readonly hasFailoverRanks?: boolean
-  /** Inputs for layer 2 election policies, such as `sticky`. Absent if no L2Advertisement sets one, or without gossip data. */
+  /** Inputs for layer 2 election policies. Absent if no L2Advertisement sets a policy, or if no gossip data is available. */
   readonly election?: Layer2ElectionPolicyInputs
 }

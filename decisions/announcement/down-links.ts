@@ -4,8 +4,8 @@ import { parsePrefix, prefixContains } from "../../protocols/prefix.ts"
 import type { SpeakerClusterView } from "./cluster-view.ts"
 
 /**
- * Filters the interfaces that are down and their subnets. Keeps an interface if an L2Advertisement lists it, and a subnet if it
- * overlaps a pool. Returns undefined if nothing remains.
+ * Returns the down interfaces that an L2Advertisement lists, and the unreachable subnets that overlap a pool. Returns undefined
+ * if there are none.
  */
 export function selectDownLinksAffectingLayer2(
   down: { readonly interfaces: readonly string[]; readonly subnets: DownInterfacesAndUnreachableSubnets["subnets"] },
@@ -23,8 +23,9 @@ export function selectDownLinksAffectingLayer2(
 }
 
 /**
- * Returns true if a node has lost its link to the network of `ip`. `interfaces` are those that the L2Advertisements allow. The
- * link is lost if an allowed interface in the subnet of `ip` is down, or if `interfaces` is a list whose members are all down.
+ * Returns true if a node has lost its link to the network of `ip`. Only the `interfaces` that the L2Advertisements allow count:
+ * - The link is lost if one of them is down and is in the subnet of `ip`.
+ * - The link is also lost if they are listed by name and all are down.
  */
 export function isLinkDownForAddress(
   ip: Ip,

@@ -9,7 +9,7 @@ export interface RankedElectionCandidate {
   readonly unserved?: number
   /** The number of Services with `externalTrafficPolicy: Local` that have only terminating endpoints on the node. Absent means 0. */
   readonly terminating?: number
-  /** The sequence number of the node's claim to keep announcing the address. The election policy `sticky` prefers the highest. */
+  /** Under the policy `sticky`, a node claims an address to keep announcing it. Newer claims have higher numbers and win. */
   readonly claim?: number
   /** The node's zero-based position in the list of nodes that the election policy `spread` prefers for the address. */
   readonly place?: number
@@ -19,10 +19,10 @@ export interface RankedElectionCandidate {
   readonly digest: string
 }
 
-/** Troupe's own criteria for ranking nodes in a layer 2 election. They outweigh MetalLB's preference score and hash. */
+/** The criteria that Troupe adds to MetalLB's layer 2 election. They take precedence over MetalLB's own ranking of nodes. */
 export interface ElectionPolicyRankingCriteria {
   readonly local?: LocalEndpointCounts
-  /** The sequence number of each node's claim to the address, by node name. The election policy `sticky` prefers the highest. */
+  /** The nodes that ask to keep announcing the address (policy `sticky`), each with a sequence number. The highest wins. */
   readonly claims?: ReadonlyMap<string, number>
   readonly spread?: readonly string[]
 }
@@ -67,8 +67,12 @@ export function toRankedElectionCandidate(
 }
 
 /**
- * Orders layer 2 election candidates, best first. It prefers, in this order: local endpoints, the newest claim to the address
- * (policy `sticky`), the higher rank under the policy `spread`, the highest preference score, and the lowest hash.
+ * Orders layer 2 election candidates, best first. The criteria, from most to least important:
+ * 1. Local endpoints.
+ * 2. The most recent request to keep announcing the address (policy `sticky`).
+ * 3. The node order that balances addresses across nodes (policy `spread`).
+ * 4. The highest sum of L2Advertisement preference weights.
+ * 5. The lowest hash of node name and address.
  */
 export const compareElectionCandidates = (a: RankedElectionCandidate, b: RankedElectionCandidate): number =>
   (a.unserved ?? 0) - (b.unserved ?? 0) ||

@@ -11,8 +11,8 @@ export interface NodeLayer2ElectionEligibility {
 /**
  * Selects the nodes that can win a layer 2 election.
  *
- * MetalLB's speakers ignore drains. If a drained node ranks first, they still consider it the leader and do not take over. In
- * that case, only speakers that support drains are candidates. If there is no such speaker, the drained node keeps the address.
+ * MetalLB's speakers ignore drains, so they never take an address over from a drained node that ranks first. Such an address can
+ * move only to a speaker that supports drains. If there is none, the drained node keeps the address, provided it still works.
  */
 export function selectElectionCandidates(
   eligibilities: readonly NodeLayer2ElectionEligibility[],

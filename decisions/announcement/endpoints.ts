@@ -21,11 +21,11 @@ export const hasLocalTrafficPolicy = (service: ParsedService): boolean => servic
 /** Returns true if the endpoint's `ready` condition is true or unset. */
 export const isEndpointReady = (endpoint: EndpointSliceEntry): boolean => endpoint.ready !== false
 
-/** For a group of Services that share an address, how many with `externalTrafficPolicy: Local` have an endpoint on each node. */
+/** Counts of the Services with `externalTrafficPolicy: Local` in a group of Services that share an address. */
 export interface LocalEndpointCounts {
-  /** How many of the Services that share the layer 2 election have `externalTrafficPolicy: Local`. */
+  /** The number of Services in the group that have `externalTrafficPolicy: Local`. */
   readonly services: number
-  /** By node, the number of Services with a serving endpoint there, and with a ready one. Nodes with neither are omitted. */
+  /** For each node with a serving endpoint: how many Services have a serving endpoint there, and how many have a ready one. */
   readonly byNode: ReadonlyMap<string, { readonly serving: number; readonly ready: number }>
   /** True if a node needs a local endpoint to be elected, because all Services on the address have the traffic policy `Local`. */
   readonly isRequired: boolean

@@ -24,13 +24,13 @@ export interface LocalNodeLayer2FailoverRank {
   readonly interfaces: "all" | readonly string[]
   /** The nodes that rank before this node in the election, best first. Nodes without a speaker are omitted. */
   readonly ahead: readonly string[]
-  /** Set if this node is not a failover standby, because too many live speakers outrank it. `ahead` is then incomplete. */
+  /** Set if this node ranks too low in the election to act as a standby for the address. The list `ahead` is then incomplete. */
   readonly isDistant?: true
-  /** The interfaces on which each node in `ahead` would announce the Service. Omits nodes that use all. Absent if empty. */
+  /** The interfaces on which each higher-ranked node would announce. Lists only nodes that are limited to certain interfaces. */
   readonly interfacesOf?: Readonly<Record<string, readonly string[]>>
   /**
-   * The nodes that outrank this node only according to stale gossip data. A speaker with such data may not know that those
-   * nodes are drained, or that this node claims the address under the election policy `sticky`.
+   * Additional nodes that a speaker with stale gossip data may rank above this node. That speaker may not know that they are
+   * drained, or that this node has asked to keep the address (election policy `sticky`).
    */
   readonly aheadWithStaleGossip?: readonly string[]
   /**
@@ -43,8 +43,8 @@ export interface LocalNodeLayer2FailoverRank {
 /** A node is a failover standby for an address only if at most this many live speakers outrank it. */
 export const maxStandbyNodesPerAddress = 4
 /**
- * The maximum number of dead speakers in the list of nodes that rank above this node in a layer 2 election. The list includes
- * them because a speaker that gossip considers dead may only be unreachable, and may still announce the address.
+ * The maximum number of dead speakers to track per address. Dead speakers that outrank this node matter because they may only be
+ * cut off from gossip, and may still announce the address.
  */
 export const maxDeadSpeakersTrackedPerAddress = 16
 
@@ -81,13 +81,13 @@ export function computeOwnLayer2FailoverRank(
   const getScore = (node: string) => computeNodePreferenceScore(node, advertisements)
   const rank = (criteria: ElectionPolicyRankingCriteria, among = eligible): readonly string[] =>
     rankElectionCandidates(among, election.ip, getScore, { ...preferred, ...criteria }).map(({ node }) => node)
-  // Unlike the layer 2 election, the failover order includes dead speakers. If no speaker is dead, reuse the election's order.
+  // Rank the dead speakers too, because they may still announce the address. If none is dead, reuse the election's result.
   const elected = election.candidates.map(({ node }) => node)
   const canReuseElection = view.withoutDrainSupport === undefined && eligible.length === elected.length
   const order = canReuseElection ? elected : rank(precedence)
   const inElection = listAhead(order, me, speakers)
-  // Also rank the nodes as a speaker that is cut off from gossip would. That ranking ignores this node's claim to the address
-  // under the election policy `sticky`, and uses only the node that the policy `spread` ranks first.
+  // A speaker that is cut off from gossip may rank the nodes differently, so compute its ranking too. It does not know that this
+  // node asked to keep the address (policy `sticky`). It knows only the first choice of the policy `spread`.
   const withoutOwnClaim: ElectionPolicyRankingCriteria = omitUndefined({
     spread: spread?.slice(0, 1),
     claims: claims && new Map([...claims].filter(([node]) => node !== me)),

@@ -42,7 +42,7 @@ export function describeLayer2AnnouncementReason(reason: Layer2AnnouncementReaso
     case "candidate-excluded":
       return `${reason.node} is not a candidate: ${describeElectionExclusion(reason.reason)}`
     case "drain-waits":
-      return `${reason.node} is drained but keeps announcing the address, because the speakers that could take over (${reason.for.join(", ")}) do not support draining`
+      return `${reason.node} is drained but keeps announcing the address, because the speakers on ${reason.for.join(", ")} do not recognize the drain and would not take over`
     case "no-candidates":
       return "no node is a candidate"
     case "shared-address":
@@ -68,7 +68,7 @@ function describeRanked({ node, unserved, terminating, claim, place, score, dige
   const missing =
     unserved === undefined
       ? ""
-      : `the node loses priority because it has no local endpoint for ${unserved} ${unserved === 1 ? "Service" : "Services"} with this address, `
+      : `ranked lower in the election because it has no local endpoint for ${unserved} ${unserved === 1 ? "Service" : "Services"} with this address, `
   const ending = terminating === undefined ? "" : "only terminating endpoints, "
   const claimed = claim === undefined ? "" : `claim ${claim}, `
   const placed = place === undefined ? "" : `place ${place + 1}, `

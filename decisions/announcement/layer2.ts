@@ -138,8 +138,8 @@ export const findLayer2Leader = ({
   reasons.find((reason) => reason.rule === "election")?.candidates[0]?.node
 
 /**
- * Returns the newly elected node to which this node hands the address over. Returns undefined if no other node is elected, or if
- * this node cannot keep answering ARP and NDP until the takeover.
+ * Returns the elected node that will take the address over from this node. This node must answer ARP and NDP in the meantime.
+ * Returns undefined if this node is unable to answer, or if no other node is elected.
  */
 export function findNodeToHandAddressTo(
   verdict: DecisionWithReasons<Layer2AnnouncementDecision, Layer2AnnouncementReason>,
@@ -152,7 +152,7 @@ export function findNodeToHandAddressTo(
   return isIneligibleReason(own.reason) && canNodeAnswerUntilReplaced(own.reason) ? leader : undefined
 }
 
-/** Returns true if this node is excluded from the layer 2 election by a drain, the out-of-service taint or a shutdown. */
+/** Returns true if the recorded reason for excluding this node is a drain, the out-of-service taint or a speaker shutdown. */
 export function isExcludedOnlyByDrain(
   { reasons }: DecisionWithReasons<Layer2AnnouncementDecision, Layer2AnnouncementReason>,
   nodeName: string,

@@ -22,7 +22,7 @@ export type ReasonNodeCannotAnnounce =
 
 type NodesView = Pick<SpeakerClusterView, "nodes" | "nodeName" | "ignoreExcludeLoadBalancer" | "drained" | "leaving">
 
-/** Returns the reason why a node may not announce any Service, or undefined. An unknown Node is eligible. */
+/** Returns the reason why a node must not announce Services, or undefined. A missing Node object is not a reason. */
 export function findNodeIneligibleReason(view: NodesView, node: string): ReasonNodeCannotAnnounce | undefined {
   const parsedNode = view.nodes.get(node)
   if (parsedNode?.networkUnavailable === true) return "network-unavailable"
@@ -42,19 +42,19 @@ export function findNodeIneligibleReason(view: NodesView, node: string): ReasonN
 const isTainted = (node: ParsedNode | undefined, taint: string): boolean =>
   node?.taints?.some(({ key }) => key === taint) === true
 
-/** Returns true if the node has the drain or out-of-service taint. MetalLB ignores both. */
+/** Returns true if the node has a taint that moves its addresses to other nodes: `drainTaint` or `outOfServiceTaint`. */
 export const hasDrainingTaint = (node: ParsedNode): boolean =>
   isTainted(node, outOfServiceTaint) || isTainted(node, drainTaint)
 
-/** Returns true if MetalLB has no such reason for ineligibility, so that its speakers would still elect the node. */
+/** Returns true if `reason` excludes a node only in Troupe, so that MetalLB's speakers would still elect the node. */
 export const wouldMetallbStillElectNode = (reason: ReasonNodeCannotAnnounce): boolean =>
   reason !== "network-unavailable" && reason !== "exclude-label"
 
-/** Returns true if a node that is ineligible for this reason still works, and can answer until another takes over. */
+/** Returns true if a node that is excluded from announcing for `reason` can still answer ARP and NDP until another takes over. */
 export const canNodeAnswerUntilReplaced = (reason: ReasonNodeCannotAnnounce): boolean =>
   reason !== "network-unavailable" && reason !== "out-of-service"
 
-/** Maps each reason why a node may not announce Services to the reason that is logged when it withdraws an announcement. */
+/** The withdrawal reason to log when a node stops announcing Services, keyed by the cause of the node's exclusion. */
 export const withdrawalReasonByIneligibility: Readonly<Record<ReasonNodeCannotAnnounce, WithdrawalReason>> = {
   "network-unavailable": "nodeNetworkUnavailable",
   "exclude-label": "nodeLabeledExcludeBalancers",

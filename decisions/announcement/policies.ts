@@ -13,8 +13,8 @@ export type Layer2ElectionPolicyInputs =
       readonly kind: "on"
       readonly subnets: ReadonlyMap<string, NodeSubnets>
       /**
-       * Under the election policy `sticky`, a node keeps the addresses that it announces by claiming them. This map holds the
-       * sequence number of each claim, keyed by `hashIpAddress` and then by node.
+       * Under the election policy `sticky`, a node gossips a claim to each address that it wants to keep announcing. Newer claims
+       * have higher sequence numbers. This map holds those numbers, keyed by `hashIpAddress` and then by node.
        */
       readonly claims: ReadonlyMap<number, ReadonlyMap<string, number>>
       readonly spread: AddressSpreadOverNodes
@@ -32,9 +32,9 @@ export interface NodeSubnets {
 /** How an election policy, such as `sticky` or `spread`, affected the election, or why it had no effect. */
 export type EffectOfPolicyOnLayer2Election =
   | { readonly rule: "policies-off"; readonly policies: readonly Layer2ElectionPolicy[]; readonly reason: string }
-  /** Policies such as `sticky` have an unknown effect: they need gossip data, which `troupe explain` and `troupe plan` lack. */
+  /** The effect of `policies` could not be computed, because `troupe explain` and `troupe plan` have no gossip data. */
   | { readonly rule: "policies-unknown"; readonly policies: readonly Layer2ElectionPolicy[] }
-  /** The election `policy` does not apply, because the L2Advertisements in `advertisements` select the Service without it. */
+  /** `policy` does not apply, because some of the Service's L2Advertisements do not set it. `advertisements` names those. */
   | {
       readonly rule: "policy-not-shared"
       readonly policy: Layer2ElectionPolicy
@@ -48,7 +48,7 @@ export type NodeSubnetMismatch =
   | { readonly kind: "not-in-subnet"; readonly ip: Ip; readonly interfaces: "all" | readonly string[] }
   | { readonly kind: "subnets-unknown" }
 
-/** The election policies that apply to one Service, with the gossip data that they need. */
+/** The optional layer 2 election rules that a Service's L2Advertisements turn on, with the gossip data that the rules need. */
 export interface ServiceLayer2ElectionPolicies {
   readonly isSticky: boolean
   readonly isSpread: boolean
@@ -84,8 +84,8 @@ export function resolveLayer2ElectionPolicies(
 }
 
 /**
- * Returns the data by which the layer 2 election policies rank the nodes for an address. The policy `sticky` uses the nodes'
- * claims to the address, and the policy `spread` uses a precomputed order of nodes.
+ * Returns the data that the layer 2 election policies use to rank nodes for an address. For `sticky`, these are the nodes'
+ * requests to keep announcing the address. For `spread`, this is a precomputed order of nodes.
  */
 export function getElectionPolicyRankingCriteria(
   ip: Ip,
@@ -171,13 +171,13 @@ export function describeLayer2ElectionPolicyReason(reason: EffectOfPolicyOnLayer
     case "policies-off":
       return `the speakers use the default layer 2 election instead of the policy ${reason.policies.join(", ")}, because ${reason.reason}`
     case "policies-unknown":
-      return `the predicted layer 2 election ignores the policy ${reason.policies.join(", ")}, which depends on gossip data that only the speakers have. Run \`troupe status layer2\` to see the elected node`
+      return `the announcing node may differ from this prediction, because only the speakers can evaluate the election policy ${reason.policies.join(", ")}. Run \`troupe status layer2\` to see the elected node`
     case "policy-not-shared":
       return `election policy ${reason.policy} is ignored, because L2Advertisement ${reason.advertisements.join(", ")} also selects the Service and does not set this policy`
     case "kept":
-      return `${reason.node} keeps ${reason.ip} because the election policy sticky prefers the node that claimed the address last (claim sequence number ${reason.epoch})`
+      return `${reason.node} keeps ${reason.ip} because the sticky election policy prefers the node that announced it last (claim sequence number ${reason.epoch})`
     case "spread":
-      return `the election policy spread distributes ${reason.of} layer 2 addresses evenly over the nodes, and assigns ${reason.has} of them to ${reason.node}`
+      return `the spread election policy distributes ${reason.of} layer 2 addresses evenly over the nodes, and assigns ${reason.has} of them to ${reason.node}`
   }
 }
 

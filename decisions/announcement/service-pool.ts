@@ -10,8 +10,8 @@ export interface PoolContainingServiceAddresses extends ValidatedAddressPool {
 }
 
 /**
- * Returns the pool that contains all addresses, or the combination of two pools for an IPv4 and an IPv6 address.
- * `labels` are those of the Service. Returns undefined if there is no such pool.
+ * Returns the pool that contains a Service's addresses. If its IPv4 and IPv6 addresses are in different pools, merges the two
+ * pools into one. Returns undefined if the addresses fit neither case. `labels` are the Service's labels.
  */
 export function findPoolForServiceAddresses(
   ips: readonly Ip[],
@@ -35,7 +35,7 @@ export function findPoolForServiceAddresses(
       ),
     }))
     .filter(({ advertisements }) => advertisements.length > 0)
-  // One node announces both the IPv4 and the IPv6 address, so an L2Advertisement of each pool must select that node.
+  // The IPv4 and IPv6 addresses are in different pools, but one node announces both. Each layer 2 pool must allow that node.
   const isAllowed = (node: string) =>
     layer2.every(({ advertisements }) => advertisements.some(({ nodes }) => nodes.has(node)))
   const byName = new Map(

@@ -18,7 +18,7 @@ export type AnnouncementDecision =
       readonly pool: string
       /** The addresses of the Service, in the order of its status. */
       readonly ips: readonly Ip[]
-      /** The addresses to announce by layer 2, if only one of the Service's two pools uses layer 2. The default is `ips`. */
+      /** Replaces `ips` for layer 2. Set if the IPv4 and IPv6 addresses are in different pools and only one pool uses layer 2. */
       readonly layer2Ips?: readonly Ip[]
       readonly bgp: DecisionWithReasons<BgpAnnouncementDecision, BgpAnnouncementReason>
       readonly layer2: DecisionWithReasons<Layer2AnnouncementDecision, Layer2AnnouncementReason>
@@ -28,7 +28,7 @@ export type AnnouncementDecision =
   /** The Service belongs to another load balancer. */
   | { readonly kind: "ignored" }
 
-/** A reason, common to BGP and layer 2, why a Service is or is not announced. */
+/** A reason why a Service is or is not announced. These reasons apply to both BGP and layer 2. */
 export type BgpAndLayer2DecisionReason =
   | { readonly rule: "deleted" }
   | { readonly rule: "other-class"; readonly serviceClass?: string; readonly ownClass?: string }

@@ -21,7 +21,7 @@ import { maxDeadSpeakersTrackedPerAddress, maxStandbyNodesPerAddress } from "./f
 export interface TopLayer2ElectionCandidates {
   /** The sorted names of the nodes that the layer 2 election must consider, including this speaker's own node. */
   readonly nodes: readonly string[]
-  /** The election candidate that a node must outrank to be added to `nodes`. Absent if `nodes` lists all candidates. */
+  /** The threshold for joining `nodes`: a node must rank above this candidate. Absent if `nodes` lists all candidates. */
   readonly cutoff?: RankedElectionCandidate
 }
 
@@ -66,8 +66,8 @@ export function selectTopLayer2ElectionCandidates(input: Layer2ElectionInput): T
 }
 
 /**
- * Returns true if `node` now belongs among the best-ranked candidates of a Service's layer 2 election: it ranks above `cutoff`
- * and is eligible. The eligibility check ignores whether the node's speaker is dead or was drained with `troupe drain`.
+ * Returns true if `node` qualifies for the list of top candidates in a Service's layer 2 election. The node must be eligible and
+ * rank above the list's `cutoff`. A dead speaker or a `troupe drain` does not disqualify the node.
  */
 export function isTopLayer2ElectionCandidate(
   node: string,
@@ -95,8 +95,8 @@ function buildContext({ service, endpoints, view, shared }: Layer2ElectionInput)
 }
 
 /**
- * Computes a node's sort key, which is used to narrow a layer 2 election down to its best candidates. The key ignores the
- * election policies `sticky` and `spread`, because the election always considers the nodes that those policies prefer.
+ * Computes the sort key for selecting the top candidates of a layer 2 election. The key can ignore the policies `sticky` and
+ * `spread`, because their preferred nodes are always added to the selection afterward.
  */
 const rankNode = ({ ips, advertisements, preferred }: Layer2ElectionContext, node: string): RankedElectionCandidate =>
   toRankedElectionCandidate(node, ips[0], computeNodePreferenceScore(node, advertisements), preferred)

@@ -12,7 +12,7 @@ export interface AddressWithEligibleNodes {
 
 /** The assignment of addresses to nodes under the election policy `spread`, which balances the addresses per node. */
 export interface AddressSpreadOverNodes {
-  /** Up to three nodes per address, best first: the node to use when all nodes are up, the node to use now, and a standby. */
+  /** Up to three nodes to announce each address, best first: its usual node, a substitute if one is needed, and a standby. */
   readonly orders: ReadonlyMap<Ip, readonly string[]>
   /** The number of addresses that the election policy `spread` currently assigns to each node. */
   readonly shares: ReadonlyMap<string, number>
@@ -66,8 +66,8 @@ export function spreadAddressesOverNodes(entries: readonly AddressWithEligibleNo
 }
 
 /**
- * Chooses a node for each address, stores it in `nodeByAddress`, and increments its count in `loads`. Addresses with more
- * eligible nodes are placed first.
+ * Chooses a node for each address and records the choice in `nodeByAddress`. Updates the per-node address counts in `loads`.
+ * Addresses with more eligible nodes are placed first.
  */
 function layOut(
   entries: readonly AddressWithEligibleNodes[],
@@ -108,8 +108,8 @@ function placeEvenly(
 }
 
 /**
- * Computes how to distribute `more` new addresses evenly over nodes whose current address counts are `loads`. First, every node
- * with fewer than `full` addresses is filled up to `full`. Then `extra` addresses remain, to be given to different nodes.
+ * Computes an even distribution of new addresses. `loads` holds each node's current count, and `more` is the number to add.
+ * @returns `full`, the count to fill each node up to, and `extra`, the number of addresses left over (at most one per node).
  */
 function computeEvenLoad(loads: readonly number[], more: number): { readonly full: number; readonly extra: number } {
   const sorted = loads.toSorted((a, b) => a - b)
@@ -131,11 +131,11 @@ function addLoad(loads: Loads, node: string): void {
   loads.set(node, (loads.get(node) ?? 0) + 1)
 }
 
-/** Caches the election hash of each node and address for `getDistance`. Hashing dominates the run time, and the pairs recur. */
+/** Caches the results of `getDistance` by `<node>#<ip>`, because hashing would otherwise dominate the run time. */
 const distances = new Map<string, number>()
 const maxDistances = 200_000
 
-/** Returns the first 48 bits of the election hash of a node and an address. Pairs with a lower value are assigned first. */
+/** Returns the first 48 bits of the election hash of a node and an address. An address prefers the node with the lowest value. */
 function getDistance(node: string, ip: Ip): number {
   const pair = `${node}#${ip}`
   const known = distances.get(pair)

@@ -19,7 +19,7 @@ export interface AnnouncementInputChanges {
   readonly nodes: readonly string[]
   /** The nodes that may rank higher in layer 2 elections than before, for example because their speaker came back. */
   readonly promoted: readonly string[]
-  /** The hashes (`hashIpAddress`) of the addresses for which the election policy `sticky` or `spread` may prefer new nodes. */
+  /** The addresses whose node preferences changed under the election policy `sticky` or `spread`, as `hashIpAddress` hashes. */
   readonly addressTags: ReadonlySet<number>
 }
 
@@ -45,8 +45,8 @@ export function findAnnouncementInputChanges(
     const [old, now] = [readBefore(node), readAfter(node)]
     const hasSameInputs = old.inputs === now.inputs
     if (hasSameInputs && old.isAlive === now.isAlive && old.ineligibleReason === now.ineligibleReason) continue
-    // Re-evaluate all Services if this node changed, if many nodes changed, or if any node has a link down. Elections exclude a
-    // node with a link down only while another node's link is up, so a change to one node can then affect other nodes.
+    // Re-evaluate all Services if this node changed, if many nodes changed, or if any node has a link down. A node with a link
+    // down is eligible only if no other candidate has a working link, so its eligibility depends on every other node.
     if (isOwn || after.downLinks !== undefined || nodes.push(node) > maxChangedNodes) return "all"
     if (!hasSameInputs || !old.isAlive || old.ineligibleReason !== undefined) promoted.push(node)
   }
@@ -55,8 +55,8 @@ export function findAnnouncementInputChanges(
 }
 
 /**
- * Returns true if a change in the cluster requires a new announcement decision for a Service. `ips` and `shortlist`, the
- * best-ranked nodes in the layer 2 election, come from the Service's previous decision. `input` is the state after the change.
+ * Returns true if a change in the cluster requires a new announcement decision for a Service. `ips` and `shortlist` come from the
+ * previous decision. `shortlist` holds the top layer 2 election candidates. `input` is the state after the change.
  */
 export function isServiceAffectedByClusterChange(
   { nodes, promoted, addressTags }: AnnouncementInputChanges,

@@ -104,7 +104,7 @@ spec:
                                 type: string
                       matchLabels:
                         type: object
-                        description: Labels that must all be present with these values.
+                        description: Labels that an object must have, with these values, to be selected.
                         additionalProperties:
                           type: string
                 ipAddressPools:
@@ -149,7 +149,7 @@ spec:
                                 type: string
                       matchLabels:
                         type: object
-                        description: Labels that must all be present with these values.
+                        description: Labels that an object must have, with these values, to be selected.
                         additionalProperties:
                           type: string
                 peers:
@@ -192,7 +192,7 @@ spec:
                                 type: string
                       matchLabels:
                         type: object
-                        description: Labels that must all be present with these values.
+                        description: Labels that an object must have, with these values, to be selected.
                         additionalProperties:
                           type: string
             status:

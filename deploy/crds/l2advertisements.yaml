@@ -87,7 +87,7 @@ spec:
                                 type: string
                       matchLabels:
                         type: object
-                        description: Labels that must all be present with these values.
+                        description: Labels that an object must have, with these values, to be selected.
                         additionalProperties:
                           type: string
                 ipAddressPools:
@@ -128,7 +128,7 @@ spec:
                                 type: string
                       matchLabels:
                         type: object
-                        description: Labels that must all be present with these values.
+                        description: Labels that an object must have, with these values, to be selected.
                         additionalProperties:
                           type: string
                 preferredNodeSelectors:
@@ -174,7 +174,7 @@ spec:
                                     type: string
                           matchLabels:
                             type: object
-                            description: Labels that must all be present with these values.
+                            description: Labels that an object must have, with these values, to be selected.
                             additionalProperties:
                               type: string
                       weight:
@@ -217,7 +217,7 @@ spec:
                                 type: string
                       matchLabels:
                         type: object
-                        description: Labels that must all be present with these values.
+                        description: Labels that an object must have, with these values, to be selected.
                         additionalProperties:
                           type: string
             status:

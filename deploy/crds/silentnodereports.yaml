@@ -51,7 +51,8 @@ spec:
                 renewTime:
                   type: string
                   format: date-time
-                  description: When the speaker last wrote this SilentNodeReport. It renews the report while any node is unresponsive.
+                  description: When the speaker last wrote this report. The speaker renews it for as long as any node fails to answer its
+                    probes.
                 silent:
                   type: array
                   maxItems: 32
@@ -73,7 +74,7 @@ spec:
                 answered:
                   type: array
                   maxItems: 32
-                  description: The nodes that still answer the speaker's reachability probes.
+                  description: The nodes that are known to be alive because they answer the speaker's reachability probes.
                   items:
                     type: string
       served: true

@@ -63,7 +63,7 @@ export const grafanaDashboardRows: readonly GrafanaDashboardRow[] = [
       {
         title: "Addresses that no node announces",
         description:
-          "Clients cannot reach these addresses. The value should be 0. `troupe explain service NAMESPACE/NAME` shows the reason.",
+          "Number of Service addresses that clients cannot reach because no node announces them. It should be 0. `troupe explain service NAMESPACE/NAME` shows the reason.",
         shows: "now",
         queries: defineQuery(
           "count by () (troupe_assigned_address unless on (ip) metallb_speaker_announced) or 0 * count by () (troupe_services)",

@@ -41,14 +41,14 @@ export async function buildLayerTar(files: readonly ImageLayerFile[]): Promise<B
       pack.entry({ ...common, mode }, Buffer.from(file.content))
       continue
     }
-    // File capabilities are a binary extended attribute, which the tar library cannot write. A placeholder reserves its 20 bytes.
+    // The tar library cannot write binary extended attributes. Write a 20-byte text placeholder here, and overwrite it below.
     const placeholder = createHash("sha256").update(name).digest("hex").slice(0, 20)
     capabilities.set(placeholder, encodeFileCapabilities(file.capabilities))
     pack.entry({ ...common, mode, pax: { "SCHILY.xattr.security.capability": placeholder } }, Buffer.from(file.content))
   }
   pack.finalize()
   const archive = await buffer(pack)
-  // Write the binary file capabilities over their placeholders. The tar library would have corrupted them by encoding as UTF-8.
+  // Replace each placeholder from above with the real `security.capability` bytes. The tar library would encode them as UTF-8.
   for (const [placeholder, bytes] of capabilities) bytes.copy(archive, archive.indexOf(placeholder))
   return archive
 }

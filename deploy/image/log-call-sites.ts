@@ -2,7 +2,7 @@ import { SourceMap, type SourceMapPayload } from "node:module"
 import path from "node:path"
 import { isLoggerOrRuntimeSourceFile } from "../../daemon/log-caller.ts"
 
-/** Matches the log calls `log.info(…)` and `log[level](…)`, at the column that a V8 stack trace reports. */
+/** Matches `log.info(…)` and `log[level](…)`. Each match starts at the column that V8 stack traces report for the call. */
 const logCall = /\b(?:debug|info|warn|error)\(|(?<=\])\(/g
 
 const isCaller = (source: string) =>

@@ -29,8 +29,8 @@ export interface ApiServerBinaries {
 }
 
 /**
- * Finds the binaries in `KUBEBUILDER_ASSETS`, or else uses Debian's etcd and our Go build. Returns a message if they
- * are unavailable.
+ * Finds etcd and kube-apiserver in `KUBEBUILDER_ASSETS`. Without that variable, uses the installed etcd and builds kube-apiserver
+ * from source. Returns an error message if either program is unavailable.
  */
 export async function findApiServerBinaries(): Promise<ApiServerBinaries | string> {
   const assets = process.env["KUBEBUILDER_ASSETS"]
@@ -52,7 +52,7 @@ export interface KubeApiServer {
   readonly kubeconfig: string
   /** Returns the distinct API calls of controller and speaker from the audit log. */
   readonly calls: () => readonly KubernetesApiCall[]
-  /** Copies etcd's data. The returned function stops both servers, and starts them again from this copy. */
+  /** Copies etcd's data. The returned function restarts etcd and kube-apiserver from this copy. */
   readonly snapshot: () => () => Promise<void>
   readonly stop: () => Promise<void>
 }

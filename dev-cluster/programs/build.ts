@@ -13,8 +13,8 @@ const readModuleVersion = (module: string): string => new RegExp(`^\\s*${module}
 export const kubernetesVersion = readModuleVersion("k8s.io/kubernetes")
 const minor = kubernetesVersion.split(".")[1] ?? ""
 
-// The Go variables that linker flags set to the Kubernetes and Helm versions, as in upstream builds. `helm template` renders
-// charts for the Kubernetes version that is set here.
+// Version variables to set with Go linker flags, as the upstream Kubernetes and Helm builds do. `helm template` renders charts
+// for the Kubernetes version that is set here.
 const stamped = {
   "k8s.io/component-base/version.gitVersion": kubernetesVersion,
   "k8s.io/component-base/version.gitMajor": "1",

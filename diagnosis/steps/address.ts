@@ -165,7 +165,7 @@ function explainReason(
       return last.refusal.kind === "none-available"
         ? explainNoPool(input, reasons)
         : explainRefusal(input, last.refusal)
-    // A failed allocation never ends with one of the following reasons, so there is no failure to explain.
+    // These reasons are never the final reason of a failed allocation, so they need no explanation.
     case "not-a-load-balancer":
     case "family-changed":
     case "kept":

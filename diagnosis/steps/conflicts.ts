@@ -107,7 +107,7 @@ function explainOtherNode(
   return {
     cause: "two-nodes-announce",
     certainty: "probable",
-    reason: `${other} answers for the address, although ${leader} is elected`,
+    reason: `${other} answers for the address, although ${leader} is elected to announce it`,
     candidates: [
       { text: "The speakers disagree about which node should announce the address", run: "troupe status layer2" },
       {

@@ -50,7 +50,7 @@ export function checkEndpointConnectivity(
         ),
         ...checks,
       ]
-    // Do not fail a node without a ready endpoint: it may use terminating ones. `checkServicePortsReachable` tests its ports.
+    // Having no ready endpoint is not a failure: the node may use terminating endpoints. See `checkServicePortsReachable`.
     return checks.length > 0 ? checks : { node, result: "not-applicable", message: `${node} has no ready TCP endpoint` }
   })
 }
@@ -91,7 +91,7 @@ function explainEndpointFailure(
       ...common,
       cause: "endpoint-node-unreachable",
       certainty: "probable",
-      reason: `${from} cannot reach the Service's endpoints on ${formatList(lost)}, and has also lost gossip contact with the speaker there`,
+      reason: `${from} can reach neither the Service's endpoints nor the speaker on ${formatList(lost)}`,
       evidence: ["Kubernetes still lists the unreachable endpoints as ready."],
       candidates: [nodeDown, { text: "A firewall blocks all traffic between the nodes" }],
     }
@@ -119,7 +119,7 @@ function explainEndpointFailure(
         },
         policy,
       ],
-      fix: [{ text: "Add a readiness probe for this port, so that Kubernetes removes such Pods from the Service" }],
+      fix: [{ text: `Add a readiness probe for port ${port}, so that Pods that refuse connections get no traffic` }],
     }
   return {
     ...common,

@@ -31,7 +31,7 @@ import { groupDiagnosticProbesByBgpRouter } from "./routes.ts"
 
 type Probe = PortProbeResult & { readonly from: string }
 
-/** One way by which client traffic reaches one address: an announcing node, or a router. */
+/** An entry point for client traffic to one address: an announcing node or a router. */
 interface Path {
   readonly kind: "layer2" | "next-hop" | "router"
   readonly subject: DiagnosticCheckTarget & { readonly address: string }
@@ -76,8 +76,7 @@ export function checkServicePortsReachable(
   function checkNode(kind: Path["kind"], node: string, address: string, probers: readonly string[]) {
     const subject = { address, node }
     const probeName = kind === "layer2" ? "ingress" : "nextHop"
-    const untestable =
-      "the Service's ports on a node that shares its layer 2 segment with no other node that could probe them"
+    const untestable = "the Service's ports on nodes that are alone on their layer 2 segment"
     if (probers.length === 0)
       return [
         buildCannotBeTestedResult(
@@ -140,7 +139,7 @@ function checkPort(input: ServiceDiagnosisInput, path: Path, { protocol, port }:
   return buildCannotBeTestedResult(
     subject,
     `connections ${place}`,
-    `${name} cannot be tested through router ${path.name}: it routed every test packet back to the sending node, which is normal if that node also announces the address`,
+    `connections to ${name} cannot be tested, because router ${path.name} sent every test packet back to the sending node. This is normal if that node also announces the address`,
   )
 }
 
@@ -206,7 +205,7 @@ function explainPortFailure(input: ServiceDiagnosisInput, path: Path, probe: Pro
     }
   if (isRejected) return { ...uncertain, cause: "node-refuses-traffic", candidates: [firewall, proxy] }
   const network = {
-    text: "The switch or hypervisor filters the address's packets, or a NetworkPolicy blocks the sender",
+    text: "The switch or hypervisor drops packets to or from the Service's address, or a NetworkPolicy blocks the test traffic",
   }
   return { ...uncertain, cause: "node-drops-traffic", candidates: [firewall, proxy, network] }
 }
@@ -255,7 +254,7 @@ function findSegmentProblem(
     reason: `pool ${input.pool?.name ?? ""} is announced by layer 2 but is outside all subnets of the nodes`,
     candidates: [
       {
-        text: `If the pool's subnet does exist on the nodes' segment, the cause may instead be a firewall or kube-proxy on ${node}`,
+        text: `If the pool's subnet does exist on the nodes' segment, check whether a firewall or kube-proxy on ${node} drops the traffic`,
         run: "nft list ruleset; iptables-save -c",
       },
     ],

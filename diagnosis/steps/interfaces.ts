@@ -87,13 +87,13 @@ function explainUnusableInterface(
   const remedy = {
     excluded: `Change the ConfigMap metallb-excludel2 so that it does not match interface ${name}, and restart the speakers`,
     "no-arp": `Turn on ARP for interface ${name}`,
-    "no-broadcast": `Make ${name} an Ethernet interface that supports broadcasts`,
+    "no-broadcast": `Connect ${node} to the network with an interface that supports broadcasts, such as Ethernet`,
     "no-link-local": `Give interface ${name} an IPv6 link-local address`,
   }[restriction]
   return {
     cause: "interface-unusable",
     reason,
-    fix: [{ text: remedy }, { text: `If you cannot use ${name}, announce the pool on another interface or by BGP` }],
+    fix: [{ text: remedy }, { text: `Alternatively, announce the pool on an interface other than ${name}, or by BGP` }],
     commands,
   }
 }

@@ -70,7 +70,7 @@ function checkLayer2(
           )
         : buildCannotBeTestedResult(
             subject,
-            `${protocol} replies for a Service address on a layer 2 segment with only one node`,
+            `${protocol} resolution of the Service's address (only one node is on the segment)`,
             `${protocol} cannot be tested because no other node is on the segment of ${node}`,
           )
     return [check, ...subnetChecks]
@@ -80,8 +80,8 @@ function checkLayer2(
   const segments = Map.groupBy(resolutions, (attempt) => (hasSubnet ? "" : attempt.interface))
   const checks = [...segments].flatMap(([name, segment]) => {
     const answered = segment.filter(isAnswered)
-    // A node that cannot even resolve the announcing node's IP address has a problem with its own link. Ignore that node's
-    // unanswered ARP or NDP requests, provided that another node resolved the Service address.
+    // Ignore a probing node that gets no reply even for the announcing node's own IP address: the probing node's link is at
+    // fault. If no probing node got a reply for the Service address, ignore none of them.
     const lost = segment.filter(
       (attempt) => !isAnswered(attempt) && (answered.length === 0 || attempt.forNodeAddress?.replies.length),
     )
@@ -126,8 +126,8 @@ function checkForeignSubnet(
 }
 
 /**
- * Checks that an address that only BGP announces is not in the nodes' subnet. Clients in that subnet would use ARP or NDP instead
- * of the BGP route, and get no answer.
+ * Checks that a BGP-only address is outside the nodes' subnet. Otherwise, clients in that subnet would use ARP or NDP instead of
+ * the BGP route, and get no answer.
  */
 function checkBgpOnly(
   input: ServiceDiagnosisInput,
@@ -161,10 +161,10 @@ function checkBgpOnly(
         fix: [
           { text: `Add an L2Advertisement for pool ${pool}, or use a range outside ${subnet}` },
           {
-            text: `Clients outside ${subnet} are not affected. If all your clients are outside it, run the diagnosis again with --from and the address of one of them`,
+            text: `Clients outside ${subnet} can use the BGP route. If all your clients are outside it, run the diagnosis again with --from and the address of one of them`,
           },
         ],
-        // If the pool already has an L2Advertisement, explain instead why no node announces the Service by layer 2.
+        // If the pool already has an L2Advertisement, override the cause above with the reason why no node announces by layer 2.
         ...(input.pool?.l2Advertisements.length
           ? explainNoLayer2Announcement(input, [...input.announced.verdicts.values()])
           : {}),
@@ -174,8 +174,8 @@ function checkBgpOnly(
 }
 
 /**
- * Returns a failed check if the Service's `Reachable` condition says that another node gets no ARP or NDP replies from the
- * announcing node. The diagnosis uses this check if it ran no network probes.
+ * Reports a failure if the Service's `Reachable` condition shows unanswered ARP or NDP requests. The diagnosis falls back to this
+ * check when it runs no network probes.
  */
 export function checkServiceReachableCondition(input: ServiceDiagnosisInput): readonly ServiceDiagnosticCheck[] {
   const condition = input.service.conditions?.[serviceReachableCondition.type]

@@ -49,7 +49,7 @@ export function checkRouteBackToClient(
   })
   const message =
     client === undefined
-      ? "no client address is known for the return path check. Pass one with --from"
+      ? "cannot check the route back to the client without its address. Pass it with --from"
       : "the network path outside the cluster cannot be probed"
   return [...checks, buildCannotBeTestedResult({}, outsidePath, message)]
 }
@@ -130,8 +130,8 @@ function checkClient(
 }
 
 /**
- * Checks the return path to clients behind a router. This check runs only if `troupe diagnose` is called without `--from`. Strict
- * `rp_filter` is reported as a problem only if the kernel has actually dropped packets.
+ * Checks that strict `rp_filter` does not block clients behind a router. Reports a problem only if the kernel has actually
+ * dropped packets. Runs only if the user did not name a specific client with `troupe diagnose --from`.
  */
 function checkRoutedClients(
   input: ServiceDiagnosisInput,

@@ -78,7 +78,7 @@ export function checkRoutesOnRouters(
       ({ unreachable }) => unreachable !== undefined && !filtered.includes(unreachable.reason),
     )
     if (rejected !== undefined) return buildFailedCheck({ address }, explainMissingRoute(input.service.key, rejected))
-    // The router may have a route to the address even if no probe is answered. `checkServicePortsReachable` reports TCP timeouts.
+    // Unanswered TCP probes do not prove that the route is missing. Leave it to `checkServicePortsReachable` to report timeouts.
     return buildCannotBeTestedResult(
       { address },
       `the route on ${peer}`,

@@ -182,7 +182,7 @@ function explainAttempts(session: NodeBgpSession, edit: string): SessionFinding 
     return buildProbableFinding(
       "bgp-router-silent",
       `${node} cannot reach the peer router`,
-      `${node} got no reply from the router ${address} when it tried to connect to TCP port ${port} and to another port.`,
+      `${node} got no reply from the router ${address} on BGP port ${port}, or on a second TCP port that it tried for comparison.`,
       down,
       wrongAddress,
       ...filters,

@@ -26,7 +26,7 @@ export function explainUnansweredArpNdpRequests(
   const [protocol, effect] = [getNeighborProtocol(address), describeUnreachableAddresses(input.service.key, [address])]
   const nodes = formatList(deduplicate(attempts.map(({ node }) => node)))
   const links = formatList(deduplicate(attempts.map((attempt) => attempt.interface)))
-  const measured = `${nodes} got no ${protocol} reply on ${links}`
+  const measured = `${nodes} got no reply to ${protocol} requests for ${address} on ${links}`
   const misconfigured = explainWrongSegment(input, leader, address, attempts)
   if (misconfigured !== undefined) return { ...misconfigured, effect, measured }
   if (attempts.every(({ byUnicast }) => byUnicast?.replies.length)) {
@@ -35,10 +35,10 @@ export function explainUnansweredArpNdpRequests(
       cause: "arp-broadcasts-lost",
       effect,
       reason: `${leader} answers unicast ${protocol} requests, but ${kind} requests are lost`,
-      measured: `${measured} to ${kind} requests`,
+      measured: `${nodes} got no reply to ${kind} ${protocol} requests for ${address} on ${links}`,
       candidates: [
         {
-          text: `The network card drops ${kind} ${protocol} requests. If they arrive only in promiscuous mode, set --layer2-promiscuous on the speakers`,
+          text: `The network card drops ${kind} ${protocol} requests. To try promiscuous mode, set --layer2-promiscuous on the speakers`,
         },
         { text: `The switch or access point drops ${kind} ${protocol} requests` },
       ],
@@ -105,7 +105,7 @@ function explainWrongSegment(
   }
 }
 
-/** Builds a diagnosis from the `reason` of a Service's Reachable condition. The unverified cause is marked as `probable`. */
+/** Builds a finding from the `reason` of a Service's Reachable condition. No probe confirms it, so it is only `probable`. */
 export function explainWhyServiceIsUnreachable(
   input: ServiceDiagnosisInput,
   leader: string,

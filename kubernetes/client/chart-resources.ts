@@ -55,8 +55,8 @@ export class HelmValuesToResourcesReconciler {
   readonly #secret: Informer<JsonObject>
   readonly #reconciler: Reconciler
   /**
-   * Two resourceVersions for each resource defined in the Helm values, as of its last write: that of the Secret that holds the
-   * definition, and the resource's own. The resource is written again only if one of them changes.
+   * Maps each written resource to two resourceVersions: the Secret's and its own, both recorded at the last write. The Secret
+   * holds the Helm values. A resource is written again only if either version changes.
    */
   readonly #writtenVersions = new Map<string, string>()
   #lastReport = ""
@@ -101,14 +101,15 @@ export class HelmValuesToResourcesReconciler {
     const listed = this.#parse(secret)
     if (listed === undefined)
       return ok([
-        "The key resources.json in the Helm chart's Secret is not a valid list of resources. Nothing was changed.",
+        `The Helm chart's Secret ${this.#options.secretName} has no valid list of custom resources under the key resources.json. Nothing was changed.`,
       ])
     const existing = await this.#list(signal)
     if (!existing.ok) return existing
     const foreign = new Map([...existing.value].filter(([, resource]) => !this.#isGenerated(resource)))
     const desired = new Map([...listed].filter(([id]) => !foreign.has(id)))
     const errors = this.#validate(desired, foreign)
-    if (errors.length > 0) return ok(["The resources in the Helm values are invalid. Nothing was changed.", ...errors])
+    if (errors.length > 0)
+      return ok(["The custom resources in the Helm values are invalid. Nothing was changed.", ...errors])
 
     // Write the new resources before deleting the old ones, so that renaming an advertisement does not interrupt announcements. A
     // renamed IPAddressPool is rejected at first, because it overlaps the old pool until that pool is deleted.
@@ -232,8 +233,8 @@ export class HelmValuesToResourcesReconciler {
       : problems.slice(0, 10).join("\n")
     const report = `${getResourceVersion(secret)} ${message}`
     if (report === this.#lastReport) return
-    if (isApplied) log.info("applied the resources from the Helm values")
-    else log.error("failed to apply the resources from the Helm values", { error: message })
+    if (isApplied) log.info("applied the custom resources defined in the Helm values")
+    else log.error("failed to apply the custom resources defined in the Helm values", { error: message })
     const now = formatTimestamp(time.wallMs())
     const body = {
       apiVersion: "v1",

@@ -190,7 +190,7 @@ export function createKubernetesWatchAndWriteApi(
   })
   const getNamespaceInformer = once(() => addInformer(namespaceCollection, parseKubernetesNamespace))
   const getSecretInformer = once(() => {
-    // Start the watch of the ConfigMap `bgpextras` together with the Secret watch, because only speakers need either of them.
+    // Only speakers watch Secrets, so this is also the place to start their watch of the ConfigMap `bgpextras`.
     watchBgpExtrasConfigMap(context, readExtras)
     return addInformer(secretCollection(namespace), createPasswordSecretParser())
   })

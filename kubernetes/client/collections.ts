@@ -72,7 +72,7 @@ export const metallbCollection = <Kind extends string>(
   version = "v1beta1",
 ): ApiResourceCollection<Kind> => defineApiCollection(`metallb.io/${version}`, resource, kind, namespace)
 
-/** The API version of Troupe's own kinds. Their CRDs may not be installed. */
+/** The API version of Troupe's own kinds. Their CRDs might be missing from the cluster. */
 const troupeVersion = `${apiGroup}/v1beta1`
 
 /** The BGPSessionState objects of one namespace. */

@@ -29,7 +29,7 @@ const messageLimit = 32_768
 
 interface DesiredState {
   readonly labels: Readonly<Record<string, string>>
-  /** The conditions that the controller, speaker or FRR reported. The ConfigurationState is created even if there are none. */
+  /** The conditions that the controller, speaker or FRR reported. Can be empty. */
   readonly reports: ReadonlyMap<Reporter, { readonly condition: ConfigurationCondition; readonly reported: string }>
 }
 

@@ -22,6 +22,6 @@ export async function requestSpeakerDebugToken(
   })
   if (response.ok) return ok(asString(getObjectAt(response.value, "status")["token"]))
   return err(
-    `Cannot get a token for packet capture and probes from the ServiceAccount ${namespace}/default: ${response.error.message}`,
+    `Cannot get the token that authorizes packet capture and probes on the speakers (ServiceAccount ${namespace}/default): ${response.error.message}`,
   )
 }

@@ -7,8 +7,10 @@ const serviceAccount = "/var/run/secrets/kubernetes.io/serviceaccount/token"
 export const getHomeKubeconfigPath = (): string => path.join(homedir(), ".kube", "config")
 
 /**
- * Returns the kubeconfig files of `$KUBECONFIG`, else `"pod"` inside a Pod, else `~/.kube/config` if it exists. `root` is a path
- * prefix for tests.
+ * Finds the default cluster configuration. `root` is a path prefix for tests. Returns the first of these that applies:
+ * 1. The files listed in `$KUBECONFIG`.
+ * 2. The string `"pod"`, if this process runs in a Pod.
+ * 3. `~/.kube/config`, if it exists.
  */
 export function findDefaultKubeconfig(root = ""): readonly string[] | "pod" | undefined {
   const named = (process.env["KUBECONFIG"] ?? "").split(path.delimiter).filter((file) => file !== "")

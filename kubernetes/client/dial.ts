@@ -74,8 +74,8 @@ export async function dialTls(
 }
 
 /**
- * Calls `run` after each delay, and returns a function that cancels the remaining calls. Pending I/O runs before each call, so
- * that a process that was paused does not retry a connection that has succeeded meanwhile.
+ * Waits for each delay in `pausesMs` in turn, and calls `run` after each. Returns a function that cancels the remaining calls.
+ * Pending I/O is handled before each call, so that a connection that has just succeeded can still cancel the retry.
  */
 function repeat(pausesMs: readonly number[], run: () => void, time: ApiClientClock): () => void {
   const cancelled = new AbortController()

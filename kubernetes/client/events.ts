@@ -143,7 +143,7 @@ export function createEventRecorder(cluster: ApiServerClient, time: ApiClientClo
       waiting--
       counts[(await write(work)) ? "written" : "lost"]++
     }
-    // Do not `await` between the loop and this line. An Event that is queued during such a pause would not be sent.
+    // Do not `await` just before this line. While `sending` is set, queuing an Event does not start another `send`.
     lane.sending = undefined
   }
 

@@ -3,7 +3,7 @@
 /** A JSON object whose fields have not been validated. */
 export type JsonObject = Readonly<Record<string, unknown>>
 
-/** Returns true for an object that is not null or an array. */
+/** Returns true for any object except arrays and null. */
 export const isObject = (value: unknown): value is JsonObject =>
   typeof value === "object" && value !== null && !Array.isArray(value)
 

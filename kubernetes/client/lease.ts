@@ -76,8 +76,8 @@ export class LeaseLeaderElector {
   #isLeader = false
   #deadlineMs = 0
   /**
-   * Set when this process stops leading and calls the `stopped` handler. Resolves when that handler has finished. Cleared
-   * before this process tries to acquire the Lease again.
+   * The completion of the `stopped` handler, which runs when this process stops leading. Reset to undefined before the next
+   * attempt to acquire the Lease.
    */
   #draining: Promise<void> | undefined
   #isDrained = false
@@ -194,8 +194,9 @@ export class LeaseLeaderElector {
   }
 
   /**
-   * Waits until the Lease is due for renewal. Returns early if leadership is lost or `stop()` is called. If this process is
-   * already stepping down as leader, it ignores `stop()`, and returns early when the `stopped` callback has finished.
+   * Waits until the Lease is due for renewal, or until leadership is lost. Shutdown also ends the wait early:
+   * - If the `stopped` handler is already running, the wait ends when the handler finishes.
+   * - Otherwise, the wait ends when `stop()` is called.
    */
   async #waitForRenewal(lost: AbortSignal): Promise<void> {
     const drained = new AbortController()

@@ -74,7 +74,7 @@ function withoutManagedFields(object: JsonObject): JsonObject {
   return { ...object, metadata: kept.length === 0 ? metadata : { ...metadata, managedFields: kept } }
 }
 
-/** Returns `namespace/name`, the name of a cluster-scoped object, or undefined without a name. */
+/** Returns an object's cache key: `namespace/name`, or just `name` if cluster-scoped. Returns undefined if it has no name. */
 export function getObjectCacheKey(object: unknown): string | undefined {
   const { namespace, name } = getObjectAt(object, "metadata")
   if (typeof name !== "string" || name === "") return undefined

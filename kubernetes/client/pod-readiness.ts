@@ -58,15 +58,15 @@ export function createPodReadinessWriter(
     if (early.kind !== "done") return early
     const isReady = desired === "restored"
     const earlySlices = await writeEndpoints(urgent, isReady, signal)
-    // Give kube-proxy time to apply the endpoint changes of LoadBalancer Services before marking the node's other Pods as not
-    // ready. Wait even if this controller changed nothing, because another controller replica may have just made those changes.
+    // Give kube-proxy time to process the `urgent` Pods first. Wait even if this controller wrote nothing, because another
+    // controller replica may have just marked those Pods as not ready.
     if (desired === "not-ready" && urgent.length > 0) await sleep(time, headStartMs, signal)
     if (desiredByNode.get(node) !== desired) return early
     const late = await writeAll(others, change, signal)
     if (late.kind !== "done") return late
     const lateSlices = await writeEndpoints(others, isReady, signal)
-    // Do not retry an EndpointSlice update after a permanent error, such as a missing permission. The retry back-off would delay
-    // the next readiness update for this node's Pods.
+    // Do not retry an EndpointSlice update after a permanent error, such as a missing permission. A retry would put this node's
+    // work queue key into back-off, which would also delay the next change of its Pods' readiness.
     const failure = [earlySlices, lateSlices].find(({ kind }) => kind !== "done")
     if (failure?.kind === "failed" && failure.isPermanent)
       log.warn("cannot update EndpointSlices", { node, reason: failure.reason })

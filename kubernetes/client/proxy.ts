@@ -2,7 +2,7 @@ import { BlockList, isIP } from "node:net"
 
 /**
  * Returns the proxy that HTTPS_PROXY, HTTP_PROXY and NO_PROXY select for the URL of an API server, or undefined for a direct
- * connection. The rules are kubectl's (golang.org/x/net/http/httpproxy), which unlike Node's allow CIDRs in NO_PROXY.
+ * connection. Follows kubectl's rules (golang.org/x/net/http/httpproxy), because Node.js does not support CIDRs in NO_PROXY.
  */
 export function findProxyInEnvironment(server: string, env: NodeJS.ProcessEnv = process.env): string | undefined {
   const url = URL.parse(server)

@@ -249,7 +249,7 @@ function toWorkResult(result: ReconcileResult): ReconcileOutcomeLabel {
 /** Converts a failed API request to a `ReconcileResult`, which determines whether and when the reconcile is retried. */
 export function toReconcileResult(error: ApiFailure): ReconcileResult {
   if (error.kind === "unreachable") return { kind: "failed", reason: error.message, isPermanent: false }
-  // On 404, the object was deleted or its CRD is missing. The informer logs a missing CRD.
+  // Treat 404 as a conflict too: the object was deleted, or its CRD is missing.
   if (error.status === 409 || error.status === 404) return { kind: "conflict" }
   const { status, message, retryAfterMs } = error
   const isPermanent = status < 500 && status !== 408 && status !== 429

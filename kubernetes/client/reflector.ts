@@ -235,8 +235,8 @@ export class Reflector<T> {
     else if (error.status === 403) {
       // Treat the resource as unwatchable. For some resources, MetalLB's RBAC roles allow `list` but not `watch`.
       if (!this.#mayWatch) return { kind: "unwatchable", reason: error.message }
-      // The API server has denied a watch that it allowed before. It denies every request after a restart until it has loaded the
-      // RBAC roles, so list the objects again to find out whether the denial is temporary.
+      // This watch was allowed before, so the 403 may be temporary: a restarted API server denies all requests until it has
+      // loaded the RBAC roles. Start over with a list. If the list succeeds and the watch is denied again, the denial is real.
       this.#mayWatch = false
       this.#resourceVersion = undefined
     }

@@ -18,7 +18,7 @@ export interface ServiceAnnouncementStatusObject {
   readonly name: string
   readonly uid: string
   readonly resourceVersion: string
-  /** The node's name. `node` and `service` are read from the labels of the ServiceL2Status or ServiceBGPStatus. */
+  /** The node's name, from the labels of the ServiceL2Status or ServiceBGPStatus. */
   readonly node: string
   readonly service: ServiceKey
   readonly ownerReferences: readonly unknown[]
@@ -53,7 +53,7 @@ export function planAnnouncementStatusWrites(
 ): AnnouncementStatusWritePlan {
   const { kind, nodeName, list } = desired
   const own = objects.filter(({ node }) => node === nodeName).sort((a, b) => (a.name < b.name ? -1 : 1))
-  // The node and Service names in a status object are immutable once set, so reuse an object only if they match or are empty.
+  // The node and Service in a status are immutable once set. Keep an existing object only if each is empty or as desired.
   const best =
     own.find(({ status }) => matches(status, desired)) ?? own.find(({ status }) => mayBecome(status, desired))
   const keep = list === undefined ? undefined : best

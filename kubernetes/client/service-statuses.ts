@@ -68,7 +68,7 @@ export function createAnnouncementStatusWriter(kind: L2OrBgpStatusKind, context:
     return omitUndefined({ kind: "done", hasWritten, requeueAfterMs: written.has(service) ? watchLagMs : undefined })
   }
 
-  /** Fetches each status object of the Service whose write by this speaker has not appeared in the watch after `watchLagMs`. */
+  /** Fetches the Service's status objects that this speaker wrote, if the watch has not shown the write within `watchLagMs`. */
   async function refreshWritten(service: ServiceKey, signal: AbortSignal): Promise<Result<void, ApiFailure>> {
     for (const { name, readMs } of written.get(service)?.values() ?? []) {
       if (time.monotonicMs() - readMs < watchLagMs) continue

@@ -60,8 +60,8 @@ export class SharedHttp2Connection {
   }
 
   /**
-   * Checks the connection with a PING, and opens a second connection if the reply is late. The new connection replaces the old
-   * one only if its TLS handshake completes before the old one receives any data. A slow server therefore causes no reconnect.
+   * Checks the connection with a PING. If the reply is late, opens a second connection and switches to it after the TLS
+   * handshake. Any data on the old connection cancels the switch, because the server is then merely slow.
    */
   check(): void {
     for (const session of this.#sessions) {
@@ -120,7 +120,7 @@ export class SharedHttp2Connection {
     return this.#getUsableSession()
   }
 
-  /** Stops using the connection for new requests, unless it has already been replaced by a newer one. */
+  /** Stops using `connection` for new requests. Does nothing if it is not the current connection. */
   #forget(connection: Promise<unknown>): void {
     if (this.#current === connection) this.#current = undefined
   }
@@ -241,7 +241,9 @@ const createFailoverError = (): Error =>
   Object.assign(new Error("the connection to the API server stopped responding and was replaced"), { code: "FAILOVER" })
 const notProcessed = "REFUSED_STREAM"
 const createRefusedError = (): Error =>
-  Object.assign(new Error("the API server did not process the request"), { code: notProcessed })
+  Object.assign(new Error("the API server refused the HTTP/2 stream without processing the request"), {
+    code: notProcessed,
+  })
 const createTimeoutError = (): Error => Object.assign(new Error("no answer"), { code: "ETIMEDOUT" })
 const createResetError = (): Error => Object.assign(new Error("the connection ended"), { code: "ECONNRESET" })
 

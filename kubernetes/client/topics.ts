@@ -123,8 +123,8 @@ export function createEndpointsChangeFeed(
 const burstMs = 25
 
 /**
- * Creates a `ClusterChangeFeed` that notifies its listeners of the informers' complete state after each burst of changes. It
- * sends nothing until every informer has listed its collection.
+ * Creates a feed that sends a full snapshot of the informers' caches after each burst of changes. The feed sends nothing until
+ * every informer has listed its collection.
  */
 export function createDebouncedInformerSnapshotFeed(
   informers: readonly Informer<unknown>[],

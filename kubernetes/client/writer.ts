@@ -37,7 +37,7 @@ interface OwnedObject {
   readonly name: string
   readonly labels: Readonly<Record<string, string>>
   readonly spec?: JsonObject
-  /** Updates the status of the Kubernetes object that this Pod owns. `object` is its current content in the API server. */
+  /** Writes this object's status. `object` is the current copy from the API server. */
   readonly writeStatus: (object: JsonObject, send: ApiRequestSender) => Promise<ApiObjectResult>
 }
 
@@ -85,8 +85,8 @@ export async function reconcileObjectOwnedByThisPod(
 }
 
 /**
- * Returns the fields of a Kubernetes object that `reconcileObjectOwnedByThisPod` keeps up to date. Fields that change on every write are
- * omitted.
+ * Reduces an object to its UID, labels, owner references and status. An informer can then ignore changes to other fields, such
+ * as `resourceVersion`.
  */
 export function pickLabelsOwnersAndStatus(object: JsonObject): JsonObject {
   const { labels, ownerReferences, uid } = getObjectAt(object, "metadata")

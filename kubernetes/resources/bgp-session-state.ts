@@ -3,7 +3,7 @@ import { objectSchema, stringSchema } from "../../config/resources/schema.ts"
 import { emptyObjectSchema } from "./fields.ts"
 import type { CrdGeneratorInput } from "./kind.ts"
 
-/** The schema of a BGPSessionState's status. The first five fields match those of frr-k8s's kind of the same name. */
+/** The schema of a BGPSessionState's status. frr-k8s also defines a BGPSessionState, and shares the first five fields. */
 const status = objectSchema("The state of the BGP session.", {
   bgpStatus: stringSchema("State of the session: Idle, Connect, Active, OpenSent, OpenConfirm or Established."),
   bfdStatus: stringSchema("State of the path: up, down, init, adminDown, or N/A without BFD."),

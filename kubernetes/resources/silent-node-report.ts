@@ -16,7 +16,7 @@ const silent = objectSchema(
   ["node", "forMilliseconds"],
 )
 
-/** The `spec` of a SilentNodeReport, a speaker's list of unresponsive nodes. A `status` would need a second write request. */
+/** The schema of a SilentNodeReport's `spec`, in which a speaker lists unresponsive nodes. */
 export const unresponsiveNodesReportSpecSchema = objectSchema(
   {},
   {
@@ -24,7 +24,7 @@ export const unresponsiveNodesReportSpecSchema = objectSchema(
     renewTime: stringSchema({
       format: "date-time",
       description:
-        "When the speaker last wrote this SilentNodeReport. It renews the report while any node is unresponsive.",
+        "When the speaker last wrote this report. The speaker renews it for as long as any node fails to answer its probes.",
     }),
     silent: arraySchema(silent, {
       maxItems: maxUnresponsiveNodesPerReport,
@@ -32,7 +32,7 @@ export const unresponsiveNodesReportSpecSchema = objectSchema(
     }),
     answered: arraySchema(stringSchema(), {
       maxItems: maxUnresponsiveNodesPerReport,
-      description: "The nodes that still answer the speaker's reachability probes.",
+      description: "The nodes that are known to be alive because they answer the speaker's reachability probes.",
     }),
   },
   ["node", "renewTime", "silent", "answered"],

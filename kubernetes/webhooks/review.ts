@@ -37,7 +37,7 @@ const deprecated = "disable mp is deprecated and has no effect since it's the de
 
 type ListNames = readonly [ResourceKindNeededForAdmission, ...ResourceKindNeededForAdmission[]]
 
-/** For each kind, the resources that the webhook must list to validate an object of that kind. The kind itself comes first. */
+/** Maps each kind to the resources that the webhook must list to validate it. Each list starts with the kind's own resource. */
 const listsByKind: Readonly<Record<Exclude<ConfigurationKind, "BFDProfile">, ListNames>> = {
   IPAddressPool: ["pools"],
   L2Advertisement: ["l2Advertisements", "pools"],

@@ -28,7 +28,7 @@ export function decodeArpIpMacBinding(bytes: Uint8Array): Result<IpMacBinding, A
     if (senderIp !== targetIp) return err({ kind: "not-gratuitous" })
   } else if (operation !== arpOperations.reply) return err({ kind: "operation", actual: operation })
   if (senderIp === "0.0.0.0") return err({ kind: "probe" })
-  // Gratuitous ARP has equal sender and target addresses. A unicast reply to it has them too, so also check the destination MAC.
+  // Equal sender and target IPs do not prove gratuitous ARP: a unicast reply can have them too. So check the destination MAC.
   return ok({ ip: senderIp, mac: senderMac, gratuitous: senderIp === targetIp && isGroupMac(destination) })
 }
 

@@ -69,7 +69,7 @@ export interface PathAttributeCodec<T> {
   readonly flags: number
   /** How a malformed value is handled. `reset` ends the session, because the NLRI cannot be located (RFC 7606 §7.11). */
   readonly malformed: "withdraw" | "discard" | "reset"
-  /** Returns false to treat the BGP path attribute as unknown, as for an unsupported address family. Default: always true. */
+  /** If this returns false, the attribute is treated as unknown. An example is an unsupported address family. Default: true. */
   readonly isSupported?: (bytes: Uint8Array) => boolean
   encode(value: T, context: PathAttributeEncodingOptions): Uint8Array
   decode(bytes: Uint8Array, context: PathAttributeEncodingOptions): Result<T, string>

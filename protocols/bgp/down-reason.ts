@@ -3,7 +3,7 @@ import { describeNotification, type BgpNotification } from "./notification.ts"
 /** The reason why a session went down or failed to come up. */
 export type BgpSessionDownReason =
   | { readonly kind: "connect-failed"; readonly error: string }
-  /** The TCP connection ended. `error` is absent if the peer closed it normally, but sent no NOTIFICATION. */
+  /** The TCP connection ended without a NOTIFICATION. `error` is absent if the peer closed the connection cleanly. */
   | { readonly kind: "connection-lost"; readonly error?: string }
   | { readonly kind: "notification-received"; readonly notification: BgpNotification }
   /** This speaker detected a protocol error, and sent a NOTIFICATION. */

@@ -15,7 +15,7 @@ import { concatBytes, toDataView } from "./writer.ts"
 
 /** Prefixes of one family that share their attributes. */
 export interface PrefixesWithAttributes {
-  /** The path attributes of the prefixes. They contain no NEXT_HOP if `mp` is set. */
+  /** The prefixes' path attributes. NEXT_HOP is omitted if the prefixes are sent in MP_REACH_NLRI. */
   readonly attributes: PathAttributes
   /**
    * The next hop and address family for the MP_REACH_NLRI attribute (RFC 4760). If absent, the prefixes are sent in the UPDATE's

@@ -10,8 +10,9 @@ interface Change<G extends Group> {
 }
 
 /**
- * Returns the prefixes that were added to or removed from the BGP route groups, in linear time. `getKey` identifies a group's
- * path attributes. Returns undefined if two groups in one list have the same attributes, or if a group's prefixes are not sorted.
+ * Returns the prefixes added and removed between `before` and `after`, in linear time. Each group holds prefixes with the same
+ * BGP path attributes, which `getKey` identifies. Returns undefined if a key repeats within `before` or within `after`, or if
+ * a group's prefixes are not sorted.
  */
 export function diffRouteGroups<G extends Group>(
   before: readonly G[],
@@ -46,7 +47,7 @@ function diffSortedPrefixes(
   let last = ""
   for (const prefix of after) {
     let old = before[at]
-    // `before` is known to be sorted, so the order of `after` needs checking only where the two lists differ.
+    // A prefix that matches the sorted list `before` is in order. Only the other prefixes need the order check.
     if (prefix !== old) {
       if (prefix <= last) return undefined
       while (old !== undefined && old < prefix) {

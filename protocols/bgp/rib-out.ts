@@ -58,8 +58,8 @@ export interface AdjRibOutDiff {
   /** The number of desired prefixes for the peer. It includes the prefixes in `refused`. */
   readonly wanted: number
   /**
-   * A snapshot of the desired routes, so that the next Adj-RIB-Out comparison examines only the changes. Absent if a desired
-   * prefix cannot be advertised, or appears in more than one group of routes.
+   * A snapshot of the desired routes, to speed up the next call of `diffAdjRibOut`. Absent if a desired prefix cannot be
+   * advertised, or is listed in more than one `OutgoingRouteGroup`.
    */
   readonly baseline?: AdjRibOutSnapshot
 }
@@ -97,7 +97,7 @@ export interface OutgoingBgpUpdate {
 
 /**
  * Computes the BGP announcements and withdrawals that turn the routes already sent (`sent`) into the desired routes (`groups`).
- * If `baseline`, an earlier snapshot of the desired routes, is given, only the changes since then are examined where possible.
+ * `baseline` comes from the previous result. It speeds up the comparison, because unchanged routes can usually be skipped.
  */
 export function diffAdjRibOut(
   groups: readonly OutgoingRouteGroup[],
@@ -123,7 +123,7 @@ function diffFromBaseline(
   for (const prefix of change.removed) touch(prefix)
   for (const { prefixes } of change.added) {
     for (const prefix of prefixes) {
-      // The prefix is in two route groups. Fall back to `diffAllRoutes`, because only that function merges their communities.
+      // The prefix is now listed with two sets of path attributes. Fall back to `diffAllRoutes`, which merges the communities.
       if (sent.has(prefix) && !change.removed.has(prefix)) return undefined
       touch(prefix)
     }
@@ -245,7 +245,7 @@ function indexWantedRoutes(groups: readonly OutgoingRouteGroup[]): Wanted {
   }
 }
 
-/** Indexes sorted prefixes that all have the same path attributes. Unlike `indexWantedRoutes`, it saves building a map. */
+/** A fast path that builds no map. It applies if the prefixes are sorted and all have the same path attributes. */
 function indexSingleGroup({ prefixes, ...attributes }: OutgoingRouteGroup): Wanted {
   const group = internAttributes(attributes, new Map())
   let all: ReadonlySet<string> | undefined
@@ -263,8 +263,8 @@ const countPrefixes = (groups: readonly OutgoingRouteGroup[]): number =>
   groups.reduce((sum, { prefixes }) => sum + prefixes.length, 0)
 
 /**
- * Maps each prefix to its path attributes. A prefix that is in several groups gets the communities of all of them, and the
- * other attributes of the first group.
+ * Maps each prefix to its path attributes. If a prefix is listed with several sets of attributes, their communities are merged.
+ * The other attributes come from the first set.
  */
 export function indexAttributesByPrefix(
   groups: readonly OutgoingRouteGroup[],

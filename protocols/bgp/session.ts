@@ -73,7 +73,7 @@ export interface BgpSession {
   readonly isStarted: boolean
   /** The ConnectRetryCounter: the number of failed or lost connections since the session was last stable. */
   readonly failures: number
-  /** True if the session was established before. The Restart State bit is then clear (RFC 4724 §3). */
+  /** True if the session has ever been established. If true, our OPEN does not set the Restart State bit (RFC 4724 §3). */
   readonly wasEstablished: boolean
   /** Our BGP Identifier on this connection. */
   readonly identifier?: Ip

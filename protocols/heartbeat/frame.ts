@@ -40,7 +40,7 @@ const scratch = Buffer.alloc(ethernetHeaderLength + maxBodyBytes + maxTags * tag
 const scratchBody = scratch.subarray(ethernetHeaderLength)
 const scratchMessage = Buffer.alloc(messageBytes)
 
-/** Why a frame is not a valid heartbeat. `foreign` means that another protocol uses the experimental EtherType. */
+/** Why a frame is not a valid heartbeat. `foreign`: the frame belongs to another protocol that uses the same EtherType. */
 export type HeartbeatDecodeError = "foreign" | "malformed" | "unauthenticated"
 
 /** The HMAC keys that authenticate heartbeats. They are key objects, because raw bytes make `createHmac` slower. */

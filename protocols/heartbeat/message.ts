@@ -46,7 +46,7 @@ export interface SuspectedNodeInHeartbeat {
   readonly name: string
   /** The reason why the sender considers this node down. It is set only in an `ack` heartbeat. */
   readonly cause?: NodeFailureCause
-  /** Set in a heartbeat ack if the sender has already declared the node `name` down, and does not merely suspect a failure. */
+  /** True if the sender has already declared this node down. Absent for a mere suspicion. Set only in an `ack` heartbeat. */
   readonly isConfirmed?: true
 }
 

@@ -7,8 +7,8 @@ const TAG_BYTES = 16
 const BLOCK_BYTES = 16
 
 /**
- * The version of memberlist's encryption format. Version 1 has no padding (protocol version 2 and later). Version 0
- * pads to whole blocks (PKCS #7, protocol version 1).
+ * The version of memberlist's encryption format. Format 0 pads to whole blocks (PKCS #7), and format 1 has no padding.
+ * memberlist uses format 0 only with version 1 of its gossip protocol.
  */
 export type GossipEncryptionVersion = 0 | 1
 

@@ -94,8 +94,8 @@ export type GossipMemberSuspectMessage = { readonly kind: "suspect" } & DecodedM
 /** A gossip message that declares a member dead. If `from` names that same member, the member has left gracefully. */
 export type GossipMemberDeadMessage = { readonly kind: "dead" } & DecodedMsgpackStruct<typeof accusationFields>
 /**
- * A gossip message that declares a member alive. `addr` is the member's IP address in 4 or 16 bytes. It is forwarded unchanged,
- * because memberlist compares the raw bytes.
+ * A gossip message that declares a member alive. `addr` is the member's IP address in 4 or 16 bytes. Forward those bytes
+ * unchanged, because memberlist compares addresses byte by byte.
  */
 export type GossipMemberAliveMessage = { readonly kind: "alive" } & DecodedMsgpackStruct<typeof aliveFields>
 type GossipUserMessage = { readonly kind: "user"; readonly payload: Uint8Array }
@@ -265,7 +265,7 @@ function readPushPull(
   return toResult(reader, { kind: "push-pull", join: header.join, nodes, userState: reader.take(header.userStateLen) })
 }
 
-/** Saves how far a push/pull message is decoded, and passes `value` through. After a read error, only returns undefined. */
+/** Call after reading `value`. On success, saves the offset in `progress` and returns `value`. On error, returns undefined. */
 function advanceProgress<T>(reader: MsgpackReader, progress: GossipPushPullDecodeProgress, value: T): T | undefined {
   if (reader.error) return undefined
   progress.offset = reader.offset

@@ -1,7 +1,4 @@
-/**
- * The reason why bytes cannot be decoded as msgpack. memberlist sends structs of integers, booleans, strings and bytes in the old
- * msgpack specification, without `str8`, `bin` and `ext`. Like memberlist's Go codec, the reader also accepts `str8` and `bin`.
- */
+/** The reason why bytes cannot be decoded as msgpack. */
 export type MsgpackError =
   /** The input is truncated. It has `actual` bytes, but at least `need` bytes are required. */
   | { readonly kind: "truncated"; readonly need: number; readonly actual: number }

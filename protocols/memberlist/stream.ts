@@ -103,7 +103,7 @@ const errorReplies: Partial<Record<GossipStreamDecodeError["kind"], string>> = {
  * again whenever more data arrives, so tiny chunks could waste CPU time. Normal senders cause a ratio of at most two.
  */
 const maxReparseFactor = 4
-/** A gossip TCP stream may cause this many bytes to be parsed, plus `maxReparseFactor` bytes for each byte received. */
+/** The number of bytes that may be parsed on a gossip TCP stream on top of the limit set by `maxReparseFactor`. */
 const reparseAllowanceBytes = 64 << 10
 /** The room for the label and encryption headers, in bytes. It is added to the size limit of a gossip message over TCP. */
 const headerBytes = 1024
@@ -190,7 +190,7 @@ export class GossipStreamDecoder {
     if (keys.length > 0 && !acceptsPlaintext) return err({ kind: "not-encrypted" })
     const message = this.#inflate(body)
     if (message.ok || message.error.kind !== "truncated") return message
-    // The message is incomplete. Wait until the buffer holds memberlist's label header plus the message's minimum length.
+    // The message is incomplete, so wait for more bytes. `error.need` excludes the stream's header, so add that header's length.
     this.#need = header.value + message.error.need
     return undefined
   }
@@ -208,7 +208,7 @@ export class GossipStreamDecoder {
     return plain.ok ? this.#inflate(plain.value) : plain
   }
 
-  /** Decodes a gossip message, after decompressing it if needed. The error is `truncated` only if more bytes can complete it. */
+  /** Decompresses a gossip message if needed, and decodes it. A `truncated` error tells the caller to wait for more bytes. */
   #inflate(body: Uint8Array): Result<GossipTcpMessage, GossipStreamDecodeError> {
     if (body[0] !== memberlistMessageType.compress) return decodeGossipTcpMessage(body, this.#limits, this.#progress)
     const plain = decompressGossipMessage(body, this.#limits.bytes)

@@ -14,8 +14,8 @@ export const msgpackUint8FieldCodec: Field<number> = createUnsignedField(0xff)
 export const msgpackUint16FieldCodec: Field<number> = createUnsignedField(0xffff)
 export const msgpackUint32FieldCodec: Field<number> = createUnsignedField(0xffff_ffff)
 /**
- * The codec of a msgpack field that holds a number of items. The field is signed in Go, but this codec rejects negative values,
- * because they crash memberlist 0.5.1.
+ * The codec of a msgpack field that holds a count. The field is signed in Go, but this codec rejects negative values, because
+ * they crash memberlist 0.5.1.
  */
 export const msgpackNonNegativeInt32FieldCodec: Field<number> = {
   zero: 0,

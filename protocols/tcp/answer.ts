@@ -108,7 +108,7 @@ const reasonsIpv4: Reasons = {
     9: icmpErrorTexts.prohibited,
     10: icmpErrorTexts.prohibited,
     13: icmpErrorTexts.prohibited,
-    other: "the probed address is unreachable",
+    other: "destination unreachable",
   },
   11: { other: "the TTL expired in transit" },
 }
@@ -118,7 +118,7 @@ const reasonsIpv6: Reasons = {
     1: icmpErrorTexts.prohibited,
     3: "the host does not answer",
     4: icmpErrorTexts.portClosed,
-    other: "the probed address is unreachable",
+    other: "destination unreachable",
   },
   3: { other: "the TTL expired in transit" },
 }

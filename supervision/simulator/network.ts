@@ -31,11 +31,11 @@ export interface SimulatedFaultInjector {
   /** Ends the partition between `a` and `b`, or all partitions of `a`. Without arguments, ends all partitions. */
   heal(a?: string, b?: string): void
   shape(conditions: Partial<SimulatedDelayAndLoss>): void
-  /** Sets additional packet loss in one direction, from 0 to 1. */
+  /** Adds packet loss in the direction `from` → `to`. `share` is the probability of loss, between 0 and 1. */
   setLoss(from: string, to: string, share: number): void
-  /** Powers a host off without notifying its peers. To boot the host again, call `NetworkSimulator.environment`. */
+  /** Powers a simulated host off without notifying its peers. Creating a new environment for the host boots it again. */
   kill(host: string): void
-  /** Kills only the process. The kernel refuses connections and still answers ARP for the host's addresses. */
+  /** Kills a host's process, but leaves the host powered on. Its kernel refuses connections and still answers ARP. */
   killProcess(host: string): void
   /**
    * Pauses a host, which delays its timers and packets. The scope `machine` acts like a suspended VM. The scope `process`

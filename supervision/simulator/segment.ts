@@ -122,7 +122,7 @@ export class SimulatedEthernetSegments {
     }
   }
 
-  /** Answers ARP requests for the hosts' own addresses, as their kernels would. */
+  /** Simulates the hosts' kernels, which answer ARP requests for the addresses on their interfaces. */
   #deliverToKernels(from: Nic, frame: Uint8Array): void {
     if (readArpOperation(frame) !== 1) return
     const target = frame.subarray(38, 42).join(".")

@@ -39,7 +39,7 @@ export interface ClusterViewModelOptions {
   readonly installNamespace: string
   readonly loadBalancerClass: string
   readonly atMs: number
-  /** By kind, the error of each collection that cannot be read or may be out of date. */
+  /** Maps a resource kind to an error message, if the objects of that kind cannot be read or may be out of date. */
   readonly readErrors?: ReadonlyMap<string, string>
   /** Selects the Services to show. The usage of pools still includes the Services that are hidden. */
   readonly isInScope?: (service: JsonObject) => boolean
@@ -130,7 +130,10 @@ interface CachedPools {
 /** Caches the most recently built view models of each cluster's IPAddressPools. */
 const pools = new WeakMap<KubernetesObjectMap, CachedPools>()
 
-/** Returns the IPAddressPools' view models from the cache. Rebuilds them with `fill` if an input in `from` has changed. */
+/**
+ * Returns the cached view models of the IPAddressPools. `from` lists their inputs. If an input has changed, calls `fill` to
+ * rebuild the models.
+ */
 function getPoolModels(
   objects: KubernetesObjectMap,
   from: CachedPools["from"],
@@ -184,8 +187,8 @@ function buildNodeModels(
 }
 
 /**
- * A speaker's report of unreachable nodes is ignored once it is this old. Speakers renew their reports at least every 15 s. After
- * a minute, the Node's own status shows the failure, so the report is no longer needed.
+ * The maximum age of a speaker's report of unreachable nodes. Older reports are ignored, because by then the Node's own status
+ * shows the failure.
  */
 const freshMs = 60_000
 
@@ -232,7 +235,7 @@ interface ServiceFields {
   readonly pendingReason: string
 }
 
-/** Reads the fields of a Service. They are cached, because few Services change between two view models. */
+/** Reads the fields of a Service. The result is cached, because most Services are unchanged when the view model is rebuilt. */
 const readServiceFields = memoize((object: JsonObject): ServiceFields => {
   const { namespace, name, annotations, creationTimestamp } = getObjectAt(object, "metadata")
   const { type, loadBalancerClass, ports } = getObjectAt(object, "spec")
@@ -259,7 +262,7 @@ interface ServiceContext {
   readonly hasStatuses: boolean
   /** The BGP sessions that are down, as keys from `getSessionKey`. */
   readonly down: ReadonlySet<string>
-  /** A JSON cache key for Service view models. It covers speaker states, down BGP sessions and errors in reading resources. */
+  /** The speaker states, down BGP sessions and unreadable kinds, as JSON. A change invalidates the cached Service view models. */
   readonly text: string
 }
 

@@ -54,7 +54,7 @@ function toEvent(group: Group): DashboardTimelineEvent {
   const [first] = group
   const isSingle = group.length === 1
   return omitUndefined({
-    // A timeline event may group history entries. Use the last entry's time, so that selecting the event shows every change.
+    // Clicking an event's time shows the cluster at that time. Use the time of the group's last entry, to show every change.
     atMs: (group.at(-1) ?? first).atMs,
     severity:
       first.type === "taken-over" ? "warn" : good.has(first.type) ? "good" : bad.has(first.type) ? "bad" : "plain",

@@ -2,7 +2,7 @@ import type { AnnouncementsAtPointInTime } from "../../actors/history/historical
 import { omitUndefined } from "../../common/omit-undefined.ts"
 import type { ClusterViewModel, ServiceViewModel } from "./view-model.ts"
 
-/** Builds the view model of an earlier time. The history does not record nodes and routers, so the current ones are used. */
+/** Builds a view model of the cluster as it was at `atMs`. Nodes and routers have no history, so the current ones are used. */
 export function buildHistoricalClusterViewModel(
   { addresses, sessions }: AnnouncementsAtPointInTime,
   atMs: number,

@@ -34,7 +34,7 @@ export class Layer2FailoverTracker {
         this.#set(entry.ips, { node: entry.to })
   }
 
-  /** Forgets the recorded takeovers of `ips` when their ServiceL2Status is written, so the UI shows the node in that status. */
+  /** Handles a write of the ServiceL2Status for `ips`. Forgets their failovers, so that the UI follows the status again. */
   onStatusWritten(ips: readonly string[]): void {
     for (const ip of ips) this.#answering.delete(ip)
   }

@@ -2,7 +2,7 @@
 export interface ClusterViewModel {
   /** The name to display for the cluster: the kubeconfig context or the lab's name, followed by any Service filters. */
   readonly cluster: string
-  /** The time that the model describes, in Unix milliseconds. */
+  /** The time at which the cluster was in this state, in Unix milliseconds. */
   readonly atMs: number
   /** The nodes of the cluster. Like the other lists, it is sorted by name. */
   readonly nodes: readonly NodeViewModel[]
@@ -57,7 +57,7 @@ export interface NodeViewModel {
   readonly addresses: readonly string[]
   /**
    * The state of the node's speaker. `silent`: a working speaker on another node reports this node as unreachable. `not-known`:
-   * the Pods cannot be read, or the view model shows the past.
+   * the Pods cannot be read, or the user is viewing a past time.
    */
   readonly speaker: "ready" | "not-ready" | "silent" | "none" | "not-known"
   /** The reason why the node is not allowed to announce Service addresses. Absent if it is allowed to. */
@@ -80,7 +80,7 @@ export interface ServiceViewModel {
   readonly layer2: readonly string[]
   /** Why another node recently took over the Service's address. Cleared once the ServiceL2Status object shows that node. */
   readonly takeoverReason?: string
-  /** The nodes that announce the Service by BGP, and have a session with one of its peers. */
+  /** The nodes that announce the Service by BGP. Omits a node if all BGP sessions that should carry the announcement are down. */
   readonly bgp: readonly string[]
   /** The names of the BGP peers to which the Service is announced, if they are known. */
   readonly routers?: readonly string[]

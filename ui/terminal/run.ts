@@ -18,7 +18,7 @@ export interface TerminalUiOptions extends ClusterSelectionOptions, ServiceFilte
 
 /** The additional content and keyboard shortcuts that `troupe lab` adds to the `troupe top` screen. */
 export interface ExtraTerminalUiContentAndKeys {
-  /** Returns the lab client's latest HTTP results and the lab router's routes. It is called twice a second. */
+  /** Returns the test cluster's latest HTTP results (from its client) and routes (from its router). Called twice a second. */
   readonly observe: () => Promise<Pick<TerminalDashboardData, "client" | "routes">>
   readonly keys: Readonly<Record<string, KeyboardShortcut>>
   /** Lines of text that are always shown above the footer. */

@@ -22,7 +22,7 @@ export interface FaultInjector {
   readonly change: (wanted: InjectableFault) => Promise<string>
 }
 
-/** Selects the cluster and the Services that the dashboard shows. In a lab, `experiments` enables fault injection. */
+/** Selects the cluster and the Services that the dashboard shows. `experiments` enables fault injection in a test cluster. */
 export interface DashboardApiOptions extends ClusterSelectionOptions, ServiceFilterOptions {
   readonly troupeNamespace: string
   readonly lbClass?: string

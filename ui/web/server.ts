@@ -34,7 +34,7 @@ export interface DashboardApiHandlers {
   readonly session: (node: string, router: string) => Promise<string>
   /** Returns the estimated milliseconds until a pool has no free address, for each pool whose usage is growing. */
   readonly fullInMs: () => Readonly<Record<string, number>>
-  /** Injects or repairs a fault in a lab, and describes the result. */
+  /** Injects or repairs a fault in the local test cluster (`troupe lab`), and describes the result. */
   readonly experiment: (wanted: InjectableFault) => Promise<string>
   /** Computes the effect of applying the manifests. */
   readonly plan: (manifests: string) => ManifestChangePlan | { readonly errors: readonly ManifestFileError[] }
@@ -42,7 +42,7 @@ export interface DashboardApiHandlers {
 
 /** A running dashboard server. */
 export interface DashboardServer {
-  /** The URL, including the token. */
+  /** The dashboard's URL, including the access token. */
   readonly address: string
   readonly close: () => Promise<void>
 }
@@ -146,6 +146,6 @@ function parseExperiment(body: string): InjectableFault {
     typeof node !== "string" ||
     typeof isBroken !== "boolean"
   )
-    throw new UserError("The request must name a node and a fault target (speaker, link or gossip).")
+    throw new UserError('The request must set "node", "isBroken" and "target" (speaker, link or gossip).')
   return { target, node, isBroken }
 }

@@ -24,7 +24,7 @@ import {
 } from "../resolver.ts"
 import { findAnnouncingNodeIpInLocalSubnet, selectDiagnosticProbeInterfaces } from "../segments.ts"
 
-/** The wait for replies to a broadcast request. Linux delays a proxy ARP reply by up to 800 ms (`proxy_delay`). */
+/** How long to wait for replies to the first ARP or NDP probe. Linux delays proxy ARP replies by up to 800 ms (`proxy_delay`). */
 const proxyDelayMs = 850
 /** The time limit for the announcing node's ARP or NDP reply. A later reply is ignored, because it may answer another request. */
 const promptMs = 20
@@ -53,7 +53,10 @@ async function probeAll(
   const { addresses, leader } = context.subject
   // The announcing node must not probe its own address. It would treat any reply as an address conflict (RFC 5227 §2.4).
   if (leader?.isThisNode === true)
-    return toProbeFailure("not-known", "this node cannot probe an address that it announces itself")
+    return toProbeFailure(
+      "not-known",
+      "this node announces the address, so it cannot test who answers ARP or NDP for it",
+    )
   const probes = addresses
     .flatMap((text) => parseIp(text) ?? [])
     .flatMap((address) =>
@@ -95,11 +98,11 @@ async function probeLink(
   const first = await collect(address, await resolver.request(address, undefined, true), proxyDelayMs)
   const isInSubnet = findOwnAddressInSameSubnet(link, address) !== undefined
   const common = { address, interface: link.name, ownMac: formatMac(link.mac), isInSubnet }
-  // Ignore slow replies from the announcing node. They may answer this node's ordinary ARP or NDP requests instead of the probe.
+  // The announcing node replies promptly. Ignore a late reply from it, which may belong to an unrelated request from this node.
   const replies = first.replies.filter(({ mac, afterMs }) => afterMs < promptMs || !leader?.macs.includes(mac))
   if (replies.length > 0 || leader === undefined) return { ...common, byBroadcast: first }
 
-  // Retry without a sender IP address, so that replies to the retry differ from replies to this node's ordinary ARP requests.
+  // Retry with the ARP sender IP 0.0.0.0. Replies echo that IP, so they cannot be confused with replies to unrelated requests.
   const second = await request(address)
   if (second.replies.length > 0) return { ...common, byBroadcast: { requestsSent: 2, replies: second.replies } }
   const nodeAddress = findAnnouncingNodeIpInLocalSubnet(link, getIpFamily(address), leader)

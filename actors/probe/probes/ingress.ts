@@ -57,7 +57,7 @@ export async function probeServicePortsViaBgpNextHop(
   if (path === undefined)
     return toProbeFailure(
       "not-applicable",
-      "a direct test connection to the announcing node is not possible, because it is outside the subnets that the testing node uses for BGP",
+      "cannot test the Service's ports directly on the announcing node, because it shares no subnet with this node's BGP interfaces",
     )
   const mac = await resolveNextHopMac(path, context)
   if (!("observation" in mac)) return mac
@@ -86,8 +86,8 @@ async function probeThrough(
 /**
  * Probes the Service's ports. If a port does not answer, sends a gratuitous ARP for the probe's source IP and probes again.
  *
- * The probed node needs this node's MAC to reply, and may fail to resolve it. Its ARP request may have the Service address as the
- * sender IP. This node's kernel drops such a request if the Service address is also configured on this node.
+ * The gratuitous ARP tells the remote node this node's MAC, which is needed for the reply. Normal ARP can fail here: the remote
+ * node may use the Service address as the ARP sender IP, and Linux drops ARP requests whose sender IP is a local address.
  */
 export const probeServicePortsAtMacWithRetry: typeof probeServicePortsAtMac = async (link, target, context) => {
   const { source } = target

@@ -25,7 +25,7 @@ const maxSources = 100
 const watchedMs = 500
 const dropCounter = "IPReversePathFilter"
 
-/** Tests the reverse path filter of each ingress interface. Asks the kernel about one source address per routed prefix. */
+/** Tests which sources `rp_filter` accepts on each ingress interface. Checks one sample address per routing table prefix. */
 export async function probeReversePathFilter({
   environment,
   host,
@@ -61,7 +61,7 @@ export async function probeReversePathFilter({
   return toProbeSuccess({ arriving, reversePathDrops, reversePathDropsNow: reversePathDrops - before })
 }
 
-/** Returns true for a link that can announce by layer 2 or that carries a BGP session. */
+/** Returns true if the speaker can answer ARP or NDP on the interface, or if the interface carries a BGP session. */
 const isIngressLink = (
   { canAnnounce, addresses }: InterfaceWithAnnounceEligibility,
   { sessions }: DiagnosticProbeContext["subject"],
@@ -81,7 +81,7 @@ function listSourceRoutes(
   const sources = prefixes.flatMap((prefix): ReturnRouteToClientPrefix[] => {
     const example = pickAddressInPrefix(prefix, prefixes, own)
     const accepted = example === undefined ? undefined : checkReversePath(example)
-    // Skip the prefix if it has no address that a client could use, or if the reverse path lookup returned an error.
+    // Skip this prefix if no sample source address was found in it, or if the reverse path lookup failed.
     if (accepted?.ok !== true) return []
     const route = known.get(prefix.text)
     const returnInterface = route && names.get(route.interfaceIndex)

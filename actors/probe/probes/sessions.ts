@@ -81,7 +81,7 @@ async function probePeer(
         if (pair === undefined)
           return toProbeFailure(
             "not-applicable",
-            "cannot test whether the BGP peer accepts TCP connections from other addresses, because this node has no second usable source address",
+            "cannot test whether the BGP peer expects a password, because the test needs a second source address on this node",
           )
         const result = await tryPort(pair, port)
         return "observation" in result ? toProbeSuccess({ ...result.observation, from: pair.source }) : result

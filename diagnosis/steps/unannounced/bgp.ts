@@ -21,13 +21,15 @@ export function explainNoBgpAnnouncement(
   if (find("advertised") !== undefined)
     return { ...explainMissingPeer(input), measured: "no node has a BGP peer to advertise the route to" }
   const conflict = find("conflicting-local-pref", "conflicting-attribute")
-  if (conflict !== undefined)
+  if (conflict !== undefined) {
+    const attribute = conflict.rule === "conflicting-attribute" ? conflict.attribute : "localPref"
     return {
       cause: "advertisements-conflict",
       reason: "two BGPAdvertisements contradict each other",
       measured: describeBgpAnnouncementReason(conflict),
-      fix: [{ text: "Set the conflicting attribute to the same value in both BGPAdvertisements", run: edit }],
+      fix: [{ text: `Set ${attribute} to the same value in both BGPAdvertisements`, run: edit }],
     }
+  }
   const ineligible = new Map<string, ReasonNodeCannotBeLayer2Leader>()
   for (const [node, verdict] of announced.verdicts)
     for (const reason of listBgpAnnouncementReasons(verdict))

@@ -10,7 +10,7 @@ import { buildMissingInterfaceFinding } from "../interfaces.ts"
 import { explainIneligibleNodes } from "./nodes.ts"
 import { listLayer2AnnouncementReasons } from "./reasons.ts"
 
-/** Explains the failure if the node elected for layer 2 has none of the interfaces that the L2Advertisements name. */
+/** Explains that the elected layer 2 node has none of the L2Advertisements' interfaces. Returns undefined if that is not so. */
 export function explainMissingInterface(input: ServiceDiagnosisInput): Omit<DiagnosisFinding, "effect"> | undefined {
   const found = [...input.announced.verdicts].flatMap(([node, verdict]) =>
     listLayer2AnnouncementReasons(verdict).flatMap((reason) =>
@@ -40,14 +40,16 @@ export function explainNoLayer2Announcement(
     return {
       cause: "shared-address-and-service-selectors",
       reason:
-        "speakers do not announce a Service that allows address sharing if its L2Advertisement has serviceSelectors",
+        "the Service's allow-shared-ip annotation cannot be combined with the serviceSelectors of its L2Advertisement",
       measured: describeLayer2AnnouncementReason(shared),
       evidence: [
-        "One node must announce all Services that share an address. With serviceSelectors, each Service could elect a different node.",
+        "With serviceSelectors, Services that share an address could be announced by different nodes, causing an address conflict.",
       ],
       fix: [
         { text: "Remove serviceSelectors from the L2Advertisement", run: edit },
-        { text: "If you need serviceSelectors, remove the annotation metallb.io/allow-shared-ip from the Service" },
+        {
+          text: "Alternatively, stop sharing the address: remove the annotation metallb.io/allow-shared-ip from the Service",
+        },
       ],
     }
   const lacking = reasons.find((reason) => reason.rule === "leader-lacks-endpoint")

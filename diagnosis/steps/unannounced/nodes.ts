@@ -68,8 +68,8 @@ export function explainIneligibleNodes(
 }
 
 /**
- * Of the nodes that are excluded from the election, selects those that explain why the Service is not announced. With
- * `externalTrafficPolicy: Local`, these are the nodes that have an endpoint.
+ * Selects the nodes to mention when explaining why no node announces the Service. With `externalTrafficPolicy: Local`, these are
+ * normally the nodes that have an endpoint. Otherwise, they are all nodes that are excluded from the election.
  */
 function selectRelevantNodes(
   { service, endpoints }: ServiceDiagnosisInput,

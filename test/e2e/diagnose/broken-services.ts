@@ -198,7 +198,7 @@ export function brokenServices({ nodes, client, router }: TestLabLayout): Readon
     },
     "shared-and-selected": {
       cause: "shared-address-and-service-selectors",
-      line: "does not answer at ADDRESS: speakers do not announce a Service that allows address sharing if its L2Advertisement has serviceSelectors",
+      line: "does not answer at ADDRESS: the Service's allow-shared-ip annotation cannot be combined with the serviceSelectors of its L2Advertisement",
       objects: [
         pool("shared", "192.0.2.138/32"),
         layer2("shared", { serviceSelectors: [{ matchLabels: { tier: "web" } }] }),

@@ -100,7 +100,7 @@ async function isQuiet(
   // Services that were created a moment ago may need a second attempt.
   const others = found
     .flatMap((one) => one.warnings)
-    .filter((text) => !text.startsWith("the last run of the checks found no failure"))
+    .filter((text) => !text.startsWith("the last diagnosis attempt found no failure"))
   t.deepEqual([...new Set(others)], warnings)
 }
 

@@ -15,7 +15,7 @@ test("npm start -- --script demo passes every step and leaves nothing behind", a
   t.regex(out, /ok {2}the router's kernel has an ECMP route to 2001:db8:2::1\/128: node-1, node-2, node-3/)
   t.regex(
     out,
-    /ok {2}BGP routes survived all crashes of the speaker and its components: the router logged 3 graceful restarts and no route changes/,
+    /ok {2}BGP routes survived the speaker crashes that this demo caused: the router logged 3 graceful restarts and no route changes/,
   )
   t.regex(out, /ok {2}delete the Service "shop" and check that its BGP routes are withdrawn: 6 routes removed/)
   t.regex(out, /all steps passed/)

@@ -193,7 +193,7 @@ export const speakerScenarios: readonly Scenario[] = [
       for (const ip of ["192.0.2.100", "2001:db8::100"])
         await event(
           "web",
-          `Warning AddressSkipped: Skipped ${ip} because the host with MAC ${Wire.clientMac} already uses it`,
+          `Warning AddressSkipped: Did not assign ${ip} because the host with MAC ${Wire.clientMac} already uses it`,
         )
       t.notRegex((await events("web")).join(), /AddressNotProbed/)
       const planned = await troupe(

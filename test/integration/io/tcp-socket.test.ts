@@ -238,13 +238,13 @@ for (const [signedWith, minimumTtl, values, text] of [
     "md5",
     undefined,
     "9 1 0 5 5",
-    "this host dropped 1 TCP segment. The peer sent no MD5 signature. Either the peer has no password for this node, or it refused the connection (TCPMD5NotFound)",
+    "this host dropped 1 TCP segment. The peer sent no MD5 signature. Either the peer has no password for this node, or it refused the connection with an unsigned TCP reset (TCPMD5NotFound)",
   ],
   [
     "md5",
     undefined,
     "9 0 0 0 0",
-    "the connection timeout may be caused by a wrong or missing password on either side. To confirm, check whether the peer's kernel counts dropped segments in TCPMD5Failure, TCPMD5NotFound, TCPMD5Unexpected. This host counted none",
+    "the connection timeout may be caused by a wrong or missing TCP MD5 password on either side. To confirm, check the kernel's TCP drop counters on the peer (TCPMD5Failure, TCPMD5NotFound, TCPMD5Unexpected). They did not increase on this host",
   ],
   [
     "ao",
@@ -262,7 +262,7 @@ for (const [signedWith, minimumTtl, values, text] of [
     undefined,
     255,
     "0 0 0 0 0",
-    "the connection timeout may be caused by TTL security that is enabled on only one side. To confirm, check whether the peer's kernel counts dropped segments in TCPMinTTLDrop. This host counted none",
+    "the connection timeout may be caused by TTL security that is enabled on only one side. To confirm, check the kernel's TCP drop counters on the peer (TCPMinTTLDrop). They did not increase on this host",
   ],
   [undefined, undefined, "9 9 9 9 9", undefined],
 ] as const)

@@ -86,7 +86,7 @@ test("the drain status has one line for each Service and protocol", (t) => {
   default/mail  layer2  192.0.2.10                 handing over to bravo
   default/far   bgp     198.51.100.1, 2001:db8::1  moved to bravo
   default/lone  layer2  192.0.2.10                 not announced
-  default/old   layer2  192.0.2.10                 still announced: the next speaker ignores drains
+  default/old   layer2  192.0.2.10                 still announced: the standby node ignores drains
   peer router still has 1 prefixes from this node`,
   )
 })

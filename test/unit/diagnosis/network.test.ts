@@ -237,7 +237,7 @@ const failures: Readonly<Record<string, readonly [DiagnosisCause, NetworkProbeRe
   "two nodes announce": [
     "two-nodes-announce",
     segment({ found: { byBroadcast: probeResult([reply(leader), reply(one)]) } }),
-    `is unreliable at ${address}: ${one} answers for the address, although ${leader} is elected`,
+    `is unreliable at ${address}: ${one} answers for the address, although ${leader} is elected to announce it`,
   ],
   "the kernel of a node answers, as with kube-proxy in IPVS mode": [
     "node-kernel-answers",
@@ -419,7 +419,7 @@ test("without --from, the return path is checked for the last client", (t) => {
     result: "passed",
     text: `${leader} reaches 203.0.113.2 (it sent an ARP request 12s ago) through eth0; the network path outside the cluster cannot be probed`,
   })
-  const none = /^no client address is known for the return path check\. Pass one with --from$/
+  const none = /^cannot check the route back to the client without its address\. Pass it with --from$/
   t.regex(wayTo(segment())?.text ?? "", none)
   t.regex(wayTo(segment({ clients: ["2001:db8::7"] }))?.text ?? "", none)
   // A router sends the ARP requests for the clients behind it.
@@ -572,7 +572,7 @@ test("a failure is cleared by a probe that passes, and not by silence", (t) => {
   t.like(again, {
     state: "works",
     warnings: [
-      `the last run of the checks found no failure, but an earlier run did: TCP port 80 times out on ${leader}`,
+      `the last diagnosis attempt found no failure, but an earlier attempt did: TCP port 80 times out on ${leader}`,
     ],
   })
   const udp = [...layer2, service("web", { ip: address, spec: { ports: [{ protocol: "UDP", port: 80 }] } })]

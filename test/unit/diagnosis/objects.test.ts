@@ -242,7 +242,7 @@ const failures: Readonly<Record<string, readonly [DiagnosisCause, readonly JsonO
         annotations: { "metallb.io/allow-shared-ip": "k" },
       }),
     ],
-    "does not answer at 192.0.2.200: speakers do not announce a Service that allows address sharing if its L2Advertisement has serviceSelectors",
+    "does not answer at 192.0.2.200: the Service's allow-shared-ip annotation cannot be combined with the serviceSelectors of its L2Advertisement",
   ],
   "advertisements that contradict each other": [
     "advertisements-conflict",

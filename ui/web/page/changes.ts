@@ -3,8 +3,8 @@ import type { DashboardTimelineEvent, ClusterViewModel, ServiceViewModel } from 
 /** A change in the cluster that the dashboard detects by comparing two consecutive snapshots of the cluster's state. */
 export interface DetectedClusterChange extends DashboardTimelineEvent {
   /**
-   * Changes that have the same `group` are shown as one event. The event's text is the number of changes followed by `group`, as
-   * in "14 Services moved from node-1".
+   * A summary without its count, such as "Services moved from node-1". Changes with the same summary are merged into one event,
+   * such as "14 Services moved from node-1".
    */
   readonly group?: string
   readonly count?: number
@@ -82,7 +82,7 @@ function* diffService(
       text: `${ips} moved from ${from} to ${to}`,
       ...(reason !== undefined && { reason }),
     }
-  // List a change of the Service's `problem` as an event only while no node announces the Service by layer 2.
+  // Report a new reason why the Service is pending or not announced. Skip it if the Service still lists a layer 2 node.
   if (problem !== undefined && problem !== old?.problem && to === "")
     yield { severity: "bad", group: `Services: ${problem}`, text: `${key}: ${problem}` }
 }

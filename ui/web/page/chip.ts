@@ -6,7 +6,7 @@ import { toDashboardHref } from "./route.ts"
 
 /** The Services that the dashboard's cluster map highlights, and how much detail the map shows. */
 export interface ClusterMapDisplayOptions {
-  /** The current dashboard view. Links to a Service open the Service's details within this view. */
+  /** The ID of the open dashboard tab, such as `map`. Clicking a Service shows its details without leaving this tab. */
   readonly view: string
   /** The `namespace/name` of the Service whose details are open. */
   readonly selected?: string
@@ -20,7 +20,7 @@ interface AddressesProps {
   readonly services: readonly ServiceViewModel[]
   readonly focus: ClusterMapDisplayOptions
   readonly protocol: "layer 2" | "BGP"
-  /** The name of the node or router whose Service addresses this component lists. */
+  /** The name of the node that announces the addresses, or of the router that receives them. */
   readonly owner: string
 }
 

@@ -7,7 +7,7 @@ const maxShown = 30
 
 interface EventItemProps {
   readonly event: DashboardTimelineEvent
-  /** The dashboard view to use in the link to the event's Service. If absent, the event's text is not a link. */
+  /** The dashboard tab that opens when the user follows the link to the event's Service. If absent, the event has no link. */
   readonly view?: string
   /** Called when the user clicks the event's time. Without this handler, the time is not a button. */
   readonly onSelect?: (atMs: number) => void

@@ -111,7 +111,7 @@ function applyPlan(model: ClusterViewModel, { services: changes }: ManifestChang
       ...(services.get(key)?.bgp ?? []).filter((node) => !stops.has(node)),
       ...bgp.starts.flatMap((item) => item.nodes),
     ]
-    // Keep showing the node that now answers ARP and NDP, unless the previewed manifests would change the elected node.
+    // Show the Service's current layer 2 node, unless the plan changes which node is elected.
     const answering =
       layer2.before === layer2.after ? (services.get(key)?.layer2 ?? []) : layer2.after ? [layer2.after] : []
     services.set(key, {

@@ -102,7 +102,7 @@ spec:
                                     type: string
                           matchLabels:
                             type: object
-                            description: Labels that must all be present with these values.
+                            description: Labels that an object must have, with these values, to be selected.
                             additionalProperties:
                               type: string
                     namespaces:
@@ -146,7 +146,7 @@ spec:
                                     type: string
                           matchLabels:
                             type: object
-                            description: Labels that must all be present with these values.
+                            description: Labels that an object must have, with these values, to be selected.
                             additionalProperties:
                               type: string
             status:

@@ -116,7 +116,7 @@ test("a killed session actor reconnects, and another session keeps its routes an
   t.true(await speaker.system.kill("/speaker/bgp/first"))
   await until(
     "protocol-error",
-    () => speaker.session("first")?.lastError === "the session was restarted after an internal error: killed",
+    () => speaker.session("first")?.lastError === "the BGP session was restarted after an internal error: killed",
   )
   await until("route again", () => first.count() === 1)
   await speaker.reached("first", "established")

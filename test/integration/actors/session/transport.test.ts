@@ -57,8 +57,18 @@ for (const [title, extra, settings] of [
   })
 
 for (const [title, extra, settings, hint] of [
-  ["wrong password", `password "${password}";`, { password: "hunter2" }, /a wrong or missing password on either side/],
-  ["a password that the peer does not have", "", { password: "hunter2" }, /a wrong or missing password on either side/],
+  [
+    "wrong password",
+    `password "${password}";`,
+    { password: "hunter2" },
+    /a wrong or missing TCP MD5 password on either side/,
+  ],
+  [
+    "a password that the peer does not have",
+    "",
+    { password: "hunter2" },
+    /a wrong or missing TCP MD5 password on either side/,
+  ],
   ["no password", `password "${password}";`, {}, /^failed to connect to [\d.]+ port 179: no answer .* within 2000 ms/],
 ] as const)
   test(`BIRD, ${title}: the session stays down with a reason, and comes up with the right settings`, async (t) => {

@@ -119,7 +119,7 @@ test("an address that answers a probe is skipped with an Event, until its host i
   await advance(2_200)
   t.deepEqual(["x", "y"].map(addressOf), ["10.0.0.1", "10.0.0.2"])
   t.deepEqual(warnings(), [
-    "AddressSkipped: Skipped 10.0.0.0 because the host with MAC 02:00:00:00:00:01 already uses it",
+    "AddressSkipped: Did not assign 10.0.0.0 because the host with MAC 02:00:00:00:00:01 already uses it",
   ])
   t.is(api.writes.length, 2)
   await advance(20_000)

@@ -143,7 +143,7 @@ test("gossip alone decides while a member sends no heartbeats", async (t) => {
   await it.answeredBy("charlie", 1000)
   t.deepEqual((await it.status("bravo"))?.liveness, {
     state: "off",
-    reason: "node alpha has no fast failover",
+    reason: "node alpha uses no heartbeats",
     ...((await it.status("bravo"))?.liveness?.report === undefined
       ? {}
       : { report: (await it.status("bravo"))?.liveness?.report }),

@@ -25,6 +25,6 @@ test("Event and condition name both nodes, both MACs and the address", (t) => {
       epoch: 2,
       ownEpoch: 1,
     }),
-    `split brain: Redis (--witness) shows that node "alpha" (${macA}) and node "bravo" (${macB}) both announce 192.0.2.10, so traffic may reach either node. Redis numbers announcements in the order in which they start, and gave these the numbers 1 and 2`,
+    `split brain: Redis (--witness) shows that node "alpha" (${macA}) and node "bravo" (${macB}) both announce 192.0.2.10, so traffic may reach either node. Their announcements have the sequence numbers 1 and 2 (higher is newer)`,
   )
 })

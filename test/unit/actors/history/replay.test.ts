@@ -75,7 +75,7 @@ test("`troupe history replay` shows differing decisions with their reasons", asy
   t.regex(other.out, new RegExp(` then  ${host} advertises 192\\.0\\.2\\.`))
   t.regex(
     other.out,
-    / now +\S+ changes nothing: this node is not eligible: the node has the label node\.kubernetes\.io/,
+    / now +\S+ changes nothing: this node is not eligible to announce the Service: the node has the label node\.kubernetes\.io/,
   )
 
   t.deepEqual(await run("package.json"), {

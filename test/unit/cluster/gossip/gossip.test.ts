@@ -220,7 +220,10 @@ test("an invalid configuration is rejected by field and rule, without exposing a
     "the gossip setting advertise.address is required, because other nodes cannot connect to 0.0.0.0",
   )
   t.is(refused({ advertise: { address: "x" } }), 'the gossip setting advertise.address "x" is not an IP address')
-  t.is(refused({ label: "x".repeat(256) }), "the gossip label has 256 bytes, but at most 255 are allowed")
+  t.is(
+    refused({ label: "x".repeat(256) }),
+    "the gossip cluster name (memberlist label) has 256 bytes, but at most 255 are allowed",
+  )
   t.is(refused({ profile: { probeIntervalMs: 0 } }), "the gossip setting probeIntervalMs must be above 0")
   t.is(
     refused({ profile: { gossipNodes: Number.NaN } }),

@@ -80,7 +80,7 @@ const table: readonly (readonly [string, Case, readonly string[], string | undef
     "sticky: the node with a claim leads",
     { advertisements: [withPolicies("sticky")], facts: on({ alpha: claims(1) }) },
     ["alpha", "charlie", "bravo"],
-    "alpha keeps 192.0.2.10 because the election policy sticky prefers the node that claimed the address last (claim sequence number 1)",
+    "alpha keeps 192.0.2.10 because the sticky election policy prefers the node that announced it last (claim sequence number 1)",
   ],
   [
     "sticky: no node has a claim",
@@ -92,13 +92,13 @@ const table: readonly (readonly [string, Case, readonly string[], string | undef
     "sticky: of two claims the newer",
     { advertisements: [withPolicies("sticky")], facts: on({ alpha: claims(2), bravo: claims(3) }) },
     ["bravo", "alpha", "charlie"],
-    "bravo keeps 192.0.2.10 because the election policy sticky prefers the node that claimed the address last (claim sequence number 3)",
+    "bravo keeps 192.0.2.10 because the sticky election policy prefers the node that announced it last (claim sequence number 3)",
   ],
   [
     "sticky: of two of the same epoch the first by the hash",
     { advertisements: [withPolicies("sticky")], facts: on({ alpha: claims(2), bravo: claims(2) }) },
     ["bravo", "alpha", "charlie"],
-    "bravo keeps 192.0.2.10 because the election policy sticky prefers the node that claimed the address last (claim sequence number 2)",
+    "bravo keeps 192.0.2.10 because the sticky election policy prefers the node that announced it last (claim sequence number 2)",
   ],
   [
     "sticky goes before a preference",
@@ -107,7 +107,7 @@ const table: readonly (readonly [string, Case, readonly string[], string | undef
       facts: on({ alpha: claims(1) }),
     },
     ["alpha", "bravo", "charlie"],
-    "alpha keeps 192.0.2.10 because the election policy sticky prefers the node that claimed the address last (claim sequence number 1)",
+    "alpha keeps 192.0.2.10 because the sticky election policy prefers the node that announced it last (claim sequence number 1)",
   ],
   [
     "sticky: the claim of a node that is not a candidate",
@@ -123,13 +123,13 @@ const table: readonly (readonly [string, Case, readonly string[], string | undef
     "spread: its place",
     { advertisements: [withPolicies("spread")], facts: on({ alpha: claims(1) }, spread("bravo", "alpha")) },
     ["bravo", "alpha", "charlie"],
-    "the election policy spread distributes 1 layer 2 addresses evenly over the nodes, and assigns 3 of them to bravo",
+    "the spread election policy distributes 1 layer 2 addresses evenly over the nodes, and assigns 3 of them to bravo",
   ],
   [
     "both: a claim goes before the place",
     { advertisements: [withPolicies("spread", "sticky")], facts: on({ charlie: claims(1) }, spread("bravo", "alpha")) },
     ["charlie", "bravo", "alpha"],
-    "charlie keeps 192.0.2.10 because the election policy sticky prefers the node that claimed the address last (claim sequence number 1)",
+    "charlie keeps 192.0.2.10 because the sticky election policy prefers the node that announced it last (claim sequence number 1)",
   ],
   [
     "subnet-aware: a node in the subnet leads",
@@ -202,7 +202,7 @@ const table: readonly (readonly [string, Case, readonly string[], string | undef
       facts: on({ alpha: claims(1) }),
     },
     ["alpha", "charlie", "bravo"],
-    "alpha keeps 192.0.2.10 because the election policy sticky prefers the node that claimed the address last (claim sequence number 1)",
+    "alpha keeps 192.0.2.10 because the sticky election policy prefers the node that announced it last (claim sequence number 1)",
   ],
   [
     "off: a foreign speaker",
@@ -214,7 +214,7 @@ const table: readonly (readonly [string, Case, readonly string[], string | undef
     "off where nothing is known of the others",
     { advertisements: [withPolicies("sticky")] },
     ["charlie", "bravo", "alpha"],
-    "the predicted layer 2 election ignores the policy sticky, which depends on gossip data that only the speakers have. Run `troupe status layer2` to see the elected node",
+    "the announcing node may differ from this prediction, because only the speakers can evaluate the election policy sticky. Run `troupe status layer2` to see the elected node",
   ],
 ]
 for (const [name, input, order, text] of table) {
