@@ -5,7 +5,7 @@ import type { ConfigurationSnapshot } from "../config/snapshot.ts"
 import { omitUndefined } from "../common/omit-undefined.ts"
 import type { Actor, ActorContext, ThreadEntryPoint } from "../supervision/actor.ts"
 import type { Ip } from "../protocols/ip.ts"
-import { DesiredStateMapReplica } from "../supervision/desired-state.ts"
+import { ReplicatedMapFollower } from "../supervision/desired-state.ts"
 import type { ActorRef } from "../supervision/reference.ts"
 import { createActorRef } from "../supervision/system.ts"
 import type { SplitBrainDetectionStore } from "../cluster/witness/messages.ts"
@@ -17,7 +17,7 @@ import type {
   AddressHandOverReply,
   ArpNdpResponderEntry,
   Layer2Command,
-  GlobalLayer2Settings,
+  SettingsForAllLayer2Interfaces,
   Layer2AddressTableUpdate,
 } from "./layer2/messages.ts"
 import type { AnnouncerCommand, SpeakerMetrics, SpeakerStatus, SpeakerStatusQuery } from "./announcer/messages.ts"
@@ -123,9 +123,9 @@ interface SpeakerState {
   /** The last valid configuration. The speaker's root actor keeps it, so that it survives a restart of a child actor. */
   readonly lastValid: ConfigurationSnapshot | undefined
   /** A copy of this node's layer 2 role for each Service address. It is sent to the announcer after that actor restarts. */
-  readonly lastTable: DesiredStateMapReplica<GlobalLayer2Settings, Ip, ArpNdpResponderEntry>
+  readonly lastTable: ReplicatedMapFollower<SettingsForAllLayer2Interfaces, Ip, ArpNdpResponderEntry>
   /** A copy of the desired BGP peers and routes. It is sent to the `peers` actor after that actor restarts. */
-  readonly lastPeers: DesiredStateMapReplica<DesiredBgpPeersWithoutRoutes, string, AdvertisedRoutesForPrefix>
+  readonly lastPeers: ReplicatedMapFollower<DesiredBgpPeersWithoutRoutes, string, AdvertisedRoutesForPrefix>
   /** The gossip encryption keys from the latest key rotation, if any. They are sent again when the gossip thread restarts. */
   readonly keyring?: GossipKeyring
   /** True if `troupe drain` drained this node. The root actor keeps this flag, so that it survives a restart of a child actor. */
@@ -251,8 +251,8 @@ export const speakerActor: Actor<SpeakerConfig, SpeakerState, Message> = {
       nodeWatch,
       api: undefined,
       lastValid: undefined,
-      lastTable: new DesiredStateMapReplica(),
-      lastPeers: new DesiredStateMapReplica(),
+      lastTable: new ReplicatedMapFollower(),
+      lastPeers: new ReplicatedMapFollower(),
       isDrained: false,
     }
   },

@@ -25,7 +25,7 @@ const maxAttempts = 5
  * on a cluster that runs MetalLB.
  * @throws {UserError} if the cluster cannot be read.
  */
-export async function exportAssignedAndRetainedIps(
+export async function backUpServiceIpAssignments(
   cluster: ApiServerClient,
   namespace: string,
 ): Promise<RetainedIpsByService> {
@@ -41,7 +41,7 @@ export async function exportAssignedAndRetainedIps(
  * records that conflict with a current address assignment, and returns a message for each of them.
  * @throws {UserError} if retention is off, the records are too large, or the cluster cannot be read or written.
  */
-export async function importIpsRetainedForServices(
+export async function restoreServiceIpReservationsFromBackup(
   cluster: ApiServerClient,
   namespace: string,
   imported: RetainedIpsByService,

@@ -9,9 +9,9 @@ import { applyMergePatch } from "./patch/merge.ts"
 import { applyStrategicMergePatch } from "./patch/strategic.ts"
 import {
   toObjectStorageKey,
-  type ValidatingObjectStore,
+  type KubernetesObjectStoreWithValidation,
   type ApiResourceRequestContext,
-  type ObjectWriteResult,
+  type CreatedOrUpdatedKubernetesObject,
 } from "./resources.ts"
 import { buildAllowAllAuthReview } from "./reviews.ts"
 import {
@@ -41,12 +41,12 @@ export interface ApiResourceResponse {
 }
 
 /** Handles all resource requests except watches. Its methods throw `ApiError`. */
-export class ApiResourceHandlers {
+export class ApiServerRestVerbHandlers {
   readonly #store: RevisionedObjectStore
-  readonly #resources: ValidatingObjectStore
+  readonly #resources: KubernetesObjectStoreWithValidation
   readonly #nowMs: () => number
 
-  constructor(store: RevisionedObjectStore, resources: ValidatingObjectStore, nowMs: () => number) {
+  constructor(store: RevisionedObjectStore, resources: KubernetesObjectStoreWithValidation, nowMs: () => number) {
     this.#store = store
     this.#resources = resources
     this.#nowMs = nowMs
@@ -134,14 +134,14 @@ export class ApiResourceHandlers {
     return { code: 201, body: issueDummyServiceAccountToken(account, isObject(request) ? request : {}, this.#nowMs()) }
   }
 
-  #patch(call: ApiResourceRequest): ObjectWriteResult {
+  #patch(call: ApiResourceRequest): CreatedOrUpdatedKubernetesObject {
     const { target } = call
     const { kind } = target
     if (call.query.has("force") && call.mediaType !== "application/apply-patch+yaml")
       throw invalidOptionsError("PatchOptions", [
         forbiddenFieldError("force", "may not be specified for non-apply patch"),
       ])
-    const change = (patch: (object: KubeObject, body: unknown) => unknown): ObjectWriteResult => {
+    const change = (patch: (object: KubeObject, body: unknown) => unknown): CreatedOrUpdatedKubernetesObject => {
       const body = parsePatch(call.body)
       return this.#resources.update(target, (old) => patch(old, body) as KubeObject, { isReplace: false })
     }
@@ -211,7 +211,7 @@ export class ApiResourceHandlers {
     return { code: 200, body: buildListResponseBody(kind, result) }
   }
 
-  #respondToWrite(call: ApiResourceRequest, written: ObjectWriteResult): ApiResourceResponse {
+  #respondToWrite(call: ApiResourceRequest, written: CreatedOrUpdatedKubernetesObject): ApiResourceResponse {
     return this.#respond(call, written.isCreated ? 201 : 200, written.object)
   }
 

@@ -6,7 +6,7 @@ import { stringify as yamlText } from "yaml"
 import { ClientDisconnectedError, parseMediaType, readBody } from "./body.ts"
 import { type FailureInjectionSettings, pickRandomFailureToInject } from "./chaos.ts"
 import { serveNonResourcePath } from "./documents.ts"
-import type { ApiResourceRequest, ApiResourceHandlers } from "./handlers.ts"
+import type { ApiResourceRequest, ApiServerRestVerbHandlers } from "./handlers.ts"
 import { negotiateResponseFormat } from "./negotiate.ts"
 import type { JsonObject } from "./object.ts"
 import type { ResourceKindRegistry } from "./registry.ts"
@@ -25,7 +25,7 @@ import { isWatchQuery, serveWatch } from "./watch.ts"
 export interface ApiHttpListenerOptions {
   readonly store: RevisionedObjectStore
   readonly registry: ResourceKindRegistry
-  readonly handlers: ApiResourceHandlers
+  readonly handlers: ApiServerRestVerbHandlers
   readonly chaos: FailureInjectionSettings
   readonly bookmarkIntervalMs: number
   /** A watch is closed if its unsent data exceeds this size. */

@@ -1,5 +1,5 @@
 import { createHash, randomBytes } from "node:crypto"
-import type { ApiServerRestStrategy } from "./kinds/kind.ts"
+import type { ApiServerCreateAndUpdateHooks } from "./kinds/kind.ts"
 
 // Validates and generates object names (RFC 1123 labels and subdomains, RFC 1035 labels).
 
@@ -26,7 +26,7 @@ const forms = {
 
 /** Returns the error for an invalid name, or undefined. If `isPrefix` is true, the name may end in `-`. */
 export function validateObjectName(
-  nameFormat: ApiServerRestStrategy["names"],
+  nameFormat: ApiServerCreateAndUpdateHooks["names"],
   name: string,
   isPrefix: boolean,
 ): string | undefined {

@@ -52,7 +52,7 @@ export interface ApiResourceRequestContext {
 
 export type ObjectUpdateFunction = (old: KubeObject) => KubeObject
 
-export interface ObjectWriteResult {
+export interface CreatedOrUpdatedKubernetesObject {
   readonly object: KubeObject
   readonly isCreated: boolean
 }
@@ -61,7 +61,7 @@ export interface ObjectWriteResult {
  * Reads and writes objects with the defaulting and validation of an API server. All methods are synchronous, so concurrent
  * requests cannot interleave.
  */
-export class ValidatingObjectStore {
+export class KubernetesObjectStoreWithValidation {
   readonly deletion: CascadingObjectDeleter
   readonly #store: RevisionedObjectStore
   readonly #nowMs: () => number
@@ -93,7 +93,7 @@ export class ValidatingObjectStore {
     target: ApiResourceRequestContext,
     change: ObjectUpdateFunction,
     options: { readonly isReplace: boolean },
-  ): ObjectWriteResult {
+  ): CreatedOrUpdatedKubernetesObject {
     const { kind } = target
     const stored = this.#store.get(toObjectStorageKey(target))
     if (stored === undefined) {
@@ -111,7 +111,7 @@ export class ValidatingObjectStore {
   }
 
   /** Performs a server-side apply: creates the object, or merges it by field ownership. */
-  apply(target: ApiResourceRequestContext, body: unknown, shouldForce: boolean): ObjectWriteResult {
+  apply(target: ApiResourceRequestContext, body: unknown, shouldForce: boolean): CreatedOrUpdatedKubernetesObject {
     const { kind } = target
     if (target.manager === "") {
       throw invalidOptionsError("PatchOptions", [requiredFieldError("fieldManager", "is required for apply patch")])

@@ -3,7 +3,7 @@ import { unlink } from "node:fs/promises"
 import { type FailureInjectionSettings, createFailureInjectionSettings } from "./chaos.ts"
 import type { ServedCrd } from "./definition.ts"
 import { ExpiredKubernetesEventDeleter } from "./expiry.ts"
-import { ApiResourceHandlers } from "./handlers.ts"
+import { ApiServerRestVerbHandlers } from "./handlers.ts"
 import { ApiHttpListener } from "./http.ts"
 import { ClusterIpAndNodePortAllocator } from "./kinds/allocator.ts"
 import { createBuiltinKinds } from "./kinds/builtin.ts"
@@ -12,7 +12,7 @@ import { validateCrd } from "./kinds/definition-validation.ts"
 import { cloneJson, type JsonObject, type KubeObject } from "./object.ts"
 import { ResourceKindRegistry } from "./registry.ts"
 import { toServedVersion } from "./forms.ts"
-import { toObjectStorageKey, ValidatingObjectStore, type ApiResourceRequestContext } from "./resources.ts"
+import { toObjectStorageKey, KubernetesObjectStoreWithValidation, type ApiResourceRequestContext } from "./resources.ts"
 import { ApiError } from "./status.ts"
 import { RevisionedObjectStore } from "./store.ts"
 
@@ -96,7 +96,7 @@ export async function startEmbeddedApiServer(options: EmbeddedApiServerOptions):
   const networks = options.serviceCidrs ?? ["10.96.0.0/16"]
   const allocator = new ClusterIpAndNodePortAllocator(networks, options.nodePorts ?? [30_000, 32_767])
   const registry = new ResourceKindRegistry(createBuiltinKinds(allocator), options.conversions ?? {})
-  const resources = new ValidatingObjectStore(store, nowMs)
+  const resources = new KubernetesObjectStoreWithValidation(store, nowMs)
 
   const expiry = new ExpiredKubernetesEventDeleter(store, nowMs, {
     seconds: options.eventSeconds ?? 3600,
@@ -133,7 +133,7 @@ export async function startEmbeddedApiServer(options: EmbeddedApiServerOptions):
   for (const seed of options.seeds ?? []) createIfAbsent(objects, seed)
   store.history.compact(store.revision)
 
-  const handlers = new ApiResourceHandlers(store, resources, nowMs)
+  const handlers = new ApiServerRestVerbHandlers(store, resources, nowMs)
   const chaos = createFailureInjectionSettings()
   const shared = {
     store,
@@ -225,7 +225,7 @@ function toDefinitionObject(definition: ServedCrd): JsonObject {
 
 function createDirectClient(
   registry: ResourceKindRegistry,
-  resources: ValidatingObjectStore,
+  resources: KubernetesObjectStoreWithValidation,
   store: RevisionedObjectStore,
 ): InProcessApiClient {
   const toTarget = (

@@ -1,7 +1,7 @@
 import type { Command, Option } from "commander"
 import { type CliResourceType, parseResourceType, cliResourceTypeAliases } from "../admin/connect/target.ts"
 import { normalizeKubectlStyleArguments } from "./command.ts"
-import type { ShellCompletionNameKind } from "./live-names.ts"
+import type { ShellCompletableArgumentType } from "./live-names.ts"
 
 /** The resource types that each command takes as arguments. The first one is the default. */
 const argumentTypes: Readonly<Record<string, readonly CliResourceType[]>> = {
@@ -15,7 +15,7 @@ const argumentTypes: Readonly<Record<string, readonly CliResourceType[]>> = {
   get: ["service", "pool", "peer", "node"],
 }
 
-const optionKinds: Readonly<Record<string, ShellCompletionNameKind>> = {
+const optionKinds: Readonly<Record<string, ShellCompletableArgumentType>> = {
   namespace: "namespace",
   troupeNamespace: "namespace",
   node: "node",
@@ -30,7 +30,7 @@ export async function listShellCompletions(program: Command, words: readonly str
 }
 
 async function listCandidates({ command, pending, values, operands }: Line, last: string): Promise<readonly string[]> {
-  const fetchNames = async (kind: ShellCompletionNameKind | undefined) =>
+  const fetchNames = async (kind: ShellCompletableArgumentType | undefined) =>
     kind === undefined ? [] : (await import("./live-names.ts")).fetchShellCompletionNames(kind, values)
   if (pending !== undefined) return pending.argChoices ?? fetchNames(optionKinds[pending.attributeName()])
   if (last.startsWith("-"))

@@ -14,7 +14,7 @@ export const addKubeconfigAndContextOptions = (command: CliCommand): CliCommand 
     .option("--lab <name>", "Use a local test cluster started by troupe lab")
 
 /** Returns the option --troupe-namespace, without a default. */
-export const createInstallNamespaceOption = (): Option =>
+export const createInstallNamespaceCliFlag = (): Option =>
   new Option("--troupe-namespace <name>", "Namespace in which Troupe runs (default: detected)")
 
 /**
@@ -23,9 +23,9 @@ export const createInstallNamespaceOption = (): Option =>
  */
 export const addClusterAndNamespaceOptions = (command: CliCommand): CliCommand =>
   addKubeconfigAndContextOptions(command)
-    .addOption(createInstallNamespaceOption())
+    .addOption(createInstallNamespaceCliFlag())
     .hook("preAction", async (_, action) => {
-      const { defaultTroupeNamespace, findInstallNamespace } = await import("../admin/connect/troupe-namespace.ts")
+      const { defaultInstallNamespace, findInstallNamespace } = await import("../admin/connect/troupe-namespace.ts")
       const options = action.optsWithGlobals()
       const hasFiles = action.registeredArguments[0]?.name() === "files" && action.args.length > 0
       const isOffline =
@@ -35,7 +35,7 @@ export const addClusterAndNamespaceOptions = (command: CliCommand): CliCommand =
       if (options["troupeNamespace"] === undefined)
         action.setOptionValue(
           "troupeNamespace",
-          isOffline ? defaultTroupeNamespace : await findInstallNamespace(options),
+          isOffline ? defaultInstallNamespace : await findInstallNamespace(options),
         )
     })
 
@@ -87,11 +87,11 @@ export const addKubectlCompatNamespaceFlags = (
     })
 
 /** Adds --wait and --timeout. */
-export const addWaitOptions = (command: CliCommand): CliCommand =>
+export const addWaitAndTimeoutCliFlags = (command: CliCommand): CliCommand =>
   command.option("--wait", "Wait until all checks pass").option("--timeout <duration>", "Time limit", "5m")
 
 /** Returns the option --lb-class. */
-export const createLoadBalancerClassOption = (): Option =>
+export const createLoadBalancerClassCliFlag = (): Option =>
   new Option("--lb-class <class>", "The controller's --lb-class (default: read from its Pod)")
 
 const outputs = ["text", "wide", "json", "yaml"] as const
@@ -100,7 +100,7 @@ const outputs = ["text", "wide", "json", "yaml"] as const
 export type CliOutputFormat = (typeof outputs)[number]
 
 /** Returns the option -o, whose default is `text`. */
-export const createOutputOption = (): Option =>
+export const createOutputFormatCliFlag = (): Option =>
   new Option("-o, --output <format>", "Output format").choices(outputs).default("text")
 
 /** Help text for commands that read a cluster. */

@@ -12,11 +12,11 @@ import { asArray, getObjectAt, asString } from "../kubernetes/client/json.ts"
 import { findDefaultKubeconfig } from "../kubernetes/client/default-config.ts"
 
 /** The kinds of names that shell completion can list. */
-export type ShellCompletionNameKind = CliResourceType | "namespace" | "context" | "lab"
+export type ShellCompletableArgumentType = CliResourceType | "namespace" | "context" | "lab"
 
 /** Lists names for shell completion. Returns none on any error. Leaves out names that a shell would expand. */
 export async function fetchShellCompletionNames(
-  kind: ShellCompletionNameKind,
+  kind: ShellCompletableArgumentType,
   options: ClusterSelectionOptions & ServiceFilterOptions,
 ): Promise<readonly string[]> {
   const names = await readNames(kind, options).catch(() => [])
@@ -24,7 +24,7 @@ export async function fetchShellCompletionNames(
 }
 
 async function readNames(
-  kind: ShellCompletionNameKind,
+  kind: ShellCompletableArgumentType,
   options: ClusterSelectionOptions & ServiceFilterOptions,
 ): Promise<readonly string[]> {
   if (kind === "lab") return listRunningTestLabs()

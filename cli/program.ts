@@ -9,7 +9,7 @@ import { addCollectSupportArchiveCommand } from "./commands/collect-options.ts"
 import { addDashboardCommand } from "./commands/dashboard-options.ts"
 import { addDiagnoseCommand } from "./commands/diagnose-options.ts"
 import { addDrainCommands } from "./commands/drain-options.ts"
-import { addFrrMetricsCommand } from "./commands/frr-metrics-options.ts"
+import { addServeFrrMetricsCommand } from "./commands/frr-metrics-options.ts"
 import { addGetCommand } from "./commands/get-options.ts"
 import { addEventHistoryCommand } from "./commands/history-options.ts"
 import { addTestLabCommand } from "./commands/lab-options.ts"
@@ -44,7 +44,7 @@ export function createCliCommandTree(exit: (code: number) => void): CliCommand {
   addTestLabCommand(program, exit)
   program.command("controller").description("Run the controller, which assigns addresses")
   program.command("speaker").description("Run the speaker, which announces addresses")
-  addFrrMetricsCommand(program, exit)
+  addServeFrrMetricsCommand(program, exit)
   program.commandsGroup("Other commands:")
   addVersionAndCompletionCommands(program, exit)
   program.helpCommand("help [command]", "Show the help of a command")

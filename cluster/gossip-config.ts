@@ -2,7 +2,7 @@ import { type Ip, parseIp } from "../protocols/ip.ts"
 import { gossipEncryptionOverheadBytes, deriveMetallbGossipKeys } from "../protocols/memberlist/encryption.ts"
 import { err, ok, type Result } from "../common/result.ts"
 import { type GossipProfileName, type GossipProtocolSettings, resolveGossipProtocolSettings } from "./swim/settings.ts"
-import type { GossipEndpoint } from "./swim/state.ts"
+import type { GossipIpAndPort } from "./swim/state.ts"
 import type { GossipNodeMeta } from "./node-meta.ts"
 
 /** The gossip actor's configuration. It must survive structured cloning. */
@@ -31,7 +31,7 @@ export interface GossipConfig {
 
 export interface ResolvedGossipConfig {
   readonly name: string
-  readonly bind: GossipEndpoint
+  readonly bind: GossipIpAndPort
   /** The address and port at which other nodes reach this one. Port 0 stands for the bound port. */
   readonly advertise: { readonly address: Ip; readonly port: number }
   readonly secrets: readonly Uint8Array[]
@@ -97,7 +97,7 @@ function validateSettings(settings: GossipProtocolSettings): string | undefined 
 }
 
 /** Parses `192.0.2.1`, `192.0.2.1:7946`, `2001:db8::1` or `[2001:db8::1]:7946`. Returns undefined for other text. */
-export function parseGossipEndpoint(text: string, defaultPort: number): GossipEndpoint | undefined {
+export function parseGossipEndpoint(text: string, defaultPort: number): GossipIpAndPort | undefined {
   const bare = parseIp(text)
   if (bare) return { address: bare, port: defaultPort }
   const parts = /^(?:\[(?<six>[^\]]+)\]|(?<four>[\d.]+)):(?<port>\d{1,5})$/.exec(text)?.groups

@@ -14,7 +14,7 @@ import {
 import {
   formatGossipNodeAddress,
   type GossipProtocolEffect,
-  type GossipEndpoint,
+  type GossipIpAndPort,
   type GossipProtocolEvent,
   createGossipProtocolState,
   listGossipMembers,
@@ -37,7 +37,7 @@ import { GossipErrorCounter } from "./error-counter.ts"
 
 /** The messages that the gossip actor receives from its own sockets and timers. */
 type Internal =
-  | { readonly kind: "datagram"; readonly bytes: Uint8Array; readonly from: GossipEndpoint; readonly number: number }
+  | { readonly kind: "datagram"; readonly bytes: Uint8Array; readonly from: GossipIpAndPort; readonly number: number }
   | { readonly kind: "machine"; readonly event: GossipProtocolEvent }
   | { readonly kind: "stream-deadline"; readonly exchange: string }
   | { readonly kind: "error"; readonly reason: string; readonly detail: string }
@@ -252,7 +252,7 @@ function verify(state: GossipState, request: GossipMemberPingRequest, context: G
 
 const isUnspecified = (address: string): boolean => address === "0.0.0.0" || address === "::"
 
-function onPacket(state: GossipState, bytes: Uint8Array, from: GossipEndpoint, context: Gossip): GossipState {
+function onPacket(state: GossipState, bytes: Uint8Array, from: GossipIpAndPort, context: Gossip): GossipState {
   const next = { ...state, packetsReceived: state.packetsReceived + 1 }
   const decoded = decodeGossipPacket(bytes, {
     ...state.security,
@@ -376,8 +376,8 @@ function buildEncryptionParameters(
   return key && settings.gossipVerifyOutgoing ? { key, nonce: context.environment.random.bytes(12) } : undefined
 }
 
-function parsePeers(state: GossipState, addresses: readonly string[], context: Gossip): GossipEndpoint[] {
-  const peers = new Map<string, GossipEndpoint>()
+function parsePeers(state: GossipState, addresses: readonly string[], context: Gossip): GossipIpAndPort[] {
+  const peers = new Map<string, GossipIpAndPort>()
   for (const text of addresses) {
     const peer = parseGossipEndpoint(text, state.machine.advertise.port)
     if (peer) peers.set(`${peer.address} ${peer.port}`, peer)

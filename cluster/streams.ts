@@ -17,7 +17,7 @@ import {
   selectGossipStreamToClose,
 } from "./stream-eviction.ts"
 import type { KnownGossipMemberAddresses } from "./known-ring.ts"
-import type { GossipEndpoint } from "./swim/state.ts"
+import type { GossipIpAndPort } from "./swim/state.ts"
 import type { GossipKeyPerPeerTracker } from "./peer-keys.ts"
 
 export interface GossipStreamOptions {
@@ -156,7 +156,7 @@ export class GossipTcpConnectionManager {
     this.#remove(stream.exchange)
   }
 
-  open(exchange: string, to: GossipEndpoint, message: GossipTcpMessage, timeoutMs: number): void {
+  open(exchange: string, to: GossipIpAndPort, message: GossipTcpMessage, timeoutMs: number): void {
     const { on, network, peerKeys, sourceAddress } = this.#options
     this.opened++
     const stream: Stream = { connection: undefined, isInbound: false, hasReceived: false }

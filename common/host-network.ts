@@ -189,7 +189,7 @@ export type RoutingChange =
   | { readonly kind: "remove-rule"; readonly rule: KernelRoutingRule }
 
 /** Read-only access to the host's network configuration. */
-export interface HostNetworkReader {
+export interface HostNetworkConfigReader {
   /** Returns the effective IPv4 sysctls of an interface, which combine its own values with those in `net.ipv4.conf.all`. */
   settings(interfaceName: string): NetworkResult<{
     readonly arpIgnore: number

@@ -36,7 +36,7 @@ export interface KubernetesWatchAndWriteApi {
   setDesiredSessionStates(desired: DesiredBgpSessionStates): void
   /** Sets the desired status condition of one type on the listed Services. Other Services are unchanged. Controller only. */
   setDesiredServiceConditions(desired: DesiredServiceConditions): void
-  /** Reports to the controller the Service problems that a speaker has detected. A report expires after `speakerReportTtlMs`. */
+  /** Reports to the controller the Service problems that a speaker has detected. A report expires after `serviceProblemsReportTtlMs`. */
   reportServices(report: ServiceProblemsReport): void
   /** Reports to the controller which nodes do not respond to this speaker. */
   reportSilentNodes(report: UnresponsiveNodesReport): void
@@ -243,7 +243,7 @@ export const maxUnresponsiveNodesPerReport = 32
 export const maxServiceProblemsPerReport = 500
 
 /** How long a speaker's ServiceReport stays valid at the controller. A restarting speaker sends a new one within this time. */
-export const speakerReportTtlMs = 45_000
+export const serviceProblemsReportTtlMs = 45_000
 
 /** The BGPSessionState objects that should exist for a node, one per BGPPeer. */
 export interface DesiredBgpSessionStates {

@@ -25,7 +25,7 @@ export type ConfigurationKind =
 export type ValidationErrorCallback = (
   field: string,
   text: string,
-  more?: "transient" | { readonly other: string },
+  kindOrConflict?: "transient" | { readonly other: string },
 ) => void
 
 /**
@@ -39,12 +39,12 @@ export function createValidationErrorCollector(
 ): { addError: ValidationErrorCallback; isValid: () => boolean } {
   const before = errors.length
   return {
-    addError: (field, text, more) =>
+    addError: (field, text, kindOrConflict) =>
       void errors.push({
         object: { kind, name },
         field,
         text,
-        ...(more === "transient" ? { isTransient: true } : more),
+        ...(kindOrConflict === "transient" ? { isTransient: true } : kindOrConflict),
       }),
     isValid: () => errors.length === before,
   }

@@ -14,7 +14,7 @@ import type { SpeakerConfig } from "../actors/speaker.ts"
 import type { ActorEnvironment } from "../supervision/environment.ts"
 
 /** The parsed flags, the logger and the HTTP ports. The controller and the speaker both set these up first. */
-export interface DaemonFlagsLoggerAndPorts {
+export interface DaemonStartupContext {
   readonly flags: ParsedCommandLineFlags
   readonly log: Log
   readonly logLevel: LogLevel
@@ -54,7 +54,7 @@ const namespaceFile = "/var/run/secrets/kubernetes.io/serviceaccount/namespace"
 export function initializeDaemon(
   { role, description, flags: definitions, healthHost }: DaemonDefinition,
   args: readonly string[],
-): DaemonFlagsLoggerAndPorts | undefined {
+): DaemonStartupContext | undefined {
   if (args.some((arg) => /^--?(h|help)$/.test(arg))) {
     console.log(`${description}\n\nFlags (-x and --x are the same):\n${formatFlagHelp(definitions)}`)
     return undefined
@@ -93,7 +93,7 @@ export function initializeDaemon(
 function openHealthPort(
   at: { readonly host: string; readonly port: number },
   ports: HttpListenerSet,
-): DaemonFlagsLoggerAndPorts["setHealthHandlers"] {
+): DaemonStartupContext["setHealthHandlers"] {
   let handlers: readonly HttpHandler[] = [createHealthHandler(() => "the daemon is starting")]
   if (at.port !== 0) ports.keepOpen("health", () => serveHttp(at, [(request) => runHttpHandlers(handlers, request)]))
   return (next) => {

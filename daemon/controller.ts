@@ -15,7 +15,7 @@ import { createRealActorEnvironment } from "../supervision/real-environment.ts"
 import { createActorRef, startActorSystem } from "../supervision/system.ts"
 import { omitUndefined } from "../common/omit-undefined.ts"
 import { UserError } from "../common/user-error.ts"
-import type { DaemonFlagsLoggerAndPorts } from "./context.ts"
+import type { DaemonStartupContext } from "./context.ts"
 import {
   type ControllerLeaderMetrics,
   exportControllerK8sClientMetrics,
@@ -51,7 +51,7 @@ const standByWithinMs = 20_000
  * Runs the controller until it stops, and returns the exit code.
  * @throws {UserError} if a flag or the kubeconfig is invalid.
  */
-export async function runController(context: DaemonFlagsLoggerAndPorts): Promise<number> {
+export async function runController(context: DaemonStartupContext): Promise<number> {
   const { flags, log, namespace } = context
   const mode = readWebhookMode(flags)
   const deadNodes = parseDeadNodeDetectionFlags(flags)

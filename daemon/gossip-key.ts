@@ -1,13 +1,13 @@
 import type { ApiServerClient } from "../kubernetes/client/cluster.ts"
 import { ensureMemberlistSecret } from "../kubernetes/client/memberlist-secret.ts"
-import type { DaemonFlagsLoggerAndPorts } from "./context.ts"
+import type { DaemonStartupContext } from "./context.ts"
 
 const retryMs = 10_000
 
 /** Creates the Secret named by `--ml-secret-name` if it is missing. Failures are logged and retried in the background. */
 export function ensureGossipKeySecret(
   cluster: ApiServerClient,
-  { flags, namespace, log }: Pick<DaemonFlagsLoggerAndPorts, "flags" | "namespace" | "log">,
+  { flags, namespace, log }: Pick<DaemonStartupContext, "flags" | "namespace" | "log">,
 ): { readonly stop: () => void } {
   const name = flags.text("ml-secret-name")
   const deployment = flags.text("deployment")

@@ -6,7 +6,7 @@ import { startInformer } from "../kubernetes/client/informer.ts"
 import { systemClock as time } from "../kubernetes/client/time.ts"
 import { getObjectAt, asString } from "../kubernetes/client/json.ts"
 import { err, ok, type Result } from "../common/result.ts"
-import type { DaemonFlagsLoggerAndPorts } from "./context.ts"
+import type { DaemonStartupContext } from "./context.ts"
 import { GossipKeyRotation } from "./keyring.ts"
 
 const retryMs = 2_000
@@ -33,7 +33,7 @@ export interface GossipSecret {
  */
 export function loadGossipSecret(
   cluster: ApiServerClient,
-  { flags, namespace, log }: Pick<DaemonFlagsLoggerAndPorts, "flags" | "namespace" | "log">,
+  { flags, namespace, log }: Pick<DaemonStartupContext, "flags" | "namespace" | "log">,
 ): GossipSecret | undefined {
   const directory = flags.text("ml-secret-key-path")
   if (directory === "") return undefined

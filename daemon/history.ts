@@ -1,5 +1,5 @@
 import os from "node:os"
-import { memoryBudgetPerHistoryEntryChars } from "../actors/history/entry-list.ts"
+import { maxAverageEventHistoryEntryChars } from "../actors/history/entry-list.ts"
 import {
   type EventHistoryConfig,
   eventHistoryActor,
@@ -18,7 +18,7 @@ import pkg from "../package.json" with { type: "json" }
 import type { ActorRef } from "../supervision/reference.ts"
 import type { ActorSystem } from "../supervision/system.ts"
 import { UserError } from "../common/user-error.ts"
-import type { DaemonFlagsLoggerAndPorts } from "./context.ts"
+import type { DaemonStartupContext } from "./context.ts"
 import type { MetricsExporter } from "./metrics/exporter.ts"
 import { EventHistoryFileWriter } from "./history-files.ts"
 import { type HttpHandlerResponse, type HttpHandler, textResponse } from "./http/serve.ts"
@@ -53,7 +53,7 @@ interface Self {
  */
 export function startEventHistory(
   system: ActorSystem,
-  { flags, log }: Pick<DaemonFlagsLoggerAndPorts, "flags" | "log">,
+  { flags, log }: Pick<DaemonStartupContext, "flags" | "log">,
   { component, name }: Self,
 ): DaemonEventHistory {
   const maxEntries = flags.number("history-entries")
@@ -74,7 +74,7 @@ export function startEventHistory(
       ? undefined
       : new EventHistoryFileWriter(
           `${directory}/${component}.jsonl`,
-          maxEntries * memoryBudgetPerHistoryEntryChars,
+          maxEntries * maxAverageEventHistoryEntryChars,
           log,
         )
   const config = omitUndefined<EventHistoryConfig>({ maxEntries, files })

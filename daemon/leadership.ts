@@ -8,7 +8,7 @@ import { checkLeasePermission } from "../kubernetes/client/lease-access.ts"
 import { sleep, systemClock } from "../kubernetes/client/time.ts"
 import type { Log } from "../supervision/actor.ts"
 import { UserError } from "../common/user-error.ts"
-import type { DaemonFlagsLoggerAndPorts } from "./context.ts"
+import type { DaemonStartupContext } from "./context.ts"
 
 const leaseName = "troupe-controller"
 const accessRetryMs = 2_000
@@ -16,7 +16,7 @@ const accessRetryMs = 2_000
 const maxAccessRetryMs = 60_000
 
 /** Runs leader election for this controller, and reports whether it is the leader or a standby. */
-export interface ControllerLeadership {
+export interface ControllerLeaderElection {
   readonly role: () => "leader" | "standby"
   /** Returns the Lease's name, or undefined without leader election. */
   readonly lease: () => string | undefined
@@ -45,8 +45,8 @@ interface LeadershipHandlers {
  */
 export function createControllerLeadership(
   cluster: ApiServerClient,
-  { flags, namespace, log }: Pick<DaemonFlagsLoggerAndPorts, "flags" | "namespace" | "log">,
-): ControllerLeadership {
+  { flags, namespace, log }: Pick<DaemonStartupContext, "flags" | "namespace" | "log">,
+): ControllerLeaderElection {
   const isElectionEnabled = flags.boolean("leader-elect")
   const leaseDurationMs = parseLeaseDurationMs(flags.text("leader-elect-lease-duration"))
   const identity = `${flags.text("pod-name") || os.hostname()}_${randomBytes(4).toString("hex")}`

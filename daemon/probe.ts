@@ -32,7 +32,7 @@ const isProbeName = (name: string): name is DiagnosticProbeName => probeNames.so
 type Outcome = "answered" | "late" | "malformed" | "too-many" | "unknown-service"
 
 /** Serves `POST /debug/probe?service=NAMESPACE/NAME&probes=PROBE,PROBE`. All clients share one rate limit. */
-export class DiagnosticProbeHandler {
+export class DiagnosticProbeHttpHandler {
   readonly #runProbes: RunProbes
   readonly #nowMs: () => number
   readonly #counts = new Map<Outcome, number>()

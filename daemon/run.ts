@@ -3,7 +3,7 @@ import { startReleasingUnusedMemory } from "../io/unused-memory.ts"
 import type { TokenAuthorizer } from "../kubernetes/client/access.ts"
 import type { ActorSystem } from "../supervision/system.ts"
 import { UserError } from "../common/user-error.ts"
-import type { DaemonFlagsLoggerAndPorts } from "./context.ts"
+import type { DaemonStartupContext } from "./context.ts"
 import { createActorTreeHandler, createKillActorHandler } from "./http/debug.ts"
 import { createHealthHandler } from "./http/health.ts"
 import { createMetricsHandler, startMetricsServer } from "./http/metrics-port.ts"
@@ -17,7 +17,7 @@ import { loadApiServerClient } from "../kubernetes/client/load.ts"
  * Creates the Kubernetes client from `--kubeconfig`.
  * @throws {UserError} if the kubeconfig is invalid.
  */
-export async function connectToCluster({ flags }: DaemonFlagsLoggerAndPorts): Promise<ApiServerClient> {
+export async function connectToCluster({ flags }: DaemonStartupContext): Promise<ApiServerClient> {
   const kubeconfig = flags.text("kubeconfig")
   const cluster = await loadApiServerClient(kubeconfig === "" ? {} : { kubeconfig })
   if (!cluster.ok) throw new UserError(`failed to create k8s client: ${cluster.error}`)
@@ -26,7 +26,7 @@ export async function connectToCluster({ flags }: DaemonFlagsLoggerAndPorts): Pr
 
 /** The options for running a daemon until shutdown. The controller and the speaker each supply their own. */
 export interface DaemonRunOptions {
-  readonly context: DaemonFlagsLoggerAndPorts
+  readonly context: DaemonStartupContext
   readonly system: ActorSystem
   /** Returns the reason why `/readyz` fails, or undefined if the daemon is ready. */
   readonly getNotReadyReason: () => string | undefined | Promise<string | undefined>

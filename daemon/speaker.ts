@@ -26,15 +26,15 @@ import type { BgpThreadConfig } from "./threads/bgp.ts"
 import type { GossipThreadConfig } from "./threads/gossip.ts"
 import type { Layer2ThreadConfig } from "./threads/layer2.ts"
 import { createFrrReadinessCheck } from "./frr/readiness.ts"
-import { createRealTimeDemotionCounter, readRealTimePriorityLossCount } from "./threads/real-time.ts"
+import { allocateCounterOfRealTimePriorityLosses, readTimesThreadLostRealTimePriority } from "./threads/real-time.ts"
 import { getThreadModuleUrl } from "./threads/thread.ts"
 import type { LogLevel } from "./logging.ts"
-import type { DaemonFlagsLoggerAndPorts } from "./context.ts"
+import type { DaemonStartupContext } from "./context.ts"
 import { selectBgpBackend, connectFrrSidecar, createFrrActorEntryPoint } from "./bgp-backend.ts"
 import { getLowMemoryLimitWarning } from "./memory-limit.ts"
 import { exportCommonDaemonMetrics, exportKubernetesEventMetrics, collectPrometheusMetrics } from "./metrics/metrics.ts"
 import { createDrainHandler, createDrainStatusHandler } from "./drain.ts"
-import { DiagnosticProbeHandler } from "./probe.ts"
+import { DiagnosticProbeHttpHandler } from "./probe.ts"
 import { configureSplitBrainDetection } from "./witness/open.ts"
 import { runDaemonUntilStopped, connectToCluster } from "./run.ts"
 import { jsonResponse, textResponse } from "./http/serve.ts"
@@ -62,13 +62,13 @@ const apiHealthCheckMs = 2_000
 const probedWithinMs = 29_000
 
 /** Counts how often each time-critical thread has lost its real-time priority. */
-const stepDowns = { layer2: createRealTimeDemotionCounter(), bfd: createRealTimeDemotionCounter() }
+const stepDowns = { layer2: allocateCounterOfRealTimePriorityLosses(), bfd: allocateCounterOfRealTimePriorityLosses() }
 
 /**
  * Runs the speaker until it stops, and returns the exit code.
  * @throws {UserError} if a flag or the kubeconfig is invalid.
  */
-export async function runSpeaker(context: DaemonFlagsLoggerAndPorts): Promise<number> {
+export async function runSpeaker(context: DaemonStartupContext): Promise<number> {
   const { flags, log, namespace } = context
   const nodeName = flags.text("node-name")
   if (nodeName === "") throw new UserError("must specify --node-name or METALLB_NODE_NAME")
@@ -158,7 +158,7 @@ export async function runSpeaker(context: DaemonFlagsLoggerAndPorts): Promise<nu
   }
   const frrReadiness = frr && createFrrReadinessCheck(systemClock)
   const queryDrainStatus = () => querySpeaker<NodeDrainStatus>((replyTo) => ({ kind: "drain-status", replyTo }))
-  const probeEndpoint = new DiagnosticProbeHandler((service, probeNames, targets) =>
+  const probeEndpoint = new DiagnosticProbeHttpHandler((service, probeNames, targets) =>
     querySpeaker<RunDiagnosticProbesReply>(
       (replyTo) => ({ kind: "run-probes", service, probeNames, targets, replyTo }),
       probedWithinMs,
@@ -193,7 +193,10 @@ export async function runSpeaker(context: DaemonFlagsLoggerAndPorts): Promise<nu
           }
           exportThreadPriorityMetrics(
             to,
-            Object.entries(stepDowns).map(([thread, counter]) => [[thread], readRealTimePriorityLossCount(counter)]),
+            Object.entries(stepDowns).map(([thread, counter]) => [
+              [thread],
+              readTimesThreadLostRealTimePriority(counter),
+            ]),
           )
           const writes = api.writeCounts()
           exportWorkQueueMetrics(to, [

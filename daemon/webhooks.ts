@@ -6,7 +6,7 @@ import { createWebhookHandler } from "../kubernetes/webhooks/handler.ts"
 import type { Log } from "../supervision/actor.ts"
 import { UserError } from "../common/user-error.ts"
 import type { ParsedCommandLineFlags } from "./flags/parse.ts"
-import type { DaemonFlagsLoggerAndPorts } from "./context.ts"
+import type { DaemonStartupContext } from "./context.ts"
 import { watchCertificateFiles } from "./http/certificate-files.ts"
 import type { MetricsExporter } from "./metrics/exporter.ts"
 import type { RetryingHttpListener } from "./http/ports.ts"
@@ -56,7 +56,7 @@ const bodyBudgetBytes = 2 * bodyLimitBytes
 export function startWebhooks(
   mode: WebhookMode,
   cluster: ApiServerClient,
-  context: Pick<DaemonFlagsLoggerAndPorts, "flags" | "namespace" | "tls" | "ports" | "log">,
+  context: Pick<DaemonStartupContext, "flags" | "namespace" | "tls" | "ports" | "log">,
 ): WebhookServer | undefined {
   const { flags, namespace, log } = context
   if (mode === "disabled") {
@@ -119,7 +119,7 @@ function startRotation(
 
 /** Returns a function that sets the webhook server's certificate. The first call also opens the webhook port. */
 function createWebhookPort(
-  { flags, tls: settings, ports, log }: Pick<DaemonFlagsLoggerAndPorts, "flags" | "tls" | "ports" | "log">,
+  { flags, tls: settings, ports, log }: Pick<DaemonStartupContext, "flags" | "tls" | "ports" | "log">,
   { handler, refuse }: WebhookHandlersWithMetrics,
 ): (pair: CertificateWithKey) => void {
   const bodies = { limitBytes: bodyLimitBytes, budgetBytes: bodyBudgetBytes, refuse }

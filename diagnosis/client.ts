@@ -4,7 +4,7 @@ import type { ArpNdpRequestSender } from "./observations.ts"
 import { getDataCollectedByDiagnosticProbe } from "./checks.ts"
 
 /** The client whose return path is checked. */
-export interface ExternalClientToRouteBackTo {
+export interface ClientAddressUnderDiagnosis {
   readonly address: string
   /** Why the diagnosis chose this client, such as " (it sent an ARP request 5s ago)". Empty if it was given with `--from`. */
   readonly origin: string
@@ -23,7 +23,7 @@ export const listRecentArpNdpRequestSenders = (input: ServiceDiagnosisInput): re
  * Selects the client whose return path is checked: the address given with `--from`, or else the host that most recently sent an
  * ARP request for the Service and is not a router.
  */
-export function selectClientForReturnPathCheck(input: ServiceDiagnosisInput): ExternalClientToRouteBackTo | undefined {
+export function selectClientForReturnPathCheck(input: ServiceDiagnosisInput): ClientAddressUnderDiagnosis | undefined {
   if (input.client !== undefined) return { address: input.client, origin: "" }
   const arriving =
     getDataCollectedByDiagnosticProbe(input, input.announced.layer2?.node ?? "", "returnPath")?.arriving ?? []

@@ -90,13 +90,13 @@ export interface ResultTypeOfEachDiagnosticProbe {
 /** A node's network interfaces and neighbor entries, as reported by the `interfaces` probe. */
 export interface ObservedInterfacesAndNeighbors {
   /** The interfaces that can answer ARP or NDP, plus those in a Service address's subnet or listed for announcing the Service. */
-  readonly interfaces: readonly ObservedInterface[]
+  readonly interfaces: readonly NodeInterfaceStateAndSettings[]
   /** The ARP and NDP neighbor cache entries of the interfaces in `interfaces`. At most 1,000 are listed. */
   readonly neighbors: readonly ObservedNeighborCacheEntry[]
 }
 
 /** The state and settings of one network interface of a node. */
-export interface ObservedInterface {
+export interface NodeInterfaceStateAndSettings {
   readonly name: string
   /** The interface's MAC. It is empty if there is none, as on `lo`. */
   readonly mac: string
@@ -138,18 +138,18 @@ export interface NeighborResolutionObservation {
   /** True if the probing interface has an address in the subnet of the Service address. */
   readonly isInSubnet: boolean
   /** The broadcast ARP or multicast NDP requests for the address, and their replies, including those of ARP proxies. */
-  readonly byBroadcast: ArpNdpRequestsAndReplies
+  readonly byBroadcast: ArpNdpProbeOutcome
   /** The result of a unicast ARP or NDP request to the announcing node. Absent if broadcasts worked or no target MAC is known. */
-  readonly byUnicast?: ArpNdpRequestsAndReplies
+  readonly byUnicast?: ArpNdpProbeOutcome
   /**
    * The result of an ARP or NDP request for the announcing node's own IP address. The request is sent only if requests for the
    * Service address got no reply, and the node's address is in a subnet of the probing interface.
    */
-  readonly forNodeAddress?: ArpNdpRequestsAndReplies & { readonly address: string }
+  readonly forNodeAddress?: ArpNdpProbeOutcome & { readonly address: string }
 }
 
 /** The result of one attempt to resolve an address by ARP or NDP: the number of requests sent, and the replies. */
-export interface ArpNdpRequestsAndReplies {
+export interface ArpNdpProbeOutcome {
   readonly requestsSent: number
   /** The ARP replies or Neighbor Advertisements, in order of arrival. */
   readonly replies: readonly ObservedArpNdpReply[]

@@ -1,7 +1,7 @@
 import { parseIp } from "../protocols/ip.ts"
 import { parsePrefix, type Prefix, prefixContains } from "../protocols/prefix.ts"
 import type { ServiceDiagnosisInput } from "./input.ts"
-import type { ObservedInterface } from "./observations.ts"
+import type { NodeInterfaceStateAndSettings } from "./observations.ts"
 import { getDataCollectedByDiagnosticProbe } from "./checks.ts"
 
 /** Returns the first subnet in `cidrs` that contains the address. */
@@ -14,7 +14,10 @@ export function findSubnet(address: string, cidrs: readonly string[]): Prefix | 
 export const isSameIpFamily = (a: string, b: string): boolean => a.includes(":") === b.includes(":")
 
 /** Returns the interfaces that a node reported. The list is empty if it did not report any. */
-export const listNodeInterfaces = (input: ServiceDiagnosisInput, node: string): readonly ObservedInterface[] =>
+export const listNodeInterfaces = (
+  input: ServiceDiagnosisInput,
+  node: string,
+): readonly NodeInterfaceStateAndSettings[] =>
   getDataCollectedByDiagnosticProbe(input, node, "interfaces")?.interfaces ?? []
 
 /** Returns the node's interfaces in the subnet of the address. Ignores /32 and /128 addresses, as on `kube-ipvs0`. */
@@ -22,7 +25,7 @@ export const findInterfacesInSubnet = (
   input: ServiceDiagnosisInput,
   node: string,
   address: string,
-): readonly ObservedInterface[] =>
+): readonly NodeInterfaceStateAndSettings[] =>
   listNodeInterfaces(input, node).filter(
     ({ addresses }) =>
       findSubnet(

@@ -1,5 +1,5 @@
 import { readFileSync } from "node:fs"
-import type { HostNetworkReader } from "../common/host-network.ts"
+import type { HostNetworkConfigReader } from "../common/host-network.ts"
 import { errno, addressFamily, netlinkMessageType } from "./linux.ts"
 import { listKernelNeighbors } from "./neighbors.ts"
 import { queryNetlink, dumpNetlink, enableNetlinkStrictChecking, withNetlinkSocket } from "./netlink-socket.ts"
@@ -9,7 +9,7 @@ import { createKernelRoutingApi } from "./routing.ts"
 import { readKernelTcpCounters } from "./tcp-counters.ts"
 
 /** Reads the host's network configuration. Needs no capability. */
-export const hostNetworkReader: HostNetworkReader = {
+export const hostNetworkConfigReader: HostNetworkConfigReader = {
   settings(interfaceName) {
     try {
       const readEffective = (name: string) => Math.max(readSysctl("all", name), readSysctl(interfaceName, name))

@@ -3,7 +3,7 @@ import { encodeSocketAddress } from "./ip-address.ts"
 import {
   errno,
   addressFamily,
-  ipv6SocketOption,
+  ipv6SocketOptionNumbers,
   socketLevel,
   socketMessageFlag,
   socketProtocol,
@@ -56,13 +56,19 @@ export function withIcmpv6Socket(
     const hops = setIntegerSocketOption(
       fd,
       socketLevel.ipv6,
-      ipv6SocketOption.multicastHops,
+      ipv6SocketOptionNumbers.multicastHops,
       255,
       "the hop limit of ICMPv6",
     )
     if (!hops.ok) return hops
     // This host must not receive its own Router Advertisements.
-    const loop = setIntegerSocketOption(fd, socketLevel.ipv6, ipv6SocketOption.multicastLoop, 0, "IPV6_MULTICAST_LOOP")
+    const loop = setIntegerSocketOption(
+      fd,
+      socketLevel.ipv6,
+      ipv6SocketOptionNumbers.multicastLoop,
+      0,
+      "IPV6_MULTICAST_LOOP",
+    )
     if (!loop.ok) return loop
     return use({
       bindTo(address) {

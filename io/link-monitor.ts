@@ -3,7 +3,7 @@ import {
   errno,
   addressFamily,
   socketMessageFlag,
-  netlinkGroup,
+  netlinkMulticastGroups,
   rtnetlinkSocketProtocol,
   netlinkMessageType,
   socketType,
@@ -11,7 +11,7 @@ import {
 import { bindNetlink } from "./netlink-socket.ts"
 import { readDeletedLinkIndex, readNetlinkInterfaceIndex, splitNetlinkMessages } from "./netlink.ts"
 import { toSyscallFailure, type SyscallResult } from "./outcome.ts"
-import type { PollLoop } from "./poll-loop.ts"
+import type { SocketPollEventLoop } from "./poll-loop.ts"
 import { openSocket } from "./socket.ts"
 import { receiveFromSocket } from "./system-calls.ts"
 
@@ -32,10 +32,13 @@ export interface LinkEventHandlers {
 
 const bufferLength = 65536
 const maxDatagramsPerRead = 64
-const groups = netlinkGroup.link | netlinkGroup.ipv4Address | netlinkGroup.ipv6Address
+const groups = netlinkMulticastGroups.link | netlinkMulticastGroups.ipv4Address | netlinkMulticastGroups.ipv6Address
 
 /** Subscribes to link and address events of this network namespace. */
-export function watchInterfaceChanges(loop: PollLoop, handlers: LinkEventHandlers): SyscallResult<CancelFunction> {
+export function watchInterfaceChanges(
+  loop: SocketPollEventLoop,
+  handlers: LinkEventHandlers,
+): SyscallResult<CancelFunction> {
   const type = socketType.raw | socketType.nonBlocking | socketType.closeOnExec
   const opened = openSocket(loop.descriptors, addressFamily.netlink, type, rtnetlinkSocketProtocol)
   if (!opened.ok) return opened

@@ -12,7 +12,7 @@ export const socketOptionNumbers = {
 export const packetSocketOption = { addMembership: 1, dropMembership: 2 } as const
 export const packetMembershipType = { multicast: 0, promiscuous: 1, "all-multicast": 2 } as const
 export const ipv4SocketOption = { typeOfService: 1, ttl: 2, packetInfo: 8, receiveTtl: 12, minimumTtl: 21 } as const
-export const ipv6SocketOption = {
+export const ipv6SocketOptionNumbers = {
   unicastHops: 16,
   multicastHops: 18,
   multicastLoop: 19,
@@ -31,7 +31,7 @@ export const socketMessageFlag = { doNotWait: 0x40, noSignal: 0x4000 } as const
 export const socketProtocol = { icmpv6: 58 } as const
 /** The EtherTypes to which packet sockets bind. `all` (ETH_P_ALL) also matches outgoing frames. */
 export const etherType = { all: 0x0003, ipv4: 0x0800, arp: 0x0806, ipv6: 0x86dd, heartbeat: 0x88b5 } as const
-export const schedulingPolicy = { ordinary: 0, roundRobin: 2 } as const
+export const linuxThreadSchedulingPolicies = { ordinary: 0, roundRobin: 2 } as const
 /** The resource number of RLIMIT_RTTIME, which limits the CPU time of a real-time thread. See getrlimit(2). */
 export const rlimitRtTimeResourceNumber = 15
 export const pollEventFlags = { in: 1 } as const
@@ -53,9 +53,9 @@ export const errno = {
 } as const
 
 export const rtnetlinkSocketProtocol = 0
-export const netlinkOption = { strictCheck: 12 } as const
-export const netlinkGroup = { link: 1, ipv4Address: 0x10, ipv6Address: 0x100 } as const
-export const netlinkFlag = {
+export const netlinkSocketOptionNumbers = { strictCheck: 12 } as const
+export const netlinkMulticastGroups = { link: 1, ipv4Address: 0x10, ipv6Address: 0x100 } as const
+export const netlinkMessageFlags = {
   request: 1,
   dump: 0x300,
   dumpInterrupted: 0x10,

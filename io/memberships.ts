@@ -1,14 +1,14 @@
 import {
   errno,
   addressFamily,
-  ipv6SocketOption,
+  ipv6SocketOptionNumbers,
   socketLevel,
   packetMembershipType,
   packetSocketOption,
   socketType,
 } from "./linux.ts"
 import { syscallSuccess, toSyscallFailure, type SyscallResult } from "./outcome.ts"
-import type { PollLoop } from "./poll-loop.ts"
+import type { SocketPollEventLoop } from "./poll-loop.ts"
 import { openSocket } from "./socket.ts"
 import { setsockopt } from "./system-calls.ts"
 
@@ -19,7 +19,7 @@ import { setsockopt } from "./system-calls.ts"
 export class MulticastMemberships {
   readonly #packetFd: number
   readonly #interfaceIndex: number
-  readonly #loop: Pick<PollLoop, "descriptors">
+  readonly #loop: Pick<SocketPollEventLoop, "descriptors">
   /** The joined groups, by multicast MAC. The value is a UDP socket for a solicited-node group, and undefined otherwise. */
   readonly #joined = new Map<string, number | undefined>()
   /**
@@ -27,7 +27,7 @@ export class MulticastMemberships {
    */
   #udpFds: readonly number[] = []
 
-  constructor(packetFd: number, interfaceIndex: number, loop: Pick<PollLoop, "descriptors">) {
+  constructor(packetFd: number, interfaceIndex: number, loop: Pick<SocketPollEventLoop, "descriptors">) {
     this.#packetFd = packetFd
     this.#interfaceIndex = interfaceIndex
     this.#loop = loop
@@ -52,7 +52,7 @@ export class MulticastMemberships {
     const udpFd = this.#joined.get(key)
     if (!this.#joined.delete(key)) return
     this.#setLinkLayer(packetSocketOption.dropMembership, mac)
-    if (udpFd !== undefined) this.#setGroup(udpFd, ipv6SocketOption.leaveGroup, mac)
+    if (udpFd !== undefined) this.#setGroup(udpFd, ipv6SocketOptionNumbers.leaveGroup, mac)
   }
 
   /** Leaves the IPv6 groups by closing the UDP sockets. The packet socket's Ethernet multicast groups are not affected. */
@@ -69,7 +69,7 @@ export class MulticastMemberships {
   #listen(mac: Uint8Array): SyscallResult<number | undefined> {
     if (!isSolicitedNode(mac)) return { ok: true, value: undefined }
     for (const fd of this.#udpFds) {
-      const result = this.#setGroup(fd, ipv6SocketOption.joinGroup, mac)
+      const result = this.#setGroup(fd, ipv6SocketOptionNumbers.joinGroup, mac)
       if (result >= 0) return { ok: true, value: fd }
       if (result !== errno.noMemory) return toSyscallFailure("cannot join an IPv6 multicast group", result)
     }
@@ -80,7 +80,7 @@ export class MulticastMemberships {
       0,
     )
     if (!opened.ok) return opened
-    const result = this.#setGroup(opened.value, ipv6SocketOption.joinGroup, mac)
+    const result = this.#setGroup(opened.value, ipv6SocketOptionNumbers.joinGroup, mac)
     if (result < 0) {
       this.#loop.descriptors.close(opened.value)
       return toSyscallFailure("cannot join an IPv6 multicast group", result)

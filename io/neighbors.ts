@@ -4,7 +4,7 @@ import {
   netlinkNeighborAttribute,
   netlinkNeighborFlag,
   netlinkNeighborState,
-  netlinkFlag,
+  netlinkMessageFlags,
   netlinkMessageType,
 } from "./linux.ts"
 import { decodeNetlinkAttributes } from "./netlink.ts"
@@ -34,7 +34,7 @@ export function listKernelNeighbors(
   const request = Buffer.alloc(headerLength + neighborLength)
   request.writeUInt32LE(request.length, 0)
   request.writeUInt16LE(netlinkMessageType.getNeighbor, 4)
-  request.writeUInt16LE(netlinkFlag.request | netlinkFlag.dump, 6)
+  request.writeUInt16LE(netlinkMessageFlags.request | netlinkMessageFlags.dump, 6)
   request.writeUInt8(family === undefined ? 0 : addressFamily[family], headerLength)
   return withNetlinkSocket((fd) =>
     dumpNetlink(fd, request, netlinkMessageType.newNeighbor, decodeNeighbor, "neighbors", limit),

@@ -3,7 +3,7 @@ import { omitUndefined } from "../common/omit-undefined.ts"
 import { parseIpAddressBytes, formatIpAddressBytes } from "./ip-address.ts"
 import {
   addressFamily,
-  netlinkFlag,
+  netlinkMessageFlags,
   netlinkMessageType,
   netlinkRouteAttribute,
   routeType,
@@ -42,7 +42,7 @@ export function encodeNetlinkRouteChange(
     encodeAttribute(netlinkRouteAttribute.priority, encodeNumber(metric)),
     ...(action === "remove" ? [] : encodeNextHops(nextHops, hops)),
   ]
-  const flags = netlinkFlag.create | netlinkFlag.replace
+  const flags = netlinkMessageFlags.create | netlinkMessageFlags.replace
   return action === "set"
     ? encodeMessage(netlinkMessageType.newRoute, flags, [body, ...attributes])
     : encodeMessage(netlinkMessageType.delRoute, 0, [body, ...attributes])
@@ -98,7 +98,7 @@ export function encodeNetlinkRoutingRuleChange(
       : [encodeAttribute(routingRuleAttribute.suppressPrefixLength, encodeNumber(suppressPrefixLength))]),
   ]
   return action === "set"
-    ? encodeMessage(netlinkMessageType.newRule, netlinkFlag.create | netlinkFlag.exclusive, parts)
+    ? encodeMessage(netlinkMessageType.newRule, netlinkMessageFlags.create | netlinkMessageFlags.exclusive, parts)
     : encodeMessage(netlinkMessageType.delRule, 0, parts)
 }
 
@@ -107,13 +107,13 @@ export function encodeRouteDumpRequest(family: number, protocol: number): Uint8A
   const body = Buffer.alloc(bodyLength)
   body.writeUInt8(family, 0)
   body.writeUInt8(protocol, 5)
-  return encodeMessage(netlinkMessageType.getRoute, netlinkFlag.dump, [body])
+  return encodeMessage(netlinkMessageType.getRoute, netlinkMessageFlags.dump, [body])
 }
 
 export function encodeRoutingRuleDumpRequest(family: number): Uint8Array {
   const body = Buffer.alloc(bodyLength)
   body.writeUInt8(family, 0)
-  return encodeMessage(netlinkMessageType.getRule, netlinkFlag.dump, [body])
+  return encodeMessage(netlinkMessageType.getRule, netlinkMessageFlags.dump, [body])
 }
 
 /** Encodes a route lookup. Returns undefined if the address is invalid. */
@@ -266,7 +266,7 @@ function encodeMessage(type: number, flags: number, parts: readonly Uint8Array[]
   const bytes = Buffer.concat([Buffer.alloc(headerLength), ...parts])
   bytes.writeUInt32LE(bytes.length, 0)
   bytes.writeUInt16LE(type, 4)
-  bytes.writeUInt16LE(netlinkFlag.request | flags, 6)
+  bytes.writeUInt16LE(netlinkMessageFlags.request | flags, 6)
   bytes.writeUInt32LE(1, 8)
   return bytes
 }

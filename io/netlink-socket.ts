@@ -3,8 +3,8 @@ import {
   addressFamily,
   socketLevel,
   socketMessageFlag,
-  netlinkFlag,
-  netlinkOption,
+  netlinkMessageFlags,
+  netlinkSocketOptionNumbers,
   rtnetlinkSocketProtocol,
   netlinkMessageType,
   socketType,
@@ -41,7 +41,7 @@ export function bindNetlink(fd: number, groups: number): number {
 
 /** Enables NETLINK_GET_STRICT_CHK, so that the kernel applies the filters in dump requests. Old kernels ignore this option. */
 export function enableNetlinkStrictChecking(fd: number): void {
-  setsockopt(fd, socketLevel.netlink, netlinkOption.strictCheck, Uint8Array.of(1, 0, 0, 0), 4)
+  setsockopt(fd, socketLevel.netlink, netlinkSocketOptionNumbers.strictCheck, Uint8Array.of(1, 0, 0, 0), 4)
 }
 
 /**
@@ -56,7 +56,7 @@ export function dumpNetlink<T>(
   subject = "routes",
   limit = Number.POSITIVE_INFINITY,
 ): SyscallResult<T[]> {
-  const isDump = (Buffer.from(request).readUInt16LE(6) & netlinkFlag.dump) !== 0
+  const isDump = (Buffer.from(request).readUInt16LE(6) & netlinkMessageFlags.dump) !== 0
   for (let attempt = 1; ; attempt++) {
     const sent = sendOnSocket(fd, request, request.length, socketMessageFlag.noSignal)
     if (sent < 0) return toSyscallFailureWithoutErrnoName(`cannot request ${subject}`, sent)
@@ -67,7 +67,7 @@ export function dumpNetlink<T>(
       subject,
     )
     if (!found.ok) return found
-    const wasInterrupted = found.value.some(({ flags }) => (flags & netlinkFlag.dumpInterrupted) !== 0)
+    const wasInterrupted = found.value.some(({ flags }) => (flags & netlinkMessageFlags.dumpInterrupted) !== 0)
     if (wasInterrupted && attempt < attempts && left > 0) continue
     const failed = found.value.find((message) => message.type === netlinkMessageType.error)
     // ENOENT means that the address family or table does not exist.

@@ -5,7 +5,7 @@ import {
   netlinkAddressFlag,
   netlinkLinkAttribute,
   linkFlag,
-  netlinkFlag,
+  netlinkMessageFlags,
   netlinkMessageType,
 } from "./linux.ts"
 
@@ -30,7 +30,7 @@ export function encodeNetlinkDumpRequest(
   const bytes = Buffer.alloc(length)
   bytes.writeUInt32LE(length, 0)
   bytes.writeUInt16LE(type, 4)
-  bytes.writeUInt16LE(netlinkFlag.request | netlinkFlag.dump, 6)
+  bytes.writeUInt16LE(netlinkMessageFlags.request | netlinkMessageFlags.dump, 6)
   bytes.writeUInt32LE(1, 8)
   return bytes
 }
@@ -41,7 +41,7 @@ export function encodeNetlinkRequestForInterface(
   index: number,
 ): Uint8Array {
   const bytes = Buffer.from(encodeNetlinkDumpRequest(type))
-  if (type === netlinkMessageType.getLink) bytes.writeUInt16LE(netlinkFlag.request, 6)
+  if (type === netlinkMessageType.getLink) bytes.writeUInt16LE(netlinkMessageFlags.request, 6)
   bytes.writeInt32LE(index, headerLength + 4)
   return bytes
 }

@@ -9,10 +9,10 @@ import { InterfaceCache, listInterfaces } from "./interfaces.ts"
 import { watchInterfaceChanges } from "./link-monitor.ts"
 import { syscallSuccess, type SyscallResult } from "./outcome.ts"
 import { openPacketSocket, type AfPacketSocket } from "./packet-socket.ts"
-import type { PollLoop } from "./poll-loop.ts"
+import type { SocketPollEventLoop } from "./poll-loop.ts"
 
 /** Creates the API that opens packet sockets and lists interfaces on the thread that runs `loop`. */
-export function createPacketSocketApi(loop: PollLoop): PacketSocketApi {
+export function createPacketSocketApi(loop: SocketPollEventLoop): PacketSocketApi {
   const watchers = new Set<() => void>()
   const sockets = new Set<AfPacketSocket>()
   const cache = new InterfaceCache(loop.descriptors)

@@ -19,7 +19,7 @@ import {
   convertErrnoToNetworkError,
 } from "./outcome.ts"
 import { buildBpfFilterProgram } from "./packet-filters.ts"
-import type { PollLoop } from "./poll-loop.ts"
+import type { SocketPollEventLoop } from "./poll-loop.ts"
 import { openSocket } from "./socket.ts"
 import { getBufferMemoryAddress, bind, receiveFromSocket, setsockopt, sendOnSocket } from "./system-calls.ts"
 
@@ -32,7 +32,7 @@ const maxFramesPerRead = 256
 export class AfPacketSocket {
   readonly interfaceIndex: number
   readonly #fd: number
-  readonly #loop: PollLoop
+  readonly #loop: SocketPollEventLoop
   readonly #handlers: PacketSocketHandlers
   readonly #memberships: MulticastMemberships
   readonly #unwatch: () => void
@@ -45,7 +45,7 @@ export class AfPacketSocket {
   constructor(
     fd: number,
     interfaceIndex: number,
-    loop: PollLoop,
+    loop: SocketPollEventLoop,
     handlers: PacketSocketHandlers,
     onClosed: (socket: AfPacketSocket) => void,
   ) {
@@ -114,7 +114,7 @@ export class AfPacketSocket {
 
 /** Opens a packet socket, which receives nothing until its filter is attached. Needs CAP_NET_RAW. `onClosed` is called once. */
 export function openPacketSocket(
-  loop: PollLoop,
+  loop: SocketPollEventLoop,
   filter: PacketFilter | PacketCaptureFilter,
   handlers: PacketSocketHandlers,
   onClosed: (socket: AfPacketSocket) => void,

@@ -31,7 +31,7 @@ const maxPolled = 24
  * libuv's descriptor, which signals messages and termination. `setTimeout` and `setImmediate` do not run during
  * `ppoll`, so the thread must use this loop's `timers` and `immediate`.
  */
-export class PollLoop {
+export class SocketPollEventLoop {
   readonly descriptors: FileDescriptorTable
   #entries: readonly Entry[] = []
   #pollEntries = new Uint8Array(entryLength)
@@ -185,9 +185,11 @@ export class PollLoop {
  * Creates and starts the poll loop of the current worker thread. `descriptors` is a table of open file descriptors in shared
  * memory. Descriptors that a previous worker left open are closed first. Without the table, a terminated thread leaks sockets.
  */
-export function createPollLoop(descriptors: SharedArrayBuffer = createFileDescriptorTable()): PollLoop {
+export function createSocketPollEventLoop(
+  descriptors: SharedArrayBuffer = createFileDescriptorTable(),
+): SocketPollEventLoop {
   closeLeakedFileDescriptors(descriptors)
-  const loop = new PollLoop(new FileDescriptorTable(descriptors))
+  const loop = new SocketPollEventLoop(new FileDescriptorTable(descriptors))
   loop.start()
   return loop
 }

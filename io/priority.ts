@@ -1,8 +1,8 @@
 import v8 from "node:v8"
 import type { CancelFunction } from "../common/host-network.ts"
-import { rlimitRtTimeResourceNumber, schedulingPolicy } from "./linux.ts"
+import { rlimitRtTimeResourceNumber, linuxThreadSchedulingPolicies } from "./linux.ts"
 import { syscallSuccess, toSyscallFailure, type SyscallResult } from "./outcome.ts"
-import type { PollLoop } from "./poll-loop.ts"
+import type { SocketPollEventLoop } from "./poll-loop.ts"
 import { setResourceLimit, setThreadSchedulingPolicy } from "./system-calls.ts"
 
 /** The share of a core that the thread may use in one second. If it uses more, it loses real-time priority. */
@@ -29,8 +29,8 @@ export interface ThreadPriorityChange {
  * A busy real-time thread could starve the node. Its CPU use is checked every second, and it is demoted temporarily if
  * that is too high.
  */
-export class RealTimePriorityController {
-  readonly #timers: PollLoop["timers"]
+export class ThreadRealTimePriorityManager {
+  readonly #timers: SocketPollEventLoop["timers"]
   readonly #onChange: (change: ThreadPriorityChange) => void
   #cancelCheck: CancelFunction | undefined
   #isRealTime = false
@@ -39,7 +39,7 @@ export class RealTimePriorityController {
   #lowLoadSeconds = 0
 
   constructor(
-    timers: PollLoop["timers"],
+    timers: SocketPollEventLoop["timers"],
     /** Called when the thread loses or regains real-time priority because of its CPU use. */
     onChange: (change: ThreadPriorityChange) => void,
   ) {
@@ -69,7 +69,9 @@ export class RealTimePriorityController {
       const limited = setResourceLimit(rlimitRtTimeResourceNumber, new Uint8Array(seconds.buffer))
       if (limited < 0) return toSyscallFailure("cannot set the CPU time limit for real-time threads", limited)
     }
-    const [policy, priority] = isRealTime ? [schedulingPolicy.roundRobin, 1] : [schedulingPolicy.ordinary, 0]
+    const [policy, priority] = isRealTime
+      ? [linuxThreadSchedulingPolicies.roundRobin, 1]
+      : [linuxThreadSchedulingPolicies.ordinary, 0]
     const result = setThreadSchedulingPolicy(0, policy, Uint8Array.of(priority, 0, 0, 0))
     if (result < 0)
       return toSyscallFailure(

@@ -3,7 +3,7 @@ import { encodeSocketAddress } from "./ip-address.ts"
 import {
   errno,
   ipv4SocketOption,
-  ipv6SocketOption,
+  ipv6SocketOptionNumbers,
   socketLevel,
   socketOptionNumbers,
   tcpSocketOption,
@@ -39,7 +39,7 @@ export function setTcpOptions(
 ): SyscallResult<void> {
   const isIpv6 = peer.includes(":")
   const [atLevel, hops, minimum] = isIpv6
-    ? [socketLevel.ipv6, ipv6SocketOption.unicastHops, ipv6SocketOption.minimumHopCount]
+    ? [socketLevel.ipv6, ipv6SocketOptionNumbers.unicastHops, ipv6SocketOptionNumbers.minimumHopCount]
     : [socketLevel.ip, ipv4SocketOption.ttl, ipv4SocketOption.minimumTtl]
   const steps: readonly (() => SyscallResult<void>)[] = [
     () => (device === undefined ? syscallSuccess : bindToDevice(fd, device)),

@@ -1,6 +1,6 @@
 import net from "node:net"
 import { findRouterLinkLocalAddress } from "./link-routers.ts"
-import { errno, addressFamily, ipv6SocketOption, socketLevel, socketOptionNumbers, socketType } from "./linux.ts"
+import { errno, addressFamily, ipv6SocketOptionNumbers, socketLevel, socketOptionNumbers, socketType } from "./linux.ts"
 import { syscallSuccess, type SyscallResult, toSyscallFailureWithoutErrnoName } from "./outcome.ts"
 import { closeFileDescriptor, getInterfaceIndexByName, listen, socket } from "./system-calls.ts"
 import { explainTcpConnectTimeout, readKernelTcpCounters } from "./tcp-counters.ts"
@@ -164,7 +164,7 @@ function startListening(fd: number, options: ListenAt): SyscallResult<void> {
   const reusable = setIntegerSocketOption(fd, socketLevel.socket, socketOptionNumbers.reuseAddress, 1, "SO_REUSEADDR")
   const single =
     reusable.ok && options.onlyIpv6 === true
-      ? setIntegerSocketOption(fd, socketLevel.ipv6, ipv6SocketOption.only, 1, "IPv6 alone")
+      ? setIntegerSocketOption(fd, socketLevel.ipv6, ipv6SocketOptionNumbers.only, 1, "IPv6 alone")
       : reusable
   const ready = single.ok ? setTcpOptions(fd, options, options.address) : single
   const bound = ready.ok ? bindSocket(fd, options.address, options.port) : ready

@@ -10,7 +10,7 @@ import {
   errno,
   addressFamily,
   ipv4SocketOption,
-  ipv6SocketOption,
+  ipv6SocketOptionNumbers,
   socketLevel,
   socketMessageFlag,
   socketOptionNumbers,
@@ -23,12 +23,12 @@ import {
   type SyscallResult,
   convertErrnoToNetworkError,
 } from "./outcome.ts"
-import type { PollLoop } from "./poll-loop.ts"
+import type { SocketPollEventLoop } from "./poll-loop.ts"
 import { openSocket } from "./socket.ts"
 import { getBufferMemoryAddress, bind, receiveMessage, setsockopt, sendToSocketAddress } from "./system-calls.ts"
 
 /** Creates the API that opens UDP sockets on the thread that runs `loop`. */
-export const createDatagramSocketApi = (loop: PollLoop): DatagramSocketApi => ({
+export const createDatagramSocketApi = (loop: SocketPollEventLoop): DatagramSocketApi => ({
   open: (options, handlers) => openUdpSocket(loop, options, handlers),
 })
 
@@ -50,7 +50,7 @@ type Version = 4 | 6
 export class UdpSocket {
   readonly #fd: number
   readonly #version: Version
-  readonly #loop: PollLoop
+  readonly #loop: SocketPollEventLoop
   readonly #handlers: DatagramHandlers
   readonly #unwatch: () => void
   readonly #incoming: ReceiveBuffer
@@ -60,7 +60,7 @@ export class UdpSocket {
   #isOpen = true
 
   /** Do not call this directly. Use `createDatagramSocketApi`. */
-  constructor(fd: number, version: Version, loop: PollLoop, handlers: DatagramHandlers) {
+  constructor(fd: number, version: Version, loop: SocketPollEventLoop, handlers: DatagramHandlers) {
     this.#fd = fd
     this.#version = version
     this.#loop = loop
@@ -114,7 +114,7 @@ export class UdpSocket {
 }
 
 function openUdpSocket(
-  loop: PollLoop,
+  loop: SocketPollEventLoop,
   options: DatagramBindOptions,
   handlers: DatagramHandlers,
 ): SyscallResult<UdpSocket> {
@@ -149,11 +149,11 @@ function setOptions(fd: number, version: Version, ttl: number): SyscallFailure |
           [socketLevel.ip, ipv4SocketOption.packetInfo, 1],
         ] as const)
       : ([
-          [socketLevel.ipv6, ipv6SocketOption.only, 1],
-          [socketLevel.ipv6, ipv6SocketOption.trafficClass, internetworkControl],
-          [socketLevel.ipv6, ipv6SocketOption.unicastHops, ttl],
-          [socketLevel.ipv6, ipv6SocketOption.receiveHopLimit, 1],
-          [socketLevel.ipv6, ipv6SocketOption.receivePacketInfo, 1],
+          [socketLevel.ipv6, ipv6SocketOptionNumbers.only, 1],
+          [socketLevel.ipv6, ipv6SocketOptionNumbers.trafficClass, internetworkControl],
+          [socketLevel.ipv6, ipv6SocketOptionNumbers.unicastHops, ttl],
+          [socketLevel.ipv6, ipv6SocketOptionNumbers.receiveHopLimit, 1],
+          [socketLevel.ipv6, ipv6SocketOptionNumbers.receivePacketInfo, 1],
         ] as const)
   // Set IP_TOS first, because it overwrites SO_PRIORITY.
   for (const [level, option, value] of [...own, ...common]) {
@@ -250,9 +250,9 @@ class ReceiveBuffer {
 
 const ttlOption = {
   4: `${socketLevel.ip} ${ipv4SocketOption.ttl}`,
-  6: `${socketLevel.ipv6} ${ipv6SocketOption.hopLimit}`,
+  6: `${socketLevel.ipv6} ${ipv6SocketOptionNumbers.hopLimit}`,
 } as const
 const infoOption = {
   4: `${socketLevel.ip} ${ipv4SocketOption.packetInfo}`,
-  6: `${socketLevel.ipv6} ${ipv6SocketOption.packetInfo}`,
+  6: `${socketLevel.ipv6} ${ipv6SocketOptionNumbers.packetInfo}`,
 } as const

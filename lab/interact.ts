@@ -1,7 +1,7 @@
 import { setTimeout } from "node:timers/promises"
 import { fetchActorTree, killActor } from "../admin/connect/debug-client.ts"
 import type { ActorTreeNode } from "../supervision/introspection.ts"
-import { type KeyboardShortcut, type ExtraTerminalUiContentAndKeys, runTerminalUi } from "../ui/terminal/run.ts"
+import { type KeyboardShortcut, type TerminalUiBannerAndShortcuts, runTerminalUi } from "../ui/terminal/run.ts"
 import * as actions from "./actions.ts"
 import type { TestLab } from "./lab.ts"
 import { getTestLabDebugSocketPath } from "../admin/connect/local-labs.ts"
@@ -15,7 +15,7 @@ import { listSuggestedTestLabCommands } from "./view.ts"
  */
 export async function runInteractiveTestLab(
   lab: TestLab,
-  screen: Pick<ExtraTerminalUiContentAndKeys, "banner" | "listen">,
+  screen: Pick<TerminalUiBannerAndShortcuts, "banner" | "listen">,
   stopped: AbortSignal,
 ): Promise<number> {
   await actions.applyTestLabMetalLbResources(lab)

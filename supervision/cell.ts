@@ -7,7 +7,7 @@ import { formatThrownError } from "./describe.ts"
 import type { ChildSupervisor } from "./family.ts"
 import type { ActorTreeNode } from "./introspection.ts"
 import type { ActorRuntime } from "./kernel.ts"
-import { type ActorTimerOrLifecycleNotification, Mailbox, cancelledActorMessageMarker } from "./mailbox.ts"
+import { type TimerOrChildActorEvent, ActorMailbox, cancelledActorMessageMarker } from "./mailbox.ts"
 import type { ActorRef } from "./reference.ts"
 import type { ActorRunQueueEntry } from "./run-queue.ts"
 import { snapshotActor } from "./tree-node.ts"
@@ -43,7 +43,7 @@ export class ActorInstance extends NactActor implements ActorRunQueueEntry {
   readonly parentCell: ActorInstance | undefined
   readonly location: string
   readonly uid: number
-  readonly mailbox: Mailbox
+  readonly mailbox: ActorMailbox
   phase: "waiting" | "starting" | "running" | "stopping" | "dead" = "waiting"
   handled = 0
   /** An earlier actor with the same path that was removed but is still stopping. This actor starts once that actor has exited. */
@@ -75,7 +75,7 @@ export class ActorInstance extends NactActor implements ActorRunQueueEntry {
     this.spec = spec
     this.location = location
     this.uid = uid
-    this.mailbox = new Mailbox(spec.mailbox)
+    this.mailbox = new ActorMailbox(spec.mailbox)
     this.context = new ActorContextImplementation(this)
   }
 
@@ -92,7 +92,7 @@ export class ActorInstance extends NactActor implements ActorRunQueueEntry {
     this.#schedule()
   }
 
-  post(letter: ActorTimerOrLifecycleNotification): void {
+  post(letter: TimerOrChildActorEvent): void {
     if (this.isEnding) return
     this.mailbox.post(letter)
     this.#schedule()

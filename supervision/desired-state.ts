@@ -5,8 +5,8 @@ import type { ActorContext } from "./actor.ts"
 import type { ActorRef } from "./reference.ts"
 
 /*
- * Desired state by key. The owner keeps the state in a `ReplicatedDesiredStateMap` and sends every change to the actors that
- * need the state. Each of them applies these updates to its own copy, a `DesiredStateMapReplica`.
+ * Desired state by key. The owner keeps the state in a `ReplicatedMapSource` and sends every change to the actors that
+ * need the state. Each of them applies these updates to its own copy, a `ReplicatedMapFollower`.
  * An update carries only the keys that changed. The full state is sent first, after a restart, and after a gap.
  *
  *   owner ── full v1 ── v1→v2 ── (v2→v3 is lost) ── v3→v4 ──►  replica
@@ -15,9 +15,9 @@ import type { ActorRef } from "./reference.ts"
  */
 
 /** A full or incremental update of an actor's desired state, for other actors that keep a copy. It can cross threads. */
-export interface DesiredStateMapUpdate<Header, Key, Value> {
+export interface ReplicatedMapUpdate<Header, Key, Value> {
   /** The actor that owns the desired state. When it restarts, it gets a new `uid` and its version numbers start over. */
-  readonly owner: ActorRef<FullStateResendRequest>
+  readonly owner: ActorRef<ReplicatedMapResyncRequest>
   /** The name of the replicated map, such as `routes`. One actor can own several maps. */
   readonly topic: string
   /** The version of the desired state that this incremental update applies to. Absent if the update is a full copy. */
@@ -29,8 +29,8 @@ export interface DesiredStateMapUpdate<Header, Key, Value> {
   readonly entries: ReadonlyMap<Key, Value | undefined>
 }
 
-/** Asks the actor that owns a `ReplicatedDesiredStateMap` to resend the whole map, because an update was missed. */
-export interface FullStateResendRequest {
+/** Asks the actor that owns a `ReplicatedMapSource` to resend the whole map, because an update was missed. */
+export interface ReplicatedMapResyncRequest {
   readonly kind: "resync"
   readonly topic: string
 }
@@ -42,20 +42,20 @@ export interface DesiredStateSavedForActorRestart<Header, Key, Value> {
 }
 
 /** How often the owner of a replicated map sends its version number, so that actors with a copy notice a lost update. */
-export const replicaVersionCheckIntervalMs = 10_000
+export const replicatedMapSyncCheckIntervalMs = 10_000
 
 /**
  * A versioned key-value map that one actor owns and replicates to other actors with incremental updates. The `header` holds
  * settings that belong to no single key. Do not mutate the header or a value after setting it.
  */
-export class ReplicatedDesiredStateMap<Header, Key, Value> {
-  readonly #origin: Pick<DesiredStateMapUpdate<Header, Key, Value>, "owner" | "topic">
+export class ReplicatedMapSource<Header, Key, Value> {
+  readonly #origin: Pick<ReplicatedMapUpdate<Header, Key, Value>, "owner" | "topic">
   #entries = new Map<Key, Value>()
   #changes = new Map<Key, Value | undefined>()
   #header: Header | undefined
   #version = 0
 
-  constructor(owner: ActorRef<FullStateResendRequest>, topic: string) {
+  constructor(owner: ActorRef<ReplicatedMapResyncRequest>, topic: string) {
     this.#origin = { owner, topic }
   }
 
@@ -87,7 +87,7 @@ export class ReplicatedDesiredStateMap<Header, Key, Value> {
    * Creates the next version of the desired state, and returns an update with the changes since the previous version. Returns
    * undefined if nothing has changed. The first update contains the whole state.
    */
-  commit(header: Header): DesiredStateMapUpdate<Header, Key, Value> | undefined {
+  commit(header: Header): ReplicatedMapUpdate<Header, Key, Value> | undefined {
     const entries = this.#changes
     const hasNewHeader = !isDeepStrictEqual(header, this.#header)
     if (this.isPublished && !hasNewHeader && entries.size === 0) return undefined
@@ -105,7 +105,7 @@ export class ReplicatedDesiredStateMap<Header, Key, Value> {
   }
 
   /** Returns an update with a full copy of the desired state, or undefined if no desired state has been set yet. */
-  fullUpdate(): DesiredStateMapUpdate<Header, Key, Value> | undefined {
+  fullUpdate(): ReplicatedMapUpdate<Header, Key, Value> | undefined {
     if (this.#header === undefined) return undefined
     return { ...this.#origin, version: this.#version, header: this.#header, entries: new Map(this.#entries) }
   }
@@ -114,7 +114,7 @@ export class ReplicatedDesiredStateMap<Header, Key, Value> {
    * Returns an update that carries only the map's version number. Its recipients use the number to detect a missed update.
    * Returns undefined if the map has no version yet.
    */
-  versionCheck(): DesiredStateMapUpdate<Header, Key, Value> | undefined {
+  versionCheck(): ReplicatedMapUpdate<Header, Key, Value> | undefined {
     if (!this.isPublished) return undefined
     return { ...this.#origin, baseVersion: this.#version, version: this.#version, entries: new Map() }
   }
@@ -127,7 +127,7 @@ export class ReplicatedDesiredStateMap<Header, Key, Value> {
 }
 
 /** A copy of the desired state that another actor publishes. Applying that actor's updates keeps the copy current. */
-export class DesiredStateMapReplica<Header, Key, Value> {
+export class ReplicatedMapFollower<Header, Key, Value> {
   readonly #entries = new Map<Key, Value>()
   #header: Header | undefined
   #ownerUid: number | undefined
@@ -150,7 +150,7 @@ export class DesiredStateMapReplica<Header, Key, Value> {
    * - An earlier update was missed. This method then asks the sender for the whole map.
    */
   apply(
-    update: DesiredStateMapUpdate<Header, Key, Value>,
+    update: ReplicatedMapUpdate<Header, Key, Value>,
     context: Pick<ActorContext<never>, "send">,
   ): ReadonlyMap<Key, Value | undefined> | undefined {
     const { owner, topic, baseVersion, version, header, entries } = update

@@ -2,7 +2,7 @@ import type {
   CancelFunction,
   DatagramSocketApi,
   IpAndPort,
-  HostNetworkReader,
+  HostNetworkConfigReader,
   KernelRoutingApi,
   NetworkError,
   NetworkResult,
@@ -25,7 +25,7 @@ export interface ActorEnvironment {
   /** Access to the kernel's routes and policy rules. Absent in threads that do not manage them. */
   readonly routing?: KernelRoutingApi
   /** Read-only access to the host's network configuration. Absent in threads that do not inspect it. */
-  readonly host?: HostNetworkReader
+  readonly host?: HostNetworkConfigReader
   /** Requests or releases real-time priority for this thread. Absent if unsupported. */
   readonly realTime?: (isEnabled: boolean) => void
   /**
@@ -44,7 +44,7 @@ interface Clock {
 
 interface Timers {
   /**
-   * Calls `run` after the delay. As an optimization, `run` may return `"settled"` if it started no asynchronous work. `PollLoop`
+   * Calls `run` after the delay. As an optimization, `run` may return `"settled"` if it started no asynchronous work. `SocketPollEventLoop`
    * (io/poll-loop.ts) can then skip handing control to Node's event loop.
    */
   after(delayMs: number, run: () => unknown): CancelFunction

@@ -11,7 +11,7 @@ import {
   type PerThreadActorCounters,
 } from "./counters.ts"
 import { ChildSupervisor } from "./family.ts"
-import { ActorLibraryAdapter } from "./nact-adapter.ts"
+import { AdapterForNactActorLibrary } from "./nact-adapter.ts"
 import type { ActorRef } from "./reference.ts"
 import { ActorRunQueue } from "./run-queue.ts"
 import { defaultThreadLivenessCheck, createWorkerThreadActorSpec } from "./thread-host.ts"
@@ -56,7 +56,7 @@ export class ActorRuntime {
   readonly log: Log
   readonly queue: ActorRunQueue
   readonly tree: NactSystem
-  readonly nact: ActorLibraryAdapter
+  readonly nact: AdapterForNactActorLibrary
   /** The root supervisor, which is the parent of all top-level actors. If it crashes, the actor system stops. */
   readonly guardian: ActorInstance
   readonly deadLetters = new Map<UndeliveredMessageReason, number>()
@@ -93,7 +93,7 @@ export class ActorRuntime {
         `internal error: thread ${options.thread} cannot start because its messaging library (nact) failed to initialize`,
       )
     this.tree = tree
-    this.nact = new ActorLibraryAdapter(this)
+    this.nact = new AdapterForNactActorLibrary(this)
     const guardian: ChildActorSpecWithDefaults = {
       id: "root",
       actor: { kind: "system", start: () => undefined, receive: (state) => state },

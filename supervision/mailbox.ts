@@ -8,20 +8,20 @@ export const defaultMailboxLimits: MailboxLimits = { capacity: 10_000, overflow:
  * built on delivery, so a timer that was cancelled in the meantime delivers nothing. Notifications do not count against the
  * mailbox's capacity.
  */
-export interface ActorTimerOrLifecycleNotification {
+export interface TimerOrChildActorEvent {
   /** Builds the message. Returns undefined if the actor has since canceled its timer, or its watch of another actor. */
   open(): { readonly message: unknown } | undefined
 }
 
 class Sealed {
-  readonly letter: ActorTimerOrLifecycleNotification
-  constructor(letter: ActorTimerOrLifecycleNotification) {
+  readonly letter: TimerOrChildActorEvent
+  constructor(letter: TimerOrChildActorEvent) {
     this.letter = letter
   }
 }
 
 /** An actor's mailbox, with one queue for urgent messages and one for ordinary ones. Each holds up to `capacity` messages. */
-export class Mailbox {
+export class ActorMailbox {
   readonly capacity: number
   refused = 0
   readonly #shouldDropOldest: boolean
@@ -53,7 +53,7 @@ export class Mailbox {
     return this.#dropOldestMessage(lane)
   }
 
-  post(letter: ActorTimerOrLifecycleNotification): void {
+  post(letter: TimerOrChildActorEvent): void {
     this.#systemMessages++
     this.#ordinary.push(new Sealed(letter))
   }

@@ -96,7 +96,7 @@ interface TcpServerWithSocketOptions {
 type PrepareListener = (options: TcpListenOptions) => Promise<Result<TcpServerWithSocketOptions, NetworkError>>
 
 /** Creates a `listenTcp` function. `prepare` opens the listening socket, and can set options that Node.js does not support. */
-export const createTcpListenFunction =
+export const createTcpListenWithSocketOptions =
   (prepare: PrepareListener): SocketApi["listenTcp"] =>
   async (options, callbacks) => {
     const validationError = validateEndpoint(options)

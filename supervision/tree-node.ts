@@ -5,25 +5,25 @@ import { defaultMailboxLimits } from "./mailbox.ts"
 
 /** Returns a snapshot of an actor and its descendants. */
 export async function snapshotActor(
-  cell: ActorInstance,
+  actor: ActorInstance,
   restarts: number,
   lastError: string | undefined,
 ): Promise<ActorTreeNode> {
   const children: Promise<ActorTreeNode>[] = []
-  for (const child of cell.family?.listChildren() ?? []) {
+  for (const child of actor.family?.listChildren() ?? []) {
     const { spec, restarts, lastError } = child
     if (child.cell !== undefined) children.push(child.cell.snapshotTree(restarts, lastError))
-    else children.push(Promise.resolve(snapshotRestartingChild(cell, spec, restarts, lastError)))
+    else children.push(Promise.resolve(snapshotRestartingChild(actor, spec, restarts, lastError)))
   }
-  const { mailbox } = cell
+  const { mailbox } = actor
   return omitUndefined({
-    path: cell.location === "" ? "/" : cell.location,
-    kind: cell.spec.actor.kind,
-    thread: cell.kernel.thread,
-    uid: cell.uid,
-    status: statusByPhase[cell.phase],
+    path: actor.location === "" ? "/" : actor.location,
+    kind: actor.spec.actor.kind,
+    thread: actor.kernel.thread,
+    uid: actor.uid,
+    status: statusByPhase[actor.phase],
     mailbox: { length: mailbox.length, capacity: mailbox.capacity, refused: mailbox.refused },
-    handled: cell.handled,
+    handled: actor.handled,
     restarts,
     lastError,
     children: await Promise.all(children),

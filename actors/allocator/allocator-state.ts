@@ -7,7 +7,7 @@ import type { ActorRef } from "../../supervision/reference.ts"
 import type { EventHistoryActorCommand } from "../history/messages.ts"
 import { getIngressIps } from "../../decisions/allocation/pending-write.ts"
 import type {
-  ActiveAddressPools,
+  ConfiguredAddressPools,
   PoolAllocatorActorMessage,
   ServiceReconcileRequest,
   ServiceReconcileResult,
@@ -70,7 +70,7 @@ interface RunningReconcile {
 export interface AllocatorState {
   readonly config: AllocatorConfig
   readonly pools: Map<string, PoolActorEntry>
-  directory: ActiveAddressPools
+  directory: ConfiguredAddressPools
   /** True once the actor of every IPAddressPool has started. */
   arePoolsUp: boolean
   /** Names of pools whose status must be updated. */

@@ -15,7 +15,7 @@ import { allocatedFromPoolAnnotation } from "../../decisions/allocation/request.
 import { serviceAllocationActor, type ServiceAllocationConfig } from "./service.ts"
 import {
   startAllocatorResync,
-  onAddressReleased,
+  requeueServicesWaitingForAddress,
   requeueServiceAfterActorCrash,
   reconcileNextService,
   onServiceReconciled,
@@ -75,7 +75,7 @@ function handleMessage(state: AllocatorState, message: Message, context: Allocat
     case "probe-timeout":
       return onProbeResults(state, "timeout", context)
     case "probe-expiry":
-      return state.running === undefined && state.probes?.expire() ? onAddressReleased(state) : undefined
+      return state.running === undefined && state.probes?.expire() ? requeueServicesWaitingForAddress(state) : undefined
     case "wake":
       return
     case "connection": {
@@ -98,7 +98,7 @@ function handleMessage(state: AllocatorState, message: Message, context: Allocat
       if (pool === undefined) return
       // Another Service may be waiting for the released address.
       if (pool.counters && countAddressesInUse(message.counters) < countAddressesInUse(pool.counters))
-        onAddressReleased(state, message.pool)
+        requeueServicesWaitingForAddress(state, message.pool)
       pool.counters = message.counters
       if (state.poolStatusesDue.size === 0)
         context.timers.set("pool-statuses", statusEveryMs, { kind: "pool-statuses-due" })
@@ -257,6 +257,6 @@ function removeService(state: AllocatorState, key: ServiceKey, context: Allocato
     const atMs = context.environment.clock.wallMs()
     context.send(state.config.history, { kind: "service-deleted", atMs, service: key, ips: assignment.addresses })
   }
-  if (isCertain) for (const pool of assignment?.byPool.keys() ?? []) onAddressReleased(state, pool)
-  else onAddressReleased(state)
+  if (isCertain) for (const pool of assignment?.byPool.keys() ?? []) requeueServicesWaitingForAddress(state, pool)
+  else requeueServicesWaitingForAddress(state)
 }

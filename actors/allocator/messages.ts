@@ -65,7 +65,7 @@ export interface ServiceReconcileRequest {
   /** `adopt` only registers the Service's existing addresses with the pools. `converge` may also assign or release addresses. */
   readonly mode: "adopt" | "converge"
   readonly service: ParsedService
-  readonly pools: ActiveAddressPools
+  readonly pools: ConfiguredAddressPools
   readonly hints: AddressAllocationHints
   /** True for the Service's first reconcile, when no pool has allocated an address to it yet. */
   readonly isFirst: boolean
@@ -73,7 +73,7 @@ export interface ServiceReconcileRequest {
 }
 
 /** A snapshot of the active address pools and their actors. It is replaced when a pool changes or runs out of addresses. */
-export interface ActiveAddressPools {
+export interface ConfiguredAddressPools {
   readonly definitions: ReadonlyMap<string, ValidatedAddressPool>
   readonly refs: ReadonlyMap<string, ActorRef<PoolAllocatorActorMessage>>
   /** Pools that were full at the last request and have released no address since. */

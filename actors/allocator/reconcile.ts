@@ -192,7 +192,7 @@ export function onServiceReconciled(
     context.timers.set("retry", retryMs, { kind: "retry" })
   }
   cacheExhaustedPools(state, outcome.verdict?.reasons ?? [], mayHaveChanged)
-  if (outcome.hasReleasedAddress) onAddressReleased(state)
+  if (outcome.hasReleasedAddress) requeueServicesWaitingForAddress(state)
 }
 
 function recordVerdict(
@@ -219,7 +219,7 @@ function withoutSkippedPools(
 }
 
 /** Requeues the Services that are waiting for a free address. `pool` is the pool in which an address was released, if known. */
-export function onAddressReleased(state: AllocatorState, pool?: string): void {
+export function requeueServicesWaitingForAddress(state: AllocatorState, pool?: string): void {
   invalidateExhaustedPoolCache(state, pool)
   for (const key of [...state.waitingForRelease].sort()) enqueueServiceForAllocation(state, key)
 }

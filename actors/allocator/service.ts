@@ -29,7 +29,7 @@ import {
 } from "../../decisions/allocation/pending-write.ts"
 import type {
   AllocatorInternalMessage,
-  ActiveAddressPools,
+  ConfiguredAddressPools,
   PoolAllocatorActorMessage,
   PoolActorReply,
   ServiceReconcileRequest,
@@ -208,7 +208,7 @@ async function decideAndApply(
 const findCachedResponse = (
   { isCertain, assignment }: ServiceState,
   request: AllocationRequest,
-  { exhausted }: ActiveAddressPools,
+  { exhausted }: ConfiguredAddressPools,
 ) =>
   request.kind !== "release" && isCertain && !assignment?.byPool.has(request.pool)
     ? rejectIfPoolIsKnownToBeExhausted(exhausted, request)
@@ -222,7 +222,7 @@ const mayHaveReleased = (before: ServiceState, current: ServiceState): boolean =
 async function sendRequest(
   state: ServiceState,
   request: AllocationRequest,
-  pools: ActiveAddressPools,
+  pools: ConfiguredAddressPools,
   context: Self,
 ): Promise<{ readonly state: ServiceState; readonly response: PoolAllocationResponse } | undefined> {
   if (request.kind === "release")
@@ -243,7 +243,7 @@ async function sendRequest(
 function replaceAssignment(
   state: ServiceState,
   next: MultiPoolAddressAssignment | undefined,
-  pools: ActiveAddressPools,
+  pools: ConfiguredAddressPools,
   context: Self,
 ): ServiceState {
   const { key, assignment, isCertain } = state
@@ -316,7 +316,7 @@ const buildOverwrittenEvent = (manager: string) =>
     message: `Another program (field manager ${quoteUntrustedText(manager)}) overwrote status.loadBalancer. Disable it, or give each load balancer its own spec.loadBalancerClass.`,
   }) as const
 
-function getPoolRef({ refs }: ActiveAddressPools, name: string) {
+function getPoolRef({ refs }: ConfiguredAddressPools, name: string) {
   const found = refs.get(name)
   if (found === undefined)
     throw new Error(`internal error: the component that allocates addresses from IPAddressPool ${name} is not running`)

@@ -1,7 +1,7 @@
 import { isDeepStrictEqual } from "node:util"
 import type { ServiceEndpoints, ServiceKey, SpeakerPodNameAndIp } from "../../config/objects.ts"
 import type { Actor, ActorContext } from "../../supervision/actor.ts"
-import { replicaVersionCheckIntervalMs } from "../../supervision/desired-state.ts"
+import { replicatedMapSyncCheckIntervalMs } from "../../supervision/desired-state.ts"
 import { setOrDelete } from "../../common/collections.ts"
 import { hasLocalTrafficPolicy } from "../../decisions/announcement/endpoints.ts"
 import { parseIp } from "../../protocols/ip.ts"
@@ -19,9 +19,9 @@ import {
   queueAllAnnouncementDecisions,
   storeAnnouncementDecision,
   queueAnnouncementDecision,
-  startEvaluatingQueuedServices,
+  decideWhetherToAnnounceQueuedServices,
   rebuildSpeakerClusterView,
-  storeAndQueueServiceForEvaluation,
+  storeServiceAndQueueReconcile,
   onServiceAnnouncementActorStarted,
 } from "./evaluate.ts"
 import {
@@ -41,26 +41,26 @@ import {
 } from "./members.ts"
 import { type AnnouncerActorState, createAnnouncerActorState } from "./state.ts"
 import { collectSpeakerMetrics, buildSpeakerStatus } from "./status.ts"
-import { leadershipClaimBatchDelayMs } from "./sticky-claims.ts"
+import { gossipBatchDelayAfterTakeoverMs } from "./sticky-claims.ts"
 import {
-  updateClaimsToKeepLeadership,
+  updateIpsToKeepOnThisNode,
   publishLayer2AddressesAndBgpRoutes,
-  schedulePublishingAddressesAndRoutes,
+  scheduleLayer2AndBgpUpdate,
   publishNodeDrainState,
   publishGossipMetadata,
   subscribeToLayer2ThreadReports,
   sendLayer2StateToStatusReporter,
   publishServicesToStatusReporter,
-  resendAddressesRoutesOrServices,
+  resendDesiredStateToSubscribers,
   getStateAffectingAllAnnouncements,
   resendAllServiceIpsToLayer2Thread,
   sendAnnouncedIpsToSplitBrainDetector,
   initializeStartedWorkerThread,
-  publishedDataSetNames,
+  namesOfStateSentToOtherActors,
 } from "./publish.ts"
 import type { AnnouncerConfig, AnnouncerMessage } from "./wiring.ts"
 import { updateIpsWithdrawnForSplitBrain, logSplitBrainWithdrawals } from "./witness.ts"
-import { holdDownNewEndpoints } from "./stabilizing-endpoints.ts"
+import { excludeEndpointsUntilStable } from "./stabilizing-endpoints.ts"
 
 /**
  * Decides which Services this node announces, and publishes their addresses and BGP routes.
@@ -90,7 +90,7 @@ export const announcerActor: Actor<AnnouncerConfig, AnnouncerActorState, Announc
     }
     subscribeToLayer2ThreadReports(config, context)
     if (config.witness !== undefined) context.send(config.witness.ref, { kind: "subscribe", subscriber: context.self })
-    context.timers.every("check-versions", replicaVersionCheckIntervalMs, { kind: "check-versions" })
+    context.timers.every("check-versions", replicatedMapSyncCheckIntervalMs, { kind: "check-versions" })
     return createAnnouncerActorState(config, context)
   },
   receive(state, message, context) {
@@ -114,7 +114,7 @@ function propagateChanges(
     if (!isSame(getStateAffectingAllAnnouncements(before), getStateAffectingAllAnnouncements(state))) {
       state.pending.isDirty = true
       // A changed `view` needs no update here. It causes Services to be re-evaluated, which then updates layer 2 and BGP.
-      if (state.view === before.view) schedulePublishingAddressesAndRoutes(state, context)
+      if (state.view === before.view) scheduleLayer2AndBgpUpdate(state, context)
     }
   }
   if (state.drain.waitingFor?.size === 0) publishNodeDrainState(state, context)
@@ -143,7 +143,7 @@ function onEndpoints(
   const before = { counted: cache.endpoints.get(key), stabilizing: cache.stabilizing.get(key) }
   const nowMs = context.environment.clock.monotonicMs()
   const { counted, stabilizing } = mayWait
-    ? holdDownNewEndpoints(allEndpoints, before, nowMs)
+    ? excludeEndpointsUntilStable(allEndpoints, before, nowMs)
     : { counted: allEndpoints, stabilizing: undefined }
   setOrDelete(cache.stabilizing, key, stabilizing)
   if (stabilizing !== undefined)
@@ -157,7 +157,7 @@ function handle(state: AnnouncerActorState, message: AnnouncerMessage, context: 
   switch (message.kind) {
     case "service":
       cache.updates++
-      return storeAndQueueServiceForEvaluation(state, message.key, message.service, context)
+      return storeServiceAndQueueReconcile(state, message.key, message.service, context)
     case "endpoints":
       cache.updates++
       return onEndpoints(state, message.key, message.endpoints, context)
@@ -199,7 +199,7 @@ function handle(state: AnnouncerActorState, message: AnnouncerMessage, context: 
     case "layer2-report":
       return onLayer2Report(state, message, context)
     case "witness-report":
-      state.witness = { ...state.witness, report: message }
+      state.splitBrain = { ...state.splitBrain, report: message }
       return yieldToWitness(state, context)
     case "layer2-event":
       return onLayer2Event(state, message, context)
@@ -209,19 +209,20 @@ function handle(state: AnnouncerActorState, message: AnnouncerMessage, context: 
       state.pending.reportDeadlineMs = undefined
       return publishServicesToStatusReporter(state, context)
     case "claims-due":
-      return updateClaimsToKeepLeadership(state, context)
+      return updateIpsToKeepOnThisNode(state, context)
     case "thread-started":
       return initializeStartedWorkerThread(state, message.thread, context)
     case "peers-started":
-      return resendAddressesRoutesOrServices(state, "routes", "fullUpdate", context)
+      return resendDesiredStateToSubscribers(state, "routes", "fullUpdate", context)
     case "resync":
-      return resendAddressesRoutesOrServices(state, message.topic, "fullUpdate", context)
+      return resendDesiredStateToSubscribers(state, message.topic, "fullUpdate", context)
     case "check-versions":
-      for (const topic of publishedDataSetNames) resendAddressesRoutesOrServices(state, topic, "versionCheck", context)
+      for (const topic of namesOfStateSentToOtherActors)
+        resendDesiredStateToSubscribers(state, topic, "versionCheck", context)
       return
     case "reports-started":
       if (state.networkState !== undefined) context.send(config.reports, state.networkState)
-      return resendAddressesRoutesOrServices(state, "services", "fullUpdate", context)
+      return resendDesiredStateToSubscribers(state, "services", "fullUpdate", context)
     case "last-valid": {
       const { configuration } = state
       if (configuration.snapshot === undefined) state.configuration = { ...configuration, snapshot: message.snapshot }
@@ -232,17 +233,16 @@ function handle(state: AnnouncerActorState, message: AnnouncerMessage, context: 
       if (state.layer2.isWaiting) resendAllServiceIpsToLayer2Thread(state, context)
       return
     case "service-started":
-      if (onServiceAnnouncementActorStarted(state, message.key, context))
-        schedulePublishingAddressesAndRoutes(state, context)
+      if (onServiceAnnouncementActorStarted(state, message.key, context)) scheduleLayer2AndBgpUpdate(state, context)
       return
     case "evaluate-due":
       // Each finished evaluation schedules an update of layer 2 and BGP. If no evaluation starts, schedule that update here.
-      if (!startEvaluatingQueuedServices(state, context)) schedulePublishingAddressesAndRoutes(state, context)
+      if (!decideWhetherToAnnounceQueuedServices(state, context)) scheduleLayer2AndBgpUpdate(state, context)
       return
     case "decided":
       storeAnnouncementDecision(state, message, context)
       unblockNodeDrainForService(drain, message)
-      return schedulePublishingAddressesAndRoutes(state, context)
+      return scheduleLayer2AndBgpUpdate(state, context)
     case "flush":
       publishLayer2AddressesAndBgpRoutes(state, context)
       if (state.configuration.refusedFor !== undefined) configure(state, context)
@@ -289,7 +289,7 @@ function onSynced(
   context: ActorContext<AnnouncerMessage>,
 ): void {
   for (const key of state.cache.records.keys())
-    if (!listed.services.has(key)) storeAndQueueServiceForEvaluation(state, key, undefined, context)
+    if (!listed.services.has(key)) storeServiceAndQueueReconcile(state, key, undefined, context)
   state.cache = pruneDeletedNodesAndEndpoints(state.cache, listed)
   // If the speaker Pods are not watched, this actor never receives their IP addresses. Continue with an empty list.
   if (state.members.speakerAddresses === undefined) onSpeakerPods(state, [], context)
@@ -389,19 +389,19 @@ function yieldToWitness(
   state: AnnouncerActorState,
   { environment, timers, log }: ActorContext<AnnouncerMessage>,
 ): void {
-  const { config, members, witness } = state
-  if (config.witness === undefined || witness.report === undefined) return
+  const { config, members, splitBrain } = state
+  if (config.witness === undefined || splitBrain.report === undefined) return
   const nowMs = environment.clock.monotonicMs()
   const yieldInput = { self: config.nodeName, onSplit: config.witness.onSplit, members: members.byName }
-  const { next, dueMs } = updateIpsWithdrawnForSplitBrain(witness, yieldInput, nowMs)
-  state.witness = next
-  for (const text of next.yielded.symmetricDifference(witness.yielded)) {
+  const { next, dueMs } = updateIpsWithdrawnForSplitBrain(splitBrain, yieldInput, nowMs)
+  state.splitBrain = next
+  for (const text of next.yielded.symmetricDifference(splitBrain.yielded)) {
     const ip = parseIp(text)
     if (ip !== undefined) state.pending.addresses.add(ip)
   }
   if (dueMs === Number.POSITIVE_INFINITY) timers.cancel("witness")
   else timers.set("witness", dueMs - nowMs, { kind: "witness-due" })
-  logSplitBrainWithdrawals(witness, next, log)
+  logSplitBrainWithdrawals(splitBrain, next, log)
 }
 
 function onLayer2Report(
@@ -411,7 +411,7 @@ function onLayer2Report(
 ): void {
   const known = state.layer2.report
   state.layer2 = applyLayer2StatusReport(state.layer2, report, context.environment.clock.monotonicMs())
-  if (!isDeepStrictEqual(known?.liveness, report.liveness)) updateClaimsToKeepLeadership(state, context)
+  if (!isDeepStrictEqual(known?.liveness, report.liveness)) updateIpsToKeepOnThisNode(state, context)
   sendAnnouncedIpsToSplitBrainDetector(state, context)
 }
 
@@ -428,7 +428,7 @@ function onLayer2Event(
   recordAddressTakenOverOrGivenUp(layer2, message, nowMs)
   const { kind } = message.event
   if (kind === "taken-over" || kind === "yielded") {
-    context.timers.set("claims", leadershipClaimBatchDelayMs, { kind: "claims-due" })
+    context.timers.set("claims", gossipBatchDelayAfterTakeoverMs, { kind: "claims-due" })
   }
   if (config.gossip === undefined) return
   const { next, syncWith } = planGossipSyncOnAddressConflict(members, message, nowMs)

@@ -7,13 +7,13 @@ import type { ActorRef } from "../../supervision/reference.ts"
 import type { KubernetesWatchMessage } from "../api.ts"
 import type { SpeakerClusterView } from "../../decisions/announcement/cluster-view.ts"
 import { matchesLoadBalancerClass } from "../../decisions/announcement/service.ts"
-import type { ServiceAnnouncement } from "../../decisions/announcement/transition.ts"
+import type { ActiveBgpAndLayer2Announcement } from "../../decisions/announcement/transition.ts"
 import type {
   AnnouncementDecisionInput,
   AnnouncementDecisionRequest,
   LocalServiceAnnouncementState,
 } from "./service.ts"
-import type { EndpointHoldDownState } from "./stabilizing-endpoints.ts"
+import type { NewEndpointsAwaitingStabilization } from "./stabilizing-endpoints.ts"
 
 /** The announcer actor's cache of Services, endpoints and Nodes, with this node's announcement decision for each Service. */
 export interface CacheOfServicesAndNodes {
@@ -26,7 +26,7 @@ export interface CacheOfServicesAndNodes {
   /** The endpoints of each Service that announcement decisions are currently based on. Mutated in place. */
   readonly endpoints: Map<ServiceKey, ServiceEndpoints>
   /** The Services whose new endpoints are kept out of layer 2 elections until a hold-down time ends. Mutated in place. */
-  readonly stabilizing: Map<ServiceKey, EndpointHoldDownState>
+  readonly stabilizing: Map<ServiceKey, NewEndpointsAwaitingStabilization>
   /** The Services whose endpoints have arrived since the watch started. On `synced`, the cache drops all other endpoints. */
   readonly listedEndpoints: Set<ServiceKey>
   readonly nodes: ReadonlyMap<string, ParsedNode>
@@ -38,10 +38,10 @@ export interface CacheOfServicesAndNodes {
   updates: number
 }
 
-export type CachedServicesByKey = Map<ServiceKey, CachedServiceWithAnnouncement>
+export type CachedServicesByKey = Map<ServiceKey, CachedServiceAndAnnounceDecision>
 
 /** The announcer actor's record of one Service: its addresses, its child actor and its latest announcement decision. */
-export interface CachedServiceWithAnnouncement {
+export interface CachedServiceAndAnnounceDecision {
   service: ParsedService | undefined
   readonly actor: ActorRef<AnnouncementDecisionRequest>
   /** The number of times that the actor for this Service has started. */
@@ -111,8 +111,8 @@ export function pruneDeletedNodesAndEndpoints(
 export function updateServiceRecordAndIndexes(
   { byAddress, byPrefix }: CacheOfServicesAndNodes,
   key: ServiceKey,
-  record: CachedServiceWithAnnouncement,
-  change: Partial<Pick<CachedServiceWithAnnouncement, "service" | "ips" | "decided">>,
+  record: CachedServiceAndAnnounceDecision,
+  change: Partial<Pick<CachedServiceAndAnnounceDecision, "service" | "ips" | "decided">>,
 ): void {
   const listAddresses = () => [...record.ips, ...(record.decided?.ips ?? [])]
   const [oldAddresses, oldPrefixes] = [listAddresses(), listAdvertisedPrefixes(record.decided)]
@@ -129,7 +129,7 @@ export const listAdvertisedPrefixes = (outcome: LocalServiceAnnouncementState | 
 export const buildAnnouncementDecisionInput = (
   { endpoints }: CacheOfServicesAndNodes,
   key: ServiceKey,
-  { service, shared }: CachedServiceWithAnnouncement,
+  { service, shared }: CachedServiceAndAnnounceDecision,
   view: SpeakerClusterView,
 ): AnnouncementDecisionInput => ({
   service,
@@ -138,11 +138,11 @@ export const buildAnnouncementDecisionInput = (
   shared,
 })
 
-export type ServiceAnnouncements = Iterable<readonly [ServiceKey, ServiceAnnouncement]>
+export type ServiceAnnouncements = Iterable<readonly [ServiceKey, ActiveBgpAndLayer2Announcement]>
 
 /** Yields the Services that this node announces, in key order. Does no work until it is iterated. */
 export function* iterateAnnouncedServices(records: CachedServicesByKey): ServiceAnnouncements {
-  const announcements: [ServiceKey, ServiceAnnouncement][] = []
+  const announcements: [ServiceKey, ActiveBgpAndLayer2Announcement][] = []
   for (const [key, { decided }] of records) {
     if (decided?.announcement !== undefined) announcements.push([key, decided.announcement])
   }

@@ -1,6 +1,6 @@
 import { omitUndefined } from "../../common/omit-undefined.ts"
 import type { ParsedService } from "../../config/objects.ts"
-import type { ServiceAnnouncement } from "../../decisions/announcement/transition.ts"
+import type { ActiveBgpAndLayer2Announcement } from "../../decisions/announcement/transition.ts"
 import type { Ip } from "../../protocols/ip.ts"
 import type { BgpPeeringStatus } from "../peers/messages.ts"
 import { decideBgpAnnouncement } from "../../decisions/announcement/bgp.ts"
@@ -10,7 +10,7 @@ import { wouldMetallbStillElectNode, findNodeIneligibleReason } from "../../deci
 import { decideServiceAnnouncement, type AnnouncementDecision } from "../../decisions/announcement/service.ts"
 import type { NodeDrainProgressForService, NodeDrainStatus } from "./drain-messages.ts"
 import { findDrainedNodes, isHandingOverAddress } from "./drain.ts"
-import type { CacheOfServicesAndNodes, CachedServiceWithAnnouncement } from "./cache.ts"
+import type { CacheOfServicesAndNodes, CachedServiceAndAnnounceDecision } from "./cache.ts"
 import type { AnnouncerActorState } from "./state.ts"
 import { findPoolForServiceAddresses } from "../../decisions/announcement/service-pool.ts"
 
@@ -46,7 +46,7 @@ export function computeNodeDrainStatus(
 
 function listDrainedServices(
   state: AnnouncerActorState,
-  record: CachedServiceWithAnnouncement,
+  record: CachedServiceAndAnnounceDecision,
   view: SpeakerClusterView,
   drainedView: SpeakerClusterView,
   nowMs: number,
@@ -72,7 +72,7 @@ type Considered = Extract<AnnouncementDecision, { kind: "considered" }>
 
 interface CurrentDecision {
   readonly service: ParsedService
-  readonly announcement: ServiceAnnouncement | undefined
+  readonly announcement: ActiveBgpAndLayer2Announcement | undefined
   readonly now: Considered
 }
 

@@ -1,4 +1,4 @@
-import { firstMetaVersionWithNodeDrain } from "../../cluster/node-meta.ts"
+import { minGossipFormatForNodeDrain } from "../../cluster/node-meta.ts"
 import type { ServiceKey } from "../../config/objects.ts"
 import { omitUndefined } from "../../common/omit-undefined.ts"
 import type { ActorRef } from "../../supervision/reference.ts"
@@ -48,10 +48,13 @@ export const createNodeDrainState = (): NodeDrainState => ({
 
 /**
  * Returns the Services whose announcements must be recomputed before other speakers learn that this node is drained. Each Service
- * has its own actor, and only Services with a started actor count. The set is empty if `canDecide` is false.
+ * has its own actor, and only Services with a started actor count. The set is empty if `canEvaluateServices` is false.
  */
-export const listServicesBlockingNodeDrain = (records: CachedServicesByKey, canDecide: boolean): Set<ServiceKey> =>
-  new Set(canDecide ? [...records].flatMap(([key, { starts }]) => (starts > 0 ? [key] : [])) : [])
+export const listServicesBlockingNodeDrain = (
+  records: CachedServicesByKey,
+  canEvaluateServices: boolean,
+): Set<ServiceKey> =>
+  new Set(canEvaluateServices ? [...records].flatMap(([key, { starts }]) => (starts > 0 ? [key] : [])) : [])
 
 /**
  * Records that a Service has been re-evaluated, so that this node's drain or shutdown no longer waits for it. Does nothing if the
@@ -131,7 +134,7 @@ export function findDrainedNodes(
   for (const { name, nodeMeta } of byName.values().filter(isLiveGossipMember)) {
     if (name === nodeName) continue
     if (nodeMeta?.drained === true) drained.add(name)
-    if (nodeMeta === undefined || nodeMeta.version < firstMetaVersionWithNodeDrain) withoutDrainSupport.add(name)
+    if (nodeMeta === undefined || nodeMeta.version < minGossipFormatForNodeDrain) withoutDrainSupport.add(name)
   }
   return omitUndefined({
     drained: drained.size > 0 ? drained : undefined,

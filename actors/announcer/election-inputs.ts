@@ -1,11 +1,11 @@
 import { isDeepStrictEqual } from "node:util"
-import { firstMetaVersionWithElectionPolicies, type GossipNodeMeta } from "../../cluster/node-meta.ts"
+import { minGossipFormatForElectionPolicies, type GossipNodeMeta } from "../../cluster/node-meta.ts"
 import type { ServiceEndpoints, ParsedService } from "../../config/objects.ts"
 import type { ConfigurationSnapshot } from "../../config/snapshot.ts"
 import {
   selectL2AdvertisementsForService,
   listNodesInLayer2Election,
-  buildLayer2ElectionContext,
+  buildLayer2LeaderElectionInputs,
   type SharedAddressElectionInput,
   computeNodePreferenceScore,
   findReasonNodeCannotBeLayer2Leader,
@@ -18,8 +18,8 @@ import {
 } from "../../decisions/announcement/policies.ts"
 import { findLayer2AddressesAndPool } from "../../decisions/announcement/service.ts"
 import {
-  emptyAddressSpreadOverNodes,
-  type AddressSpreadOverNodes,
+  emptyDistributionOfIpsOverNodes,
+  type EvenDistributionOfIpsOverNodes,
   type AddressWithEligibleNodes,
   spreadAddressesOverNodes,
 } from "../../decisions/announcement/spread.ts"
@@ -28,14 +28,14 @@ import { type KnownGossipMembers, decideFastFailoverState, isLiveGossipMember } 
 import type { AnnouncerConfig } from "./wiring.ts"
 
 /** The last input and result of the election policy `spread`, which distributes addresses evenly over the nodes. */
-export interface AddressSpreadOverNodesState {
+export interface EvenIpDistributionCache {
   readonly entries: readonly AddressWithEligibleNodes[]
-  readonly spread: AddressSpreadOverNodes
+  readonly spread: EvenDistributionOfIpsOverNodes
 }
 
-export const initialAddressSpreadOverNodesState: AddressSpreadOverNodesState = {
+export const emptyEvenIpDistributionCache: EvenIpDistributionCache = {
   entries: [],
-  spread: emptyAddressSpreadOverNodes,
+  spread: emptyDistributionOfIpsOverNodes,
 }
 
 /**
@@ -47,7 +47,7 @@ export function collectLayer2ElectionPolicyInputs(
   config: AnnouncerConfig,
   snapshot: ConfigurationSnapshot,
   members: KnownGossipMembers,
-  { spread }: AddressSpreadOverNodesState,
+  { spread }: EvenIpDistributionCache,
 ): Layer2ElectionPolicyInputs | undefined {
   if (!usesPolicy(snapshot, () => true)) return undefined
   const metas = new Map<string, GossipNodeMeta>()
@@ -56,7 +56,7 @@ export function collectLayer2ElectionPolicyInputs(
     if (nodeMeta !== undefined) metas.set(name, nodeMeta)
     if (
       !isLiveGossipMember(member) ||
-      (nodeMeta !== undefined && nodeMeta.version >= firstMetaVersionWithElectionPolicies)
+      (nodeMeta !== undefined && nodeMeta.version >= minGossipFormatForElectionPolicies)
     )
       continue
     if (nodeMeta === undefined) return { kind: "off", reason: `node ${name} does not run a Troupe speaker` }
@@ -76,11 +76,11 @@ const usesPolicy = ({ pools }: ConfigurationSnapshot, matches: (policy: string) 
  * Reassigns addresses to nodes under the election policy `spread`, if the addresses or their candidate nodes have changed. If the
  * new assignment equals the previous one, the previous object is reused.
  */
-export function updateAddressSpreadOverNodes(
-  before: AddressSpreadOverNodesState,
+export function rebalanceServiceIpsAcrossNodes(
+  before: EvenIpDistributionCache,
   cache: CacheOfServicesAndNodes,
   view: SpeakerClusterView,
-): AddressSpreadOverNodesState {
+): EvenIpDistributionCache {
   if (view.election?.kind !== "on") return before
   const entries = usesPolicy(view.snapshot, (policy) => policy === "spread") ? listSpreadEntries(cache, view) : []
   if (isDeepStrictEqual(entries, before.entries)) return before
@@ -116,7 +116,7 @@ function buildSpreadEntry(
   if (found === undefined || speakers === "unknown") return undefined
   const { ips, pool } = found
   const advertisements = selectL2AdvertisementsForService(service, pool.l2Advertisements)
-  const context = buildLayer2ElectionContext(service, ips, advertisements, endpoints, view, shared)
+  const context = buildLayer2LeaderElectionInputs(service, ips, advertisements, endpoints, view, shared)
   if (context.policies?.isSpread !== true) return undefined
   const nodes = listNodesInLayer2Election(view, speakers)
   // The election policy `spread` balances addresses only among the nodes that best match `preferredNodeSelectors`.

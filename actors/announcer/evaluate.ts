@@ -21,7 +21,7 @@ import {
 } from "../../decisions/announcement/view-change.ts"
 import type { Ip } from "../../protocols/ip.ts"
 import { findDrainedNodes } from "./drain.ts"
-import { collectLayer2ElectionPolicyInputs, updateAddressSpreadOverNodes } from "./election-inputs.ts"
+import { collectLayer2ElectionPolicyInputs, rebalanceServiceIpsAcrossNodes } from "./election-inputs.ts"
 import {
   buildAnnouncementDecisionInput,
   isManagedService,
@@ -204,7 +204,7 @@ function scheduleEvaluation(
 }
 
 /** For each queued Service, asks that Service's actor whether this node should announce it. Returns true if any was asked. */
-export function startEvaluatingQueuedServices(
+export function decideWhetherToAnnounceQueuedServices(
   state: AnnouncerActorState,
   context: ActorContext<AnnouncerMessage>,
 ): boolean {
@@ -242,7 +242,7 @@ function renewSharing(state: AnnouncerActorState): void {
 function renewSpread(state: AnnouncerActorState): void {
   const { view, spreadPolicy, cache } = state
   if (view?.election?.kind !== "on") return
-  state.spreadPolicy = updateAddressSpreadOverNodes(spreadPolicy, cache, view)
+  state.spreadPolicy = rebalanceServiceIpsAcrossNodes(spreadPolicy, cache, view)
   const { spread } = state.spreadPolicy
   if (spread === spreadPolicy.spread) return
   state.view = { ...view, election: { ...view.election, spread } }
@@ -267,7 +267,7 @@ function requestDecision(
 }
 
 /** Stores a changed Service and queues the decision whether to announce it. Starts an actor for a new managed Service. */
-export function storeAndQueueServiceForEvaluation(
+export function storeServiceAndQueueReconcile(
   state: AnnouncerActorState,
   key: ServiceKey,
   service: ParsedService | undefined,

@@ -4,12 +4,12 @@ import { type Ip, parseIp } from "../../protocols/ip.ts"
 import { omitUndefined } from "../../common/omit-undefined.ts"
 import type { SpeakerClusterView } from "../../decisions/announcement/cluster-view.ts"
 import { mergeAdvertisementInterfaces } from "../../decisions/announcement/interfaces.ts"
-import type { ReplicatedDesiredStateMap } from "../../supervision/desired-state.ts"
+import type { ReplicatedMapSource } from "../../supervision/desired-state.ts"
 import { mergeLayer2StatusReports } from "../layer2/counts.ts"
 import type {
   ArpNdpResponderEntry,
   ServiceIpOwnershipEventMessage,
-  GlobalLayer2Settings,
+  SettingsForAllLayer2Interfaces,
   Layer2StatusReport,
 } from "../layer2/messages.ts"
 import type { CacheOfServicesAndNodes } from "./cache.ts"
@@ -22,7 +22,7 @@ export interface Layer2AddressTableState {
    * The addresses for which the layer 2 thread should answer ARP and NDP. After the announcer actor restarts, this is the table
    * from before the restart, until the actor publishes a new one.
    */
-  readonly table: ReplicatedDesiredStateMap<GlobalLayer2Settings, Ip, ArpNdpResponderEntry>
+  readonly table: ReplicatedMapSource<SettingsForAllLayer2Interfaces, Ip, ArpNdpResponderEntry>
   /** True if the layer 2 thread has started and still waits for its first address table. */
   readonly isWaiting: boolean
   readonly report: Layer2StatusReport | undefined
@@ -103,7 +103,7 @@ export function createIpOwnershipChangeLookup({ report, taken, yielded }: Layer2
 }
 
 /** The inputs for computing an entry of the layer 2 address table. */
-export interface ArpNdpResponderEntryInputs {
+export interface InputsForAnsweringArpNdpForIp {
   readonly config: Pick<AnnouncerConfig, "livenessConfig">
   readonly cache: Pick<CacheOfServicesAndNodes, "records" | "byAddress">
   /** The addresses that this node withdrew to end a split brain. */
@@ -121,7 +121,7 @@ export interface ArpNdpResponderEntryInputs {
 export function buildArpNdpResponderEntry(
   ip: Ip,
   previousEntry: ArpNdpResponderEntry | undefined,
-  { config, cache, yieldedToWitness, taken, handingOver }: ArpNdpResponderEntryInputs,
+  { config, cache, yieldedToWitness, taken, handingOver }: InputsForAnsweringArpNdpForIp,
 ): ArpNdpResponderEntry | undefined {
   const outcomes = cache.byAddress
     .get(ip)
@@ -162,11 +162,11 @@ export function buildArpNdpResponderEntry(
 }
 
 /** Builds the failover and address conflict settings that are sent to the layer 2 thread with its address table. */
-export function buildGlobalLayer2Settings(
+export function buildSettingsForAllLayer2Interfaces(
   config: AnnouncerConfig,
   membersByName: KnownGossipMembers["byName"],
   { snapshot }: SpeakerClusterView,
-): GlobalLayer2Settings {
+): SettingsForAllLayer2Interfaces {
   const { nodeName: self, livenessConfig, gossip } = config
   if (livenessConfig === undefined) return {}
   if (gossip === undefined) return { livenessConfig: { self, liveness: false, conflictPolicy: "defend", members: [] } }

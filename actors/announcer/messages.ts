@@ -13,9 +13,9 @@ import type { NodeDrainStatus, ShutdownHandOverPlan } from "./drain-messages.ts"
 import type {
   ArpNdpResponderEntry,
   ServiceIpOwnershipEventMessage,
-  GlobalLayer2Settings,
+  SettingsForAllLayer2Interfaces,
   Layer2StatusReport,
-  HeartbeatAndFailoverReport,
+  Layer2FailureDetectionStatus,
 } from "../layer2/messages.ts"
 import type { ReactionToSplitBrain } from "./yield-to-witness.ts"
 import type { ServiceAnnouncementVerdict } from "../../decisions/announcement/service.ts"
@@ -44,7 +44,9 @@ export type AnnouncerCommand =
    */
   | {
       readonly kind: "restore"
-      readonly saved: DesiredStateSavedForActorRestart<GlobalLayer2Settings, Ip, ArpNdpResponderEntry> | undefined
+      readonly saved:
+        | DesiredStateSavedForActorRestart<SettingsForAllLayer2Interfaces, Ip, ArpNdpResponderEntry>
+        | undefined
     }
   /** Drains or undrains this node for `troupe drain`. The message is resent if the announcer restarts during a drain. */
   | { readonly kind: "drain"; readonly isDrained: boolean }
@@ -134,7 +136,7 @@ export interface FastFailoverStatus {
   readonly state: "on" | "off"
   /** The reason why fast failover is off. */
   readonly reason?: string
-  readonly report?: HeartbeatAndFailoverReport
+  readonly report?: Layer2FailureDetectionStatus
 }
 
 interface ConfigurationStatus {

@@ -3,7 +3,7 @@ import { type WorkQueueMetricsRecorder, createWorkQueueMetricsRecorder } from ".
 import type { Ip } from "../../protocols/ip.ts"
 
 /** The announcer's pending work: Services to re-evaluate, and addresses and prefixes to publish. Mutated in place. */
-export interface PendingAnnouncementWork {
+export interface AnnouncementReconcileQueues {
   /** The Services for which the announcer must re-evaluate whether this node announces them. */
   readonly due: Set<ServiceKey>
   /** True while an `evaluate-due` message, which triggers the evaluation of the queued Services, is waiting in the mailbox. */
@@ -31,7 +31,7 @@ export interface PendingAnnouncementWork {
   readonly deciding: WorkQueueMetricsRecorder
 }
 
-export const createPendingAnnouncementWork = (getNowMs: () => number): PendingAnnouncementWork => ({
+export const createAnnouncementReconcileQueues = (getNowMs: () => number): AnnouncementReconcileQueues => ({
   due: new Set(),
   isEvaluating: false,
   sharing: new Set(),

@@ -5,24 +5,27 @@ import { drainSetToArray } from "../../common/collections.ts"
 import type { SpeakerClusterView } from "../../decisions/announcement/cluster-view.ts"
 import type { Layer2AddressTableUpdate } from "../layer2/messages.ts"
 import type { AdvertisedRoutesForPrefix } from "../session/messages.ts"
-import { canNodeAnswerUntilReplaced, findNodeIneligibleReason } from "../../decisions/announcement/node-eligibility.ts"
+import {
+  canKeepAnsweringArpNdpDuringHandOver,
+  findNodeIneligibleReason,
+} from "../../decisions/announcement/node-eligibility.ts"
 import { recordAddressHandOverStart, planShutdownHandOver } from "./drain.ts"
 import type { CacheOfServicesAndNodes } from "./cache.ts"
 import {
   buildArpNdpResponderEntry,
-  buildGlobalLayer2Settings,
+  buildSettingsForAllLayer2Interfaces,
   listAddressesTakenFromFailedNodes,
 } from "./layer2-table.ts"
 import { markGossipMemberListIncomplete } from "./members.ts"
-import type { PendingAnnouncementWork } from "./pending.ts"
+import type { AnnouncementReconcileQueues } from "./pending.ts"
 import { listAnnounceableServices, collectNetworkHealthObservations } from "./report.ts"
 import type { AnnouncerActorState } from "./state.ts"
-import { computeClaimsToKeepLeadership, buildOwnGossipMetadata } from "./sticky-claims.ts"
+import { computeIpsToKeepOnThisNode, buildOwnGossipMetadata } from "./sticky-claims.ts"
 import type { AnnouncerConfig, AnnouncerMessage } from "./wiring.ts"
-import { buildAnnouncedIpsMessage } from "./witness.ts"
+import { buildMessageForSplitBrainDetector } from "./witness.ts"
 
 /** Schedules an update of the layer 2 addresses and BGP routes. Messages that are already in the mailbox are handled first. */
-export function schedulePublishingAddressesAndRoutes(
+export function scheduleLayer2AndBgpUpdate(
   { pending }: AnnouncerActorState,
   context: ActorContext<AnnouncerMessage>,
 ): void {
@@ -42,14 +45,14 @@ export function publishLayer2AddressesAndBgpRoutes(
   publishTable(state, view, context)
   publishRoutes(state, view, context)
   pending.isDirty = !state.layer2.table.isPublished || !state.routes.isPublished
-  updateClaimsToKeepLeadership(state, context)
+  updateIpsToKeepOnThisNode(state, context)
   sendAnnouncedIpsToSplitBrainDetector(state, context)
   scheduleReports(pending, context)
 }
 
 /** Schedules sending the changed Services to the `reports` actor. Each call postpones the sending, but not past a deadline. */
 function scheduleReports(
-  pending: PendingAnnouncementWork,
+  pending: AnnouncementReconcileQueues,
   { timers, environment }: ActorContext<AnnouncerMessage>,
 ): void {
   const nowMs = environment.clock.monotonicMs()
@@ -65,10 +68,15 @@ const reportAtLatestMs = 2_000
  * Returns the cluster-wide state that determines this node's layer 2 addresses and BGP routes. When any part of it changes, the
  * addresses and routes are published to the other actors again.
  */
-export const getStateAffectingAllAnnouncements = ({ view, members, witness, configuration }: AnnouncerActorState) => ({
+export const getStateAffectingAllAnnouncements = ({
+  view,
+  members,
+  splitBrain,
+  configuration,
+}: AnnouncerActorState) => ({
   view,
   byName: members.byName,
-  yieldedToWitness: witness.yielded,
+  yieldedToWitness: splitBrain.yielded,
   peerNames: configuration.peerNames,
 })
 
@@ -77,7 +85,7 @@ function publishTable(
   view: SpeakerClusterView,
   context: ActorContext<AnnouncerMessage>,
 ): void {
-  const { config, cache, layer2, pending, drain, witness, members } = state
+  const { config, cache, layer2, pending, drain, splitBrain, members } = state
   const { table } = layer2
   if (!table.isPublished) {
     // Send the layer 2 thread no addresses until gossip has listed its members and every Service has been evaluated with that
@@ -90,7 +98,7 @@ function publishTable(
   const tableInputs = {
     config,
     cache,
-    yieldedToWitness: witness.yielded,
+    yieldedToWitness: splitBrain.yielded,
     taken: listAddressesTakenFromFailedNodes(layer2),
     handingOver: drain.handingOver,
   }
@@ -100,7 +108,7 @@ function publishTable(
     recordAddressHandOverStart(drain, ip, before, after, nowMs)
     table.set(ip, after)
   }
-  sendTable(config, table.commit(buildGlobalLayer2Settings(config, members.byName, view)), context)
+  sendTable(config, table.commit(buildSettingsForAllLayer2Interfaces(config, members.byName, view)), context)
 }
 
 function sendTable(
@@ -127,7 +135,7 @@ function publishRoutes(
     peers: view.snapshot.peers,
     configured: configuration.peerNames,
     labels: view.nodes.get(view.nodeName)?.labels ?? {},
-    isDrained: ineligibleReason !== undefined && canNodeAnswerUntilReplaced(ineligibleReason),
+    isDrained: ineligibleReason !== undefined && canKeepAnsweringArpNdpDuringHandOver(ineligibleReason),
   })
   if (update !== undefined) context.send(config.peers, { kind: "advertise", update })
 }
@@ -144,13 +152,13 @@ function collectRoutes(
 }
 
 /** The names of the data sets that the announcer publishes: the layer 2 address table, the BGP routes and the Service list. */
-export const publishedDataSetNames = ["table", "routes", "services"] as const
+export const namesOfStateSentToOtherActors = ["table", "routes", "services"] as const
 
 /**
  * Resends the layer 2 address table, the BGP routes or the Service list, as `topic` selects. With `versionCheck`, sends only that
  * data's version number, so that recipients can detect a missed update.
  */
-export function resendAddressesRoutesOrServices(
+export function resendDesiredStateToSubscribers(
   state: AnnouncerActorState,
   topic: string,
   operation: "fullUpdate" | "versionCheck",
@@ -168,18 +176,15 @@ export function resendAddressesRoutesOrServices(
 }
 
 /** Recomputes which addresses this node asks to keep in future layer 2 elections, and schedules the next recomputation. */
-export function updateClaimsToKeepLeadership(
-  state: AnnouncerActorState,
-  context: ActorContext<AnnouncerMessage>,
-): void {
-  const { config, cache, members, layer2, witness, sticky, pending } = state
+export function updateIpsToKeepOnThisNode(state: AnnouncerActorState, context: ActorContext<AnnouncerMessage>): void {
+  const { config, cache, members, layer2, splitBrain, sticky, pending } = state
   // After a restart, change nothing until all Services have been evaluated. Before that, this node does not know which addresses
   // it announces.
   if (!layer2.table.isPublished || pending.undecided.size > 0) return
   const nowMs = context.environment.clock.monotonicMs()
   const records: CacheOfServicesAndNodes["records"] = state.view?.election?.kind === "on" ? cache.records : new Map()
-  const held = { nodeName: config.nodeName, records, members, layer2, yieldedToWitness: witness.yielded }
-  const claiming = computeClaimsToKeepLeadership(sticky.claiming, held, nowMs)
+  const held = { nodeName: config.nodeName, records, members, layer2, yieldedToWitness: splitBrain.yielded }
+  const claiming = computeIpsToKeepOnThisNode(sticky.claiming, held, nowMs)
   state.sticky = { ...sticky, claiming }
   if (claiming.dueMs === Number.POSITIVE_INFINITY) context.timers.cancel("claims")
   else context.timers.set("claims", Math.max(1, claiming.dueMs - nowMs), { kind: "claims-due" })
@@ -199,10 +204,10 @@ export function sendAnnouncedIpsToSplitBrainDetector(
   state: AnnouncerActorState,
   context: ActorContext<AnnouncerMessage>,
 ): void {
-  const { config, witness, layer2 } = state
-  const command = config.witness && buildAnnouncedIpsMessage(witness, layer2)
-  if (config.witness === undefined || command === undefined || isDeepStrictEqual(command, witness.lastSent)) return
-  state.witness = { ...witness, lastSent: command }
+  const { config, splitBrain, layer2 } = state
+  const command = config.witness && buildMessageForSplitBrainDetector(splitBrain, layer2)
+  if (config.witness === undefined || command === undefined || isDeepStrictEqual(command, splitBrain.lastSent)) return
+  state.splitBrain = { ...splitBrain, lastSent: command }
   context.send(config.witness.ref, command)
 }
 
@@ -224,7 +229,7 @@ export function sendLayer2StateToStatusReporter(
   state: AnnouncerActorState,
   context: ActorContext<AnnouncerMessage>,
 ): void {
-  const next = collectNetworkHealthObservations(state.members, state.layer2, state.witness, state.view)
+  const next = collectNetworkHealthObservations(state.members, state.layer2, state.splitBrain, state.view)
   if (isDeepStrictEqual(next, state.networkState)) return
   state.networkState = next
   context.send(state.config.reports, next)
@@ -289,7 +294,7 @@ export function initializeStartedWorkerThread(
       return resendAllServiceIpsToLayer2Thread(state, context)
     case "witness":
       if (config.witness === undefined) return
-      state.witness = { ...state.witness, lastSent: undefined }
+      state.splitBrain = { ...state.splitBrain, lastSent: undefined }
       context.send(config.witness.ref, subscribe)
       return sendAnnouncedIpsToSplitBrainDetector(state, context)
   }

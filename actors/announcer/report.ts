@@ -45,7 +45,7 @@ export function* listAnnounceableServices(
 export function collectNetworkHealthObservations(
   { byName }: KnownGossipMembers,
   { report }: Layer2AddressTableState,
-  witness: SplitBrainTrackingState,
+  splitBrain: SplitBrainTrackingState,
   view: SpeakerClusterView | undefined,
 ): NetworkHealthObservations {
   const ineligibleReason = view && findNodeIneligibleReason(view, view.nodeName)
@@ -56,7 +56,7 @@ export function collectNetworkHealthObservations(
     silentLeaders: new Map(Object.entries(report?.liveness?.silentLeaders ?? {})),
     counters: { requests: report?.requestsReceived ?? {}, replies: report?.responsesSent ?? {} },
     macs: report?.macs ?? [],
-    conflicts: witness.report?.conflicts ?? [],
+    conflicts: splitBrain.report?.conflicts ?? [],
     handOverReason:
       ineligibleReason !== undefined && ineligibleReason !== "leaving"
         ? describeNodeIneligibleReason(ineligibleReason)

@@ -17,13 +17,13 @@ import {
   selectTopLayer2ElectionCandidates,
 } from "../../decisions/announcement/shortlist.ts"
 import {
-  type LocalNodeLayer2FailoverRank,
-  computeOwnLayer2FailoverRank,
+  type OwnPositionInLayer2FailoverOrder,
+  computeOwnPositionInFailoverOrder,
 } from "../../decisions/announcement/failover-rank.ts"
 import {
-  type ServiceAnnouncement,
+  type ActiveBgpAndLayer2Announcement,
   applyAnnouncementDecision,
-  type AnnouncementChangeEvent,
+  type ServiceAnnouncedOrWithdrawnEvent,
 } from "../../decisions/announcement/transition.ts"
 import { findPoolForServiceAddresses } from "../../decisions/announcement/service-pool.ts"
 
@@ -32,7 +32,7 @@ export interface AnnouncementDecisionRequest {
   readonly kind: "evaluate"
   readonly input: AnnouncementDecisionInput
   /** This node's current announcement of the Service. A restarted Service actor uses it to avoid repeating Events and logs. */
-  readonly announcement: ServiceAnnouncement | undefined
+  readonly announcement: ActiveBgpAndLayer2Announcement | undefined
 }
 
 /** The inputs of an announcement decision for one Service. */
@@ -54,9 +54,9 @@ export interface LocalServiceAnnouncementState {
   /** The addresses in `ips` that use layer 2. A dual-stack Service may have one address from a pool that does not use layer 2. */
   readonly layer2Ips: readonly Ip[]
   /** How this node announces the Service, if it does. The same object is reused until the announcement changes. */
-  readonly announcement: ServiceAnnouncement | undefined
+  readonly announcement: ActiveBgpAndLayer2Announcement | undefined
   /** This node's rank among the nodes that can take the Service over. Undefined if it is unranked or fast failover is off. */
-  readonly failoverRank: LocalNodeLayer2FailoverRank | undefined
+  readonly failoverRank: OwnPositionInLayer2FailoverOrder | undefined
   /** The node that answers ARP and NDP for the Service. */
   readonly leader: string | undefined
   /** True if another node has won the election, and this node can keep answering ARP and NDP until that node takes over. */
@@ -77,7 +77,10 @@ interface ServiceConfig {
 interface ServiceState {
   readonly config: ServiceConfig
   /** How this node last announced the Service, and the warnings found at that time. Absent before the first evaluation. */
-  readonly last?: { readonly announcement: ServiceAnnouncement | undefined; readonly warnings: readonly string[] }
+  readonly last?: {
+    readonly announcement: ActiveBgpAndLayer2Announcement | undefined
+    readonly warnings: readonly string[]
+  }
 }
 
 /** Decides whether this node announces one Service, emits the Events and log lines, and reports to the parent announcer actor. */
@@ -117,7 +120,7 @@ export const serviceAnnouncementActor: Actor<ServiceConfig, ServiceState, Announ
 
 function buildOutcome(
   { decision }: ServiceAnnouncementVerdict,
-  announcement: ServiceAnnouncement | undefined,
+  announcement: ActiveBgpAndLayer2Announcement | undefined,
   shortlist: TopLayer2ElectionCandidates | undefined,
   { service, endpoints, view, shared }: AnnouncementDecisionInput,
 ): LocalServiceAnnouncementState {
@@ -135,7 +138,7 @@ function buildOutcome(
       service &&
       considered &&
       advertisements &&
-      computeOwnLayer2FailoverRank(service, considered, advertisements, endpoints, view, { shared, shortlist }),
+      computeOwnPositionInFailoverOrder(service, considered, advertisements, endpoints, view, { shared, shortlist }),
     leader: layer2 && findLayer2Leader(layer2),
     canHandOver: layer2 !== undefined && findNodeToHandAddressTo(layer2, view.nodeName) !== undefined,
     isStopping: layer2?.decision.kind === "withhold" && layer2.decision.reason === "speakerStopping",
@@ -157,7 +160,7 @@ const describePolicyReasons = ({ decision }: ServiceAnnouncementVerdict): readon
  * is listed too.
  */
 function listPortWarnings(
-  announcement: ServiceAnnouncement | undefined,
+  announcement: ActiveBgpAndLayer2Announcement | undefined,
   { view }: AnnouncementDecisionInput,
 ): string[] {
   const names = announcement?.layer2?.interfaces ?? "all"
@@ -186,7 +189,7 @@ const createEventRecorder =
   }
 
 function reportStep(
-  step: AnnouncementChangeEvent,
+  step: ServiceAnnouncedOrWithdrawnEvent,
   config: ServiceConfig,
   input: AnnouncementDecisionInput,
   policies: readonly string[],

@@ -1,18 +1,18 @@
 import type { ServiceKey } from "../../config/objects.ts"
 import type { ActorContext } from "../../supervision/actor.ts"
-import { ReplicatedDesiredStateMap } from "../../supervision/desired-state.ts"
+import { ReplicatedMapSource } from "../../supervision/desired-state.ts"
 import type { BgpPeerSelectionInputs } from "../peers/messages.ts"
 import type { AnnounceableService, NetworkHealthObservations, NodeWideAnnouncementState } from "../reports/messages.ts"
 import type { AdvertisedRoutesForPrefix } from "../session/messages.ts"
 import { type SpeakerConfigurationState, createSpeakerConfigurationState } from "./configuration.ts"
 import type { SpeakerClusterView } from "../../decisions/announcement/cluster-view.ts"
 import { type NodeDrainState, createNodeDrainState } from "./drain.ts"
-import { initialAddressSpreadOverNodesState, type AddressSpreadOverNodesState } from "./election-inputs.ts"
+import { emptyEvenIpDistributionCache, type EvenIpDistributionCache } from "./election-inputs.ts"
 import { type CacheOfServicesAndNodes, createSpeakerServiceAndNodeCache } from "./cache.ts"
 import { type Layer2AddressTableState, createLayer2AddressTableState } from "./layer2-table.ts"
 import { type KnownGossipMembers, initialKnownGossipMembers } from "./members.ts"
-import { createPendingAnnouncementWork, type PendingAnnouncementWork } from "./pending.ts"
-import { initialLeaderStickinessState, type LeaderStickinessState } from "./sticky-claims.ts"
+import { createAnnouncementReconcileQueues, type AnnouncementReconcileQueues } from "./pending.ts"
+import { initialStateForKeepingIpsOnThisNode, type StateForKeepingIpsOnThisNode } from "./sticky-claims.ts"
 import type { AnnouncerConfig, AnnouncerMessage } from "./wiring.ts"
 import { initialSplitBrainTrackingState, type SplitBrainTrackingState } from "./witness.ts"
 
@@ -26,17 +26,17 @@ export interface AnnouncerActorState {
   configuration: SpeakerConfigurationState
   members: KnownGossipMembers
   layer2: Layer2AddressTableState
-  sticky: LeaderStickinessState
-  witness: SplitBrainTrackingState
+  sticky: StateForKeepingIpsOnThisNode
+  splitBrain: SplitBrainTrackingState
   drain: NodeDrainState
   /** The snapshot of nodes, speakers and configuration for evaluating Services. Undefined without a valid configuration. */
   view: SpeakerClusterView | undefined
-  spreadPolicy: AddressSpreadOverNodesState
-  readonly pending: PendingAnnouncementWork
+  spreadPolicy: EvenIpDistributionCache
+  readonly pending: AnnouncementReconcileQueues
   /** The routes to advertise, by prefix. Changes are sent to the `peers` actor, which manages the BGP peers. */
-  readonly routes: ReplicatedDesiredStateMap<BgpPeerSelectionInputs, string, AdvertisedRoutesForPrefix>
+  readonly routes: ReplicatedMapSource<BgpPeerSelectionInputs, string, AdvertisedRoutesForPrefix>
   /** The Services and their announcements, as sent to the actor that writes status objects and Events. */
-  readonly services: ReplicatedDesiredStateMap<NodeWideAnnouncementState, ServiceKey, AnnounceableService>
+  readonly services: ReplicatedMapSource<NodeWideAnnouncementState, ServiceKey, AnnounceableService>
   /** The network health data that was last sent to the status reporter actor. */
   networkState: NetworkHealthObservations | undefined
 }
@@ -51,15 +51,15 @@ export function createAnnouncerActorState(
     cache: createSpeakerServiceAndNodeCache(),
     configuration: createSpeakerConfigurationState(getNowMs),
     members: initialKnownGossipMembers,
-    layer2: createLayer2AddressTableState(new ReplicatedDesiredStateMap(self, "table")),
-    sticky: initialLeaderStickinessState,
-    witness: initialSplitBrainTrackingState,
+    layer2: createLayer2AddressTableState(new ReplicatedMapSource(self, "table")),
+    sticky: initialStateForKeepingIpsOnThisNode,
+    splitBrain: initialSplitBrainTrackingState,
     drain: createNodeDrainState(),
     view: undefined,
-    spreadPolicy: initialAddressSpreadOverNodesState,
-    pending: createPendingAnnouncementWork(getNowMs),
-    routes: new ReplicatedDesiredStateMap(self, "routes"),
-    services: new ReplicatedDesiredStateMap(self, "services"),
+    spreadPolicy: emptyEvenIpDistributionCache,
+    pending: createAnnouncementReconcileQueues(getNowMs),
+    routes: new ReplicatedMapSource(self, "routes"),
+    services: new ReplicatedMapSource(self, "services"),
     networkState: undefined,
   }
 }

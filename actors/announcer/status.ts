@@ -14,7 +14,7 @@ import {
   type ServiceAnnouncementVerdict,
 } from "../../decisions/announcement/service.ts"
 import {
-  type ServiceAnnouncement,
+  type ActiveBgpAndLayer2Announcement,
   type AnnouncementProtocol,
   listAnnouncedAddresses,
 } from "../../decisions/announcement/transition.ts"
@@ -116,10 +116,10 @@ function buildPoliciesStatus({ view, sticky }: AnnouncerActorState): Layer2Elect
   return omitUndefined({ state: election.kind, reason, claims: sticky.claiming?.claims.length ?? 0 })
 }
 
-function buildWitnessStatus({ config, witness }: AnnouncerActorState): SplitBrainDetectionStatus | undefined {
-  if (config.witness === undefined || witness.report === undefined) return undefined
-  const { kind: _, ...report } = witness.report
-  return { ...report, onSplit: config.witness.onSplit, yielded: [...witness.yielded] }
+function buildWitnessStatus({ config, splitBrain }: AnnouncerActorState): SplitBrainDetectionStatus | undefined {
+  if (config.witness === undefined || splitBrain.report === undefined) return undefined
+  const { kind: _, ...report } = splitBrain.report
+  return { ...report, onSplit: config.witness.onSplit, yielded: [...splitBrain.yielded] }
 }
 
 function buildGossipStatus({ config, members }: AnnouncerActorState): SpeakerStatus["gossip"] {
@@ -141,7 +141,7 @@ function buildGossipStatus({ config, members }: AnnouncerActorState): SpeakerSta
 
 function buildServiceStatus(
   key: ServiceKey,
-  announcement: ServiceAnnouncement | undefined,
+  announcement: ActiveBgpAndLayer2Announcement | undefined,
   verdict: ServiceAnnouncementVerdict,
 ): ServiceAnnouncementStatus {
   const { decision, reasons } = verdict

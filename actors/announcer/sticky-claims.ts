@@ -18,19 +18,22 @@ import type { AnnouncerConfig } from "./wiring.ts"
  * The state of the election policy `sticky`, which keeps an address on the node that answers for it. Each node publishes a
  * claim for such addresses in its gossip metadata, and the newest claim wins. `nodeMeta` is the metadata last sent.
  */
-export interface LeaderStickinessState {
+export interface StateForKeepingIpsOnThisNode {
   /**
    * The addresses that this node asks to keep in future layer 2 elections. Undefined until addresses are first sent to the layer
    * 2 thread.
    */
-  readonly claiming: ClaimsToKeepLeadership | undefined
+  readonly claiming: IpsToKeepOnThisNode | undefined
   readonly nodeMeta: GossipNodeMeta | undefined
 }
 
-export const initialLeaderStickinessState: LeaderStickinessState = { claiming: undefined, nodeMeta: undefined }
+export const initialStateForKeepingIpsOnThisNode: StateForKeepingIpsOnThisNode = {
+  claiming: undefined,
+  nodeMeta: undefined,
+}
 
 /** An address that this node announces, and may keep even if a higher-ranked node returns (the election policy `sticky`). */
-export interface AnnouncedIpWithStickyLeader {
+export interface AnnouncedIpToKeepOnThisNode {
   /** True if this node would win the election for the address if all nodes were alive and the policy `sticky` were off. */
   readonly isDefaultLeader: boolean
   /** True if this node just took the address over from a failed node. The node then asks to keep the address without delay. */
@@ -38,7 +41,7 @@ export interface AnnouncedIpWithStickyLeader {
 }
 
 /** The addresses that this node asks to keep in future layer 2 elections. Each such request is called a claim. */
-export interface ClaimsToKeepLeadership {
+export interface IpsToKeepOnThisNode {
   /** One request per address that this node wants to keep, most important first. Gossip sends only as many as fit. */
   readonly claims: readonly NodeClaimToKeepAnnouncingIp[]
   /** For each address, the time since which this node has announced it without interruption. */
@@ -59,12 +62,12 @@ const maxEpoch = 65_535
  * claim gets a higher sequence number (epoch) than all known claims to the address. So when a network partition ends, the node
  * that took the address over keeps it.
  */
-export function claimLeadershipOfAnnouncedIps(
-  before: Pick<ClaimsToKeepLeadership, "claims" | "sinceMs">,
-  announcedAddresses: ReadonlyMap<Ip, AnnouncedIpWithStickyLeader>,
-  getOthersEpoch: (address: number) => number | undefined,
+export function selectIpsToKeepOnThisNode(
+  before: Pick<IpsToKeepOnThisNode, "claims" | "sinceMs">,
+  announcedAddresses: ReadonlyMap<Ip, AnnouncedIpToKeepOnThisNode>,
+  getNewestClaimOfOtherNodes: (address: number) => number | undefined,
   nowMs: number,
-): ClaimsToKeepLeadership {
+): IpsToKeepOnThisNode {
   const claimed = new Map(before.claims.map(({ address, epoch }) => [address, epoch]))
   const sinceMs = new Map<Ip, number>()
   const claims = new Map<number, { readonly epoch: number; readonly isDefaultLeader: boolean }>()
@@ -78,7 +81,7 @@ export function claimLeadershipOfAnnouncedIps(
       dueMs = Math.min(dueMs, since + claimAfterMs)
       continue
     }
-    const next = epoch ?? Math.min(maxEpoch, (getOthersEpoch(address) ?? 0) + 1)
+    const next = epoch ?? Math.min(maxEpoch, (getNewestClaimOfOtherNodes(address) ?? 0) + 1)
     claims.set(address, {
       epoch: next,
       isDefaultLeader: isDefaultLeader && (claims.get(address)?.isDefaultLeader ?? true),
@@ -99,10 +102,10 @@ export function claimLeadershipOfAnnouncedIps(
  * After taking over an address, a node waits this long before it asks to keep the address in future elections. The delay batches
  * many addresses into one gossip update.
  */
-export const leadershipClaimBatchDelayMs = 10
+export const gossipBatchDelayAfterTakeoverMs = 10
 
 /** The inputs for computing which addresses this node asks to keep in future layer 2 elections. */
-export interface LeaderStickinessInput {
+export interface InputForKeepingIpsOnThisNode {
   readonly nodeName: string
   readonly records: CachedServicesByKey
   readonly members: Pick<KnownGossipMembers, "byName" | "membership">
@@ -115,11 +118,11 @@ export interface LeaderStickinessInput {
  * Computes which addresses this node asks to keep in future layer 2 elections (the election policy `sticky`). The result affects
  * elections only after gossip has published it, even on this node, because all speakers must elect the same node.
  */
-export function computeClaimsToKeepLeadership(
-  before: ClaimsToKeepLeadership | undefined,
-  input: LeaderStickinessInput,
+export function computeIpsToKeepOnThisNode(
+  before: IpsToKeepOnThisNode | undefined,
+  input: InputForKeepingIpsOnThisNode,
   nowMs: number,
-): ClaimsToKeepLeadership {
+): IpsToKeepOnThisNode {
   const { nodeName, members } = input
   const epochs = new Map<number, number>()
   for (const { name, nodeMeta } of members.byName.values()) {
@@ -130,14 +133,14 @@ export function computeClaimsToKeepLeadership(
   const claims = getOwnClaims(before, nodeName, members) ?? []
   const sinceMs = before?.sinceMs ?? new Map<Ip, number>()
   const held = findHeldAddresses(input, nowMs)
-  return claimLeadershipOfAnnouncedIps({ claims, sinceMs }, held, (address) => epochs.get(address), nowMs)
+  return selectIpsToKeepOnThisNode({ claims, sinceMs }, held, (address) => epochs.get(address), nowMs)
 }
 
 /** Returns the addresses that this node asks to keep. After a restart, recovers them from this node's old gossip metadata. */
 const getOwnClaims = (
-  claiming: ClaimsToKeepLeadership | undefined,
+  claiming: IpsToKeepOnThisNode | undefined,
   nodeName: string,
-  { byName, membership }: LeaderStickinessInput["members"],
+  { byName, membership }: InputForKeepingIpsOnThisNode["members"],
 ): GossipNodeMeta["claims"] =>
   claiming?.claims ??
   byName.get(nodeName)?.nodeMeta?.claims ??
@@ -145,10 +148,10 @@ const getOwnClaims = (
 
 /** Returns the announced addresses that this node may ask to keep. Returns none if the node has no usable interface. */
 function findHeldAddresses(
-  { records, layer2, yieldedToWitness }: LeaderStickinessInput,
+  { records, layer2, yieldedToWitness }: InputForKeepingIpsOnThisNode,
   nowMs: number,
-): ReadonlyMap<Ip, AnnouncedIpWithStickyLeader> {
-  const held = new Map<Ip, AnnouncedIpWithStickyLeader>()
+): ReadonlyMap<Ip, AnnouncedIpToKeepOnThisNode> {
+  const held = new Map<Ip, AnnouncedIpToKeepOnThisNode>()
   if (layer2.report?.macs?.length === 0) return held
   const { isJustTaken, isYielded } = createIpOwnershipChangeLookup(layer2, nowMs)
   for (const { decided } of records.values()) {
@@ -166,9 +169,9 @@ function findHeldAddresses(
 
 /** Builds this node's gossip metadata. Returns undefined if it publishes none, or if the inputs are not known yet. */
 export function buildOwnGossipMetadata(
-  { claiming }: LeaderStickinessState,
+  { claiming }: StateForKeepingIpsOnThisNode,
   config: Pick<AnnouncerConfig, "nodeName" | "gossip" | "livenessConfig">,
-  members: LeaderStickinessInput["members"],
+  members: InputForKeepingIpsOnThisNode["members"],
   report: Layer2StatusReport | undefined,
   isDrained: boolean,
   view: SpeakerClusterView | undefined,

@@ -2,7 +2,7 @@ import type { GossipCommand } from "../../cluster/messages.ts"
 import type { KubernetesWatchAndWriteApi } from "../../config/cluster-api.ts"
 import type { ServiceKey } from "../../config/objects.ts"
 import type { ConfigurationSnapshot } from "../../config/snapshot.ts"
-import type { FullStateResendRequest } from "../../supervision/desired-state.ts"
+import type { ReplicatedMapResyncRequest } from "../../supervision/desired-state.ts"
 import type { ActorRef } from "../../supervision/reference.ts"
 import type { EventHistoryActorCommand } from "../history/messages.ts"
 import type { Layer2Command, Layer2AddressTableUpdate } from "../layer2/messages.ts"
@@ -41,7 +41,11 @@ export interface AnnouncerConfig {
 }
 
 /** All messages of the announcer, including those from its children and timers. */
-export type AnnouncerMessage = AnnouncerCommand | AnnouncementDecisionResult | FullStateResendRequest | InternalMessage
+export type AnnouncerMessage =
+  | AnnouncerCommand
+  | AnnouncementDecisionResult
+  | ReplicatedMapResyncRequest
+  | InternalMessage
 type InternalMessage =
   | { readonly kind: "service-started"; readonly key: ServiceKey }
   /** A timer message: the hold-down time of a Service's new endpoints has ended, so layer 2 elections now count them. */

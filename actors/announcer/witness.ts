@@ -33,7 +33,7 @@ export const initialSplitBrainTrackingState: SplitBrainTrackingState = {
  * function again at the returned `dueMs`, unless that is infinity.
  */
 export function updateIpsWithdrawnForSplitBrain(
-  witness: SplitBrainTrackingState,
+  splitBrain: SplitBrainTrackingState,
   inputs: {
     readonly self: string
     readonly onSplit: ReactionToSplitBrain
@@ -41,15 +41,15 @@ export function updateIpsWithdrawnForSplitBrain(
   },
   nowMs: number,
 ): { readonly next: SplitBrainTrackingState; readonly dueMs: number } {
-  const conflicts = witness.report?.conflicts ?? []
+  const conflicts = splitBrain.report?.conflicts ?? []
   const since = new Map<string, number>()
   for (const { ip, node } of conflicts) {
     // Run the timer only while the other node is alive in gossip. A suspect node may be unreachable from this one.
     if (inputs.members.get(node)?.state !== "alive") continue
     const pair = `${ip} ${node}`
-    since.set(pair, witness.aliveSinceMs.get(pair) ?? nowMs)
+    since.set(pair, splitBrain.aliveSinceMs.get(pair) ?? nowMs)
   }
-  const yielded = selectIpsToWithdrawForSplitBrain(witness.yielded, conflicts, {
+  const yielded = selectIpsToWithdrawForSplitBrain(splitBrain.yielded, conflicts, {
     self: inputs.self,
     onSplit: inputs.onSplit,
     getAliveMs({ ip, node }) {
@@ -57,9 +57,9 @@ export function updateIpsWithdrawnForSplitBrain(
       return sinceMs === undefined ? undefined : nowMs - sinceMs
     },
   })
-  const isSame = yielded.symmetricDifference(witness.yielded).size === 0
+  const isSame = yielded.symmetricDifference(splitBrain.yielded).size === 0
   return {
-    next: { ...witness, aliveSinceMs: since, yielded: isSame ? witness.yielded : yielded },
+    next: { ...splitBrain, aliveSinceMs: since, yielded: isSame ? splitBrain.yielded : yielded },
     dueMs: Math.min(
       ...[...since.values()].map((ms) => ms + splitBrainAddressWithdrawalDelayMs).filter((ms) => ms > nowMs),
     ),
@@ -96,8 +96,8 @@ export function logSplitBrainWithdrawals(
  * Builds the message that tells the split-brain detector which addresses this node announces. Returns undefined until the layer 2
  * thread has been sent its addresses.
  */
-export function buildAnnouncedIpsMessage(
-  witness: SplitBrainTrackingState,
+export function buildMessageForSplitBrainDetector(
+  splitBrain: SplitBrainTrackingState,
   { table, report }: Layer2AddressTableState,
 ): SplitBrainDetectorCommand | undefined {
   if (!table.isPublished) return undefined
@@ -109,6 +109,6 @@ export function buildAnnouncedIpsMessage(
     macs,
     // A node without a usable interface announces nothing.
     claim: macs.length === 0 ? [] : [...new Set([...answered, ...(report?.liveness?.taken ?? [])])].sort(),
-    watch: [...witness.yielded],
+    watch: [...splitBrain.yielded],
   }
 }

@@ -9,7 +9,7 @@ import type { BgpSessionReport } from "../session/messages.ts"
 import { buildAllocationHistoryEntry } from "./addresses.ts"
 import { buildAnnouncementHistoryEntries } from "./announcements.ts"
 import type { EventHistoryEntry } from "./entry.ts"
-import { EventHistoryBuffer, memoryBudgetPerHistoryEntryChars } from "./entry-list.ts"
+import { EventHistoryBuffer, maxAverageEventHistoryEntryChars } from "./entry-list.ts"
 import {
   serializeIpAllocationInputs,
   serializeAnnouncementInputsForReplay,
@@ -207,7 +207,7 @@ function persist(state: EntriesState, lines: readonly string[]): EntriesState {
  * (`activeCharacters` long), so the size must leave room beyond that copy.
  */
 const computeRotationThreshold = ({ maxEntries }: EventHistoryConfig, activeCharacters: number): number =>
-  Math.max(maxEntries * memoryBudgetPerHistoryEntryChars, 2 * activeCharacters)
+  Math.max(maxEntries * maxAverageEventHistoryEntryChars, 2 * activeCharacters)
 
 const countCharacters = (lines: readonly string[]): number => lines.reduce((sum, { length }) => sum + length + 1, 0)
 

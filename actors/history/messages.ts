@@ -5,7 +5,7 @@ import type { ActorRef } from "../../supervision/reference.ts"
 import type { AllocationRequest, PoolAllocationResponse } from "../../decisions/allocation/allocation-table.ts"
 import type { AllocationDecision } from "../../decisions/allocation/outcome.ts"
 import type { ServiceAnnouncementVerdict } from "../../decisions/announcement/service.ts"
-import type { ServiceAnnouncement } from "../../decisions/announcement/transition.ts"
+import type { ActiveBgpAndLayer2Announcement } from "../../decisions/announcement/transition.ts"
 import type { Layer2ElectionInput } from "../../decisions/announcement/shortlist.ts"
 import type { BfdStatusReport } from "../bfd/messages.ts"
 import type { ServiceIpOwnershipEventMessage } from "../layer2/messages.ts"
@@ -73,8 +73,8 @@ export interface AnnouncementChangedMessage {
   readonly kind: "announcement-changed"
   readonly atMs: number
   readonly service: ServiceKey
-  readonly before: ServiceAnnouncement | undefined
-  readonly after: ServiceAnnouncement | undefined
+  readonly before: ActiveBgpAndLayer2Announcement | undefined
+  readonly after: ActiveBgpAndLayer2Announcement | undefined
   readonly verdict: ServiceAnnouncementVerdict
   readonly inputs: Layer2ElectionInput
 }

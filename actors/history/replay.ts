@@ -20,11 +20,7 @@ import {
 import { buildAllocationHistoryEntry } from "./addresses.ts"
 import { buildAnnouncementHistoryEntry, describeAnnouncementReasons } from "./announcements.ts"
 import type { EventHistoryEntry } from "./entry.ts"
-import type {
-  ClusterObjectSnapshot,
-  RecordedServiceAndElectionInputs,
-  SpeakerClusterViewSnapshot,
-} from "./snapshots.ts"
+import type { ClusterObjectSnapshot, ServiceSnapshotInEventHistory, SpeakerClusterViewSnapshot } from "./snapshots.ts"
 import { decodeMapsAndSetsFromJson, encodeMapsAndSetsForJson } from "./json-value.ts"
 import type { AllocationRequestAndPoolResponse } from "./messages.ts"
 
@@ -34,7 +30,7 @@ export interface EventHistoryReplayResult {
   readonly nodeName?: string
   /** The number of recorded allocation and announcement decisions that had the same result when they were replayed. */
   readonly same: number
-  readonly differences: readonly MismatchWithRecordedOutcome[]
+  readonly differences: readonly PastDecisionThatDiffersOnReplay[]
   /** The number of past allocation and announcement decisions that cannot be replayed because the history lacks their inputs. */
   readonly unknown: number
 }
@@ -43,7 +39,7 @@ export interface EventHistoryReplayResult {
  * An allocation or announcement decision whose replayed result (`now`) differs from the recorded result (`was`). A replay stops
  * if it needs an address pool's response that was not recorded. `now` is then the unanswered request.
  */
-export interface MismatchWithRecordedOutcome {
+export interface PastDecisionThatDiffersOnReplay {
   readonly was: Decision
   readonly now: EventHistoryEntry | Unchanged | AllocationRequest
 }
@@ -68,7 +64,7 @@ export function recomputePastAllocationsAndAnnouncements(
   recorded: readonly (EventHistoryEntry | ClusterObjectSnapshot)[],
 ): EventHistoryReplayResult {
   const snapshots = new SnapshotStore()
-  const differences: MismatchWithRecordedOutcome[] = []
+  const differences: PastDecisionThatDiffersOnReplay[] = []
   let [same, unknown] = [0, 0]
   for (const entry of recorded) {
     if (entry.type === "fact") snapshots.add(entry)
@@ -83,7 +79,7 @@ export function recomputePastAllocationsAndAnnouncements(
 }
 
 /** Returns true if a replay gave the recorded result. Ignores the reason, whose wording may differ between versions. */
-const isSame = (was: Decision, now: MismatchWithRecordedOutcome["now"]): boolean =>
+const isSame = (was: Decision, now: PastDecisionThatDiffersOnReplay["now"]): boolean =>
   "type" in now &&
   isDeepStrictEqual({ ...was, reason: "", overwrittenBy: "" }, { ...now, reason: "", overwrittenBy: "" })
 
@@ -111,7 +107,7 @@ function replayAnnouncement(
 function replayAllocation(
   entry: Extract<Decision, { readonly type: `address-${string}` }>,
   snapshots: SnapshotStore,
-): MismatchWithRecordedOutcome["now"] | undefined {
+): PastDecisionThatDiffersOnReplay["now"] | undefined {
   const { atMs, service: key } = entry
   const inputs = snapshots.getService(key)
   if (inputs === undefined) return undefined
@@ -168,8 +164,8 @@ class SnapshotStore {
   }
 
   /** Returns the Service's latest snapshot, or `gone` if the Service was deleted. Returns undefined if snapshots are missing. */
-  getService(key: ServiceKey): RecordedServiceAndElectionInputs | "gone" | undefined {
-    const snapshot = this.#bySubject.get(`service ${key}`) as RecordedServiceAndElectionInputs | "gone" | undefined
+  getService(key: ServiceKey): ServiceSnapshotInEventHistory | "gone" | undefined {
+    const snapshot = this.#bySubject.get(`service ${key}`) as ServiceSnapshotInEventHistory | "gone" | undefined
     // `gone` is usable even if other snapshots are missing, because the result for a deleted Service does not depend on them.
     return this.#isComplete || snapshot === "gone" ? snapshot : undefined
   }

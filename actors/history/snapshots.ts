@@ -8,7 +8,7 @@ import type { SharedAddressElectionInput } from "../../decisions/announcement/ca
 import type { SpeakerClusterView } from "../../decisions/announcement/cluster-view.ts"
 import { isEndpointReadyOrServing, isEndpointReady } from "../../decisions/announcement/endpoints.ts"
 import type { Layer2ElectionPolicyInputs } from "../../decisions/announcement/policies.ts"
-import { emptyAddressSpreadOverNodes } from "../../decisions/announcement/spread.ts"
+import { emptyDistributionOfIpsOverNodes } from "../../decisions/announcement/spread.ts"
 import type { Layer2ElectionInput } from "../../decisions/announcement/shortlist.ts"
 import { encodeMapsAndSetsForJson } from "./json-value.ts"
 import type { AllocationInputs, AllocationRequestAndPoolResponse } from "./messages.ts"
@@ -56,7 +56,7 @@ export const isClusterObjectSnapshot = (value: unknown): value is ClusterObjectS
 export type SpeakerClusterViewSnapshot = Omit<SpeakerClusterView, "nodes" | "snapshot" | "hasFailoverRanks">
 
 /** The data that `troupe history replay` needs to recompute one Service's address allocation or announcement. */
-export interface RecordedServiceAndElectionInputs {
+export interface ServiceSnapshotInEventHistory {
   readonly service: ParsedService
   readonly endpoints?: ServiceEndpoints
   readonly shared?: SharedAddressElectionInput
@@ -99,7 +99,7 @@ export function* serializeAnnouncementInputsForReplay(
   if (service === undefined) return yield createDeletedObjectSnapshot(atMs, `service ${key}`)
   const ip = shared?.ips[0] ?? parseIp(service.ingress[0]?.ip ?? "")
   const { claims, spread } = view.election?.kind === "on" ? view.election : {}
-  const known = omitUndefined<RecordedServiceAndElectionInputs>({
+  const known = omitUndefined<ServiceSnapshotInEventHistory>({
     service: trimService(service),
     endpoints: endpoints && trimEndpoints(endpoints),
     shared,
@@ -119,7 +119,7 @@ export function* serializeIpAllocationInputs(
   if (before === undefined) yield createDeletedObjectSnapshot(atMs, "everything")
   if (pools !== before) yield* recordChanges(atMs, "pool", pools, before, (pool) => pool)
   const recorded = exchanges.length > maxExchanges ? undefined : exchanges
-  const state = omitUndefined<RecordedServiceAndElectionInputs>({
+  const state = omitUndefined<ServiceSnapshotInEventHistory>({
     service: trimService(service),
     hints,
     exchanges: recorded,
@@ -155,7 +155,7 @@ function* recordChanges<T>(
 
 /** Returns `election` without the per-address data (`claims` and `spread`). Each Service's snapshot stores that data instead. */
 const withoutAddresses = (election: Layer2ElectionPolicyInputs): Layer2ElectionPolicyInputs =>
-  election.kind === "off" ? election : { ...election, claims: new Map(), spread: emptyAddressSpreadOverNodes }
+  election.kind === "off" ? election : { ...election, claims: new Map(), spread: emptyDistributionOfIpsOverNodes }
 
 /**
  * Removes all labels except `node.kubernetes.io/*` before a node is written to the history. The other labels matter only to node

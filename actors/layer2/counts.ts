@@ -5,7 +5,7 @@ import {
   addArpNdpRequesters,
   type ArpNdpRequester,
   type ArpNdpRequestersByAddress,
-  maxArpNdpRequestersPerAddress,
+  maxRememberedArpNdpRequestersPerIp,
 } from "./requesters.ts"
 import type { Layer2StatusReport } from "./messages.ts"
 
@@ -72,7 +72,7 @@ export class ArpNdpFrameCounter {
     const { requesters } = this.#counts
     const known = requesters.get(address)
     if (known === undefined) requesters.set(address, [requester()])
-    else if (known.length < maxArpNdpRequestersPerAddress && !known.some(({ ip }) => ip === senderIp))
+    else if (known.length < maxRememberedArpNdpRequestersPerIp && !known.some(({ ip }) => ip === senderIp))
       known.push(requester())
   }
 

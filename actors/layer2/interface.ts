@@ -1,5 +1,5 @@
 import type { NetworkInterface } from "../../common/host-network.ts"
-import type { AddressesTakenOverOrGivenUp, OwnElectionRankForAddress } from "../../cluster/liveness/state.ts"
+import type { AddressesTakenOverOrGivenUp, ThisNodesRankToAnnounceAddress } from "../../cluster/liveness/state.ts"
 import { setOrDelete } from "../../common/collections.ts"
 import { omitUndefined } from "../../common/omit-undefined.ts"
 import { formatMac, areBytesEqual } from "../../protocols/ethernet/mac.ts"
@@ -26,7 +26,7 @@ import type { ArpNdpResponderEntry, Layer2FailureDetectionConfig } from "./messa
 import { InboundArpNdpActivityTracker } from "./link-activity.ts"
 import type { StateSharedByLayer2Interfaces } from "./node-resources.ts"
 import { type ArpOrNdp, ArpNdpResponder } from "./responder.ts"
-import { getOwnElectionRankForAddress } from "./ranked-address.ts"
+import { getThisNodesRankToAnnounceAddress } from "./ranked-address.ts"
 import {
   nodeFailureDetectorActor,
   type NodeFailureDetectorMessage,
@@ -210,7 +210,7 @@ function applyDesired(
     else waiting.set(ip, answer)
     if (
       livenessConfig !== undefined &&
-      getOwnElectionRankForAddress(message, livenessConfig, ip, address) !== undefined
+      getThisNodesRankToAnnounceAddress(message, livenessConfig, ip, address) !== undefined
     )
       watched.add(ip)
     else watched.delete(ip)
@@ -275,7 +275,7 @@ function updateWatch(state: Layer2InterfaceActorState, changed: readonly Ip[] | 
   const { link, arp, ndp, watch: livenessConfig } = desired
   const { self, members, liveness, conflictPolicy } = livenessConfig
   const addresses = [...(changed ?? watched)].flatMap(
-    (ip) => getOwnElectionRankForAddress(desired, livenessConfig, ip, config.table.get(ip)) ?? [],
+    (ip) => getThisNodesRankToAnnounceAddress(desired, livenessConfig, ip, config.table.get(ip)) ?? [],
   )
   const mac = formatMac(link.mac)
   context.send(
@@ -299,7 +299,7 @@ function updateWatch(state: Layer2InterfaceActorState, changed: readonly Ip[] | 
  */
 function getInheritedOverrides(
   { overrides, announced }: Layer2InterfaceActorState,
-  addresses: readonly OwnElectionRankForAddress[],
+  addresses: readonly ThisNodesRankToAnnounceAddress[],
 ): AddressesTakenOverOrGivenUp {
   const others = addresses.filter(({ ip, role }) => role !== "own" && announced.has(ip) && !overrides.taken.has(ip))
   if (others.length === 0) return overrides

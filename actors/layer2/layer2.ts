@@ -7,7 +7,7 @@ import { deriveHeartbeatHmacKeys } from "../../protocols/heartbeat/frame.ts"
 import { areBytesEqual } from "../../protocols/ethernet/mac.ts"
 import type { Ip } from "../../protocols/ip.ts"
 import type { Actor, ActorContext } from "../../supervision/actor.ts"
-import { DesiredStateMapReplica } from "../../supervision/desired-state.ts"
+import { ReplicatedMapFollower } from "../../supervision/desired-state.ts"
 import type { ActorRef } from "../../supervision/reference.ts"
 import { listArpNdpRequesters } from "./requesters.ts"
 import { emptyArpNdpFrameCounts, NodeWideArpNdpFrameCounter } from "./counts.ts"
@@ -40,7 +40,7 @@ import {
   type InterfaceNamePattern,
 } from "./selection.ts"
 import { listArpNdpCountersByAddress } from "./request-counts.ts"
-import type { ArpNdpInterface, Layer2RootActorState } from "./state.ts"
+import type { ArpNdpInterface, Layer2ThreadState } from "./state.ts"
 import type { FailureDetectorToRootActorMessage } from "./watch.ts"
 import { sumHeartbeatAndTakeoverCounters } from "./overrides.ts"
 
@@ -89,12 +89,12 @@ const maxSubscribers = 16
  * The root actor of the layer 2 thread. It holds the election result for each address, and supervises one actor per
  * interface.
  */
-export const layer2Actor: Actor<Layer2Config, Layer2RootActorState, Layer2ActorMessage> = {
+export const layer2Actor: Actor<Layer2Config, Layer2ThreadState, Layer2ActorMessage> = {
   kind: "layer2",
   start(config, context) {
     const exclude = compileOrThrow("excludeInterfaces", config.excludeInterfaces)
     context.send(context.self, { kind: "scan" })
-    const table: Layer2RootActorState["table"] = new DesiredStateMapReplica()
+    const table: Layer2ThreadState["table"] = new ReplicatedMapFollower()
     return {
       useOf: memoize((link) => decideInterfaceArpNdpSupport(link, exclude).decision),
       resources: new StateSharedByLayer2Interfaces(context.environment.clock, config.maxPacketsPerSecond),
@@ -224,18 +224,18 @@ function compileInterfaceSettings(config: Layer2Config): (name: string) => Inter
   }
 }
 
-function subscribeKeys(livenessConfig: Layer2RootActorState["livenessConfig"], context: Self): void {
+function subscribeKeys(livenessConfig: Layer2ThreadState["livenessConfig"], context: Self): void {
   if (livenessConfig?.gossip !== undefined)
     context.send(livenessConfig.gossip, { kind: "subscribe-keys", subscriber: context.self })
 }
 
-function publishNodes(state: Layer2RootActorState, context: Self): Layer2RootActorState {
+function publishNodes(state: Layer2ThreadState, context: Self): Layer2ThreadState {
   if (state.nodeWatch !== undefined)
     context.send(state.nodeWatch, mergePerInterfaceHeartbeatResults(state.monitoredNodes))
   return state
 }
 
-const onHandedOver = (state: Layer2RootActorState, name: string, context: Self): Layer2RootActorState => ({
+const onHandedOver = (state: Layer2ThreadState, name: string, context: Self): Layer2ThreadState => ({
   ...state,
   handingOver: notifyWaitersIfAddressesHandedOver(markAddressHandOverDoneOnInterface(state.handingOver, name), context),
 })
@@ -248,10 +248,10 @@ function watchLinks(context: Self): CancelFunction | undefined {
 }
 
 function updateTable(
-  state: Layer2RootActorState,
+  state: Layer2ThreadState,
   { update, taken }: Layer2AddressTableUpdate,
   context: Self,
-): Layer2RootActorState {
+): Layer2ThreadState {
   const { table, totals } = state
   const previous = table.apply(update, context)
   if (previous === undefined) return state
@@ -265,12 +265,12 @@ function updateTable(
   )
 }
 
-function notifyInterfaces(state: Layer2RootActorState, changed: readonly Ip[], context: Self): Layer2RootActorState {
+function notifyInterfaces(state: Layer2ThreadState, changed: readonly Ip[], context: Self): Layer2ThreadState {
   for (const name of state.answering.keys()) updateInterface(state, name, changed, context)
   return state
 }
 
-function updateInterface(state: Layer2RootActorState, name: string, changed: readonly Ip[], context: Self): void {
+function updateInterface(state: Layer2ThreadState, name: string, changed: readonly Ip[], context: Self): void {
   const answering = state.answering.get(name)
   if (answering === undefined) return
   const { child, link, arp, ndp } = answering
@@ -287,7 +287,7 @@ function updateInterface(state: Layer2RootActorState, name: string, changed: rea
   })
 }
 
-function onLinksChanged(state: Layer2RootActorState, context: Self): Layer2RootActorState {
+function onLinksChanged(state: Layer2ThreadState, context: Self): Layer2ThreadState {
   const sinceMs = context.environment.clock.monotonicMs() - state.scannedMs
   if (sinceMs >= scanPauseMs) return scan(state, "changes-only", context)
   context.timers.set("links", scanPauseMs - sinceMs, { kind: "links-changed" })
@@ -298,7 +298,7 @@ function onLinksChanged(state: Layer2RootActorState, context: Self): Layer2RootA
  * Lists the network interfaces and updates the actor of each one that has changed. In the mode `resync`, the actors of unchanged
  * interfaces are updated too, so that those actors retry failed operations.
  */
-function scan(state: Layer2RootActorState, mode: "changes-only" | "resync", context: Self): Layer2RootActorState {
+function scan(state: Layer2ThreadState, mode: "changes-only" | "resync", context: Self): Layer2ThreadState {
   const scannedMs = context.environment.clock.monotonicMs()
   const links = context.environment.packets.interfaces("cached")
   if (!links.ok) {
@@ -352,7 +352,7 @@ function scan(state: Layer2RootActorState, mode: "changes-only" | "resync", cont
 }
 
 function spawn(
-  { settingsOf: compileInterfaceSettings, table, ownMacs, resources }: Layer2RootActorState,
+  { settingsOf: compileInterfaceSettings, table, ownMacs, resources }: Layer2ThreadState,
   name: string,
   context: Self,
 ): ActorRef<Layer2InterfaceActorMessage> {
@@ -378,10 +378,10 @@ function isSameUse(before: ArpNdpInterface | undefined, now: ArpNdpInterface): b
 }
 
 function addSubscriber(
-  state: Layer2RootActorState,
+  state: Layer2ThreadState,
   subscriber: ActorRef<Layer2StatusReport>,
   context: Self,
-): Layer2RootActorState {
+): Layer2ThreadState {
   const others = state.subscribers.filter(
     ({ path, thread }) => path !== subscriber.path || thread !== subscriber.thread,
   )
@@ -389,14 +389,14 @@ function addSubscriber(
   return { ...state, subscribers: [...others, subscriber].slice(-maxSubscribers) }
 }
 
-function scheduleReport(state: Layer2RootActorState, context: Self): Layer2RootActorState {
+function scheduleReport(state: Layer2ThreadState, context: Self): Layer2ThreadState {
   const sinceMs = context.environment.clock.monotonicMs() - state.reportedMs
   if (sinceMs >= reportPauseMs) return report(state, context)
   context.timers.set("report", reportPauseMs - sinceMs, { kind: "report" })
   return state
 }
 
-function report(state: Layer2RootActorState, context: Self): Layer2RootActorState {
+function report(state: Layer2ThreadState, context: Self): Layer2ThreadState {
   context.timers.cancel("report")
   const changes = buildLayer2StatusReport(state, "changes")
   for (const subscriber of state.subscribers) context.send(subscriber, changes)

@@ -9,7 +9,7 @@ import type { NodeInterfaceSubnets } from "../../cluster/node-meta.ts"
 import type { GossipEncryptionKeysSubscription } from "../../cluster/messages.ts"
 import type { ArpNdpCountersForAddress } from "../../diagnosis/observations.ts"
 import type { Ip } from "../../protocols/ip.ts"
-import type { DesiredStateMapUpdate } from "../../supervision/desired-state.ts"
+import type { ReplicatedMapUpdate } from "../../supervision/desired-state.ts"
 import type { ActorRef } from "../../supervision/reference.ts"
 import type { RecentArpNdpRequester } from "./requesters.ts"
 
@@ -41,13 +41,13 @@ export type Layer2Command =
  */
 export interface Layer2AddressTableUpdate {
   readonly kind: "table"
-  readonly update: DesiredStateMapUpdate<GlobalLayer2Settings, Ip, ArpNdpResponderEntry>
+  readonly update: ReplicatedMapUpdate<SettingsForAllLayer2Interfaces, Ip, ArpNdpResponderEntry>
   /** Set only after a restart of the layer 2 thread: the addresses that this node had taken over from failed nodes. */
   readonly taken?: ReadonlySet<Ip>
 }
 
 /** The layer 2 settings that apply to all announced addresses. */
-export interface GlobalLayer2Settings {
+export interface SettingsForAllLayer2Interfaces {
   readonly livenessConfig?: Layer2FailureDetectionConfig
 }
 
@@ -137,11 +137,11 @@ export interface Layer2StatusReport {
   readonly gratuitousSent: Readonly<Record<string, number>>
   /** The number of dropped frames by reason. Absent if there are none. */
   readonly dropped?: Readonly<Record<string, number>>
-  readonly liveness?: HeartbeatAndFailoverReport
+  readonly liveness?: Layer2FailureDetectionStatus
 }
 
 /** The state of failure detection on all interfaces. */
-export interface HeartbeatAndFailoverReport {
+export interface Layer2FailureDetectionStatus {
   readonly counts: Layer2FailoverCounters
   /** The state of heartbeats on each interface. Interfaces without other speakers are left out. */
   readonly heartbeats?: Readonly<Record<string, Layer2HeartbeatStatus>>

@@ -4,9 +4,9 @@ import { memoize } from "../../common/collections.ts"
 import { omitUndefined } from "../../common/omit-undefined.ts"
 import { formatMac } from "../../protocols/ethernet/mac.ts"
 import type { NodeHeartbeatReport, Layer2StatusReport } from "./messages.ts"
-import type { Layer2RootActorState } from "./state.ts"
+import type { Layer2ThreadState } from "./state.ts"
 import { collectInterfaceSubnets, getLinkSubnets } from "./subnets.ts"
-import type { NodesMonitoredOnInterfaceReport } from "./watch.ts"
+import type { NodeHeartbeatStatusOnInterface } from "./watch.ts"
 
 /** Returns the formatted MAC of an interface. The result is cached, because every scan of the node's interfaces needs it. */
 export const formatLinkMac = memoize(({ mac }: NetworkInterface) => formatMac(mac))
@@ -15,7 +15,7 @@ export const formatLinkMac = memoize(({ mac }: NetworkInterface) => formatMac(ma
  * Returns the MACs of the interfaces that answer ARP or NDP. Gossip publishes only the first 16, so interfaces that have a subnet
  * come first. Each group is sorted by interface index.
  */
-export function listLayer2InterfaceMacs(answering: Layer2RootActorState["answering"]): readonly string[] {
+export function listLayer2InterfaceMacs(answering: Layer2ThreadState["answering"]): readonly string[] {
   const links = Array.from(answering.values(), ({ link }) => link).sort((a, b) => a.index - b.index)
   const addressed = links.filter((link) => getLinkSubnets(link).length > 0)
   return [...new Set([...addressed, ...links].map(formatLinkMac))]
@@ -23,7 +23,7 @@ export function listLayer2InterfaceMacs(answering: Layer2RootActorState["answeri
 
 /** Returns the fields of a `Layer2StatusReport` that describe this node's network interfaces. Elections depend on these fields. */
 export const summarizeLayer2Interfaces = (
-  state: Layer2RootActorState,
+  state: Layer2ThreadState,
 ): Pick<Layer2StatusReport, "interfaces" | "masters" | "macs" | "subnets" | "down"> =>
   omitUndefined({
     interfaces: state.present,
@@ -33,7 +33,7 @@ export const summarizeLayer2Interfaces = (
     subnets: collectInterfaceSubnets(state.answering.values().map(({ link }) => link)),
   })
 
-function describeDownLinks({ down, answering }: Layer2RootActorState): NonNullable<Layer2StatusReport["down"]> {
+function describeDownLinks({ down, answering }: Layer2ThreadState): NonNullable<Layer2StatusReport["down"]> {
   const up = new Set(
     collectInterfaceSubnets(answering.values().map(({ link }) => link)).list.map(({ prefix }) => prefix),
   )
@@ -48,9 +48,9 @@ function describeDownLinks({ down, answering }: Layer2RootActorState): NonNullab
  * nodes, so that short-lived Pod interfaces do not pile up in the map.
  */
 export function updateHeartbeatResultsByInterface(
-  nodesByInterface: Layer2RootActorState["monitoredNodes"],
-  { name, nodes }: NodesMonitoredOnInterfaceReport,
-): Layer2RootActorState["monitoredNodes"] {
+  nodesByInterface: Layer2ThreadState["monitoredNodes"],
+  { name, nodes }: NodeHeartbeatStatusOnInterface,
+): Layer2ThreadState["monitoredNodes"] {
   const next = new Map(nodesByInterface)
   if (nodes.responsive.length === 0 && nodes.silent.length === 0) next.delete(name)
   else next.set(name, nodes)
@@ -59,7 +59,7 @@ export function updateHeartbeatResultsByInterface(
 
 /** Combines the heartbeat results of all interfaces. A node counts as unresponsive only if it answers on no interface. */
 export function mergePerInterfaceHeartbeatResults(
-  interfaces: Layer2RootActorState["monitoredNodes"],
+  interfaces: Layer2ThreadState["monitoredNodes"],
 ): NodeHeartbeatReport {
   const responsive = new Set(interfaces.values().flatMap((nodes) => nodes.responsive))
   const silent = new Set(interfaces.values().flatMap((nodes) => nodes.silent)).difference(responsive)
@@ -67,7 +67,7 @@ export function mergePerInterfaceHeartbeatResults(
 }
 
 /** Builds the layer 2 thread's status report. `scope` selects all ARP and NDP frame counters, or only those that changed. */
-export function buildLayer2StatusReport(state: Layer2RootActorState, scope: "all" | "changes"): Layer2StatusReport {
+export function buildLayer2StatusReport(state: Layer2ThreadState, scope: "all" | "changes"): Layer2StatusReport {
   const { totals, livenessConfig, watchReports, livenessTotals } = state
   const collect = (kind: keyof AddressesTakenOverOrGivenUp) =>
     [...new Set(watchReports.values().flatMap(({ overrides }) => overrides[kind] ?? []))].sort()
@@ -92,7 +92,7 @@ export function buildLayer2StatusReport(state: Layer2RootActorState, scope: "all
   }
 }
 
-const collectHeartbeats = (watchReports: Layer2RootActorState["watchReports"]) =>
+const collectHeartbeats = (watchReports: Layer2ThreadState["watchReports"]) =>
   Object.fromEntries(
     watchReports
       .entries()
@@ -104,9 +104,7 @@ const collectHeartbeats = (watchReports: Layer2RootActorState["watchReports"]) =
  * Returns the addresses that do not answer this node's ARP or NDP requests, each with its announcing node. Skips announcing nodes
  * that do answer on another interface.
  */
-function findUnreachableAddresses(
-  watchReports: Layer2RootActorState["watchReports"],
-): Readonly<Record<string, string>> {
+function findUnreachableAddresses(watchReports: Layer2ThreadState["watchReports"]): Readonly<Record<string, string>> {
   const missing = [...watchReports].flatMap(([name, { reachability }]) => {
     const others = [...watchReports].flatMap(([other, report]) =>
       other === name ? [] : [report.reachability.responsive],

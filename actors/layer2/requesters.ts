@@ -21,7 +21,7 @@ export type ArpNdpRequestersByAddress = ReadonlyMap<Ip, readonly ArpNdpRequester
  * The maximum number of hosts that are remembered as senders of ARP or NDP requests for one address. A speaker that checks the
  * address's reachability counts as one of these hosts.
  */
-export const maxArpNdpRequestersPerAddress = 8
+export const maxRememberedArpNdpRequestersPerIp = 8
 
 /** Adds the senders of ARP and NDP requests in `newRequesters` to `requesters`, and keeps the newest senders for each address. */
 export function addArpNdpRequesters(
@@ -30,7 +30,7 @@ export function addArpNdpRequesters(
 ): void {
   for (const [address, newer] of newRequesters) {
     const older = (requesters.get(address) ?? []).filter(({ ip }) => !newer.some((one) => one.ip === ip))
-    requesters.set(address, [...older, ...newer].slice(-maxArpNdpRequestersPerAddress))
+    requesters.set(address, [...older, ...newer].slice(-maxRememberedArpNdpRequestersPerIp))
   }
 }
 

@@ -1,7 +1,7 @@
 import type { CancelFunction, NetworkInterface } from "../../common/host-network.ts"
 import type { Layer2FailoverCounters, NodeNamesByHeartbeatState } from "../../cluster/liveness/state.ts"
 import type { Ip } from "../../protocols/ip.ts"
-import type { DesiredStateMapReplica } from "../../supervision/desired-state.ts"
+import type { ReplicatedMapFollower } from "../../supervision/desired-state.ts"
 import type { ActorRef } from "../../supervision/reference.ts"
 import type { NodeWideArpNdpFrameCounter } from "./counts.ts"
 import type { AddressHandOverToOtherNodes } from "./handing-over.ts"
@@ -9,7 +9,7 @@ import type { Layer2InterfaceActorMessage, InterfaceArpNdpSettings } from "./int
 import type {
   ArpNdpResponderEntry,
   ServiceIpOwnershipEventMessage,
-  GlobalLayer2Settings,
+  SettingsForAllLayer2Interfaces,
   NodeHeartbeatReport,
   Layer2StatusReport,
   Layer2FailureDetectionConfig,
@@ -27,12 +27,12 @@ export interface ArpNdpInterface {
 }
 
 /** The state of the root actor of the layer 2 thread. */
-export interface Layer2RootActorState {
+export interface Layer2ThreadState {
   readonly useOf: (link: NetworkInterface) => InterfaceArpNdpSupport
   readonly resources: StateSharedByLayer2Interfaces
   readonly settingsOf: (name: string) => InterfaceArpNdpSettings
   readonly stopWatching: CancelFunction | undefined
-  readonly table: DesiredStateMapReplica<GlobalLayer2Settings, Ip, ArpNdpResponderEntry>
+  readonly table: ReplicatedMapFollower<SettingsForAllLayer2Interfaces, Ip, ArpNdpResponderEntry>
   /**
    * The addresses that this node took over from failed nodes before the layer 2 thread restarted. Interface actors use this set
    * to restore the takeovers. The next election update replaces the set.

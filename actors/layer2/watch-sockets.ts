@@ -1,5 +1,5 @@
 import type { NetworkInterface, PacketFilter, PacketSocket, PacketSocketApi } from "../../common/host-network.ts"
-import type { ArpNdpAddressClaim } from "../../cluster/liveness/state.ts"
+import type { ReceivedArpNdpReplyOrAnnouncement } from "../../cluster/liveness/state.ts"
 import { buildArpRequestFrame, decodeArpIpMacBinding } from "../../protocols/arp/claim.ts"
 import { formatMac, isGroupMac, parseMac } from "../../protocols/ethernet/mac.ts"
 import { getIpFamily, type Ip, isIpv6LinkLocal, parseIp } from "../../protocols/ip.ts"
@@ -9,7 +9,7 @@ import { toEnclosingPrefix, prefixContains } from "../../protocols/prefix.ts"
 import type { Log } from "../../supervision/actor.ts"
 
 export interface ReceivedLayer2FrameHandlers {
-  onClaim(claim: ArpNdpAddressClaim): void
+  onClaim(claim: ReceivedArpNdpReplyOrAnnouncement): void
   /** Called for each heartbeat frame. The bytes are valid only during the call. */
   onHeartbeat(frame: Uint8Array): void
   /** Called each time a socket has finished delivering a batch of received frames. */

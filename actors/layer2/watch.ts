@@ -4,7 +4,7 @@ import type { ArpNdpReachabilityResult } from "../../cluster/liveness/reachabili
 import { type Layer2HeartbeatStatus, SpeakerLivenessMonitor } from "../../cluster/liveness/segment.ts"
 import type {
   AddressesTakenOverOrGivenUp,
-  ArpNdpAddressClaim,
+  ReceivedArpNdpReplyOrAnnouncement,
   SpeakerLivenessMonitorConfig,
   ServiceIpOwnershipEvent,
   Layer2FailoverCounters,
@@ -36,7 +36,7 @@ export interface NodeFailureDetectorConfig {
 export type FailureDetectorToRootActorMessage =
   | ServiceIpOwnershipEventMessage
   | NodeFailureDetectorReport
-  | NodesMonitoredOnInterfaceReport
+  | NodeHeartbeatStatusOnInterface
 
 /** Messages from a failure detection actor to its interface actor. */
 export type FailureDetectorToInterfaceMessage =
@@ -61,7 +61,7 @@ export interface NodeFailureDetectorReport {
 }
 
 /** Lists the nodes that this node monitors with heartbeats on one interface. Each report replaces the previous one. */
-export interface NodesMonitoredOnInterfaceReport {
+export interface NodeHeartbeatStatusOnInterface {
   readonly kind: "interface-nodes"
   readonly name: string
   readonly nodes: NodeNamesByHeartbeatState
@@ -103,7 +103,7 @@ const eventBatchSize = 64
  * Connects a `SpeakerLivenessMonitor` to the sockets and the clock of one interface. Frames and timers are handled directly in
  * callbacks, without the actor's message queue.
  */
-class Watch implements SpeakerLivenessMonitorEnvironment {
+class NodeFailureDetectorState implements SpeakerLivenessMonitorEnvironment {
   readonly #config: NodeFailureDetectorConfig
   readonly #context: ActorContext<NodeFailureDetectorMessage>
   readonly #segment: SpeakerLivenessMonitor
@@ -282,7 +282,7 @@ class Watch implements SpeakerLivenessMonitorEnvironment {
     })
   }
 
-  #onClaim(claim: ArpNdpAddressClaim): void {
+  #onClaim(claim: ReceivedArpNdpReplyOrAnnouncement): void {
     this.#config.activity.receivedMs = this.nowMs()
     if (!this.#config.isOwnMac(claim.mac)) this.#segment.onClaim(claim)
   }
@@ -351,9 +351,13 @@ class Watch implements SpeakerLivenessMonitorEnvironment {
 }
 
 /** The actor that detects failed nodes on one interface. It runs the logic in `cluster/liveness`. */
-export const nodeFailureDetectorActor: Actor<NodeFailureDetectorConfig, Watch, NodeFailureDetectorMessage> = {
+export const nodeFailureDetectorActor: Actor<
+  NodeFailureDetectorConfig,
+  NodeFailureDetectorState,
+  NodeFailureDetectorMessage
+> = {
   kind: "watch",
-  start: (config, context) => new Watch(config, context),
+  start: (config, context) => new NodeFailureDetectorState(config, context),
   receive(watch, message) {
     if (message.kind === "failed") throw message.error
     if (message.kind === "desired") watch.update(message)

@@ -1,8 +1,8 @@
 import type { ValidatedBgpPeer } from "../../config/snapshot.ts"
 import type {
-  FullStateResendRequest,
+  ReplicatedMapResyncRequest,
   DesiredStateSavedForActorRestart,
-  DesiredStateMapUpdate,
+  ReplicatedMapUpdate,
 } from "../../supervision/desired-state.ts"
 import type { ActorRef } from "../../supervision/reference.ts"
 import type { BfdStatusReport, BfdSessionReport } from "../bfd/messages.ts"
@@ -23,7 +23,7 @@ import type {
 /** The messages accepted by `/speaker/peers`, the actor that decides which BGP and BFD sessions run. */
 export type BgpPeerManagerCommand =
   | AdvertisedRoutesUpdate
-  | FullStateResendRequest
+  | ReplicatedMapResyncRequest
   /** The BGP or BFD thread has started or restarted, so the complete desired state must be sent to it. */
   | { readonly kind: "thread-started"; readonly thread: BgpOrBfdThreadName }
   | { readonly kind: "thread-ended"; readonly thread: BgpOrBfdThreadName }
@@ -43,7 +43,7 @@ export type BgpOrBfdThreadName = "bgp" | "bfd"
 /** An update of the routes that this node advertises, by prefix. */
 export interface AdvertisedRoutesUpdate {
   readonly kind: "advertise"
-  readonly update: DesiredStateMapUpdate<BgpPeerSelectionInputs, string, AdvertisedRoutesForPrefix>
+  readonly update: ReplicatedMapUpdate<BgpPeerSelectionInputs, string, AdvertisedRoutesForPrefix>
 }
 
 /** The inputs from which this node's BGP sessions are derived. */

@@ -3,9 +3,9 @@ import type { KubernetesWatchAndWriteApi } from "../../config/cluster-api.ts"
 import { omitUndefined } from "../../common/omit-undefined.ts"
 import type { Actor, ActorContext } from "../../supervision/actor.ts"
 import {
-  ReplicatedDesiredStateMap,
-  DesiredStateMapReplica,
-  replicaVersionCheckIntervalMs,
+  ReplicatedMapSource,
+  ReplicatedMapFollower,
+  replicatedMapSyncCheckIntervalMs,
 } from "../../supervision/desired-state.ts"
 import type { ActorRef } from "../../supervision/reference.ts"
 import type { BfdCommand, BfdStatusReport } from "../bfd/messages.ts"
@@ -57,9 +57,9 @@ type Message = BgpPeerManagerCommand | { readonly kind: "write-session-states" |
 interface PeersState {
   readonly config: BgpPeerManagerConfig
   readonly running: ReadonlySet<BgpOrBfdThreadName>
-  readonly advertised: DesiredStateMapReplica<BgpPeerSelectionInputs, string, AdvertisedRoutesForPrefix>
+  readonly advertised: ReplicatedMapFollower<BgpPeerSelectionInputs, string, AdvertisedRoutesForPrefix>
   /** The desired peers and routes, which are replicated to the BGP thread. */
-  readonly desired: ReplicatedDesiredStateMap<DesiredBgpPeersWithoutRoutes, string, AdvertisedRoutesForPrefix>
+  readonly desired: ReplicatedMapSource<DesiredBgpPeersWithoutRoutes, string, AdvertisedRoutesForPrefix>
   /**
    * The desired BFD session of each peer. It is undefined until the first BGP settings arrive. Until then, the BFD thread keeps
    * its existing sessions.
@@ -82,12 +82,12 @@ interface PeersState {
 export const bgpPeerManagerActor: Actor<BgpPeerManagerConfig, PeersState, Message> = {
   kind: "peers",
   start(config, context) {
-    context.timers.every("check-versions", replicaVersionCheckIntervalMs, { kind: "check-versions" })
+    context.timers.every("check-versions", replicatedMapSyncCheckIntervalMs, { kind: "check-versions" })
     return {
       config,
       running: new Set(),
-      advertised: new DesiredStateMapReplica(),
-      desired: new ReplicatedDesiredStateMap(context.self, "peers"),
+      advertised: new ReplicatedMapFollower(),
+      desired: new ReplicatedMapSource(context.self, "peers"),
       bfdSessions: undefined,
       routerAddresses: new Map(),
       paths: {},

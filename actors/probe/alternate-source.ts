@@ -21,7 +21,7 @@ const anyLinkLocal = "fe80::1" as Ip
  * Finds source and destination IPs for testing a router's BGP port without a password. Only the configured neighbor address needs
  * the password, so this picks another address of this node, or else link-local addresses. Returns undefined if neither exists.
  */
-export async function findIpsToTestBgpPortWithoutPassword(
+export async function findAlternateSourceIpForBgpProbe(
   { link, peer, gateway }: NextHopToBgpPeer,
   { source, mac }: { readonly source: Ip; readonly mac: Uint8Array },
   context: DiagnosticProbeContext,

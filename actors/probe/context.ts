@@ -1,8 +1,8 @@
-import type { HostNetworkReader, NetworkError, NetworkInterface } from "../../common/host-network.ts"
+import type { HostNetworkConfigReader, NetworkError, NetworkInterface } from "../../common/host-network.ts"
 import type {
   DiagnosticProbeError,
   DiagnosticProbeErrorReason,
-  ObservedInterface,
+  NodeInterfaceStateAndSettings,
   DiagnosticProbeResult,
   NodeDiagnosticProbeResults,
   DiagnosticProbeName,
@@ -15,7 +15,7 @@ import type { ArpNdpProbeRateLimiter } from "./request-budget.ts"
 /** The input that every probe of `troupe diagnose` gets. */
 export interface DiagnosticProbeContext {
   readonly environment: ActorEnvironment
-  readonly host: HostNetworkReader
+  readonly host: HostNetworkConfigReader
   readonly budget: ArpNdpProbeRateLimiter
   readonly subject: ServiceDiagnosticProbeTargets
   readonly links: readonly InterfaceWithAnnounceEligibility[]
@@ -25,7 +25,7 @@ export interface DiagnosticProbeContext {
 export interface InterfaceWithAnnounceEligibility extends NetworkInterface {
   readonly canAnnounce: boolean
   /** Why the speaker cannot answer ARP or NDP on this interface, if anything prevents it. Only one reason is given. */
-  readonly restriction?: ObservedInterface["restriction"]
+  readonly restriction?: NodeInterfaceStateAndSettings["restriction"]
 }
 
 /** The maximum number of neighbor entries that are read from the kernel. A node with many Pods has many irrelevant ones. */

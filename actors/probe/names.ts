@@ -1,5 +1,5 @@
 import type {
-  ArpNdpRequestsAndReplies,
+  ArpNdpProbeOutcome,
   NodeDiagnosticProbeResults,
   NeighborResolutionObservation,
 } from "../../diagnosis/observations.ts"
@@ -12,7 +12,7 @@ export function addNodeNamesToReplies(
 ): NodeDiagnosticProbeResults["answers"] {
   const { answerers } = answers
   if (answerers === undefined || "error" in answerers) return answers
-  const addNodeNames = <Some extends ArpNdpRequestsAndReplies>(exchange: Some): Some => ({
+  const addNodeNames = <Some extends ArpNdpProbeOutcome>(exchange: Some): Some => ({
     ...exchange,
     replies: exchange.replies.map((reply) => {
       const node = findNode(reply.mac)

@@ -35,9 +35,9 @@ export function pickAddressInPrefix(
  * result and return path.
  */
 export function removeRedundantReturnRoutes(
-  sources: readonly ReturnRouteToClientPrefix[],
+  routes: readonly ReturnRouteToClientPrefix[],
 ): readonly ReturnRouteToClientPrefix[] {
-  const parsed = sources.flatMap((source) => {
+  const parsed = routes.flatMap((source) => {
     const prefix = parsePrefix(source.prefix)
     return prefix === undefined ? [] : [{ source, prefix }]
   })

@@ -1,6 +1,6 @@
 import type { SplitBrainAddressConflict } from "../../cluster/witness/messages.ts"
 import type { ParsedService, ServiceKey } from "../../config/objects.ts"
-import type { DesiredStateMapUpdate } from "../../supervision/desired-state.ts"
+import type { ReplicatedMapUpdate } from "../../supervision/desired-state.ts"
 import type { ServiceIpOwnershipEventMessage } from "../layer2/messages.ts"
 import type { DesiredBgpPeersUpdate, BgpSessionReport } from "../session/messages.ts"
 
@@ -17,7 +17,7 @@ export type SpeakerStatusReporterCommand =
 /** An update of the Services that this node may announce. */
 export interface AnnounceableServicesUpdate {
   readonly kind: "services"
-  readonly update: DesiredStateMapUpdate<NodeWideAnnouncementState, ServiceKey, AnnounceableService>
+  readonly update: ReplicatedMapUpdate<NodeWideAnnouncementState, ServiceKey, AnnounceableService>
 }
 
 /** The part of an `AnnounceableServicesUpdate` that applies to the whole node and not to a single Service. */

@@ -6,13 +6,13 @@ import type { AnnounceableService, NetworkHealthObservations } from "./messages.
 /** Returns a problem report for each Service whose announcing node does not reply to ARP or NDP probes. */
 export const findServicesWithoutArpOrNdpReply = (
   services: ReadonlyMap<ServiceKey, AnnounceableService>,
-  { silentLeaders }: Pick<NetworkHealthObservations, "silentLeaders">,
+  { silentLeaders: nodesWithoutReply }: Pick<NetworkHealthObservations, "silentLeaders">,
 ): readonly DetectedServiceProblem[] =>
-  silentLeaders.size === 0
+  nodesWithoutReply.size === 0
     ? []
     : [...services].flatMap(([service, { uid, ips }]) => {
-        const ip = ips.find((address) => silentLeaders.has(address))
-        const leader = ip === undefined ? undefined : silentLeaders.get(ip)
+        const ip = ips.find((address) => nodesWithoutReply.has(address))
+        const leader = ip === undefined ? undefined : nodesWithoutReply.get(ip)
         if (ip === undefined || leader === undefined) return []
         const message = formatServiceFailureSummary(summarizeArpNdpRepliesLostInTransit(service, ip, leader, false))
         return [{ service, uid, reason: "NoReply", message }]

@@ -23,7 +23,7 @@ import {
 import type { AnnounceableService, NetworkHealthObservations, SpeakerStatusReporterCommand } from "./messages.ts"
 import { AnnouncementStatusTracker } from "./service-statuses.ts"
 import {
-  initialBgpSessionOutages,
+  initialBgpOutageTrackingState,
   type BgpSessionOutages,
   findServicesWithoutBgpSession,
   updateBgpSessionOutages,
@@ -97,7 +97,7 @@ export const speakerStatusReporterActor: Actor<SpeakerStatusReporterConfig, Repo
     statuses: new AnnouncementStatusTracker(),
     writeByMs: undefined,
     networkState: initialNetworkState,
-    sessions: initialBgpSessionOutages,
+    sessions: initialBgpOutageTrackingState,
     withoutSession: [],
     sessionsCheckedMs: Number.NEGATIVE_INFINITY,
     splits: new Map(),

@@ -3,7 +3,7 @@ import { SecondaryIndex, setOrDelete, drainSetToArray } from "../../common/colle
 import type { DesiredL2OrBgpStatusObjects } from "../../config/cluster-api.ts"
 import type { ServiceKey } from "../../config/objects.ts"
 import type { ActorContext } from "../../supervision/actor.ts"
-import { DesiredStateMapReplica } from "../../supervision/desired-state.ts"
+import { ReplicatedMapFollower } from "../../supervision/desired-state.ts"
 import type {
   DesiredBgpPeersWithoutRoutes,
   DesiredBgpPeersUpdate,
@@ -16,8 +16,8 @@ type Sender = Pick<ActorContext<never>, "send">
 
 /** Keeps a copy of this node's Services and BGP routes, and derives the ServiceL2Status and ServiceBGPStatus objects from it. */
 export class AnnouncementStatusTracker {
-  readonly #services = new DesiredStateMapReplica<NodeWideAnnouncementState, ServiceKey, AnnounceableService>()
-  readonly #routes = new DesiredStateMapReplica<DesiredBgpPeersWithoutRoutes, string, AdvertisedRoutesForPrefix>()
+  readonly #services = new ReplicatedMapFollower<NodeWideAnnouncementState, ServiceKey, AnnounceableService>()
+  readonly #routes = new ReplicatedMapFollower<DesiredBgpPeersWithoutRoutes, string, AdvertisedRoutesForPrefix>()
   readonly #byAddress = new SecondaryIndex<string>()
   readonly #byPrefix = new SecondaryIndex<string>()
   readonly #dirty = new Set<ServiceKey>()

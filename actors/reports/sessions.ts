@@ -15,7 +15,11 @@ export interface BgpSessionOutages {
   readonly missingSinceMs: ReadonlyMap<string, number>
 }
 
-export const initialBgpSessionOutages: BgpSessionOutages = { peers: undefined, reports: [], missingSinceMs: new Map() }
+export const initialBgpOutageTrackingState: BgpSessionOutages = {
+  peers: undefined,
+  reports: [],
+  missingSinceMs: new Map(),
+}
 
 /** Applies a change of the desired BGP peers or their session states, and tracks since when each session has been down. */
 export function updateBgpSessionOutages(

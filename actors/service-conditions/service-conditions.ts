@@ -3,7 +3,7 @@ import {
   type KubernetesWatchAndWriteApi,
   type DesiredServiceConditions,
   type ReceivedServiceProblemsReport,
-  speakerReportTtlMs,
+  serviceProblemsReportTtlMs,
 } from "../../config/cluster-api.ts"
 import type { ServiceCondition, ParsedService, ServiceKey } from "../../config/objects.ts"
 import type { Actor, ActorContext } from "../../supervision/actor.ts"
@@ -109,7 +109,7 @@ function onReports(
   const nowMs = context.environment.clock.monotonicMs()
   const reportingNodes = new Set(reports.map(({ nodeName }) => nodeName))
   for (const [node, { atMs }] of received)
-    if (!reportingNodes.has(node) && nowMs - atMs >= speakerReportTtlMs) received.delete(node)
+    if (!reportingNodes.has(node) && nowMs - atMs >= serviceProblemsReportTtlMs) received.delete(node)
   for (const report of reports) {
     if (received.get(report.nodeName)?.report.renewed === report.renewed) continue
     received.set(report.nodeName, { report, atMs: nowMs, isFresh: hasListedReports })
@@ -120,7 +120,7 @@ function onReports(
 function reconcile(state: ServiceConditionsState, context: ActorContext<Message>): void {
   const nowMs = context.environment.clock.monotonicMs()
   const unexpired = [...state.received.values()].filter(
-    ({ report, atMs }) => report.findings.length > 0 && nowMs - atMs < speakerReportTtlMs,
+    ({ report, atMs }) => report.findings.length > 0 && nowMs - atMs < serviceProblemsReportTtlMs,
   )
   for (const kind of kinds) {
     const services = decideConditions(kind, state, unexpired)

@@ -2,12 +2,17 @@ import type { IpAndPort, NetworkError } from "../../common/host-network.ts"
 import { BgpMessageSplitter } from "../../protocols/bgp/framing.ts"
 import type { BgpNotification } from "../../protocols/bgp/notification.ts"
 import { supportsFourOctetAs } from "../../protocols/bgp/open.ts"
-import { decode, encode, type OutgoingBgpMessage, type ReceivedBgpMessage } from "../../protocols/bgp/packet.ts"
+import {
+  decodeBgpMessage,
+  encodeBgpMessage,
+  type OutgoingBgpMessage,
+  type ReceivedBgpMessage,
+} from "../../protocols/bgp/packet.ts"
 import type { BgpFsmEvent } from "../../protocols/bgp/session.ts"
 import { omitUndefined } from "../../common/omit-undefined.ts"
 import { getIpFamily, type Ip, parseIp } from "../../protocols/ip.ts"
 import type { TcpConnection, TcpHandlers, TcpConnectOptions, ActorEnvironment } from "../../supervision/environment.ts"
-import type { BgpSentAndReceivedCounters } from "./counters.ts"
+import type { BgpMessageCountersByDirection } from "./counters.ts"
 import type { InboundBgpConnection } from "./incoming.ts"
 import { describeNetworkError } from "./network-error.ts"
 
@@ -55,7 +60,7 @@ const lingerMs = 1_000
 const sendHoldMinutes = 8
 
 export interface BgpConnectionOptions {
-  readonly counters: BgpSentAndReceivedCounters
+  readonly counters: BgpMessageCountersByDirection
   /** If false, the content of received UPDATEs is discarded, and they are only counted. */
   readonly shouldKeepUpdates: boolean
 }
@@ -198,7 +203,7 @@ function createConnection(
 
   function decodeEvent(bytes: Uint8Array): BgpFsmEvent {
     counters.received.count(bytes)
-    const message = decode(bytes, { fourOctet })
+    const message = decodeBgpMessage(bytes, { fourOctet })
     if (!message.ok) return { kind: "protocol-error", error: message.error }
     if (message.value.kind === "open") fourOctet = supportsFourOctetAs(message.value)
     if (shouldKeepUpdates && message.value.kind === "update") return { kind: "update", update: message.value }
@@ -218,7 +223,7 @@ function createConnection(
     get interfaceAddresses() {
       return tcp.interfaceAddresses ?? []
     },
-    send: (message) => writeBytes(encode(message, { fourOctet })),
+    send: (message) => writeBytes(encodeBgpMessage(message, { fourOctet })),
     write: writeBytes,
     acknowledge() {
       if (pendingChunks === maxPendingChunks) tcp.resume?.()

@@ -26,12 +26,12 @@ class BgpMessageCounter {
   }
 }
 
-export interface BgpSentAndReceivedCounters {
+export interface BgpMessageCountersByDirection {
   readonly sent: BgpMessageCounter
   readonly received: BgpMessageCounter
 }
 
-export const createBgpSentAndReceivedCounters = (): BgpSentAndReceivedCounters => ({
+export const createBgpSentAndReceivedCounters = (): BgpMessageCountersByDirection => ({
   sent: new BgpMessageCounter(),
   received: new BgpMessageCounter(),
 })

@@ -1,5 +1,5 @@
 import type { IpAndPort, NetworkError } from "../../common/host-network.ts"
-import { encode } from "../../protocols/bgp/packet.ts"
+import { encodeBgpMessage } from "../../protocols/bgp/packet.ts"
 import type { BgpNotification } from "../../protocols/bgp/notification.ts"
 import type { TcpConnection, TcpHandlers, ActorEnvironment } from "../../supervision/environment.ts"
 
@@ -51,7 +51,7 @@ export function createInboundTcpHandlers(
     refuse(notification) {
       stopWaiting()
       if (notification === undefined) return tcp.destroy()
-      tcp.send(encode(notification, { fourOctet: false }))
+      tcp.send(encodeBgpMessage(notification, { fourOctet: false }))
       tcp.end()
       environment.timers.after(lingerMs, () => tcp.destroy())
     },

@@ -33,7 +33,7 @@ export function importRoutesFromBgpPeer(
   return settings.beyondMaximum === "shutdown" ? exceeded : undefined
 }
 
-export function sendImportedBgpRoutesToParent(
+export function publishRoutesImportedFromBgpPeer(
   state: BgpPeerActorState,
   context: BgpPeerActorContext,
 ): BgpPeerActorState {

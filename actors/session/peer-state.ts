@@ -7,7 +7,7 @@ import type { ActorRef } from "../../supervision/reference.ts"
 import type { TcpConnectOptions } from "../../supervision/environment.ts"
 import type { AdjRibOut } from "./adj-rib-out.ts"
 import type { BgpConnection } from "./connection.ts"
-import type { BgpSentAndReceivedCounters } from "./counters.ts"
+import type { BgpMessageCountersByDirection } from "./counters.ts"
 import type { BgpRouteImportState } from "./import-state.ts"
 import type { InboundBgpConnection } from "./incoming.ts"
 import type { RoutesImportedFromBgpPeer } from "./kernel-plan.ts"
@@ -19,7 +19,7 @@ import type {
   AdvertisedRoutesReport,
   BgpSessionReport,
 } from "./messages.ts"
-import type { CollidingBgpSession, BgpCollisionTimerExpiredMessage } from "./colliding-session.ts"
+import type { SecondConnectionInBgpCollision, BgpCollisionTimerExpiredMessage } from "./colliding-session.ts"
 import type { BgpConnectBackoff } from "./settings.ts"
 
 export interface BgpPeerActorConfig {
@@ -86,7 +86,7 @@ export interface BgpPeerActorState {
   /** True if the peer opened the session's connection. */
   readonly isInbound?: boolean
   /** The session on a colliding inbound connection, until the collision is resolved. */
-  readonly second?: CollidingBgpSession
+  readonly second?: SecondConnectionInBgpCollision
   /** All open connections, including those that are only flushing their last message. */
   readonly open: ReadonlyMap<number, BgpConnection>
   readonly connections: number
@@ -110,7 +110,7 @@ export interface BgpPeerActorState {
   readonly cause?: string
   readonly updatesSent: number
   /** The numbers of sent and received messages. Mutated in place. */
-  readonly counters: BgpSentAndReceivedCounters
+  readonly counters: BgpMessageCountersByDirection
   readonly ups: number
   readonly downs: number
   /** The capabilities in the last sent and received OPEN messages, already formatted for the session's report. */

@@ -10,7 +10,7 @@ import type { DesiredBgpPeer } from "./messages.ts"
 import { selectBgpCapabilities } from "./offer.ts"
 import { convertBfdChangeToBgpEvents } from "./path.ts"
 import { advertiseRoutes, recheckNextHops, handleRouteRefresh, sendPendingBgpUpdates } from "./peer-effects.ts"
-import { requestRouteRefresh, sendImportedBgpRoutesToParent } from "./peer-imports.ts"
+import { requestRouteRefresh, publishRoutesImportedFromBgpPeer } from "./peer-imports.ts"
 import type { BgpPeerActorConfig, BgpPeerActorContext, BgpPeerActorMessage, BgpPeerActorState } from "./peer-state.ts"
 import { buildBgpSessionReport } from "./report.ts"
 import { buildAdvertisedRoutesReport } from "./routes-report.ts"
@@ -74,7 +74,7 @@ function handle(
       return advertiseRoutes(rest, context)
     }
     case "publish-imports":
-      return sendImportedBgpRoutesToParent(state, context)
+      return publishRoutesImportedFromBgpPeer(state, context)
     case "route-refresh":
       state.ribOut?.lastRefresh.delete(message.family)
       return handleRouteRefresh(state, message.family, context)

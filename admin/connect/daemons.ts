@@ -5,7 +5,7 @@ import { requestSpeakerDebugToken } from "../../kubernetes/client/debug-token.ts
 import { readServiceAccountToken } from "../../kubernetes/client/service-account.ts"
 import { findDefaultKubeconfig } from "../../kubernetes/client/default-config.ts"
 import { getTestLabDebugSocketPath, getTestLabDirectory, formatTestLabDisplayName } from "./local-labs.ts"
-import { type ControllerOrSpeakerPod, selectDaemonPods } from "./pods.ts"
+import { type ControllerOrSpeakerPod, selectControllerAndSpeakerPods } from "./pods.ts"
 import { UserError } from "../../common/user-error.ts"
 import type { DaemonDebugEndpoint, BearerTokenProvider } from "./debug-client.ts"
 import { listApiCollection } from "../manifests/cluster.ts"
@@ -15,7 +15,7 @@ import {
   selectCluster,
   withClusterClient,
 } from "./cluster.ts"
-import { defaultTroupeNamespace } from "./troupe-namespace.ts"
+import { defaultInstallNamespace } from "./troupe-namespace.ts"
 
 /** A controller or speaker process, and the endpoint at which it serves debug requests. */
 export interface ControllerOrSpeakerProcess {
@@ -35,7 +35,7 @@ export interface DaemonSelectionOptions extends ClusterSelectionOptions {
 }
 
 /** The controllers and speakers that the options select. `lab` is set if they run in a `troupe lab`. */
-export interface SelectedControllersAndSpeakers {
+export interface DaemonsTargetedByCliCommand {
   readonly daemons: readonly ControllerOrSpeakerProcess[]
   /** One message for each Pod that is not running. */
   readonly missing: readonly string[]
@@ -49,7 +49,7 @@ export interface SelectedControllersAndSpeakers {
  */
 export async function withSelectedDaemons<T>(
   options: DaemonSelectionOptions,
-  use: (found: SelectedControllersAndSpeakers) => Promise<T>,
+  use: (found: DaemonsTargetedByCliCommand) => Promise<T>,
 ): Promise<T> {
   const { socket, address, node } = options
   if (socket !== undefined || address !== undefined) {
@@ -84,7 +84,7 @@ function isLocalSpeaker(
 }
 
 /** Returns true if the options select all daemons of a cluster or lab. Returns false if they select one daemon or node. */
-export const areAllDaemonsSelected = async (options: DaemonSelectionOptions): Promise<boolean> =>
+export const doesCommandTargetAllDaemons = async (options: DaemonSelectionOptions): Promise<boolean> =>
   (options.socket ?? options.address ?? options.node) === undefined &&
   !isLocalSpeaker(options, await selectCluster(options))
 
@@ -96,19 +96,19 @@ export const findDaemons = async (
   cluster: ApiServerClient,
   selection: SelectedKubernetesCluster,
   options: DaemonSelectionOptions,
-): Promise<SelectedControllersAndSpeakers> =>
+): Promise<DaemonsTargetedByCliCommand> =>
   selection.lab === undefined
     ? listClusterDaemons(cluster, options)
     : { daemons: listLabDaemons(selection.lab), missing: [], lab: selection.lab }
 
 async function listClusterDaemons(
   cluster: ApiServerClient,
-  { troupeNamespace: namespace = defaultTroupeNamespace, node }: DaemonSelectionOptions,
-): Promise<SelectedControllersAndSpeakers> {
+  { troupeNamespace: namespace = defaultInstallNamespace, node }: DaemonSelectionOptions,
+): Promise<DaemonsTargetedByCliCommand> {
   const location = `namespace ${namespace} of ${cluster.context || cluster.server}`
   const listed = await listApiCollection(cluster, podCollection(namespace, ""))
   if ("failure" in listed) throw new UserError(`cannot list the Pods of ${location}: ${listed.failure}`)
-  const all = selectDaemonPods(listed.objects)
+  const all = selectControllerAndSpeakerPods(listed.objects)
   if (all.length === 0)
     throw new UserError(`No controller or speaker found in ${location}. Use --troupe-namespace for another namespace.`)
   const token = createDebugTokenSource(cluster, namespace)

@@ -26,7 +26,7 @@ export interface ControllerOrSpeakerPod {
 const components = ["controller", "speaker"] as const
 
 /** Selects controller and speaker Pods by their component label or container name. */
-export function selectDaemonPods(pods: readonly JsonObject[]): readonly ControllerOrSpeakerPod[] {
+export function selectControllerAndSpeakerPods(pods: readonly JsonObject[]): readonly ControllerOrSpeakerPod[] {
   return pods.flatMap((pod) => {
     const metadata = getObjectAt(pod, "metadata")
     const labels = asStringMap(metadata["labels"])

@@ -4,10 +4,10 @@ import { daemonSetCollection, podCollection } from "../../kubernetes/client/coll
 import { type JsonObject, getObjectAt, asString } from "../../kubernetes/client/json.ts"
 import { listApiCollection } from "../manifests/cluster.ts"
 import { type ClusterSelectionOptions, withClusterClient } from "./cluster.ts"
-import { selectDaemonPods } from "./pods.ts"
+import { selectControllerAndSpeakerPods } from "./pods.ts"
 
 /** The namespace in which Troupe is installed by default. It is the same as MetalLB's. */
-export const defaultTroupeNamespace = "metallb-system"
+export const defaultInstallNamespace = "metallb-system"
 
 const timeoutMs = 10_000
 
@@ -19,7 +19,7 @@ const timeoutMs = 10_000
  */
 export async function findInstallNamespace(
   options: ClusterSelectionOptions & { readonly troupeNamespace?: string },
-  fallback = defaultTroupeNamespace,
+  fallback = defaultInstallNamespace,
 ): Promise<string> {
   if (options.troupeNamespace !== undefined) return options.troupeNamespace
   const found = await withClusterClient(options, listSpeakerNamespaces).catch((error: unknown) => {
@@ -28,13 +28,13 @@ export async function findInstallNamespace(
   })
   if (found.length > 1)
     throw new UserError(`Speakers run in several namespaces: ${found.join(", ")}. Select one with --troupe-namespace.`)
-  if (found[0] !== undefined || fallback === defaultTroupeNamespace) return found[0] ?? fallback
+  if (found[0] !== undefined || fallback === defaultInstallNamespace) return found[0] ?? fallback
   // No speaker was found, perhaps because this is a local lab without DaemonSets, or because the user may not list DaemonSets.
   // Look for speaker Pods in Troupe's default namespace.
   const listed = await withClusterClient(options, (cluster) =>
-    listApiCollection(cluster, podCollection(defaultTroupeNamespace, "")),
+    listApiCollection(cluster, podCollection(defaultInstallNamespace, "")),
   )
-  return "objects" in listed && listed.objects.some(runsSpeaker) ? defaultTroupeNamespace : fallback
+  return "objects" in listed && listed.objects.some(runsSpeaker) ? defaultInstallNamespace : fallback
 }
 
 async function listSpeakerNamespaces(cluster: ApiServerClient): Promise<readonly string[]> {
@@ -51,5 +51,5 @@ async function listSpeakerNamespaces(cluster: ApiServerClient): Promise<readonly
 }
 
 const runsSpeaker = (object: JsonObject): boolean =>
-  selectDaemonPods([object["kind"] === "Pod" ? object : getObjectAt(object, "spec", "template")])[0]?.component ===
-  "speaker"
+  selectControllerAndSpeakerPods([object["kind"] === "Pod" ? object : getObjectAt(object, "spec", "template")])[0]
+    ?.component === "speaker"

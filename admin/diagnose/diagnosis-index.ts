@@ -20,7 +20,7 @@ import {
 import { parseEndpointSlice } from "../../kubernetes/client/parse/endpoints.ts"
 import { omitUndefined } from "../../common/omit-undefined.ts"
 import { type Ip, parseIp } from "../../protocols/ip.ts"
-import { selectDaemonPods } from "../connect/pods.ts"
+import { selectControllerAndSpeakerPods } from "../connect/pods.ts"
 import { type ParsedClusterObjects, parseClusterObjects } from "../manifests/parse-objects.ts"
 import { type KubernetesObjectMap } from "../manifests/objects.ts"
 import { type SpeakerReportedBgpSession, readBgpSessionsAndAnnouncingNodes } from "../manifests/reported-status.ts"
@@ -30,7 +30,7 @@ import {
   compileSpeakerConfiguration,
   type AnnouncingNodePredictionInputs,
 } from "../planning/announcements.ts"
-import { buildSpeakerStatusLookup } from "../planning/live-state.ts"
+import { indexSpeakerStatusesByNode } from "../planning/live-state.ts"
 import type { EventHistoryHttpResponse } from "../../actors/history/messages.ts"
 import { listServiceAddresses, deduplicate } from "../../diagnosis/text.ts"
 import { listSuspectOrDeadMembers } from "../status/checks.ts"
@@ -73,7 +73,7 @@ export function buildDiagnosisInputsForAllServices(gathered: ObservedClusterStat
   const allocation = new AllocationSimulator({ loadBalancerClass, namespace: installNamespace, objects })
   const poolErrors = allocation.start(parsedObjects.services.values(), parsedObjects.configuration)
   const active = compileSpeakerConfiguration(parsedObjects, installNamespace)
-  const live = buildSpeakerStatusLookup(statuses)
+  const live = indexSpeakerStatusesByNode(statuses)
   const { sessions } = readBgpSessionsAndAnnouncingNodes(objects.values())
   const speakers = filterReadySpeakers(parsedObjects.speakers, objects)
   const disruptions = findDisruptionsInHistories(gathered.histories ?? [])
@@ -173,7 +173,7 @@ function filterReadySpeakers(
   if (speakers === "off") return speakers
   const ready = new Set(
     [...objects.values()].flatMap((object) => {
-      const [pod] = object["kind"] === "Pod" ? selectDaemonPods([object]) : []
+      const [pod] = object["kind"] === "Pod" ? selectControllerAndSpeakerPods([object]) : []
       const conditions = asArray(getObjectAt(object, "status")["conditions"]).filter(isObject)
       const isUnready = conditions.some(({ type, status }) => type === "Ready" && status === "False")
       return pod?.component === "speaker" && !isUnready ? [pod.node] : []

@@ -6,12 +6,8 @@ import type { ApiServerClient } from "../../kubernetes/client/cluster.ts"
 import { getMetallbConfigApiCollections } from "../../kubernetes/client/parse/configuration.ts"
 import type { Ip } from "../../protocols/ip.ts"
 import type { SelectedKubernetesCluster } from "../connect/cluster.ts"
-import {
-  type ControllerOrSpeakerProcess,
-  findDaemons,
-  type SelectedControllersAndSpeakers,
-} from "../connect/daemons.ts"
-import { selectDaemonPods } from "../connect/pods.ts"
+import { type ControllerOrSpeakerProcess, findDaemons, type DaemonsTargetedByCliCommand } from "../connect/daemons.ts"
+import { selectControllerAndSpeakerPods } from "../connect/pods.ts"
 import { fetchDaemonHistories } from "../history.ts"
 import { listApiCollection, listClusterObjects } from "../manifests/cluster.ts"
 import { findLoadBalancerClass } from "../manifests/load-balancer-class.ts"
@@ -67,7 +63,7 @@ export async function gatherClusterState(
   ])
   const hasControllerPod =
     found.lab === undefined &&
-    selectDaemonPods(listed.objects.filter(({ kind }) => kind === "Pod")).some(
+    selectControllerAndSpeakerPods(listed.objects.filter(({ kind }) => kind === "Pod")).some(
       ({ component, isRunning }) => component === "controller" && isRunning,
     )
   const canListPods = !listed.listErrors.has("pods")
@@ -104,7 +100,7 @@ export async function gatherClusterState(
 const isRelevant = (resource: string, hasStatuses: boolean): boolean =>
   resource !== "servicecidrs" && !(hasStatuses && resource === "bgpsessionstates")
 
-function toMissingDaemons(thrown: unknown): SelectedControllersAndSpeakers {
+function toMissingDaemons(thrown: unknown): DaemonsTargetedByCliCommand {
   if (!(thrown instanceof UserError)) throw thrown
   return { daemons: [], missing: [thrown.message] }
 }

@@ -15,7 +15,7 @@ import type { ConfigurationSnapshot } from "../../config/snapshot.ts"
 import type { NodesAnnouncingService } from "../../diagnosis/input.ts"
 import { omitUndefined } from "../../common/omit-undefined.ts"
 import type { ParsedClusterObjects } from "../manifests/parse-objects.ts"
-import type { StateReportedBySpeakers } from "./live-state.ts"
+import type { AnnouncementsReportedBySpeakers } from "./live-state.ts"
 import { listElectionCandidates } from "../../diagnosis/steps/unannounced/reasons.ts"
 
 /** The configuration that is presumably active on each node's speaker. It is used to predict announcements. */
@@ -115,7 +115,7 @@ export interface AnnouncingNodePredictionInputs {
   readonly speakers: ReadonlySet<string> | "off"
   readonly loadBalancerClass: string
   /** The state that running speakers reported. Absent if none was queried. */
-  readonly live?: StateReportedBySpeakers
+  readonly live?: AnnouncementsReportedBySpeakers
 }
 
 /** An empty result, in which no node announces the Service. It is used for a Service that does not exist. */

@@ -39,7 +39,7 @@ import {
   type ActiveSpeakerConfiguration,
   compileSpeakerConfiguration,
 } from "./announcements.ts"
-import type { StateReportedBySpeakers } from "./live-state.ts"
+import type { AnnouncementsReportedBySpeakers } from "./live-state.ts"
 import { listServiceAddresses } from "../../diagnosis/text.ts"
 
 /** The result of `troupe explain` for one Service. */
@@ -88,7 +88,7 @@ export interface ExplainServiceOptions {
   readonly installNamespace: string
   readonly loadBalancerClass: string
   /** The announcement state that the running speakers reported. Absent if no speaker was queried. */
-  readonly live?: StateReportedBySpeakers
+  readonly live?: AnnouncementsReportedBySpeakers
 }
 
 /** Explains a Service's addresses and announcements. Returns undefined if the Service does not exist. */

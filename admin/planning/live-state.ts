@@ -3,7 +3,7 @@ import type { ServiceAnnouncementVerdict } from "../../decisions/announcement/se
 import type { ServiceKey } from "../../config/objects.ts"
 
 /** The live state, as reported by the speakers. It takes precedence over predictions from the API objects. */
-export interface StateReportedBySpeakers {
+export interface AnnouncementsReportedBySpeakers {
   /**
    * Returns whether a node's speaker announces a Service, and why. Returns undefined if the speaker was not queried or does not
    * know the Service.
@@ -16,7 +16,9 @@ export interface StateReportedBySpeakers {
 }
 
 /** Indexes speaker statuses by node. Returns undefined if there are none. */
-export function buildSpeakerStatusLookup(statuses: readonly SpeakerStatus[]): StateReportedBySpeakers | undefined {
+export function indexSpeakerStatusesByNode(
+  statuses: readonly SpeakerStatus[],
+): AnnouncementsReportedBySpeakers | undefined {
   if (statuses.length === 0) return undefined
   const byNode = new Map(
     statuses.map(({ node, services, sessions }) => [

@@ -3,12 +3,12 @@ import type { OpenApiSchema } from "../definition.ts"
 import type { JsonObject } from "../object.ts"
 import type { ClusterIpAndNodePortAllocator } from "./allocator.ts"
 import * as columns from "./columns.ts"
-import { coreEventRestStrategy, eventsV1RestStrategy } from "./events.ts"
-import type { TableColumn, ServedResourceKind, ApiServerRestStrategy } from "./kind.ts"
+import { coreEventCreateAndUpdateHooks, eventsV1CreateAndUpdateHooks } from "./events.ts"
+import type { TableColumn, ServedResourceKind, ApiServerCreateAndUpdateHooks } from "./kind.ts"
 import * as rules from "./rules.ts"
 import * as workloads from "./workload-columns.ts"
 import * as schemas from "./schemas.ts"
-import { createServiceRestStrategy } from "./service.ts"
+import { buildServiceCreateAndUpdateHooks } from "./service.ts"
 
 const allVerbs = ["create", "delete", "deletecollection", "get", "list", "patch", "update", "watch"]
 
@@ -20,7 +20,7 @@ interface Details {
   readonly schema?: OpenApiSchema
   readonly empty?: JsonObject
   readonly columns?: readonly TableColumn[]
-  readonly rules?: ApiServerRestStrategy
+  readonly rules?: ApiServerCreateAndUpdateHooks
   readonly storageKey?: string
 }
 
@@ -52,7 +52,7 @@ function defineGroup(group: string, version: string, isNamespaced: boolean): Row
 }
 
 const emptyHalves = { spec: {}, status: {} }
-const status: Details = { subresources: "status", rules: rules.genericRestStrategyWithStatus, empty: emptyHalves }
+const status: Details = { subresources: "status", rules: rules.defaultHooksForKindsWithStatus, empty: emptyHalves }
 const create: Details = { verbs: ["create"] }
 const extensions: Details = { categories: "api-extensions" }
 
@@ -65,7 +65,7 @@ export function createBuiltinKinds(allocator: ClusterIpAndNodePortAllocator): Se
     defineGroup("events.k8s.io", "v1", true)("Event", "events", {
       short: "ev",
       schema: schemas.schemaForEventsV1,
-      rules: eventsV1RestStrategy,
+      rules: eventsV1CreateAndUpdateHooks,
       columns: columns.eventColumns,
       storageKey: "/events",
     }),
@@ -85,7 +85,7 @@ function createCoreKinds(allocator: ClusterIpAndNodePortAllocator): ServedResour
     row("ConfigMap", "configmaps", {
       short: "cm",
       schema: schemas.configMapSchema,
-      rules: rules.configMapRestStrategy,
+      rules: rules.configMapCreateAndUpdateHooks,
       columns: columns.configMapColumns,
     }),
     {
@@ -99,7 +99,7 @@ function createCoreKinds(allocator: ClusterIpAndNodePortAllocator): ServedResour
     row("Event", "events", {
       short: "ev",
       schema: schemas.coreEventSchema,
-      rules: coreEventRestStrategy,
+      rules: coreEventCreateAndUpdateHooks,
       columns: columns.eventColumns,
     }),
     row("LimitRange", "limitranges", { short: "limits" }),
@@ -108,7 +108,7 @@ function createCoreKinds(allocator: ClusterIpAndNodePortAllocator): ServedResour
       subresources: "finalize status",
       verbs: allVerbs.filter((verb) => verb !== "deletecollection"),
       schema: schemas.namespaceSchema,
-      rules: rules.namespaceRestStrategy,
+      rules: rules.namespaceCreateAndUpdateHooks,
       columns: columns.namespaceColumns,
       empty: emptyHalves,
     }),
@@ -116,7 +116,7 @@ function createCoreKinds(allocator: ClusterIpAndNodePortAllocator): ServedResour
       short: "no",
       subresources: "proxy status",
       schema: schemas.nodeSchema,
-      rules: rules.nodeRestStrategy,
+      rules: rules.nodeCreateAndUpdateHooks,
       columns: columns.nodeColumns,
       empty: { spec: {}, status: rules.emptyNodeStatus },
     }),
@@ -126,7 +126,7 @@ function createCoreKinds(allocator: ClusterIpAndNodePortAllocator): ServedResour
       short: "po",
       categories: "all",
       subresources: "attach binding ephemeralcontainers eviction exec log portforward proxy resize status",
-      rules: rules.podRestStrategy,
+      rules: rules.podCreateAndUpdateHooks,
       columns: columns.podColumns,
       empty: emptyHalves,
     }),
@@ -141,14 +141,14 @@ function createCoreKinds(allocator: ClusterIpAndNodePortAllocator): ServedResour
     row("ResourceQuota", "resourcequotas", { ...status, short: "quota" }),
     row("Secret", "secrets", {
       schema: schemas.secretSchema,
-      rules: rules.secretRestStrategy,
+      rules: rules.secretCreateAndUpdateHooks,
       columns: columns.secretColumns,
     }),
     row("ServiceAccount", "serviceaccounts", {
       short: "sa",
       subresources: "token",
       schema: schemas.serviceAccountSchema,
-      rules: rules.serviceAccountRestStrategy,
+      rules: rules.serviceAccountCreateAndUpdateHooks,
       columns: columns.serviceAccountColumns,
     }),
     row("Service", "services", {
@@ -156,7 +156,7 @@ function createCoreKinds(allocator: ClusterIpAndNodePortAllocator): ServedResour
       categories: "all",
       subresources: "proxy status",
       schema: schemas.serviceSchema,
-      rules: createServiceRestStrategy(allocator),
+      rules: buildServiceCreateAndUpdateHooks(allocator),
       columns: columns.serviceColumns,
       empty: { spec: {}, status: { loadBalancer: {} } },
     }),
@@ -206,13 +206,13 @@ function createNetworkKinds(): ServedResourceKind[] {
     cluster("ServiceCIDR", "servicecidrs", status),
     defineGroup("coordination.k8s.io", "v1", true)("Lease", "leases", {
       schema: schemas.leaseSchema,
-      rules: rules.leaseRestStrategy,
+      rules: rules.leaseCreateAndUpdateHooks,
       columns: columns.leaseColumns,
       empty: { spec: {} },
     }),
     defineGroup("discovery.k8s.io", "v1", true)("EndpointSlice", "endpointslices", {
       schema: schemas.endpointSliceSchema,
-      rules: rules.endpointSliceRestStrategy,
+      rules: rules.endpointSliceCreateAndUpdateHooks,
       columns: columns.endpointSliceColumns,
     }),
   ]
@@ -239,7 +239,7 @@ function createPolicyKinds(): ServedResourceKind[] {
       ...status,
       ...extensions,
       short: "crd crds",
-      rules: rules.crdRestStrategy,
+      rules: rules.crdCreateAndUpdateHooks,
       columns: columns.crdTableColumns,
     }),
     defineGroup("certificates.k8s.io", "v1", false)("CertificateSigningRequest", "certificatesigningrequests", {

@@ -2,7 +2,7 @@ import { omitUndefined } from "../../common/omit-undefined.ts"
 import type { ServedCrdVersion, ServedCrd, OpenApiSchema } from "../definition.ts"
 import type { KubeObject } from "../object.ts"
 import { objectMetaSchema } from "../schema/shape.ts"
-import type { ServedResourceKind, ApiServerRestStrategy } from "./kind.ts"
+import type { ServedResourceKind, ApiServerCreateAndUpdateHooks } from "./kind.ts"
 import { enforceStatusSubresource } from "./rules.ts"
 
 /** Converts an object to another version of its resource. The caller sets `apiVersion`. */
@@ -58,7 +58,7 @@ function createCustomKind(
       { name: "Age", type: "date", jsonPath: ".metadata.creationTimestamp" },
     ],
     deprecationWarning: version.deprecated === true ? warning : undefined,
-    rules: omitUndefined<ApiServerRestStrategy>({
+    rules: omitUndefined<ApiServerCreateAndUpdateHooks>({
       hasGeneration: true,
       needsResourceVersion: true,
       hasStatusSubresource: hasStatus,

@@ -1,6 +1,6 @@
 import { type ApiErrorStatusCause, type KubeObject, getStringAt } from "../object.ts"
 import { invalidValueFieldError } from "../status.ts"
-import type { ApiServerRestStrategy } from "./kind.ts"
+import type { ApiServerCreateAndUpdateHooks } from "./kind.ts"
 
 // Events are stored as core v1. `events.k8s.io/v1` serves the same objects with other field names.
 
@@ -35,7 +35,7 @@ function validate(event: KubeObject): ApiErrorStatusCause[] {
 
 const selectReferenceField = (field: string) => (event: KubeObject) => getStringAt(event, "involvedObject", field)
 
-export const coreEventRestStrategy: ApiServerRestStrategy = {
+export const coreEventCreateAndUpdateHooks: ApiServerCreateAndUpdateHooks = {
   prepare: (event) => {
     event["involvedObject"] ??= {}
     event["source"] ??= {}
@@ -59,10 +59,10 @@ export const coreEventRestStrategy: ApiServerRestStrategy = {
   },
 }
 
-export const eventsV1RestStrategy: ApiServerRestStrategy = {
-  ...coreEventRestStrategy,
+export const eventsV1CreateAndUpdateHooks: ApiServerCreateAndUpdateHooks = {
+  ...coreEventCreateAndUpdateHooks,
   selectable: {
-    ...coreEventRestStrategy.selectable,
+    ...coreEventCreateAndUpdateHooks.selectable,
     ...Object.fromEntries(
       ["kind", "namespace", "name", "uid"].map((field) => [`regarding.${field}`, selectReferenceField(field)]),
     ),

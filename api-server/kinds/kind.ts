@@ -28,14 +28,14 @@ export interface ServedResourceKind {
   /** The `additionalPrinterColumns` of a custom resource. If set, tables show the name and these instead of `columns`. */
   readonly printerColumns?: readonly AdditionalPrinterColumn[]
   readonly deprecationWarning?: string
-  readonly rules: ApiServerRestStrategy
+  readonly rules: ApiServerCreateAndUpdateHooks
 }
 
 /**
  * The defaults, validation and other behavior of one resource kind, like a REST strategy in kube-apiserver. The behavior that all
  * kinds share is in `resources.ts`.
  */
-export interface ApiServerRestStrategy {
+export interface ApiServerCreateAndUpdateHooks {
   /** Fills in the kind's default values. It modifies the object, and runs before `managedFields` is updated. */
   readonly applyDefaults?: (object: KubeObject) => void
   /** Sets server-controlled fields in place, before validation. `old` is set for updates. */

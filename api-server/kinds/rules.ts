@@ -16,7 +16,7 @@ import {
   forbiddenFieldError,
 } from "../status.ts"
 import { validateCrd } from "./definition-validation.ts"
-import type { ApiServerRestStrategy } from "./kind.ts"
+import type { ApiServerCreateAndUpdateHooks } from "./kind.ts"
 
 // This file has the defaults and validation of the simpler built-in kinds. Services and Events have their own files.
 
@@ -32,7 +32,7 @@ export function enforceStatusSubresource(object: KubeObject, old: KubeObject | u
   else object[half] = cloneJson(before)
 }
 
-export const namespaceRestStrategy: ApiServerRestStrategy = {
+export const namespaceCreateAndUpdateHooks: ApiServerCreateAndUpdateHooks = {
   names: "label",
   hasStatusSubresource: true,
   shouldReturnDeletedObject: true,
@@ -69,7 +69,7 @@ const emptyNodeInfo = Object.fromEntries(
 )
 export const emptyNodeStatus = { daemonEndpoints: { kubeletEndpoint: { Port: 0 } }, nodeInfo: emptyNodeInfo }
 
-export const nodeRestStrategy: ApiServerRestStrategy = {
+export const nodeCreateAndUpdateHooks: ApiServerCreateAndUpdateHooks = {
   hasStatusSubresource: true,
   prepare: (node, old, subresource) => {
     node.spec ??= {}
@@ -95,7 +95,7 @@ function isReady(node: KubeObject): boolean {
   )
 }
 
-export const podRestStrategy: ApiServerRestStrategy = {
+export const podCreateAndUpdateHooks: ApiServerCreateAndUpdateHooks = {
   hasStatusSubresource: true,
   shouldReturnDeletedObject: true,
   prepare: (pod, old, subresource) => {
@@ -141,9 +141,9 @@ function checkKeys(object: KubeObject, old: KubeObject | undefined): ApiErrorSta
   return out
 }
 
-export const configMapRestStrategy: ApiServerRestStrategy = { validate: checkKeys }
+export const configMapCreateAndUpdateHooks: ApiServerCreateAndUpdateHooks = { validate: checkKeys }
 
-export const secretRestStrategy: ApiServerRestStrategy = {
+export const secretCreateAndUpdateHooks: ApiServerCreateAndUpdateHooks = {
   applyDefaults: (secret) => {
     secret["type"] ??= "Opaque"
     const plain = secret["stringData"]
@@ -168,9 +168,9 @@ export const secretRestStrategy: ApiServerRestStrategy = {
   selectable: { type: (secret) => getStringAt(secret, "type") },
 }
 
-export const serviceAccountRestStrategy: ApiServerRestStrategy = { shouldReturnDeletedObject: true }
+export const serviceAccountCreateAndUpdateHooks: ApiServerCreateAndUpdateHooks = { shouldReturnDeletedObject: true }
 
-export const endpointSliceRestStrategy: ApiServerRestStrategy = {
+export const endpointSliceCreateAndUpdateHooks: ApiServerCreateAndUpdateHooks = {
   hasGeneration: true,
   applyDefaults: (slice) => {
     for (const port of getArrayAt(slice, "ports")) {
@@ -197,7 +197,7 @@ export const endpointSliceRestStrategy: ApiServerRestStrategy = {
   },
 }
 
-export const leaseRestStrategy: ApiServerRestStrategy = {
+export const leaseCreateAndUpdateHooks: ApiServerCreateAndUpdateHooks = {
   canCreateOnUpdate: true,
   needsResourceVersion: true,
   validate: (lease) => {
@@ -214,7 +214,7 @@ export const leaseRestStrategy: ApiServerRestStrategy = {
   },
 }
 
-export const crdRestStrategy: ApiServerRestStrategy = {
+export const crdCreateAndUpdateHooks: ApiServerCreateAndUpdateHooks = {
   hasGeneration: true,
   hasStatusSubresource: true,
   applyDefaults: (definition) => {
@@ -251,7 +251,7 @@ export const crdRestStrategy: ApiServerRestStrategy = {
  * The behavior of kinds that have `metadata.generation` and a status subresource, such as Deployment, Ingress and
  * PersistentVolume. The embedded API server only stores these objects. No controller acts on them.
  */
-export const genericRestStrategyWithStatus: ApiServerRestStrategy = {
+export const defaultHooksForKindsWithStatus: ApiServerCreateAndUpdateHooks = {
   hasGeneration: true,
   hasStatusSubresource: true,
   prepare: enforceStatusSubresource,

@@ -12,7 +12,7 @@ import {
 } from "../object.ts"
 import { ApiError, duplicateValueFieldError, invalidValueFieldError } from "../status.ts"
 import type { ClusterIpAndNodePortAllocator } from "./allocator.ts"
-import type { ApiServerRestStrategy } from "./kind.ts"
+import type { ApiServerCreateAndUpdateHooks } from "./kind.ts"
 import { validateService, isServiceExternallyAccessible, isHeadlessService } from "./service-validation.ts"
 
 // This file implements the defaults of Services and their cluster IP and node port allocation, as in kube-apiserver.
@@ -33,7 +33,9 @@ const hasSelector = (service: KubeObject): boolean => {
 }
 
 /** Creates the REST strategy for Services. Cluster IPs and node ports come from `allocator`. */
-export function createServiceRestStrategy(allocator: ClusterIpAndNodePortAllocator): ApiServerRestStrategy {
+export function buildServiceCreateAndUpdateHooks(
+  allocator: ClusterIpAndNodePortAllocator,
+): ApiServerCreateAndUpdateHooks {
   return {
     applyDefaults,
     prepare,

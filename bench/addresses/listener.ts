@@ -2,7 +2,7 @@
 // each address since the previous line. Times are CLOCK_MONOTONIC.
 import { createInterface } from "node:readline"
 import { createPacketSocketApi } from "../../io/packet-port.ts"
-import { createPollLoop } from "../../io/poll-loop.ts"
+import { createSocketPollEventLoop } from "../../io/poll-loop.ts"
 import { decodeArpIpMacBinding } from "../../protocols/arp/claim.ts"
 import { formatMac } from "../../protocols/ethernet/mac.ts"
 
@@ -13,7 +13,7 @@ export interface FirstAnnouncements {
 }
 
 const [name] = process.argv.slice(2)
-const loop = createPollLoop()
+const loop = createSocketPollEventLoop()
 const port = createPacketSocketApi(loop)
 const links = port.interfaces()
 const link = links.ok ? links.value.find((one) => one.name === name) : undefined

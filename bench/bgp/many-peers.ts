@@ -5,7 +5,7 @@ import { createInterface } from "node:readline"
 import { splitBgpMessages } from "../../protocols/bgp/framing.ts"
 import { bgpMessageType } from "../../protocols/bgp/iana.ts"
 import { buildOpenMessage } from "../../protocols/bgp/open.ts"
-import { encode } from "../../protocols/bgp/packet.ts"
+import { encodeBgpMessage } from "../../protocols/bgp/packet.ts"
 import type { Ip } from "../../protocols/ip.ts"
 
 export interface MessageGaps {
@@ -16,7 +16,7 @@ export interface MessageGaps {
 const holdSeconds = 3
 const [count = 100] = process.argv.slice(2).map(Number)
 const addresses = Array.from({ length: count }, (_, i) => `127.77.${i >> 8}.${(i & 255) + 1}`)
-const keepalive = encode({ kind: "keepalive" }, { fourOctet: true })
+const keepalive = encodeBgpMessage({ kind: "keepalive" }, { fourOctet: true })
 let gapsMs: number[] = []
 
 function serve(socket: net.Socket, address: string): void {
@@ -32,7 +32,7 @@ function serve(socket: net.Socket, address: string): void {
     const nowMs = performance.now()
     for (const frame of frames.messages) {
       if (frame[18] === bgpMessageType.open) {
-        socket.write(encode(buildOpenMessage(64513, holdSeconds, address as Ip), { fourOctet: true }))
+        socket.write(encodeBgpMessage(buildOpenMessage(64513, holdSeconds, address as Ip), { fourOctet: true }))
         socket.write(keepalive)
         beating = setInterval(() => socket.write(keepalive), (holdSeconds * 1000) / 3)
       } else gapsMs.push(nowMs - receivedMs)

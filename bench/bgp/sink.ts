@@ -3,7 +3,7 @@ import { once } from "node:events"
 import { splitBgpMessages } from "../../protocols/bgp/framing.ts"
 import { bgpMessageType } from "../../protocols/bgp/iana.ts"
 import { buildOpenMessage } from "../../protocols/bgp/open.ts"
-import { encode } from "../../protocols/bgp/packet.ts"
+import { encodeBgpMessage } from "../../protocols/bgp/packet.ts"
 import type { Ip } from "../../protocols/ip.ts"
 
 /** A BGP peer that accepts all routes, and reports each UPDATE when its last octet arrives. */
@@ -35,8 +35,8 @@ export class Sink {
       rest = frames.rest
       for (const frame of frames.messages) {
         if (frame[18] === bgpMessageType.open) {
-          socket.write(encode(buildOpenMessage(this.#asn, 90, "192.0.2.200" as Ip), { fourOctet: true }))
-          socket.write(encode({ kind: "keepalive" }, { fourOctet: true }))
+          socket.write(encodeBgpMessage(buildOpenMessage(this.#asn, 90, "192.0.2.200" as Ip), { fourOctet: true }))
+          socket.write(encodeBgpMessage({ kind: "keepalive" }, { fourOctet: true }))
         } else if (frame[18] === bgpMessageType.update) {
           this.updates++
           this.octets += frame.length

@@ -4,7 +4,7 @@ import dgram from "node:dgram"
 import net from "node:net"
 import tls from "node:tls"
 import { createPacketSocketApi } from "../../io/packet-port.ts"
-import { createPollLoop } from "../../io/poll-loop.ts"
+import { createSocketPollEventLoop } from "../../io/poll-loop.ts"
 import { parseIp } from "../../protocols/ip.ts"
 import { encodeGossipUdpMessage } from "../../protocols/memberlist/message.ts"
 import { memberlistProtocolVersionBytes } from "../../protocols/memberlist/numbers.ts"
@@ -50,7 +50,7 @@ async function datagrams(perSecond: number, packets: readonly Uint8Array[]): Pro
 /** Sends 2,000 ARP claims for the address per second, each with a different MAC. */
 async function forgedClaims(text: string): Promise<void> {
   const claimed = parseIp(text)
-  const packets = createPacketSocketApi(createPollLoop())
+  const packets = createPacketSocketApi(createSocketPollEventLoop())
   const links = packets.interfaces()
   const link = links.ok ? links.value.find(({ name }) => name === "eth0") : undefined
   if (claimed === undefined || link === undefined) throw new Error(`nothing to claim: ${text}`)

@@ -1,11 +1,11 @@
 // `arp-delay.ts INTERFACE ADDRESS SECONDS`: sends an ARP request every 20 ms, and prints the longest wait for a reply in ms.
 import { createPacketSocketApi } from "../../io/packet-port.ts"
-import { createPollLoop } from "../../io/poll-loop.ts"
+import { createSocketPollEventLoop } from "../../io/poll-loop.ts"
 import { buildArpRequestFrame, decodeArpIpMacBinding } from "../../protocols/arp/claim.ts"
 import { parseIp } from "../../protocols/ip.ts"
 
 const [name, address = "", seconds] = process.argv.slice(2)
-const loop = createPollLoop()
+const loop = createSocketPollEventLoop()
 const port = createPacketSocketApi(loop)
 const links = port.interfaces()
 const link = links.ok ? links.value.find((one) => one.name === name) : undefined

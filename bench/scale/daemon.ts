@@ -29,7 +29,7 @@ async function writeBundle(project: string, directory: string): Promise<void> {
     fs.writeFileSync(path.join(directory, file.path), file.content)
   }
   fs.symlinkSync(path.join(project, "node_modules"), path.join(directory, "node_modules"))
-  for (const file of image.buildImageLauncherScripts()) {
+  for (const file of image.buildContainerEntrypointScripts()) {
     if ("content" in file)
       fs.writeFileSync(
         path.join(directory, file.path),

@@ -4,7 +4,7 @@ import type { ApiServerClient } from "../../kubernetes/client/cluster.ts"
 import { readStreamTail } from "../../admin/connect/log-text.ts"
 
 /** The ways to reach the debug endpoint of one controller or speaker, in order of preference. */
-export interface DaemonConnectionMethods {
+export interface WaysToReachDaemonDebugEndpoint {
   readonly name: string
   readonly transports: readonly DebugEndpointClient[]
 }
@@ -34,7 +34,7 @@ const debugPaths = {
   "metrics.txt": "/metrics",
 } as const
 
-export interface DaemonDebugFiles {
+export interface DaemonFilesForSupportArchive {
   readonly files: Readonly<Record<string, string>>
   readonly failures: readonly string[]
 }
@@ -69,7 +69,7 @@ async function addStatusPages(
 export async function collectDaemonDebugFiles({
   name,
   transports,
-}: DaemonConnectionMethods): Promise<DaemonDebugFiles> {
+}: WaysToReachDaemonDebugEndpoint): Promise<DaemonFilesForSupportArchive> {
   const failures: string[] = []
   for (const transport of transports) {
     const files: Record<string, string> = {}
@@ -103,7 +103,7 @@ export const createUnixSocketDebugClient = (socketPath: string): DebugEndpointCl
 })
 
 /** Connects directly to a daemon's health port. */
-export const createHealthPortDebugClient = (host: string, port: number): DebugEndpointClient => ({
+export const connectToDebugApiOnHealthPort = (host: string, port: number): DebugEndpointClient => ({
   name: `${host}:${port}`,
   get: (path) => request({ host, port, path }),
 })

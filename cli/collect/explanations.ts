@@ -1,5 +1,5 @@
 import { type JsonObject, asArray, getObjectAt } from "../../kubernetes/client/json.ts"
-import { formatServiceExplanation } from "../commands/explain.ts"
+import { formatServiceIpAndAnnouncementReasons } from "../commands/explain.ts"
 import { createKubernetesObjectMap } from "../../admin/manifests/objects.ts"
 import { createServiceExplainer, type ExplainServiceOptions } from "../../admin/planning/explain.ts"
 import { getServiceKey } from "../../admin/connect/select-services.ts"
@@ -31,7 +31,8 @@ export function explainEveryLoadBalancerService(
     const explain = createServiceExplainer(createKubernetesObjectMap(clusterObjects, options.installNamespace), options)
     for (const { key } of services.slice(0, limit)) {
       const explanation = explain(key)
-      if (explanation) files.push({ name: `${key}.txt`, content: `${formatServiceExplanation(explanation)}\n` })
+      if (explanation)
+        files.push({ name: `${key}.txt`, content: `${formatServiceIpAndAnnouncementReasons(explanation)}\n` })
     }
   } catch (error) {
     // Record the error and continue, so that invalid objects do not prevent the rest of the support archive from being written.

@@ -2,7 +2,7 @@ import type { CliCommand } from "../command.ts"
 import {
   addKubectlCompatNamespaceFlags,
   addDaemonSelectionOptions,
-  createOutputOption,
+  createOutputFormatCliFlag,
   daemonSelectionHelpText,
 } from "../connect-options.ts"
 
@@ -10,7 +10,7 @@ import {
 export function addShowActorTreeCommand(program: CliCommand, exit: (code: number) => void): void {
   const actors = addKubectlCompatNamespaceFlags(addDaemonSelectionOptions(program.command("actors")))
     .description("Show the actor tree of each daemon")
-    .addOption(createOutputOption())
+    .addOption(createOutputFormatCliFlag())
     .notes(`${daemonSelectionHelpText}
 
 Exit code: 0 every daemon responded; 1 a daemon did not.`)

@@ -1,4 +1,4 @@
-import { exportAssignedAndRetainedIps, importIpsRetainedForServices } from "../../admin/addresses.ts"
+import { backUpServiceIpAssignments, restoreServiceIpReservationsFromBackup } from "../../admin/addresses.ts"
 import { type ClusterSelectionOptions, withClusterClient } from "../../admin/connect/cluster.ts"
 import { readManifestFileContents } from "../../admin/manifests/sources.ts"
 import { exitCode } from "../../common/exit-code.ts"
@@ -16,7 +16,7 @@ interface AddressesOptions extends ClusterSelectionOptions {
  */
 export async function runExportServiceIpsCommand(options: AddressesOptions): Promise<number> {
   const records = await withClusterClient(options, (cluster) =>
-    exportAssignedAndRetainedIps(cluster, options.troupeNamespace),
+    backUpServiceIpAssignments(cluster, options.troupeNamespace),
   )
   print(`# SERVICE ADDRESSES [RELEASED]\n${formatRetainedIpsByService(records)}`.trimEnd())
   return exitCode.ok
@@ -38,7 +38,7 @@ export async function runImportServiceIpsCommand(
     )
   if (records.size === 0) throw new UserError(`${name} contains no assignments.`)
   const skipped = await withClusterClient(options, (cluster) =>
-    importIpsRetainedForServices(cluster, options.troupeNamespace, records, Date.now()),
+    restoreServiceIpReservationsFromBackup(cluster, options.troupeNamespace, records, Date.now()),
   )
   print([...skipped, `Imported ${records.size - skipped.length} of ${records.size} assignments.`].join("\n"))
   return skipped.length === 0 ? exitCode.ok : exitCode.failed

@@ -1,12 +1,12 @@
 import type { CliCommand } from "../command.ts"
-import { addKubeconfigAndContextOptions, createOutputOption } from "../connect-options.ts"
+import { addKubeconfigAndContextOptions, createOutputFormatCliFlag } from "../connect-options.ts"
 
 /** Adds `troupe check --pre`. */
 export function addPreInstallCheckCommand(program: CliCommand, exit: (code: number) => void): void {
   addKubeconfigAndContextOptions(program.command("check"))
     .description("Check whether a cluster is ready for Troupe")
     .requiredOption("--pre", "Run the pre-installation checks. After installing, use troupe status")
-    .addOption(createOutputOption())
+    .addOption(createOutputFormatCliFlag())
     .notes(`
 Checks the versions of Kubernetes and the nodes, your permissions, host ports in use, kube-proxy, other load balancers, and CNIs
 that use BGP. Changes nothing.

@@ -12,16 +12,20 @@ import { omitUndefined } from "../../common/omit-undefined.ts"
 import { type SupportArchive, startSupportArchive } from "../collect/archive.ts"
 import {
   collectDaemonDebugFiles,
-  createHealthPortDebugClient,
+  connectToDebugApiOnHealthPort,
   createPortForwardDebugClient,
   createPodProxyDebugClient,
   createUnixSocketDebugClient,
-  type DaemonConnectionMethods,
+  type WaysToReachDaemonDebugEndpoint,
 } from "../collect/daemons.ts"
 import { explainEveryLoadBalancerService } from "../collect/explanations.ts"
 import { readHostNetworkState } from "../collect/local.ts"
 import { readStreamTail, prependTruncationNote } from "../../admin/connect/log-text.ts"
-import { type ControllerOrSpeakerPod, selectDaemonPods, readContainerLog } from "../../admin/connect/pods.ts"
+import {
+  type ControllerOrSpeakerPod,
+  selectControllerAndSpeakerPods,
+  readContainerLog,
+} from "../../admin/connect/pods.ts"
 import { redactSecretsInObject, redactSecretsInText } from "../collect/redact.ts"
 import { SecretScrubber } from "../collect/scrub.ts"
 import { listResourceTypesForSupportArchive } from "../collect/collections.ts"
@@ -120,7 +124,7 @@ async function collectAll(
   for (const { file, objects } of redacted) await addObjects(context, file, objects)
   const all = lists.flatMap(({ objects }) => objects)
   if (all.length > 0) await addExplanations(context, all)
-  const pods = selectDaemonPods(lists.find(({ file }) => file === "pods")?.objects ?? [])
+  const pods = selectControllerAndSpeakerPods(lists.find(({ file }) => file === "pods")?.objects ?? [])
   if (cluster && lab === undefined) for (const pod of pods) await addLogs(context, cluster, pod)
   if (lab !== undefined) await addLabLogs(context, lab)
   const daemons = [
@@ -129,7 +133,7 @@ async function collectAll(
       transports: [createUnixSocketDebugClient(path)],
     })),
     ...(lab === undefined ? [] : listLabDaemons(context, lab)),
-    ...(options.local ? [{ name: "local", transports: [createHealthPortDebugClient("127.0.0.1", 17472)] }] : []),
+    ...(options.local ? [{ name: "local", transports: [connectToDebugApiOnHealthPort("127.0.0.1", 17472)] }] : []),
     ...(cluster && lab === undefined
       ? pods.filter(({ isRunning }) => isRunning).map(createPodConnector(cluster, namespace))
       : []),
@@ -251,7 +255,7 @@ const createSecretRecorder =
   (secret: string, isCertain: boolean): void =>
     scrubber.add(secret, isCertain)
 
-function listLabDaemons({ errors }: CollectContext, directory: string): readonly DaemonConnectionMethods[] {
+function listLabDaemons({ errors }: CollectContext, directory: string): readonly WaysToReachDaemonDebugEndpoint[] {
   const sockets = listFiles(directory, ".debug.sock")
   if (sockets.length === 0)
     errors.push(
@@ -282,7 +286,7 @@ function listFiles(directory: string, ending: string): readonly string[] {
  */
 const createPodConnector =
   (cluster: ApiServerClient, namespace: string) =>
-  ({ name, component, healthPort }: ControllerOrSpeakerPod): DaemonConnectionMethods => ({
+  ({ name, component, healthPort }: ControllerOrSpeakerPod): WaysToReachDaemonDebugEndpoint => ({
     name,
     transports: [
       createPortForwardDebugClient(cluster, namespace, name, healthPort),
@@ -290,7 +294,7 @@ const createPodConnector =
     ],
   })
 
-async function addDaemon(context: CollectContext, daemon: DaemonConnectionMethods): Promise<void> {
+async function addDaemon(context: CollectContext, daemon: WaysToReachDaemonDebugEndpoint): Promise<void> {
   const { files, failures } = await collectDaemonDebugFiles(daemon)
   for (const [file, content] of Object.entries(files))
     await add(context, `daemons/${daemon.name}/${file}`, redactAndRecord(context, content))

@@ -17,7 +17,7 @@ import { printError, print } from "../../common/output.ts"
 import type { ClusterSelectionOptions } from "../../admin/connect/cluster.ts"
 import type { CliOutputFormat } from "../connect-options.ts"
 import { isStructuredOutput, printJsonOrYaml } from "../output.ts"
-import { defaultTroupeNamespace, findInstallNamespace } from "../../admin/connect/troupe-namespace.ts"
+import { defaultInstallNamespace, findInstallNamespace } from "../../admin/connect/troupe-namespace.ts"
 
 export interface ConfigCheckOptions extends ClusterSelectionOptions {
   readonly filename?: readonly string[]
@@ -34,7 +34,7 @@ export interface ConfigCheckOptions extends ClusterSelectionOptions {
 export async function runConfigCheckCommand(options: ConfigCheckOptions): Promise<number> {
   const { filename = [], recursive = false, mode, output, kubeconfig, context, lab } = options
   const parsed = await loadManifests(filename, recursive)
-  const { unrendered, namespace: fileNamespace = defaultTroupeNamespace } = parsed
+  const { unrendered, namespace: fileNamespace = defaultInstallNamespace } = parsed
   // If no files are given, check the cluster's configuration. If both files and a cluster are given, check the configuration that
   // applying the files would produce.
   const usesCluster = filename.length === 0 || [kubeconfig, context, lab].some((option) => option !== undefined)

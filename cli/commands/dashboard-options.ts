@@ -3,7 +3,7 @@ import { apiGroup } from "../../common/api-group.ts"
 import type { CliCommand } from "../command.ts"
 import {
   addClusterAndNamespaceOptions,
-  createLoadBalancerClassOption,
+  createLoadBalancerClassCliFlag,
   addServiceFilterOptions,
   clusterSelectionHelpText,
 } from "../connect-options.ts"
@@ -12,7 +12,7 @@ import {
 export function addDashboardCommand(program: CliCommand, exit: (code: number) => void): void {
   addServiceFilterOptions(addClusterAndNamespaceOptions(program.command("dashboard")))
     .description("Show nodes, Services, pools and BGP sessions in a browser")
-    .addOption(createLoadBalancerClassOption())
+    .addOption(createLoadBalancerClassCliFlag())
     .addOption(new Option("--port <port>", "Port on 127.0.0.1").default("0", "any free port"))
     .notes(`${clusterSelectionHelpText}
 

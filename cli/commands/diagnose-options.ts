@@ -2,8 +2,8 @@ import type { CliCommand } from "../command.ts"
 import {
   serviceArgumentHelpText,
   addClusterAndNamespaceOptions,
-  createLoadBalancerClassOption,
-  createOutputOption,
+  createLoadBalancerClassCliFlag,
+  createOutputFormatCliFlag,
   addServiceFilterOptions,
 } from "../connect-options.ts"
 
@@ -11,7 +11,7 @@ import {
 export function addDiagnoseCommand(program: CliCommand, exit: (code: number) => void): void {
   addServiceFilterOptions(addClusterAndNamespaceOptions(program.command("diagnose [service...]")))
     .description("Test Services, and show the cause and fix of each failure")
-    .addOption(createLoadBalancerClassOption())
+    .addOption(createLoadBalancerClassCliFlag())
     .option(
       "--from <ip>",
       "Check the nodes' route back to this client (default: the last client to send an ARP request)",
@@ -20,7 +20,7 @@ export function addDiagnoseCommand(program: CliCommand, exit: (code: number) => 
     .option("--wait", "Repeat the checks until all pass")
     .option("--timeout <duration>", "Time limit for all checks. If unset, --wait retries for up to 5m.")
     .option("--verbose", "Also show the checks that passed (same as -o wide)")
-    .addOption(createOutputOption())
+    .addOption(createOutputFormatCliFlag())
     .notes(`${serviceArgumentHelpText}
 Without a name, tests the LoadBalancer Services of all namespaces, or those that -n and -l select.
 

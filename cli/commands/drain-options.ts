@@ -1,7 +1,11 @@
 import { parseResourceArgument } from "../../admin/connect/target.ts"
 import { apiGroup } from "../../common/api-group.ts"
 import type { CliCommand } from "../command.ts"
-import { addKubectlCompatNamespaceFlags, addDaemonSelectionOptions, createOutputOption } from "../connect-options.ts"
+import {
+  addKubectlCompatNamespaceFlags,
+  addDaemonSelectionOptions,
+  createOutputFormatCliFlag,
+} from "../connect-options.ts"
 
 const codes =
   "Exit code: 0 the change took effect or, without --wait, has started; 2 --wait timed out; 1 the change was refused, or the speaker did not respond."
@@ -16,7 +20,7 @@ export function addDrainCommands(program: CliCommand, exit: (code: number) => vo
     addKubectlCompatNamespaceFlags(addDaemonSelectionOptions(command))
       .option("--wait", "Wait until the drain or undrain is complete")
       .option("--timeout <duration>", "Time limit for --wait", "30s")
-      .addOption(createOutputOption())
+      .addOption(createOutputFormatCliFlag())
   addCommonOptions(program.command("drain [node...]"))
     .description("Move a node's addresses and routes to other nodes")
     .option("--undo", "Same as undrain")

@@ -9,12 +9,12 @@ import { print } from "../../common/output.ts"
 import { findLoadBalancerClass } from "../../admin/manifests/load-balancer-class.ts"
 import { listSpeakerStatusCollections } from "../../admin/manifests/reported-status.ts"
 import { explainService, type ServiceIpAndAnnouncementExplanation } from "../../admin/planning/explain.ts"
-import { buildSpeakerStatusLookup } from "../../admin/planning/live-state.ts"
+import { indexSpeakerStatusesByNode } from "../../admin/planning/live-state.ts"
 import { selectCluster } from "../../admin/connect/cluster.ts"
 import { type ServiceFilterOptions, selectServices, getServiceKey } from "../../admin/connect/select-services.ts"
 import { type ControllerOrSpeakerProcess, withSelectedDaemons } from "../../admin/connect/daemons.ts"
 import type { CliOutputFormat } from "../connect-options.ts"
-import { type CurrentClusterObjects, readObjectsFromClusterOrFiles, type ClusterOrFilesOptions } from "./plan.ts"
+import { type ObjectsListedFromLiveCluster, readObjectsFromClusterOrFiles, type ClusterOrFilesOptions } from "./plan.ts"
 import { isStructuredOutput, printJsonOrYaml } from "../output.ts"
 
 export interface ExplainCommandOptions extends ClusterOrFilesOptions, ServiceFilterOptions {
@@ -52,20 +52,20 @@ export async function runExplainServiceCommand(
   const all: FullExplanation[] = []
   for (const key of keys) all.push(await explainOne(key, present, options))
   if (isStructuredOutput(output)) printJsonOrYaml(output, name !== undefined && all.length === 1 ? all[0] : all)
-  else print(all.map(formatServiceExplanation).join("\n\n"))
+  else print(all.map(formatServiceIpAndAnnouncementReasons).join("\n\n"))
   return all.every(isServed) ? exitCode.ok : exitCode.failed
 }
 
 async function explainOne(
   key: string,
-  { objects, warnings }: CurrentClusterObjects,
+  { objects, warnings }: ObjectsListedFromLiveCluster,
   options: ExplainCommandOptions,
 ): Promise<FullExplanation> {
   const { troupeNamespace: installNamespace } = options
   const responses = await querySpeakers(options, key)
   const loadBalancerClass = options.lbClass ?? findLoadBalancerClass(objects.values(), installNamespace)
   const statuses = responses.flatMap((response) => ("status" in response ? [response.status] : []))
-  const live = buildSpeakerStatusLookup(statuses)
+  const live = indexSpeakerStatusesByNode(statuses)
   const explanation = explainService(objects, key, omitUndefined({ installNamespace, loadBalancerClass, live }))
   if (explanation === undefined) throw new UserError(`Service ${key} not found.`)
   const reports = responses.map((response) => ("status" in response ? toSpeakerReport(response.status, key) : response))
@@ -147,7 +147,7 @@ type FullExplanation = ServiceIpAndAnnouncementExplanation & {
 }
 
 /** Formats the explanation of one Service as text. */
-export function formatServiceExplanation(explanation: FullExplanation): string {
+export function formatServiceIpAndAnnouncementReasons(explanation: FullExplanation): string {
   const { problem, service, addresses, pool, request, allocation, sharesWith, announcements, notes } = explanation
   const { live = [] } = explanation
   const assignment = addresses.length === 0 ? "has no address" : `has ${addresses.join(", ")}`

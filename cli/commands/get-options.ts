@@ -1,8 +1,8 @@
 import type { CliCommand } from "../command.ts"
 import {
   addClusterAndNamespaceOptions,
-  createLoadBalancerClassOption,
-  createOutputOption,
+  createLoadBalancerClassCliFlag,
+  createOutputFormatCliFlag,
   addServiceFilterOptions,
 } from "../connect-options.ts"
 
@@ -10,9 +10,9 @@ import {
 export function addGetCommand(program: CliCommand, exit: (code: number) => void): void {
   addServiceFilterOptions(addClusterAndNamespaceOptions(program.command("get <type> [name]")))
     .description("List services, pools, peers or nodes")
-    .addOption(createLoadBalancerClassOption())
+    .addOption(createLoadBalancerClassCliFlag())
     .option("--no-headers", "Omit the header line")
-    .addOption(createOutputOption())
+    .addOption(createOutputFormatCliFlag())
     .notes(`
   troupe get services -A -l team=payments
   troupe get svc/web -n shop -o yaml

@@ -2,7 +2,7 @@ import { parseResourceArgument } from "../../admin/connect/target.ts"
 import type { CliCommand } from "../command.ts"
 import {
   addDaemonSelectionOptions,
-  createOutputOption,
+  createOutputFormatCliFlag,
   addServiceFilterOptions,
   daemonSelectionHelpText,
 } from "../connect-options.ts"
@@ -14,7 +14,7 @@ export function addEventHistoryCommand(program: CliCommand, exit: (code: number)
     .option("--since <duration>", "Only entries newer than a duration (90s, 15m, 7d) or a time (see --at)", "24h")
     .option("--at <time>", 'Show the announcements at this time: "2026-12-17 03:12", local or with an offset')
     .option("--follow", "Keep printing new entries")
-    .addOption(createOutputOption())
+    .addOption(createOutputFormatCliFlag())
     .notes(`
 TARGET is an address, a Service (web, svc/web, shop/web), a node or a BGPPeer. Without -n, a name matches in every namespace.
 Without a target, -n and -l select among the Services that exist now.
@@ -33,7 +33,7 @@ Exit code: 0 every daemon responded; 1 a daemon did not.`)
     )
   addDaemonSelectionOptions(history.command("replay [files...]"))
     .description("Recompute past address assignments and announcements, and compare them with the recorded results")
-    .addOption(createOutputOption())
+    .addOption(createOutputFormatCliFlag())
     .notes(`
 The daemons record the inputs of each decision. This command recomputes from them which address a Service gets and which node
 announces it. It uses the recorded state of the pools.

@@ -1,5 +1,5 @@
 import {
-  type MismatchWithRecordedOutcome,
+  type PastDecisionThatDiffersOnReplay,
   type EventHistoryReplayResult,
   recomputePastAllocationsAndAnnouncements,
 } from "../../actors/history/replay.ts"
@@ -69,12 +69,12 @@ function replayRecording({ name, entries }: SavedEventHistory): EventHistoryRepl
   }
 }
 
-const formatDifference = ({ by, was, now }: MismatchWithRecordedOutcome & { readonly by: string }) => [
+const formatDifference = ({ by, was, now }: PastDecisionThatDiffersOnReplay & { readonly by: string }) => [
   [formatLocalTime(was.atMs), "then", describeEventHistoryEntry(was, by)],
   ["", "now", describeNow(now, by)],
 ]
 
-function describeNow(now: MismatchWithRecordedOutcome["now"], daemonName: string): string {
+function describeNow(now: PastDecisionThatDiffersOnReplay["now"], daemonName: string): string {
   if ("type" in now && now.type === "unchanged")
     return `${daemonName} changes nothing${now.reason ? `: ${now.reason}` : ""}`
   if ("type" in now) return describeEventHistoryEntry(now, daemonName)

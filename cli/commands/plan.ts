@@ -15,7 +15,7 @@ import { planManifestChanges, type ManifestChangePlan, type PredictedServiceChan
 import type { ClusterSelectionOptions } from "../../admin/connect/cluster.ts"
 import type { CliOutputFormat } from "../connect-options.ts"
 import { isStructuredOutput, printJsonOrYaml } from "../output.ts"
-import { defaultTroupeNamespace, findInstallNamespace } from "../../admin/connect/troupe-namespace.ts"
+import { defaultInstallNamespace, findInstallNamespace } from "../../admin/connect/troupe-namespace.ts"
 import { type JsonObject, getObjectAt } from "../../kubernetes/client/json.ts"
 
 /** Options that say where to read objects from: a cluster, or the files given with `--state`. */
@@ -41,7 +41,7 @@ export interface PlanConfigChangeOptions extends ClusterOrFilesOptions {
 export async function runPlanConfigChangeCommand(options: PlanConfigChangeOptions): Promise<number> {
   const { output } = options
   const files = await loadManifests(options.filename, options.recursive ?? false)
-  const { manifests, namespace: fileNamespace = defaultTroupeNamespace } = files
+  const { manifests, namespace: fileNamespace = defaultInstallNamespace } = files
   throwFirst([...files.errors, ...files.unrendered])
   if (manifests.length === 0) throw new UserError(`No Kubernetes objects found in ${options.filename.join(", ")}.`)
   const state = options.state && (await readState(options.state))
@@ -82,7 +82,7 @@ async function readState(files: readonly string[]): Promise<readonly JsonObject[
   return manifests.map(({ object }) => object)
 }
 
-const toCurrentObjects = (objects: readonly JsonObject[], installNamespace: string): CurrentClusterObjects => ({
+const toCurrentObjects = (objects: readonly JsonObject[], installNamespace: string): ObjectsListedFromLiveCluster => ({
   objects: createKubernetesObjectMap(objects, installNamespace),
   namespace: "default",
   warnings: [],
@@ -93,7 +93,7 @@ export async function readObjectsFromClusterOrFiles(
   options: ClusterOrFilesOptions,
   installNamespace: string,
   extraCollections: readonly ApiResourceCollection[] = [],
-): Promise<CurrentClusterObjects> {
+): Promise<ObjectsListedFromLiveCluster> {
   const { state } = options
   if (state !== undefined) return toCurrentObjects(await readState(state), installNamespace)
   // Load the Kubernetes client only here, because it is not needed when --state reads the objects from files.
@@ -112,7 +112,7 @@ export async function readObjectsFromClusterOrFiles(
 }
 
 /** The current objects of a cluster. `warnings` has an error message for each optional kind that could not be listed. */
-export interface CurrentClusterObjects {
+export interface ObjectsListedFromLiveCluster {
   readonly objects: KubernetesObjectMap
   /** The default namespace for Services. */
   readonly namespace: string

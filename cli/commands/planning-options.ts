@@ -9,10 +9,10 @@ import {
   addKubectlCompatNamespaceFlags,
   serviceArgumentHelpText,
   addClusterAndNamespaceOptions,
-  createLoadBalancerClassOption,
-  createOutputOption,
+  createLoadBalancerClassCliFlag,
+  createOutputFormatCliFlag,
   addServiceFilterOptions,
-  createInstallNamespaceOption,
+  createInstallNamespaceCliFlag,
   clusterSelectionHelpText,
 } from "../connect-options.ts"
 
@@ -30,9 +30,9 @@ export function addDryRunCommands(program: CliCommand, exit: (code: number) => v
     .description("Validate manifests or the resources in a cluster")
     .addOption(createFilesOption("Files, directories, or - (default: the cluster's resources)"))
     .addOption(createRecursiveOption())
-    .addOption(createInstallNamespaceOption())
+    .addOption(createInstallNamespaceCliFlag())
     .addOption(new Option("--mode <mode>", "BGP implementation").choices(bgpModes).default("native"))
-    .addOption(createOutputOption())
+    .addOption(createOutputFormatCliFlag())
     .notes(`
 Finds invalid YAML, unknown fields, schema and CEL violations, and conflicts between resources. With files and --kubeconfig,
 --context or --lab, validates the result of applying the files to that cluster. Changes nothing.
@@ -48,11 +48,11 @@ Exit code: 0 valid, possibly with warnings; 2 invalid; 1 the input is unreadable
     .addOption(createFilesOption("Files, directories, or -").makeOptionMandatory())
     .addOption(createRecursiveOption())
     .option("-n, --namespace <name>", "Default namespace for Services in the manifests")
-    .addOption(createInstallNamespaceOption())
+    .addOption(createInstallNamespaceCliFlag())
     .addOption(createStateOption())
-    .addOption(createLoadBalancerClassOption())
+    .addOption(createLoadBalancerClassCliFlag())
     .option("--exit-code", "Exit with code 2 if the output lists a change to any Service")
-    .addOption(createOutputOption())
+    .addOption(createOutputFormatCliFlag())
     .notes(`${clusterSelectionHelpText}
 
 Simulates kubectl apply, one object at a time in file order, and changes nothing. The plan says so if applying all objects at
@@ -65,9 +65,9 @@ could not be read.`)
   addServiceFilterOptions(addClusterAndNamespaceOptions(program.command("explain [target...]")))
     .description("Explain a Service's address and nodes, or a node's liveness")
     .addOption(createStateOption())
-    .addOption(createLoadBalancerClassOption())
+    .addOption(createLoadBalancerClassCliFlag())
     .option("--socket <path...>", "Also query the speakers at these debug sockets")
-    .addOption(createOutputOption())
+    .addOption(createOutputFormatCliFlag())
     .notes(`${serviceArgumentHelpText}
 The explanation is computed from the cluster's objects with the daemons' own rules. Nodes with a speaker Pod count as alive,
 or all nodes if there is no such Pod. In a lab, the speakers are queried too.
@@ -96,7 +96,7 @@ Exit code: 0 the Service is announced, or the node is alive; 2 the Service is pe
   const migrate = program.command("migrate").description("Prepare a migration from MetalLB")
   addKubectlCompatNamespaceFlags(addClusterAndNamespaceOptions(migrate.command("check")))
     .description("Show what changes when Troupe replaces the installed MetalLB")
-    .addOption(createOutputOption())
+    .addOption(createOutputFormatCliFlag())
     .notes(`
 Reads MetalLB's workloads, Helm values and configuration, and looks for other load balancers (k3s ServiceLB, kube-vip). Reports
 what stays the same, differs, is ignored, is lost, or could not be compared. Changes nothing. Needs administrator permissions,

@@ -2,7 +2,7 @@ import type { CliCommand } from "../command.ts"
 import {
   addKubectlCompatNamespaceFlags,
   addDaemonSelectionOptions,
-  createOutputOption,
+  createOutputFormatCliFlag,
   daemonSelectionHelpText,
 } from "../connect-options.ts"
 
@@ -11,7 +11,7 @@ export function addVersionAndCompletionCommands(program: CliCommand, exit: (code
   addKubectlCompatNamespaceFlags(addDaemonSelectionOptions(program.command("version")))
     .description("Show the versions of this command and the daemons")
     .option("--client", "Show only the client version, without contacting the daemons")
-    .addOption(createOutputOption())
+    .addOption(createOutputFormatCliFlag())
     .notes(`${daemonSelectionHelpText}
 
 Exit code: 0 the versions match; 2 they differ; 1 a daemon did not respond.`)

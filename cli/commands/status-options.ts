@@ -3,8 +3,8 @@ import type { CliCommand } from "../command.ts"
 import {
   addKubectlCompatNamespaceFlags,
   addDaemonSelectionOptions,
-  createOutputOption,
-  addWaitOptions,
+  createOutputFormatCliFlag,
+  addWaitAndTimeoutCliFlags,
   daemonSelectionHelpText,
 } from "../connect-options.ts"
 
@@ -14,7 +14,7 @@ Exit code: 0 all checks passed; 2 a check failed; 1 a check could not be complet
 /** Adds `troupe status` and its subcommands. */
 export function addStatusCommands(program: CliCommand, exit: (code: number) => void): void {
   const addCommonOptions = (command: CliCommand): CliCommand =>
-    addWaitOptions(addDaemonSelectionOptions(command)).addOption(createOutputOption())
+    addWaitAndTimeoutCliFlags(addDaemonSelectionOptions(command)).addOption(createOutputFormatCliFlag())
 
   const status = addKubectlCompatNamespaceFlags(addCommonOptions(program.command("status")))
     .description("Show the health of the installation")

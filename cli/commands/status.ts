@@ -6,7 +6,11 @@ import { exitCode } from "../../common/exit-code.ts"
 import { listApiCollectionOrThrow } from "../../admin/manifests/cluster.ts"
 import { printError, print } from "../../common/output.ts"
 import { selectCluster, withClusterClient } from "../../admin/connect/cluster.ts"
-import { type DaemonSelectionOptions, areAllDaemonsSelected, withSelectedDaemons } from "../../admin/connect/daemons.ts"
+import {
+  type DaemonSelectionOptions,
+  doesCommandTargetAllDaemons,
+  withSelectedDaemons,
+} from "../../admin/connect/daemons.ts"
 import { isStructuredOutput, printJsonOrYaml } from "../output.ts"
 import type { CliOutputFormat } from "../connect-options.ts"
 import {
@@ -107,7 +111,7 @@ async function waitUntilHealthy(
  * @throws {UserError} if no speaker responds.
  */
 export async function runStatusCommand(options: StatusCommandOptions): Promise<number> {
-  const read = (await areAllDaemonsSelected(options)) ? readClusterReport : readSpeakerReport
+  const read = (await doesCommandTargetAllDaemons(options)) ? readClusterReport : readSpeakerReport
   await waitUntilHealthy(options, read)
   const { statuses, checks, healthyMessage } = await read(options)
   const summary = summarizeDiagnosticChecks(checks)
@@ -173,7 +177,7 @@ export const runStatusLayer2Command = (options: StatusCommandOptions): Promise<n
     { services: "all" },
   )
 
-export interface StatusBgpCommandOptions extends StatusCommandOptions {
+export interface BgpStatusCommandOptions extends StatusCommandOptions {
   readonly routes?: boolean
   readonly objects?: boolean
   readonly troupeNamespace: string
@@ -183,7 +187,7 @@ export interface StatusBgpCommandOptions extends StatusCommandOptions {
  * Runs `troupe status bgp` and returns the exit code.
  * @throws {UserError} if no speaker responds, or none has a session with `peer`.
  */
-export async function runStatusBgpCommand(peer: string | undefined, options: StatusBgpCommandOptions): Promise<number> {
+export async function runStatusBgpCommand(peer: string | undefined, options: BgpStatusCommandOptions): Promise<number> {
   if (options.objects === true) return printSessionStates(peer, options)
   if (options.routes === true && peer === undefined)
     throw new UserError("--routes needs a peer. Run: troupe status bgp PEER --routes")
@@ -218,7 +222,7 @@ export async function runStatusBgpCommand(peer: string | undefined, options: Sta
 }
 
 /** Prints the BGPSessionState objects. */
-function printSessionStates(peer: string | undefined, options: StatusBgpCommandOptions): Promise<number> {
+function printSessionStates(peer: string | undefined, options: BgpStatusCommandOptions): Promise<number> {
   const { troupeNamespace: namespace, node } = options
   if (options.routes === true)
     throw new UserError(

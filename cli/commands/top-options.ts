@@ -1,7 +1,7 @@
 import type { CliCommand } from "../command.ts"
 import {
   addClusterAndNamespaceOptions,
-  createLoadBalancerClassOption,
+  createLoadBalancerClassCliFlag,
   addServiceFilterOptions,
   clusterSelectionHelpText,
 } from "../connect-options.ts"
@@ -10,7 +10,7 @@ import {
 export function addTerminalUiCommand(program: CliCommand, exit: (code: number) => void): void {
   addServiceFilterOptions(addClusterAndNamespaceOptions(program.command("top")))
     .description("Show problems, Services and events live in the terminal")
-    .addOption(createLoadBalancerClassOption())
+    .addOption(createLoadBalancerClassCliFlag())
     .notes(`${clusterSelectionHelpText}
 
 Shows the Services of all namespaces unless you use -n or -l. Press / to filter, p for problems only, ? for help, q to quit.

@@ -2,12 +2,12 @@ import type { Ip } from "../../protocols/ip.ts"
 import type { HeartbeatFailureDetector } from "./detector.ts"
 import type { Layer2AddressOwnershipTracker } from "./ownership.ts"
 import { addressDefendIntervalMs, toleratedSpeakerProcessStallMs } from "./settings.ts"
-import type { ArpNdpAddressClaim, SpeakerLivenessMonitorContext } from "./state.ts"
+import type { ReceivedArpNdpReplyOrAnnouncement, SpeakerLivenessMonitorContext } from "./state.ts"
 
 /** An address conflict: another host has recently claimed one of this node's addresses in an ARP or NDP packet. */
 interface Dispute {
   /** The conflicting ARP or NDP packet that is waiting to be handled. If none is waiting at `dueMs`, the conflict is over. */
-  claim: ArpNdpAddressClaim | undefined
+  claim: ReceivedArpNdpReplyOrAnnouncement | undefined
   dueMs: number
   defendedMs: number
   reportedMs: number
@@ -59,7 +59,7 @@ export class AddressConflictHandler {
       if (this.#context.members.get(name)?.address !== ip) this.#lookups.delete(ip)
   }
 
-  onClaim(claim: ArpNdpAddressClaim): void {
+  onClaim(claim: ReceivedArpNdpReplyOrAnnouncement): void {
     const { ip, mac, gratuitous } = claim
     const lookup = this.#lookups.get(ip)
     if (lookup !== undefined && lookup.mac !== mac) {
@@ -133,7 +133,7 @@ export class AddressConflictHandler {
     this.#detector.probe(name)
   }
 
-  #resolve(dispute: Dispute, claim: ArpNdpAddressClaim, nowMs: number): void {
+  #resolve(dispute: Dispute, claim: ReceivedArpNdpReplyOrAnnouncement, nowMs: number): void {
     const { ip, mac, gratuitous } = claim
     const name = this.#findMemberName(mac)
     if (gratuitous) this.#ownership.onSuccessor(ip, name, mac)
@@ -150,7 +150,7 @@ export class AddressConflictHandler {
   }
 
   /** Handles another speaker's announcement of an address that this node holds. Defends the address by announcing it again. */
-  #onContest(dispute: Dispute, { ip, mac }: ArpNdpAddressClaim, by: string, nowMs: number): void {
+  #onContest(dispute: Dispute, { ip, mac }: ReceivedArpNdpReplyOrAnnouncement, by: string, nowMs: number): void {
     const { host, counts, members } = this.#context
     // If two nodes announce the same address and exchange no heartbeats, only the one that ranks higher in the election defends
     // the address with gratuitous ARP or NDP. Clients then settle on that node.
@@ -175,7 +175,7 @@ export class AddressConflictHandler {
   }
 
   /** Handles a host outside the cluster that uses the address (RFC 5227 §2.4). */
-  #onConflict(dispute: Dispute, { ip, mac }: ArpNdpAddressClaim, nowMs: number): void {
+  #onConflict(dispute: Dispute, { ip, mac }: ReceivedArpNdpReplyOrAnnouncement, nowMs: number): void {
     const { host, counts, config } = this.#context
     counts.conflicts++
     if (nowMs - dispute.defendedMs >= addressDefendIntervalMs || dispute.defences > 0) {

@@ -5,13 +5,13 @@ import {
   diagnoseNodeFailureFromHeartbeats,
   computeHeartbeatPingRetryIntervalMs,
 } from "./silence.ts"
-import { LiveNodesWithFailedSpeaker } from "./forwarding.ts"
+import { TrackerOfLiveNodesWithDeadSpeaker } from "./forwarding.ts"
 import { HeartbeatSendQueue } from "./outbox.ts"
-import { RemoteSpeakerLivenessState, type PeerNodeFailureEvidence } from "./peer.ts"
+import { RemoteSpeakerLivenessState, type EvidenceThatOtherNodeFailed } from "./peer.ts"
 import {
   layer2HeartbeatIntervalMs,
   processPauseDetectionThresholdMs,
-  minMissedPingsForFailure,
+  minMissedHeartbeatsToDeclareNodeDown,
   minHeartbeatAckTimeoutMs,
   numberOfPeersMonitoringEachNode,
   toleratedSpeakerProcessStallMs,
@@ -59,7 +59,7 @@ const portProbeIntervalMs = 10_000
 /** Finds out which other speakers are down on one segment. README.md describes the protocol. */
 export class HeartbeatFailureDetector {
   readonly peers = new Map<string, RemoteSpeakerLivenessState>()
-  readonly forwarding: LiveNodesWithFailedSpeaker
+  readonly forwarding: TrackerOfLiveNodesWithDeadSpeaker
   /** Until this time, this node ignores heartbeat pings, so that other nodes declare it down and take over its addresses. */
   mutedUntilMs = 0
   readonly #context: SpeakerLivenessMonitorContext
@@ -90,7 +90,7 @@ export class HeartbeatFailureDetector {
     this.#context = context
     this.#listener = listener
     this.#options = options
-    this.forwarding = new LiveNodesWithFailedSpeaker(context)
+    this.forwarding = new TrackerOfLiveNodesWithDeadSpeaker(context)
     this.#outbox = new HeartbeatSendQueue(context.host)
   }
 
@@ -296,7 +296,7 @@ export class HeartbeatFailureDetector {
     }
     const addresses = this.#listener.buildPingPayload(peer.name)
     // Send one retry of an unanswered heartbeat ping as a broadcast, in case the peer's MAC address has changed.
-    this.#send("ping", pings === minMissedPingsForFailure - 1 ? undefined : peer.mac, {
+    this.#send("ping", pings === minMissedHeartbeatsToDeclareNodeDown - 1 ? undefined : peer.mac, {
       to: peer.name,
       suspects,
       addresses,
@@ -391,7 +391,7 @@ export class HeartbeatFailureDetector {
   }
 
   /** Pings a suspected speaker again. Declares it down if it stays silent and this node's own link is ruled out as the cause. */
-  #investigate(peer: RemoteSpeakerLivenessState, suspicion: PeerNodeFailureEvidence, nowMs: number): void {
+  #investigate(peer: RemoteSpeakerLivenessState, suspicion: EvidenceThatOtherNodeFailed, nowMs: number): void {
     if (suspicion.hasLinkTestFailed === true && this.#context.host.receivedMs() >= (suspicion.linkTestMs ?? 0)) {
       // This node's own link was down and is back, so restart the timeouts of the suspected speakers. Announce this node's
       // addresses again, because another speaker may have taken them over.
@@ -430,7 +430,7 @@ export class HeartbeatFailureDetector {
     if (verdict !== undefined) this.#listener.onPeerChange(peer)
     if (cause !== undefined && !this.#isRelevant(peer) && nowMs - peer.queriedMs > maxAgeMs)
       return this.#endSuspicion(peer)
-    const isRetry = suspicion.pings < minMissedPingsForFailure
+    const isRetry = suspicion.pings < minMissedHeartbeatsToDeclareNodeDown
     const isRecent = evidence.silentMs < computeHeartbeatFailureTimeoutMs(evidence) + toleratedSpeakerProcessStallMs
     suspicion.dueMs =
       nowMs + (isRecent ? computeHeartbeatPingRetryIntervalMs(evidence.timeoutMs) : layer2HeartbeatIntervalMs)
@@ -450,7 +450,7 @@ export class HeartbeatFailureDetector {
    */
   #findConfirmation(
     peer: RemoteSpeakerLivenessState,
-    suspicion: PeerNodeFailureEvidence,
+    suspicion: EvidenceThatOtherNodeFailed,
     { silentMs, timeoutMs }: MissedHeartbeatEvidence,
   ): string | undefined {
     const { host, members } = this.#context

@@ -6,7 +6,7 @@ import type { SpeakerLivenessMonitorContext } from "./state.ts"
  * Tracks nodes whose speaker has failed while their kernel still answers TCP probes. Such a node still forwards traffic for the
  * Service addresses that it announced. Redirecting the clients to another node would break their connections.
  */
-export class LiveNodesWithFailedSpeaker {
+export class TrackerOfLiveNodesWithDeadSpeaker {
   /** When `tick` must send the next TCP probes to the nodes whose speaker has failed. */
   dueMs = Infinity
   /**

@@ -1,4 +1,4 @@
-import { countHeartbeatsPerFrame } from "../../protocols/heartbeat/frame.ts"
+import { countHeartbeatsThatFitInFrame } from "../../protocols/heartbeat/frame.ts"
 import type { SpeakerHeartbeatMessage } from "../../protocols/heartbeat/message.ts"
 import { maxHeartbeatFramesPerBurst, maxHeartbeatFramesPerSecond } from "./settings.ts"
 import type { SpeakerLivenessMonitorEnvironment } from "./state.ts"
@@ -60,7 +60,7 @@ export class HeartbeatSendQueue {
       const waiting = Object.values(this.#queues).flatMap((queue) =>
         Array.from(queue, ([key, queued]) => ({ queue, key, ...queued })),
       )
-      const batch = waiting.slice(0, countHeartbeatsPerFrame(waiting.map(({ message }) => message)))
+      const batch = waiting.slice(0, countHeartbeatsThatFitInFrame(waiting.map(({ message }) => message)))
       for (const { queue, key } of batch) queue.delete(key)
       const [mac, ...others] = new Set(batch.map((each) => each.mac))
       this.#host.send(

@@ -12,9 +12,13 @@ import {
   addressDefendIntervalMs,
   gossipConvergenceMs,
   addressHandOverTimeoutMs,
-  minMissedPingsForFailure,
+  minMissedHeartbeatsToDeclareNodeDown,
 } from "./settings.ts"
-import type { AddressesTakenOverOrGivenUp, SpeakerLivenessMonitorContext, OwnElectionRankForAddress } from "./state.ts"
+import type {
+  AddressesTakenOverOrGivenUp,
+  SpeakerLivenessMonitorContext,
+  ThisNodesRankToAnnounceAddress,
+} from "./state.ts"
 
 /** This node's state for one address. There is no entry while this node only waits to take over if another node fails. */
 type Entry =
@@ -64,7 +68,7 @@ const isActive = (entry: Entry | undefined): entry is Active => entry?.state ===
  * peers have failed.
  */
 export class Layer2AddressOwnershipTracker {
-  readonly table = new Map<Ip, OwnElectionRankForAddress>()
+  readonly table = new Map<Ip, ThisNodesRankToAnnounceAddress>()
   /** The open questions for each peer, by peer name. Heartbeat pings ask the peer whether it answers for these addresses. */
   readonly queries = new Map<string, Set<Ip>>()
   /** The time of the next scheduled action: ending an address hand-over, or repeating a gratuitous announcement. */
@@ -132,7 +136,7 @@ export class Layer2AddressOwnershipTracker {
    * Stores this node's role and rank in the layer 2 election for an address. Set `wasAnswered` if the interface already answered
    * ARP or NDP for the address before this tracker was created. The tracker then treats this node as the current owner.
    */
-  upsert(watched: OwnElectionRankForAddress, wasAnswered: boolean): void {
+  upsert(watched: ThisNodesRankToAnnounceAddress, wasAnswered: boolean): void {
     if (wasAnswered && !this.table.has(watched.ip)) this.#set(watched.ip, { state: "own", announcedMs: -Infinity })
     this.table.set(watched.ip, watched)
   }
@@ -329,7 +333,7 @@ export class Layer2AddressOwnershipTracker {
    * Returns the cause if the heartbeat detector has declared the node `name` down. Ignores that verdict if the network filters
    * the node's heartbeats, or if the node is not expected on this segment.
    */
-  #getFailure(name: string, { ip, elsewhere }: OwnElectionRankForAddress): FailureOfOtherSpeaker | undefined {
+  #getFailure(name: string, { ip, elsewhere }: ThisNodesRankToAnnounceAddress): FailureOfOtherSpeaker | undefined {
     const { peers } = this.#detector
     if (peers.size === 0) return undefined
     const peer = peers.get(name)
@@ -344,7 +348,7 @@ export class Layer2AddressOwnershipTracker {
   }
 
   #acquire(
-    watched: OwnElectionRankForAddress,
+    watched: ThisNodesRankToAnnounceAddress,
     entry: Entry | undefined,
     state: Active["state"],
     replaced?: FailureOfOtherSpeaker & { from: string },
@@ -369,7 +373,7 @@ export class Layer2AddressOwnershipTracker {
    * node is dead according to gossip but still answers heartbeats.
    */
   #succeed(
-    { ip, role, ahead }: OwnElectionRankForAddress,
+    { ip, role, ahead }: ThisNodesRankToAnnounceAddress,
     from: string | undefined,
     failure: FailureOfOtherSpeaker | undefined,
     firstIndex = ahead.indexOf(from ?? "") + 1,
@@ -377,7 +381,8 @@ export class Layer2AddressOwnershipTracker {
   ): void {
     const { host, members, counts } = this.#context
     const isPresent = (name: string) =>
-      this.#isReachable(name) && (this.#detector.peers.get(name)?.unansweredPings ?? 0) < minMissedPingsForFailure
+      this.#isReachable(name) &&
+      (this.#detector.peers.get(name)?.unansweredPings ?? 0) < minMissedHeartbeatsToDeclareNodeDown
     const holder = ahead.find((name, i) => i >= firstIndex && members.get(name)?.state === "dead" && isPresent(name))
     if (holder !== undefined) {
       this.#set(ip, { state: "yielded", holder, sinceMs: host.nowMs() })
@@ -455,7 +460,7 @@ export class Layer2AddressOwnershipTracker {
   }
 
   #rank(
-    { role, ahead, aheadWithStaleGossip }: OwnElectionRankForAddress,
+    { role, ahead, aheadWithStaleGossip }: ThisNodesRankToAnnounceAddress,
     peer: string,
   ): "second" | "disputed" | "first" {
     if (ahead.includes(peer)) return "second"
@@ -472,7 +477,7 @@ export class Layer2AddressOwnershipTracker {
     this.#context.host.report({ kind: "yielded", ip, to, mac })
   }
 
-  #reportSplit({ ip, role }: OwnElectionRankForAddress, entry: Entry & { state: "yielded" }, mac: string): void {
+  #reportSplit({ ip, role }: ThisNodesRankToAnnounceAddress, entry: Entry & { state: "yielded" }, mac: string): void {
     const { host, counts } = this.#context
     if (entry.isReported === true || host.nowMs() - entry.sinceMs < 1.5 * gossipConvergenceMs) return
     entry.isReported = true

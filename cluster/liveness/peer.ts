@@ -5,7 +5,7 @@ import { minHeartbeatAckTimeoutMs } from "./settings.ts"
  * The evidence that a peer speaker has failed. It is collected from the first unanswered heartbeat ping until the speaker answers
  * or is declared down.
  */
-export interface PeerNodeFailureEvidence {
+export interface EvidenceThatOtherNodeFailed {
   readonly sinceMs: number
   pings: number
   /** When to ping the suspected peer again, or to re-evaluate whether it has failed. */
@@ -54,7 +54,7 @@ export class RemoteSpeakerLivenessState {
   unansweredPings = 0
   /** When a ping from another speaker last listed this peer as suspected of being down. */
   queriedMs = -Infinity
-  suspicion: PeerNodeFailureEvidence | undefined
+  suspicion: EvidenceThatOtherNodeFailed | undefined
   failure: FailureOfOtherSpeaker | undefined
   /**
    * True if the peer speaker still answers ARP or NDP for a Service address although its heartbeats do not arrive. The network

@@ -11,7 +11,7 @@ import { ArpNdpReachabilityChecker, type ArpNdpReachabilityResult } from "./reac
 import { layer2HeartbeatIntervalMs } from "./settings.ts"
 import {
   type AddressesTakenOverOrGivenUp,
-  type ArpNdpAddressClaim,
+  type ReceivedArpNdpReplyOrAnnouncement,
   type SpeakerLivenessMonitorConfig,
   type Layer2FailoverCounters,
   initialLayer2FailoverCounters,
@@ -115,7 +115,7 @@ export class SpeakerLivenessMonitor {
   }
 
   /** Handles an ARP or NDP packet that claims an address. The caller must drop packets that this node's other interfaces sent. */
-  onClaim(claim: ArpNdpAddressClaim): void {
+  onClaim(claim: ReceivedArpNdpReplyOrAnnouncement): void {
     if (claim.mac === this.#context.config.mac) return
     this.#reachability.onClaim(claim.ip)
     this.#conflicts.onClaim(claim)

@@ -8,7 +8,7 @@ export const maxHeartbeatFramesPerBurst = 12
 /** The minimum timeout for a heartbeat ack. The actual timeout adapts to the measured round-trip time. */
 export const minHeartbeatAckTimeoutMs = 15
 /** The minimum number of unanswered heartbeat pings before another speaker is declared down because of a timeout. */
-export const minMissedPingsForFailure = 6
+export const minMissedHeartbeatsToDeclareNodeDown = 6
 /**
  * Added to the heartbeat failure timeout, so that a speaker process can stall for 300 ms without causing a failover.
  * Not added if a TCP probe shows that the speaker has crashed or that its node is unreachable.

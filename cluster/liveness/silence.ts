@@ -1,7 +1,7 @@
 import type { NodeFailureCause } from "../../protocols/heartbeat/message.ts"
 import {
   layer2HeartbeatIntervalMs,
-  minMissedPingsForFailure,
+  minMissedHeartbeatsToDeclareNodeDown,
   minHeartbeatAckTimeoutMs,
   toleratedSpeakerProcessStallMs,
   extraTimeoutForFirstHeartbeatMs,
@@ -26,7 +26,8 @@ export const computeHeartbeatPingRetryIntervalMs = (timeoutMs: number): number =
 
 /** Returns how long a peer speaker must leave heartbeat pings unanswered before this node considers it failed. */
 export function computeHeartbeatFailureTimeoutMs({ timeoutMs, port, wasSeen }: MissedHeartbeatEvidence): number {
-  const retriesMs = 2 * timeoutMs + (minMissedPingsForFailure - 2) * computeHeartbeatPingRetryIntervalMs(timeoutMs)
+  const retriesMs =
+    2 * timeoutMs + (minMissedHeartbeatsToDeclareNodeDown - 2) * computeHeartbeatPingRetryIntervalMs(timeoutMs)
   if (!wasSeen) return retriesMs + extraTimeoutForFirstHeartbeatMs
   return port === "no-answer" ? retriesMs : retriesMs + toleratedSpeakerProcessStallMs
 }
@@ -34,8 +35,9 @@ export function computeHeartbeatFailureTimeoutMs({ timeoutMs, port, wasSeen }: M
 /** Returns why the peer has failed, as seen from this node, or undefined if it is too early to say. */
 export function diagnoseNodeFailureFromHeartbeats(evidence: MissedHeartbeatEvidence): NodeFailureCause | undefined {
   const { missedPings, silentMs, port, wasSeen } = evidence
-  if (port === "refused" && missedPings >= minMissedPingsForFailure - 2) return "process-dead"
-  if (missedPings < minMissedPingsForFailure || silentMs < computeHeartbeatFailureTimeoutMs(evidence)) return undefined
+  if (port === "refused" && missedPings >= minMissedHeartbeatsToDeclareNodeDown - 2) return "process-dead"
+  if (missedPings < minMissedHeartbeatsToDeclareNodeDown || silentMs < computeHeartbeatFailureTimeoutMs(evidence))
+    return undefined
   if (!wasSeen) return "not-on-segment"
   return port === "no-answer" ? "node-gone" : "heartbeat-timeout"
 }

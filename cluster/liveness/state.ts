@@ -11,7 +11,7 @@ export interface SpeakerLivenessMonitorConfig {
    * it answers for.
    */
   readonly members: readonly RemoteSpeakerGossipMember[]
-  readonly addresses: readonly OwnElectionRankForAddress[]
+  readonly addresses: readonly ThisNodesRankToAnnounceAddress[]
   /**
    * Enables failure detection by heartbeats. If false, only gossip detects failed speakers. Address hand-overs and conflict
    * detection still work.
@@ -37,7 +37,7 @@ export interface RemoteSpeakerGossipMember {
 }
 
 /** This node's position in the layer 2 election for one address. */
-export interface OwnElectionRankForAddress {
+export interface ThisNodesRankToAnnounceAddress {
   readonly ip: Ip
   /**
    * - `own`: this node is elected to announce the address.
@@ -57,7 +57,7 @@ export interface OwnElectionRankForAddress {
 }
 
 /** An ARP reply, an ARP announcement or a Neighbor Advertisement. Any host can send one. */
-export interface ArpNdpAddressClaim {
+export interface ReceivedArpNdpReplyOrAnnouncement {
   readonly ip: Ip
   readonly mac: string
   readonly gratuitous: boolean

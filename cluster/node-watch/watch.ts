@@ -2,7 +2,7 @@
  * The state of dead node detection. Each speaker probes the next three nodes in name order. If one does not answer, the speaker
  * probes up to 32 nodes, to distinguish a dead node from a network partition. `actors/node-watch/` sends the probes.
  */
-export interface NodeLivenessProbeSchedule {
+export interface NodeReachabilityProbeSchedule {
   /** The other nodes, sorted by name. The list starts with the name that follows this node's, and wraps around. */
   readonly others: readonly string[]
   /**
@@ -73,7 +73,7 @@ const fullRoundIntervalMs = 60_000
 const maxLatenessMs = 100
 
 /** The initial schedule of the probes that check whether other nodes are alive. It lists no nodes yet. */
-export const initialNodeLivenessProbeSchedule: NodeLivenessProbeSchedule = {
+export const initialNodeLivenessProbeSchedule: NodeReachabilityProbeSchedule = {
   others: [],
   answeredMs: new Map(),
   silentSinceMs: new Map(),
@@ -86,11 +86,11 @@ export const initialNodeLivenessProbeSchedule: NodeLivenessProbeSchedule = {
  * because a node can be reported as unresponsive only if it is known to have answered before.
  */
 export function setNodesToProbeForLiveness(
-  schedule: NodeLivenessProbeSchedule,
+  schedule: NodeReachabilityProbeSchedule,
   ownNodeName: string,
   nodes: readonly string[],
   existingNodes: ReadonlySet<string>,
-): NodeLivenessProbeSchedule {
+): NodeReachabilityProbeSchedule {
   const sorted = nodes.filter((name) => name !== ownNodeName).toSorted()
   const after = sorted.findIndex((name) => name > ownNodeName)
   const others = after < 0 ? sorted : [...sorted.slice(after), ...sorted.slice(0, after)]
@@ -111,23 +111,26 @@ export function setNodesToProbeForLiveness(
 
 /** Records which nodes answer layer 2 heartbeats. If one has just stopped, plans an immediate round of node liveness probes. */
 export function scheduleNodeProbesIfHeartbeatsStop(
-  before: NodeLivenessProbeSchedule,
+  before: NodeReachabilityProbeSchedule,
   { responsive, silent }: { readonly responsive: readonly string[]; readonly silent: readonly string[] },
   nowMs: number,
-): { readonly watch: NodeLivenessProbeSchedule; readonly next: NodeLivenessProbeRound } {
+): { readonly watch: NodeReachabilityProbeSchedule; readonly next: NodeLivenessProbeRound } {
   const watch = { ...before, responsive: new Set(responsive) }
   const hasBecomeSilent = silent.some((name) => before.responsive.has(name) && before.answeredMs.has(name))
   return { watch, next: hasBecomeSilent ? planImmediateRound(watch) : planNodeLivenessProbeRound(watch, nowMs) }
 }
 
-const planImmediateRound = ({ others }: NodeLivenessProbeSchedule): NodeLivenessProbeRound => ({
+const planImmediateRound = ({ others }: NodeReachabilityProbeSchedule): NodeLivenessProbeRound => ({
   nodes: others.slice(0, maxProbed),
   isThorough: true,
   inMs: 0,
 })
 
 /** Returns the nodes to probe next, and the delay until those probes are due. */
-export function planNodeLivenessProbeRound(schedule: NodeLivenessProbeSchedule, nowMs: number): NodeLivenessProbeRound {
+export function planNodeLivenessProbeRound(
+  schedule: NodeReachabilityProbeSchedule,
+  nowMs: number,
+): NodeLivenessProbeRound {
   const { others, answeredMs, silentSinceMs, probedAllMs, responsive } = schedule
   const all = others.slice(0, maxProbed)
   if (silentSinceMs.size > 0) {
@@ -151,10 +154,10 @@ export function planNodeLivenessProbeRound(schedule: NodeLivenessProbeSchedule, 
  * unresponsive nodes. If it is set, the caller must report it to the controller.
  */
 export function applyNodeLivenessProbeResults(
-  before: NodeLivenessProbeSchedule,
+  before: NodeReachabilityProbeSchedule,
   { probeRound, answered, requestedAtMs, nowMs }: NodeLivenessProbeRoundResult,
 ): {
-  readonly watch: NodeLivenessProbeSchedule
+  readonly watch: NodeReachabilityProbeSchedule
   readonly next: NodeLivenessProbeRound
   readonly silence?: NodeLivenessProbeSummary
 } {

@@ -20,7 +20,7 @@ import {
 } from "./incarnations.ts"
 import {
   formatGossipNodeAddress,
-  type GossipEndpoint,
+  type GossipIpAndPort,
   getNodeGossipEndpoint,
   isAliveOrSuspect,
   gossipTableSizeLimits,
@@ -155,10 +155,10 @@ function isPlausible(
 export function mergeRemoteMemberList(
   context: GossipStateMachineContext,
   nodes: readonly GossipPushPullMemberEntry[],
-  remote?: GossipEndpoint,
+  remote?: GossipIpAndPort,
 ): void {
   const { name: self, peers } = context.draft
-  const isRemote = ({ address, port }: GossipEndpoint): boolean => address === remote?.address && port === remote.port
+  const isRemote = ({ address, port }: GossipIpAndPort): boolean => address === remote?.address && port === remote.port
   const isConfiguredPeer = remote !== undefined && peers.some(isRemote)
   for (const { name, addr, port, meta, incarnation, state, vsn } of nodes) {
     const isVerified =

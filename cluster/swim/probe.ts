@@ -12,7 +12,7 @@ import { removeLongDeadGossipMembers, onGossipMemberSuspectMessage } from "./mem
 import { onMemberPingAck } from "./verify.ts"
 import {
   formatGossipNodeAddress,
-  type GossipEndpoint,
+  type GossipIpAndPort,
   getNodeGossipEndpoint,
   isAliveOrSuspect,
   gossipTableSizeLimits,
@@ -167,7 +167,7 @@ export function onGossipTcpPingResult(context: GossipStateMachineContext, seqNo:
   if (hasAck && probe?.seqNo === seqNo) context.draft.probe = { ...probe, hasTcpAck: true }
 }
 
-export function onGossipPing(context: GossipStateMachineContext, ping: GossipPing, from: GossipEndpoint): void {
+export function onGossipPing(context: GossipStateMachineContext, ping: GossipPing, from: GossipIpAndPort): void {
   if (!isAddressedToSelf(context, ping))
     return rejectGossipMessage(
       context,
@@ -188,7 +188,7 @@ export const isAddressedToSelf = (context: GossipStateMachineContext, ping: Goss
 export function onGossipIndirectPingRequest(
   context: GossipStateMachineContext,
   request: GossipIndirectPing,
-  from: GossipEndpoint,
+  from: GossipIpAndPort,
 ): void {
   const { draft, nowMs } = context
   const address = formatGossipNodeAddress(request.target ?? new Uint8Array())
@@ -231,8 +231,8 @@ export function onGossipIndirectPingTimer(context: GossipStateMachineContext, se
 /** Returns where to send the reply to a gossip ping: the source that the ping names, or else the datagram's source. */
 function getReplyEndpoint(
   { sourceAddr, sourcePort }: GossipPing | GossipIndirectPing,
-  from: GossipEndpoint,
-): GossipEndpoint {
+  from: GossipIpAndPort,
+): GossipIpAndPort {
   const address = formatGossipNodeAddress(sourceAddr ?? new Uint8Array())
   return address === "" || sourcePort === 0 ? from : { address, port: sourcePort }
 }

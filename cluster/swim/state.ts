@@ -8,13 +8,13 @@ import type { GossipBroadcast } from "./broadcasts.ts"
 import type { GossipProtocolSettings } from "./settings.ts"
 
 /** The IP address and port on which a member listens for gossip. */
-export interface GossipEndpoint {
+export interface GossipIpAndPort {
   readonly address: string
   readonly port: number
 }
 
 /** A gossip endpoint whose address is known to be a valid IP address. */
-interface GossipIpEndpoint extends GossipEndpoint {
+interface GossipIpEndpoint extends GossipIpAndPort {
   readonly address: Ip
 }
 
@@ -65,7 +65,7 @@ interface PendingSwimProbe {
 
 /** A gossip ping that this node sends on behalf of another member (an indirect ping). */
 export interface RelayedGossipPing {
-  readonly requester: GossipEndpoint
+  readonly requester: GossipIpAndPort
   readonly requesterSeqNo: number
   readonly needsNack: boolean
   readonly deadlineMs: number
@@ -74,11 +74,11 @@ export interface RelayedGossipPing {
 /** Why this node opened a gossip TCP connection. */
 export type GossipStreamPurpose =
   | { readonly kind: "ping"; readonly seqNo: number }
-  | { readonly kind: "sync"; readonly peer: GossipEndpoint }
-  | { readonly kind: "join"; readonly peer: GossipEndpoint }
+  | { readonly kind: "sync"; readonly peer: GossipIpAndPort }
+  | { readonly kind: "join"; readonly peer: GossipIpAndPort }
 
 export interface GossipJoinAttemptsInProgress {
-  readonly waiting: readonly GossipEndpoint[]
+  readonly waiting: readonly GossipIpAndPort[]
   readonly active: number
   readonly expected: number
   readonly joined: number
@@ -133,7 +133,7 @@ export interface GossipProtocolState extends GossipProtocolConfig {
   /** The earliest time for the next exchange of member lists with a node that has recovered. These exchanges are rate-limited. */
   readonly nextCatchUpMs: number
   readonly opened: number
-  readonly peers: readonly GossipEndpoint[]
+  readonly peers: readonly GossipIpAndPort[]
   readonly round: GossipJoinAttemptsInProgress | undefined
   readonly failedRounds: number
 }
@@ -141,14 +141,14 @@ export interface GossipProtocolState extends GossipProtocolConfig {
 /** An input of the gossip state machine (SWIM). */
 export type GossipProtocolEvent =
   | { readonly kind: "start" }
-  | { readonly kind: "packet"; readonly messages: readonly GossipUdpMessage[]; readonly from: GossipEndpoint }
+  | { readonly kind: "packet"; readonly messages: readonly GossipUdpMessage[]; readonly from: GossipIpAndPort }
   /** Another node has sent a request on a gossip TCP connection. */
   | { readonly kind: "request"; readonly exchange: string; readonly message: GossipTcpMessage }
   /** Another node has replied on a gossip TCP connection that this node opened. */
   | { readonly kind: "reply"; readonly exchange: string; readonly message: GossipTcpMessage }
   | { readonly kind: "no-reply"; readonly exchange: string; readonly reason: string }
   | { readonly kind: "timer"; readonly timer: string }
-  | { readonly kind: "peers"; readonly peers: readonly GossipEndpoint[] }
+  | { readonly kind: "peers"; readonly peers: readonly GossipIpAndPort[] }
   /** Replaces the metadata that this node publishes to the other gossip members. */
   | { readonly kind: "meta"; readonly meta: Uint8Array }
   /** Starts a push/pull (full state exchange) with the node. */
@@ -182,11 +182,11 @@ export type GossipRejectionReason =
 
 /** An action that the gossip state machine (SWIM) requests, such as sending a packet. */
 export type GossipProtocolEffect =
-  | { readonly kind: "send"; readonly to: GossipEndpoint; readonly payload: Uint8Array; readonly hasChecksum: boolean }
+  | { readonly kind: "send"; readonly to: GossipIpAndPort; readonly payload: Uint8Array; readonly hasChecksum: boolean }
   | {
       readonly kind: "open"
       readonly exchange: string
-      readonly to: GossipEndpoint
+      readonly to: GossipIpAndPort
       readonly message: GossipTcpMessage
       readonly timeoutMs: number
     }
@@ -283,7 +283,7 @@ export function listGossipMembers({ nodes }: GossipProtocolState): GossipMember[
 /** Formats the 4 or 16 bytes of an IP address as text. Returns an empty string for any other length. */
 export const formatGossipNodeAddress = (addr: Uint8Array): string => ipFromBytes(addr) ?? ""
 /** Returns the IP address, as text, and the port on which a member listens for gossip. */
-export const getNodeGossipEndpoint = (node: Pick<GossipMemberRecord, "addr" | "port">): GossipEndpoint => ({
+export const getNodeGossipEndpoint = (node: Pick<GossipMemberRecord, "addr" | "port">): GossipIpAndPort => ({
   address: formatGossipNodeAddress(node.addr),
   port: node.port,
 })

@@ -11,7 +11,7 @@ import { type GossipBroadcast, takeGossipBroadcastBatch } from "./broadcasts.ts"
 import { computeGossipRetransmitLimit } from "./formulas.ts"
 import type {
   GossipProtocolEffect,
-  GossipEndpoint,
+  GossipIpAndPort,
   GossipMemberRecord,
   GossipStreamPurpose,
   RandomSource,
@@ -94,7 +94,7 @@ export function rejectGossipMessage(
 export function openGossipStream(
   context: GossipStateMachineContext,
   purpose: GossipStreamPurpose,
-  to: GossipEndpoint,
+  to: GossipIpAndPort,
   message: GossipTcpMessage,
   timeoutMs: number,
 ): void {
@@ -106,7 +106,7 @@ export function openGossipStream(
 /** Sends a message with as many piggybacked broadcasts as fit. */
 export function sendWithPiggybackedGossip(
   context: GossipStateMachineContext,
-  to: GossipEndpoint,
+  to: GossipIpAndPort,
   message: GossipUdpMessage,
 ): void {
   const first = encodeGossipUdpMessage(message)

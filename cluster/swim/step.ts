@@ -23,7 +23,7 @@ import {
 } from "./probe.ts"
 import {
   type GossipProtocolEffect,
-  type GossipEndpoint,
+  type GossipIpAndPort,
   getNodeGossipEndpoint,
   type GossipProtocolEvent,
   isAliveOrSuspect,
@@ -141,7 +141,7 @@ function updateMeta(context: GossipStateMachineContext, meta: Uint8Array): void 
   if (draft.leaving === "no") broadcastOwnAliveGossipMessage(context)
 }
 
-function onMessage(context: GossipStateMachineContext, message: GossipUdpMessage, from: GossipEndpoint): void {
+function onMessage(context: GossipStateMachineContext, message: GossipUdpMessage, from: GossipIpAndPort): void {
   switch (message.kind) {
     case "ping":
       return onGossipPing(context, message, from)

@@ -8,7 +8,7 @@ import { computeGossipPushPullIntervalMs } from "./formulas.ts"
 import { mergeRemoteMemberList } from "./membership.ts"
 import { isAddressedToSelf, onGossipTcpPingResult } from "./probe.ts"
 import {
-  type GossipEndpoint,
+  type GossipIpAndPort,
   getNodeGossipEndpoint,
   isAliveOrSuspect,
   type GossipJoinAttemptsInProgress,
@@ -130,7 +130,7 @@ export function onGossipTcpReplyOrFailure(
 function mergeTable(
   context: GossipStateMachineContext,
   nodes: readonly GossipPushPullMemberEntry[],
-  remote?: GossipEndpoint,
+  remote?: GossipIpAndPort,
 ): string | undefined {
   const error = checkGossipVersions(context, nodes)
   if (!error) mergeRemoteMemberList(context, nodes, remote)
@@ -164,7 +164,7 @@ function checkGossipVersions(
 }
 
 /** Sets the peers that should be gossip members. This node keeps trying to join those that are not members yet. */
-export function setExpectedGossipPeers(context: GossipStateMachineContext, peers: readonly GossipEndpoint[]): void {
+export function setExpectedGossipPeers(context: GossipStateMachineContext, peers: readonly GossipIpAndPort[]): void {
   const { draft } = context
   const known = new Set(draft.peers.map(toEndpointKey))
   draft.peers = peers.slice(0, gossipTableSizeLimits.peers)
@@ -191,7 +191,7 @@ export function joinMissingGossipPeers(context: GossipStateMachineContext): void
   advanceRound(context, draft.round)
 }
 
-function onJoinResult(context: GossipStateMachineContext, peer: GossipEndpoint, error: string | undefined): void {
+function onJoinResult(context: GossipStateMachineContext, peer: GossipIpAndPort, error: string | undefined): void {
   const { round } = context.draft
   if (!round) return
   const errors = error ? [...round.errors, `${peer.address}:${peer.port}: ${error}`] : round.errors
@@ -226,7 +226,7 @@ function advanceRound(context: GossipStateMachineContext, round: GossipJoinAttem
 }
 
 /** Returns the addresses of the nodes that should be in the gossip cluster, but have not joined, have left or are dead. */
-function listMissingPeers(context: GossipStateMachineContext): GossipEndpoint[] {
+function listMissingPeers(context: GossipStateMachineContext): GossipIpAndPort[] {
   const { nodes, peers, advertise } = context.draft
   const taken = new Set(
     [...nodes.values()].filter(isAliveOrSuspect).map((node) => toEndpointKey(getNodeGossipEndpoint(node))),
@@ -235,4 +235,4 @@ function listMissingPeers(context: GossipStateMachineContext): GossipEndpoint[] 
   return peers.filter((peer) => !taken.has(toEndpointKey(peer)))
 }
 
-const toEndpointKey = ({ address, port }: GossipEndpoint): string => `${address} ${port}`
+const toEndpointKey = ({ address, port }: GossipIpAndPort): string => `${address} ${port}`

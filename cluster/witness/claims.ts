@@ -1,4 +1,4 @@
-import type { SplitBrainStoreResponse, StoredAddressOwnershipClaim } from "./messages.ts"
+import type { IpOwnersRecordedInRedis, StoredAddressOwnershipClaim } from "./messages.ts"
 
 /**
  * How long two nodes must both claim to announce the same address before this counts as a split brain. A brief overlap is normal
@@ -13,7 +13,7 @@ const splitAfterMs = 3000
 export function findOtherNodeClaimingSameAddress({
   own,
   others,
-}: SplitBrainStoreResponse): StoredAddressOwnershipClaim | undefined {
+}: IpOwnersRecordedInRedis): StoredAddressOwnershipClaim | undefined {
   const rivals = own === undefined ? others : others.filter((other) => computeOverlapMs(own, other) >= splitAfterMs)
   return [...rivals].sort((a, b) => (isNewerAddressOwnershipClaim(a, b) ? -1 : 1))[0]
 }

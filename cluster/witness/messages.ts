@@ -9,15 +9,15 @@ export interface SplitBrainDetectionStore {
   readonly displayUrl: string
   /** Sends the requests to the store that detects split brains. Returns one response each, in order. Rejects on failure. */
   exchange(
-    by: SplitBrainDetectorIdentity,
-    requests: readonly SplitBrainStoreRequest[],
-  ): Promise<readonly SplitBrainStoreResponse[]>
+    by: NodeIdentityForSplitBrainDetection,
+    requests: readonly RequestToRecordIpOwnerInRedis[],
+  ): Promise<readonly IpOwnersRecordedInRedis[]>
   /** Closes the connection without waiting. */
   close(): void
 }
 
 /** Identifies this node in Redis, where each speaker records the addresses that it announces. */
-export interface SplitBrainDetectorIdentity {
+export interface NodeIdentityForSplitBrainDetection {
   readonly node: string
   /** The MAC addresses that the node uses in its ARP and NDP announcements. */
   readonly macs: readonly string[]
@@ -26,7 +26,7 @@ export interface SplitBrainDetectorIdentity {
 }
 
 /** A request to the external store that detects split brains. It records, reads or removes nodes' claims to one address. */
-export interface SplitBrainStoreRequest {
+export interface RequestToRecordIpOwnerInRedis {
   readonly ip: string
   /**
    * The `claim` operation stores a record in Redis: this node announces the address. `release` deletes that record. `watch` only
@@ -39,7 +39,7 @@ export interface SplitBrainStoreRequest {
 }
 
 /** The nodes that now claim an address, as returned by the external store that detects split brains (the witness). */
-export interface SplitBrainStoreResponse {
+export interface IpOwnersRecordedInRedis {
   /** This node's own record for the address in Redis. Set only if the request's operation was `claim`. */
   readonly own?: StoredAddressOwnershipClaim
   /** The unexpired records of other nodes that announce the address. Redis returns at most 8. */

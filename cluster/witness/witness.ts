@@ -4,11 +4,11 @@ import type { Actor, ActorContext } from "../../supervision/actor.ts"
 import type { ActorRef } from "../../supervision/reference.ts"
 import { findOtherNodeClaimingSameAddress } from "./claims.ts"
 import type {
-  SplitBrainStoreResponse,
+  IpOwnersRecordedInRedis,
   SplitBrainDetectorCommand,
   SplitBrainAddressConflict,
   SplitBrainDetectorCounters,
-  SplitBrainStoreRequest,
+  RequestToRecordIpOwnerInRedis,
   SplitBrainDetectorStatusReport,
   SplitBrainDetectionStore,
 } from "./messages.ts"
@@ -31,19 +31,21 @@ const maxClaims = 4096
 export type SplitBrainDetectorMessage =
   | SplitBrainDetectorCommand
   | { readonly kind: "due" }
-  | { readonly kind: "answered"; readonly exchange: number; readonly answers: readonly SplitBrainStoreResponse[] }
+  | { readonly kind: "answered"; readonly exchange: number; readonly answers: readonly IpOwnersRecordedInRedis[] }
   | { readonly kind: "failed"; readonly exchange: number; readonly reason: string }
 
 type Announced = Omit<Extract<SplitBrainDetectorCommand, { readonly kind: "announced" }>, "kind">
 
-interface WitnessState {
+interface SplitBrainDetectorState {
   readonly config: SplitBrainDetectorConfig
   readonly announced: Announced
   /** For each announced address, the epoch (sequence number) that Redis gave to this node's record. */
   readonly epochs: ReadonlyMap<string, number>
   /** The addresses that this node no longer announces. Their records must still be deleted from Redis. */
   readonly released: ReadonlySet<string>
-  readonly inFlight: { readonly exchange: number; readonly requests: readonly SplitBrainStoreRequest[] } | undefined
+  readonly inFlight:
+    | { readonly exchange: number; readonly requests: readonly RequestToRecordIpOwnerInRedis[] }
+    | undefined
   /** True if this node's announced addresses have changed since it last sent them to the split-brain witness store. */
   readonly isDirty: boolean
   readonly exchanges: number
@@ -60,7 +62,11 @@ type Self = ActorContext<SplitBrainDetectorMessage>
  * Records this node's addresses in the split-brain witness, an external store, and reports when another node claims them too.
  * Announcements never wait for the witness. If it is unreachable, only a warning is logged.
  */
-export const splitBrainDetectorActor: Actor<SplitBrainDetectorConfig, WitnessState, SplitBrainDetectorMessage> = {
+export const splitBrainDetectorActor: Actor<
+  SplitBrainDetectorConfig,
+  SplitBrainDetectorState,
+  SplitBrainDetectorMessage
+> = {
   kind: "witness",
   start: (config) => ({
     config,
@@ -99,7 +105,7 @@ export const splitBrainDetectorActor: Actor<SplitBrainDetectorConfig, WitnessSta
  * Queues the deletion of this node's Redis records for the addresses that it no longer announces. Cancels a queued deletion if
  * the address is announced again.
  */
-function release(state: WitnessState): WitnessState {
+function release(state: SplitBrainDetectorState): SplitBrainDetectorState {
   const { epochs, announced } = state
   const claimed = new Set(announced.claim)
   const released = new Set([...state.released].filter((ip) => !claimed.has(ip)))
@@ -109,28 +115,32 @@ function release(state: WitnessState): WitnessState {
   return { ...state, epochs: new Map([...epochs].filter(([ip]) => claimed.has(ip))), released: bounded }
 }
 
-function buildRequests({ announced, epochs, released }: WitnessState): readonly SplitBrainStoreRequest[] {
-  const claims = announced.claim.slice(0, maxClaims).map((ip): SplitBrainStoreRequest => {
+function buildRequests({
+  announced,
+  epochs,
+  released,
+}: SplitBrainDetectorState): readonly RequestToRecordIpOwnerInRedis[] {
+  const claims = announced.claim.slice(0, maxClaims).map((ip): RequestToRecordIpOwnerInRedis => {
     const epoch = epochs.get(ip)
     return { ip, operation: omitUndefined({ kind: "claim", epoch }) }
   })
   const watched = announced.watch
     .slice(0, maxClaims)
-    .map((ip): SplitBrainStoreRequest => ({ ip, operation: { kind: "watch" } }))
+    .map((ip): RequestToRecordIpOwnerInRedis => ({ ip, operation: { kind: "watch" } }))
   return [
     ...claims,
     ...watched,
-    ...[...released].map((ip): SplitBrainStoreRequest => ({ ip, operation: { kind: "release" } })),
+    ...[...released].map((ip): RequestToRecordIpOwnerInRedis => ({ ip, operation: { kind: "release" } })),
   ]
 }
 
 /** Sends the announced addresses to Redis. The send is deferred if the previous request is still pending or has failed. */
-function exchange(state: WitnessState, context: Self): WitnessState {
+function exchange(state: SplitBrainDetectorState, context: Self): SplitBrainDetectorState {
   if (state.inFlight !== undefined || state.failuresInARow > 0) return { ...state, isDirty: true }
   return startExchange(state, context)
 }
 
-function startExchange(state: WitnessState, context: Self): WitnessState {
+function startExchange(state: SplitBrainDetectorState, context: Self): SplitBrainDetectorState {
   const { config, announced } = state
   const number = state.exchanges + 1
   const requests = buildRequests(state)
@@ -146,12 +156,16 @@ function startExchange(state: WitnessState, context: Self): WitnessState {
 }
 
 /** Times out the pending request to the split-brain witness. If no request is pending, sends the next one. */
-function onTimer(state: WitnessState, context: Self): WitnessState {
+function onTimer(state: SplitBrainDetectorState, context: Self): SplitBrainDetectorState {
   if (state.inFlight === undefined) return startExchange(state, context)
   return onFailure(state, `no answer within ${exchangeTimeoutMs} ms`, context)
 }
 
-function onResponses(state: WitnessState, answers: readonly SplitBrainStoreResponse[], context: Self): WitnessState {
+function onResponses(
+  state: SplitBrainDetectorState,
+  answers: readonly IpOwnersRecordedInRedis[],
+  context: Self,
+): SplitBrainDetectorState {
   const { inFlight, config } = state
   const epochs = new Map(state.epochs)
   const released = new Set(state.released)
@@ -203,7 +217,7 @@ const isKnown = (conflicts: readonly SplitBrainAddressConflict[], ip: string): b
  * Handles a failed request to Redis. This node keeps announcing its addresses. After several failures in a row, it forgets the
  * known address conflicts, because they may be out of date.
  */
-function onFailure(state: WitnessState, reason: string, context: Self): WitnessState {
+function onFailure(state: SplitBrainDetectorState, reason: string, context: Self): SplitBrainDetectorState {
   const { config } = state
   const failuresInARow = Math.min(30, state.failuresInARow + 1)
   const pauseMs = Math.min(maxBackoffMs, renewEveryMs * 2 ** (failuresInARow - 1))
@@ -222,7 +236,7 @@ function onFailure(state: WitnessState, reason: string, context: Self): WitnessS
   return report({ ...state, inFlight: undefined, failuresInARow, up: false, conflicts, counts }, context)
 }
 
-function report(state: WitnessState, context: Self): WitnessState {
+function report(state: SplitBrainDetectorState, context: Self): SplitBrainDetectorState {
   const { subscriber, announced, config, up, conflicts, epochs, counts, lastSent } = state
   const current: SplitBrainDetectorStatusReport = {
     kind: "witness-report",

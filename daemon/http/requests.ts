@@ -21,7 +21,7 @@ interface OpenRequest {
 }
 
 /** Queues the HTTP requests of one port, to limit the memory and CPU time that they use. */
-export class HttpRequestQueue {
+export class IncomingHttpRequestQueue {
   readonly #onRefused: (reason: ExceededHttpRequestLimit) => void
   /** The open requests, oldest first. */
   readonly #open = new Map<ServerResponse, OpenRequest>()

@@ -7,7 +7,7 @@ import { RequestBodyReader } from "./bodies.ts"
 import { HttpConnectionLimiter } from "./connections.ts"
 import { createHttpServer, formatListenError, toTlsServerOptions, type ServerTlsConfig } from "./http-server.ts"
 import { removeStaleSocket } from "./stale-socket.ts"
-import { HttpRequestQueue, type ExceededHttpRequestLimit } from "./requests.ts"
+import { IncomingHttpRequestQueue, type ExceededHttpRequestLimit } from "./requests.ts"
 
 /** The response of a handler. `type` is the Content-Type, and defaults to plain text. */
 export interface HttpHandlerResponse {
@@ -106,7 +106,7 @@ export async function serveHttp(
   const connections = new HttpConnectionLimiter(connectionLimits, refuse)
   const rules = "bodies" in listenAddress ? listenAddress.bodies : undefined
   const bodies = new RequestBodyReader(rules?.budgetBytes ?? 0, refuse)
-  const requests = new HttpRequestQueue(refuse)
+  const requests = new IncomingHttpRequestQueue(refuse)
 
   async function respond(request: http.IncomingMessage, response: http.ServerResponse): Promise<void> {
     const reject = (rejection: HttpHandlerResponse) => {

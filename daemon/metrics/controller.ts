@@ -5,7 +5,7 @@ import {
   toUnlabeledMetricSample,
   toLabeledMetricSamples,
 } from "./exporter.ts"
-import type { ControllerLeadership } from "../leadership.ts"
+import type { ControllerLeaderElection } from "../leadership.ts"
 import { exportK8sClientMetrics } from "./metrics.ts"
 import type { WorkQueueMetrics } from "./work.ts"
 
@@ -129,7 +129,7 @@ export function exportAllocatorMetrics(
 /** Exports the gauge `troupe_leader`. If leader election is on, also exports client-go's `leader_election_master_status`. */
 export function exportLeaderElectionMetrics(
   exporter: MetricsExporter,
-  { role, lease }: Pick<ControllerLeadership, "role" | "lease">,
+  { role, lease }: Pick<ControllerLeaderElection, "role" | "lease">,
 ): void {
   const isLeader = role() === "leader"
   exporter.gauge(

@@ -1,5 +1,5 @@
 import type { Layer2ElectionPoliciesStatus, SpeakerMetrics } from "../../actors/announcer/messages.ts"
-import type { HeartbeatAndFailoverReport } from "../../actors/layer2/messages.ts"
+import type { Layer2FailureDetectionStatus } from "../../actors/layer2/messages.ts"
 import { exportBfdMetrics } from "./bfd.ts"
 import { exportBgpMetrics } from "./bgp.ts"
 import { apiGroup } from "../../common/api-group.ts"
@@ -104,7 +104,7 @@ function exportPolicyMetrics(exporter: MetricsExporter, { state, claims }: Layer
 /** Exports the metrics of layer 2 failure detection. */
 function exportLivenessMetrics(
   exporter: MetricsExporter,
-  { counts, taken, yielded }: HeartbeatAndFailoverReport,
+  { counts, taken, yielded }: Layer2FailureDetectionStatus,
 ): void {
   exporter.counter(
     "troupe_layer2_takeovers_total",

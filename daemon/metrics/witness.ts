@@ -4,10 +4,10 @@ import { type MetricsExporter, toUnlabeledMetricSample } from "./exporter.ts"
 /** Exports the metrics of the witness, the Redis server that detects split brains. Does nothing if none is configured. */
 export function exportSplitBrainDetectorMetrics(
   exporter: MetricsExporter,
-  witness: SplitBrainDetectionStatus | undefined,
+  status: SplitBrainDetectionStatus | undefined,
 ): void {
-  if (witness === undefined) return
-  const { up, claims, unclaimed, conflicts, yielded, counts } = witness
+  if (status === undefined) return
+  const { up, claims, unclaimed, conflicts, yielded, counts } = status
   const exportGauge = (name: string, help: string, value: number) =>
     exporter.gauge(`troupe_witness_${name}`, help, [], toUnlabeledMetricSample(value))
   const exportCounter = (name: string, help: string, value: number) =>

@@ -1,13 +1,13 @@
 import { enablePermittedCapabilities } from "../../io/capabilities.ts"
 import { createPacketSocketApi } from "../../io/packet-port.ts"
-import { createPollLoop, type PollLoop } from "../../io/poll-loop.ts"
+import { createSocketPollEventLoop, type SocketPollEventLoop } from "../../io/poll-loop.ts"
 import type { Actor } from "../../supervision/actor.ts"
 import { createRealActorEnvironment, type ActorEnvironmentOverrides } from "../../supervision/real-environment.ts"
 import { runActorInThisThread } from "../../supervision/thread.ts"
-import { type CommonThreadConfig, createThreadLogger } from "./thread.ts"
+import { type ConfigForEveryWorkerThread, createThreadLogger } from "./thread.ts"
 
 /** The configuration of a thread with packet sockets. */
-export interface PacketSocketThreadConfig extends CommonThreadConfig {
+export interface PacketSocketThreadConfig extends ConfigForEveryWorkerThread {
   /** The table of the thread's open file descriptors. After a crash, the replacement thread uses it to close them. */
   readonly descriptors: SharedArrayBuffer
 }
@@ -18,12 +18,12 @@ export interface PacketSocketThreadConfig extends CommonThreadConfig {
  */
 export function runActorInPacketSocketThread<Config, State, Message>(
   actor: Actor<Config, State, Message>,
-  extend?: (loop: PollLoop, config: PacketSocketThreadConfig) => ActorEnvironmentOverrides,
+  extend?: (loop: SocketPollEventLoop, config: PacketSocketThreadConfig) => ActorEnvironmentOverrides,
 ): void {
   runActorInThisThread<Config & PacketSocketThreadConfig, State, Message>(actor, {
     environment(config) {
       enablePermittedCapabilities()
-      const loop = createPollLoop(config.descriptors)
+      const loop = createSocketPollEventLoop(config.descriptors)
       const { timers, immediate } = loop
       const packets = createPacketSocketApi(loop)
       return createRealActorEnvironment({ timers, immediate, packets, ...extend?.(loop, config) })

@@ -1,28 +1,28 @@
-import { RealTimePriorityController } from "../../io/priority.ts"
-import type { PollLoop } from "../../io/poll-loop.ts"
-import { type CommonThreadConfig, createThreadLogger } from "./thread.ts"
+import { ThreadRealTimePriorityManager } from "../../io/priority.ts"
+import type { SocketPollEventLoop } from "../../io/poll-loop.ts"
+import { type ConfigForEveryWorkerThread, createThreadLogger } from "./thread.ts"
 
 /** Configuration of a time-critical thread. */
-export interface RealTimePriorityThreadConfig extends CommonThreadConfig {
-  /** Counts how often the thread has lost its real-time priority. It is created by `createRealTimeDemotionCounter`. */
+export interface RealTimePriorityThreadConfig extends ConfigForEveryWorkerThread {
+  /** Counts how often the thread has lost its real-time priority. It is created by `allocateCounterOfRealTimePriorityLosses`. */
   readonly stepDowns?: SharedArrayBuffer
 }
 
 /** Creates a shared counter of how often a worker thread has lost its real-time priority. The main thread reads it. */
-export const createRealTimeDemotionCounter = (): SharedArrayBuffer =>
+export const allocateCounterOfRealTimePriorityLosses = (): SharedArrayBuffer =>
   new SharedArrayBuffer(Int32Array.BYTES_PER_ELEMENT)
 /** Returns how many times a worker thread has lost its real-time scheduling priority because it used too much CPU. */
-export const readRealTimePriorityLossCount = (counter: SharedArrayBuffer): number =>
+export const readTimesThreadLostRealTimePriority = (counter: SharedArrayBuffer): number =>
   Atomics.load(new Int32Array(counter), 0)
 
 /** Returns a function that turns real-time scheduling of this thread on or off. It has no effect without CAP_SYS_NICE. */
 export function createRealTimePriorityToggle(
   threadName: string,
   config: RealTimePriorityThreadConfig,
-  { timers }: PollLoop,
+  { timers }: SocketPollEventLoop,
 ): (isEnabled: boolean) => void {
   const log = createThreadLogger(config)
-  const priority = new RealTimePriorityController(timers, ({ isRealTime, share }) => {
+  const priority = new ThreadRealTimePriorityManager(timers, ({ isRealTime, share }) => {
     const fields = { op: "realTimePriority", usedPercent: Math.round(share * 100) }
     if (isRealTime) return log.info(`the ${threadName} thread has real-time priority again`, fields)
     if (config.stepDowns !== undefined) Atomics.add(new Int32Array(config.stepDowns), 0, 1)

@@ -1,9 +1,9 @@
 import type { Redis, RedisOptions } from "ioredis"
 import type {
-  SplitBrainDetectorIdentity,
-  SplitBrainStoreResponse,
+  NodeIdentityForSplitBrainDetection,
+  IpOwnersRecordedInRedis,
   StoredAddressOwnershipClaim,
-  SplitBrainStoreRequest,
+  RequestToRecordIpOwnerInRedis,
   SplitBrainDetectionStore,
 } from "../../cluster/witness/messages.ts"
 import { omitUndefined } from "../../common/omit-undefined.ts"
@@ -55,9 +55,9 @@ export async function openRedisForSplitBrainDetection({
     if (redis.status !== "ready") throw new Error(lastError)
   }
   const runScripts = async (
-    claimant: SplitBrainDetectorIdentity,
-    queries: readonly SplitBrainStoreRequest[],
-  ): Promise<readonly SplitBrainStoreResponse[]> => {
+    claimant: NodeIdentityForSplitBrainDetection,
+    queries: readonly RequestToRecordIpOwnerInRedis[],
+  ): Promise<readonly IpOwnersRecordedInRedis[]> => {
     await ensureConnected()
     if (queries.length === 0) await redis.ping()
     // Split the addresses over several short Lua script calls, so that Redis can serve other clients in between. The calls
@@ -82,8 +82,8 @@ export async function openRedisForSplitBrainDetection({
 
 function buildScriptArguments(
   prefix: string,
-  { node, macs, ttlMs }: SplitBrainDetectorIdentity,
-  queries: readonly SplitBrainStoreRequest[],
+  { node, macs, ttlMs }: NodeIdentityForSplitBrainDetection,
+  queries: readonly RequestToRecordIpOwnerInRedis[],
 ) {
   const keys = queries.flatMap(({ ip }) => [`${prefix}claims:${ip}`, `${prefix}epoch:${ip}`])
   const operations = queries.map(({ operation }) => {
@@ -101,7 +101,7 @@ function redactError(error: unknown, password: string | undefined): string {
 }
 
 /** Parses the reply of `redisAddressClaimLuaScript`. Validates it, because another program may write to the same Redis keys. */
-function parseResponses(reply: unknown, expected: number): readonly SplitBrainStoreResponse[] {
+function parseResponses(reply: unknown, expected: number): readonly IpOwnersRecordedInRedis[] {
   if (!Array.isArray(reply) || reply.length !== expected) throw new Error("unexpected reply from Redis")
   return reply.map((entry: unknown) => {
     const [own, others] = Array.isArray(entry) ? (entry as unknown[]) : []

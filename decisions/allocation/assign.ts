@@ -32,14 +32,14 @@ export function groupAddressesByPermittedPool(
   if (byPool === undefined || (byPool.size > 1 && !mayTakeDualStackIpsFromTwoPools(service)))
     return err({ kind: "not-in-a-pool", addresses })
   for (const pool of byPool.keys()) {
-    const refusal = checkServiceMayUsePool(pool, service)
-    if (refusal !== undefined) return err(refusal)
+    const allocationError = checkServiceMayUsePool(pool, service)
+    if (allocationError !== undefined) return err(allocationError)
   }
   return ok(byPool)
 }
 
 /** Assigns exactly these addresses: all of them, or none. */
-export function* assignExactlyTheseAddresses(
+export function* assignAllGivenAddressesOrNone(
   { service, terms, pools }: ServiceAddressAllocationContext,
   addresses: readonly Ip[],
 ): AddressAllocationCoroutine<GrantedAddressesOrError> {
@@ -70,27 +70,30 @@ export function* assignExactlyTheseAddresses(
  * Extracts an exhausted pool's last-resort addresses from its refusal, one per requested IP family. At least one of them is not
  * free: it is reserved for the Service that last had it, or is used elsewhere on the network.
  */
-export const listFallbackIpsOfExhaustedPool = (
-  refusal: AddressAllocationError,
+export const listReservedIpsUsableAsLastResort = (
+  allocationError: AddressAllocationError,
 ): readonly (readonly CandidateAddressForAllocation[])[] =>
-  refusal.kind === "pool-exhausted" && refusal.fallback !== undefined ? [refusal.fallback] : []
+  allocationError.kind === "pool-exhausted" && allocationError.fallback !== undefined ? [allocationError.fallback] : []
 
 /**
- * Assigns last-resort addresses when no free address is left, together with the addresses in `keep`. Each entry of `offers` is
+ * Assigns last-resort addresses when no free address is left, together with the addresses in `alreadyAssigned`. Each entry of `candidates` is
  * one set of candidates, with one address per IP family. Sets are compared by their worst address, and the best set is assigned.
- * Returns undefined if `offers` is empty.
+ * Returns undefined if `candidates` is empty.
  */
-export function* assignFallbackIpsOfExhaustedPools(
+export function* assignReservedIpsIfNoneIsFree(
   context: ServiceAddressAllocationContext,
-  offers: readonly (readonly CandidateAddressForAllocation[])[],
-  keep: readonly Ip[] = [],
+  candidates: readonly (readonly CandidateAddressForAllocation[])[],
+  alreadyAssigned: readonly Ip[] = [],
 ): AddressAllocationCoroutine<GrantedAddressesOrError | undefined> {
   const { key } = context.service
   const findWorst = (offer: readonly CandidateAddressForAllocation[]) =>
     offer.toSorted((a, b) => compareIpsByAllocationPreference(key, a, b)).at(-1) ?? {}
-  const [best] = offers.toSorted((a, b) => compareIpsByAllocationPreference(key, findWorst(a), findWorst(b)))
+  const [best] = candidates.toSorted((a, b) => compareIpsByAllocationPreference(key, findWorst(a), findWorst(b)))
   if (best === undefined) return undefined
-  const granted = yield* assignExactlyTheseAddresses(context, [...keep, ...best.map(({ address }) => address)])
+  const granted = yield* assignAllGivenAddressesOrNone(context, [
+    ...alreadyAssigned,
+    ...best.map(({ address }) => address),
+  ])
   for (const { address, retention, knownUse } of granted.ok ? best : []) {
     if (knownUse !== undefined) context.reasons.push({ kind: "address-in-use", address, use: knownUse })
     if (retention !== undefined && retention.service !== key)
@@ -100,23 +103,26 @@ export function* assignFallbackIpsOfExhaustedPools(
 }
 
 /**
- * Assigns one address of each IP family from the named pools, in addition to the addresses in `keep`. If no address is free, it
+ * Assigns one address of each IP family from the named pools, in addition to the addresses in `alreadyAssigned`. If no address is free, it
  * takes one that is reserved for another Service, or even one that is used elsewhere, such as by a node.
  */
 export function* assignFromPool(
   context: ServiceAddressAllocationContext,
   names: readonly string[],
   families: readonly IpFamily[],
-  keep: readonly Ip[] = [],
+  alreadyAssigned: readonly Ip[] = [],
 ): AddressAllocationCoroutine<GrantedAddressesOrError> {
   const { terms } = context
   const [only] = names
   if (only !== undefined && names.length === 1) {
-    const response = yield { kind: "take", pool: only, terms, families, keep }
+    const response = yield { kind: "take", pool: only, terms, families, keep: alreadyAssigned }
     if (response.ok) return ok({ addresses: response.value, pool: only })
     return (
-      (yield* assignFallbackIpsOfExhaustedPools(context, listFallbackIpsOfExhaustedPool(response.error), keep)) ??
-      response
+      (yield* assignReservedIpsIfNoneIsFree(
+        context,
+        listReservedIpsUsableAsLastResort(response.error),
+        alreadyAssigned,
+      )) ?? response
     )
   }
   const offer: CandidateAddressForAllocation[] = []
@@ -128,14 +134,14 @@ export function* assignFromPool(
         candidates.push(...response.value.map((address) => ({ address })))
         break
       }
-      candidates.push(...listFallbackIpsOfExhaustedPool(response.error).flat())
+      candidates.push(...listReservedIpsUsableAsLastResort(response.error).flat())
     }
     offer.push(...candidates.sort((a, b) => compareIpsByAllocationPreference(terms.key, a, b)).slice(0, 1))
   }
-  const granted = yield* assignFallbackIpsOfExhaustedPools(
+  const granted = yield* assignReservedIpsIfNoneIsFree(
     context,
     offer.length === families.length ? [offer] : [],
-    keep,
+    alreadyAssigned,
   )
   const free = offer.map(({ address }) => getIpFamily(address))
   return granted ?? err({ kind: "pool-exhausted", pool: names.join(","), wanted: families, free })

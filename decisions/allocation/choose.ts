@@ -5,9 +5,9 @@ import { type IpFamily, getIpFamily, type Ip } from "../../protocols/ip.ts"
 import type { CandidateAddressForAllocation } from "./address-candidate.ts"
 import {
   type AddressAllocationCoroutine,
-  assignExactlyTheseAddresses,
-  assignFallbackIpsOfExhaustedPools,
-  listFallbackIpsOfExhaustedPool,
+  assignAllGivenAddressesOrNone,
+  assignReservedIpsIfNoneIsFree,
+  listReservedIpsUsableAsLastResort,
   groupAddressesByPermittedPool,
   type AddressesGrantedToService,
   type GrantedAddressesOrError,
@@ -66,7 +66,7 @@ function* assignRequested(
   const names = getRequestedPools(service)
   if (byPool.ok && names.length > 0 && byPool.value.keys().some(({ name }) => !names.includes(name)))
     return err({ kind: "request-pool", addresses, pool: getRequestedPool(service) })
-  return yield* assignExactlyTheseAddresses(context, addresses)
+  return yield* assignAllGivenAddressesOrNone(context, addresses)
 }
 
 /**
@@ -109,12 +109,12 @@ function* restoreRetained(
       return false
     }),
   )
-  const both = usable.length === 2 ? yield* assignExactlyTheseAddresses(context, usable) : undefined
+  const both = usable.length === 2 ? yield* assignAllGivenAddressesOrNone(context, usable) : undefined
   if (both?.ok) return both.value
   for (const address of usable) {
     const from = names.length > 0 ? names : [findPoolContainingAddresses(pools, [address])?.name ?? ""]
     const granted = options.some((families) => families.length === 1)
-      ? yield* assignExactlyTheseAddresses(context, [address])
+      ? yield* assignAllGivenAddressesOrNone(context, [address])
       : yield* assignFromPool(context, from, [getOtherIpFamily(address)], [address])
     if (granted.ok) return granted.value
     reasons.push({ kind: "not-restored", address, cause: granted.error })
@@ -142,7 +142,7 @@ function* chooseFromPools(
 /**
  * Assigns addresses to a Service that requests no pool. Pools whose `serviceAllocation` selects the Service come before
  * unrestricted pools. In each group, a pool that has all wanted IP families wins, regardless of priority.
- * If no address is free, `assignFallbackIpsOfExhaustedPools` picks a last-resort address.
+ * If no address is free, `assignReservedIpsIfNoneIsFree` picks a last-resort address.
  */
 function* chooseFromAnyPool(
   context: ServiceAddressAllocationContext,
@@ -166,7 +166,7 @@ function* chooseFromAnyPool(
         if (response.ok)
           return ok({ addresses: response.value, pool, method: tier === pinned ? "pinned" : "automatic" })
         reasons.push({ kind: "pool-skipped", pool, cause: response.error })
-        const [addresses] = listFallbackIpsOfExhaustedPool(response.error)
+        const [addresses] = listReservedIpsUsableAsLastResort(response.error)
         if (addresses === undefined) continue
         offers.set(pool, { addresses, families })
         // For a PreferDualStack Service, taking an address reserved for another Service is better than losing an IP family.
@@ -176,7 +176,7 @@ function* chooseFromAnyPool(
       }
   const usable = [...offers.values()].filter(({ families }) => acceptable.includes(families))
   const candidates = usable.map(({ addresses }) => addresses)
-  const granted = yield* assignFallbackIpsOfExhaustedPools(context, candidates)
+  const granted = yield* assignReservedIpsIfNoneIsFree(context, candidates)
   if (granted === undefined) return err({ kind: "none-available" })
   const isPinned = granted.ok && pinned.some(({ name }) => name === granted.value.pool)
   return withMethod(isPinned ? "pinned" : "automatic", granted)

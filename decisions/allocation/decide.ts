@@ -8,11 +8,11 @@ import { tryKeepCurrentAddresses } from "./keep.ts"
 import {
   type AllocationDecisionWithReasons,
   type DesiredServiceAddresses,
-  buildAllocationVerdict,
+  buildAllocationDecisionWithReasons,
   type ServiceAddressAllocationContext,
   addNormalEvent,
   addWarningEvent,
-  noteIpsAlreadyInUseOnNetwork,
+  warnIfAssignedIpsAreUsedElsewhere,
 } from "./outcome.ts"
 import type { AddressAssignment } from "./pool-allocator.ts"
 import { type AllocationReason, describeAddressAllocationError, type AddressAllocationError } from "./reasons.ts"
@@ -59,13 +59,13 @@ export function* reconcileServiceAddressAllocation(
     }
     yield { kind: "release", key: service.key }
     const state = unservable.kind === "not-a-load-balancer" ? "not-wanted" : "waiting"
-    return buildAllocationVerdict(context, { state, ingress: [], isWaitingForRelease: false })
+    return buildAllocationDecisionWithReasons(context, { state, ingress: [], isWaitingForRelease: false })
   }
   const kept = yield* tryKeepCurrentAddresses(context)
-  if (kept.kind === "settled") return buildAllocationVerdict(context, kept.conclusion)
-  if (kept.kind === "holds") return buildAllocationVerdict(context, yield* addFamily(context, kept))
+  if (kept.kind === "settled") return buildAllocationDecisionWithReasons(context, kept.conclusion)
+  if (kept.kind === "holds") return buildAllocationDecisionWithReasons(context, yield* addFamily(context, kept))
   yield { kind: "release", key: service.key }
-  return buildAllocationVerdict(context, yield* allocate(context))
+  return buildAllocationDecisionWithReasons(context, yield* allocate(context))
 }
 
 type Unservable = Extract<
@@ -98,7 +98,7 @@ function* allocate(context: ServiceAddressAllocationContext): AddressAllocationC
   }
   const { addresses, pool } = chosen.value
   reasons.push({ kind: "assigned", ...chosen.value })
-  if (chosen.value.method === "requested-addresses") noteIpsAlreadyInUseOnNetwork(context, addresses)
+  if (chosen.value.method === "requested-addresses") warnIfAssignedIpsAreUsedElsewhere(context, addresses)
   addSkippedProbes(context, addresses)
   addNormalEvent(context, "IPAllocated", `Assigned IP ${quoteStringListLikeGo(addresses)}`)
   // Add the second IP family at once, because one reconcile must reach the final state. MetalLB adds it in the next reconcile.

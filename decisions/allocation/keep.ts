@@ -1,6 +1,6 @@
 import { quoteStringLikeGo, quoteStringListLikeGo } from "../../config/go-text.ts"
 import { type Ip, parseIp } from "../../protocols/ip.ts"
-import { type AddressAllocationCoroutine, assignExactlyTheseAddresses } from "./assign.ts"
+import { type AddressAllocationCoroutine, assignAllGivenAddressesOrNone } from "./assign.ts"
 import { prefersDualStack, hasSameAddresses, getIpFamilyOrDualStack } from "./families.ts"
 import {
   type DesiredServiceAddresses,
@@ -8,11 +8,11 @@ import {
   addNormalEvent,
   getNormalizedLoadBalancerIps,
   addWarningEvent,
-  noteIpsAlreadyInUseOnNetwork,
+  warnIfAssignedIpsAreUsedElsewhere,
 } from "./outcome.ts"
 import { describeAddressAllocationError, type IpFamilyError, type IpFamilyOrDualStack } from "./reasons.ts"
 import {
-  isRequestingOneOfItsDualStackIps,
+  isDroppingOneIpOfDualStackPair,
   canAddSecondIpFamily,
   parseRequestedAddresses,
   getRequestedPool,
@@ -62,15 +62,15 @@ export function* tryKeepCurrentAddresses(
   if (!isUnchanged) return { kind: "needs" }
   if (requested.value.length > 0 && !hasSameAddresses(requested.value, current)) {
     reasons.push({ kind: "other-addresses-requested", addresses: requested.value, current })
-    if (!isRequestingOneOfItsDualStackIps(service, requested.value, current)) return { kind: "needs" }
-    const kept = yield* assignExactlyTheseAddresses(context, requested.value)
+    if (!isDroppingOneIpOfDualStackPair(service, requested.value, current)) return { kind: "needs" }
+    const kept = yield* assignAllGivenAddressesOrNone(context, requested.value)
     if (!kept.ok) return { kind: "needs" }
     reasons.push({ kind: "assigned", ...kept.value, method: "requested-addresses" })
     addNormalEvent(context, "IPAllocated", `Assigned IP ${quoteStringListLikeGo(requested.value)}`)
     return settle({ state: "assigned", ingress: requested.value, pool: kept.value.pool, isWaitingForRelease: false })
   }
   reasons.push({ kind: "kept", addresses: current, pool })
-  noteIpsAlreadyInUseOnNetwork(context, current)
+  warnIfAssignedIpsAreUsedElsewhere(context, current)
   if (canAddSecondIpFamily(service, current)) return { kind: "holds", addresses: current, pool }
   return settle({ state: "assigned", ingress: current, pool, isWaitingForRelease: false })
 }
@@ -81,7 +81,7 @@ function* readopt(
   addresses: readonly Ip[],
 ): AddressAllocationCoroutine<string | undefined> {
   const { service, reasons } = context
-  const kept = yield* assignExactlyTheseAddresses(context, addresses)
+  const kept = yield* assignAllGivenAddressesOrNone(context, addresses)
   if (kept.ok) return kept.value.pool
   reasons.push({ kind: "not-kept", addresses, refusal: kept.error })
   const text = `current IP for ${quoteStringLikeGo(service.key)} not allowed by config, will attempt for new IP assignment`

@@ -68,7 +68,7 @@ export function addNormalEvent(context: ServiceAddressAllocationContext, reason:
 }
 
 /** Checks whether something else, such as a node, uses any of `addresses`. Adds the reason `address-in-use` for each match. */
-export function noteIpsAlreadyInUseOnNetwork(
+export function warnIfAssignedIpsAreUsedElsewhere(
   { hints, reasons }: ServiceAddressAllocationContext,
   addresses: readonly Ip[],
 ): void {
@@ -86,7 +86,7 @@ export const getNormalizedLoadBalancerIps = ({ ingress }: ParsedService): readon
  * Builds the final allocation decision, with its annotations, condition and Events. To detect a change in the load balancer
  * status, it compares only the IP addresses, because the API server adds other fields to that status.
  */
-export function buildAllocationVerdict(
+export function buildAllocationDecisionWithReasons(
   { service, pools, reasons, events }: ServiceAddressAllocationContext,
   result: DesiredServiceAddresses,
 ): AllocationDecisionWithReasons {

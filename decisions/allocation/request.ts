@@ -75,7 +75,7 @@ export function canAddSecondIpFamily(service: ParsedService, addresses: readonly
  * Returns true if a PreferDualStack Service has two addresses and requests only one of them. Troupe then keeps the requested
  * address, whereas MetalLB removes both.
  */
-export const isRequestingOneOfItsDualStackIps = (
+export const isDroppingOneIpOfDualStackPair = (
   service: ParsedService,
   requested: readonly Ip[],
   current: readonly Ip[],

@@ -5,7 +5,7 @@ import type { Ip } from "../../protocols/ip.ts"
 import type { SpeakerClusterView } from "./cluster-view.ts"
 import { isLinkDownForAddress } from "./down-links.ts"
 import { mergeAdvertisementInterfaces } from "./interfaces.ts"
-import type { ElectionPolicyRankingCriteria } from "./election.ts"
+import type { NodePreferencesForLayer2Election } from "./election.ts"
 import { countLocalEndpoints, hasLocalTrafficPolicy, type LocalEndpointCounts } from "./endpoints.ts"
 import {
   describeNodeIneligibleReason,
@@ -33,7 +33,7 @@ export type ReasonNodeCannotBeLayer2Leader =
   | NodeSubnetMismatch
 
 /** The inputs of the election that chooses the node that answers ARP and NDP for a Service. */
-export interface Layer2ElectionContext {
+export interface Layer2LeaderElectionInputs {
   /** The addresses that the elected node announces. The election hashes the first address with each node's name to rank nodes. */
   readonly ips: readonly [Ip, ...Ip[]]
   /** All L2Advertisements that select the Service, even those that exclude this node. All speakers thus use the same list. */
@@ -41,7 +41,7 @@ export interface Layer2ElectionContext {
   /** The endpoints per node. Undefined unless `externalTrafficPolicy` is Local. */
   readonly local: LocalEndpointCounts | undefined
   /** The endpoint counts by which the election ranks nodes. For compatibility, this is `{}` while any MetalLB speaker runs. */
-  readonly preferred: Pick<ElectionPolicyRankingCriteria, "local">
+  readonly preferred: Pick<NodePreferencesForLayer2Election, "local">
   /**
    * The node whose own IP address is also an address of the Service. Only that node can win the layer 2 election. Undefined while
    * any MetalLB speaker is running, because elections then use only MetalLB's rules.
@@ -69,14 +69,14 @@ export interface Layer2ElectionOptions {
 }
 
 /** Collects the inputs of a Service's election. `advertisements` are those that select the Service. */
-export function buildLayer2ElectionContext(
+export function buildLayer2LeaderElectionInputs(
   service: ParsedService,
   ips: readonly [Ip, ...Ip[]],
   advertisements: readonly L2Advertisement[],
   endpoints: ServiceEndpoints | undefined,
   view: SpeakerClusterView,
   shared?: SharedAddressElectionInput,
-): Layer2ElectionContext {
+): Layer2LeaderElectionInputs {
   const local =
     shared?.local ?? (hasLocalTrafficPolicy(service) ? countLocalEndpoints([{ service, endpoints }]) : undefined)
   const preferred = local === undefined || view.mixedRing === true ? {} : { local }
@@ -107,7 +107,7 @@ const sharingAnnotations = ["metallb.io/allow-shared-ip", "metallb.universe.tf/a
  * MetalLB does not announce a Service that has the annotation `allow-shared-ip` if one of its L2Advertisements has
  * `serviceSelectors`. Returns the first L2Advertisement that blocks the Service in this way, or undefined.
  */
-export const findAdvertisementBlockingSharedIp = (
+export const findAdvertisementIncompatibleWithIpSharing = (
   advertisements: readonly L2Advertisement[],
   service: ParsedService,
 ): L2Advertisement | undefined =>
@@ -135,7 +135,7 @@ export function listNodesInLayer2Election(
 /** Returns the reason why a node cannot be elected to announce the Service by layer 2, or undefined if it can be elected. */
 export function findReasonNodeCannotBeLayer2Leader(
   node: string,
-  context: Layer2ElectionContext,
+  context: Layer2LeaderElectionInputs,
   speakers: ReadonlySet<string> | "off",
 ): ReasonNodeCannotBeLayer2Leader | undefined {
   // This node always counts as a member, even before gossip lists it.
@@ -146,7 +146,7 @@ export function findReasonNodeCannotBeLayer2Leader(
 /** Returns why a node is excluded from a layer 2 election, or undefined. Does not check whether its speaker is alive. */
 export function findExclusionReasonIgnoringLiveness(
   node: string,
-  context: Layer2ElectionContext,
+  context: Layer2LeaderElectionInputs,
 ): ReasonNodeCannotBeLayer2Leader | undefined {
   const reason = findNodeExclusion(node, context)
   const { speakers } = context.view
@@ -159,7 +159,7 @@ export function findExclusionReasonIgnoringLiveness(
   return hasAlternative ? "link-down" : undefined
 }
 
-function hasLostLink(node: string, { ips, advertisements, view }: Layer2ElectionContext): boolean {
+function hasLostLink(node: string, { ips, advertisements, view }: Layer2LeaderElectionInputs): boolean {
   const down = view.downLinks?.get(node)
   return (
     down !== undefined &&
@@ -171,7 +171,10 @@ function hasLostLink(node: string, { ips, advertisements, view }: Layer2Election
   )
 }
 
-function findNodeExclusion(node: string, context: Layer2ElectionContext): ReasonNodeCannotBeLayer2Leader | undefined {
+function findNodeExclusion(
+  node: string,
+  context: Layer2LeaderElectionInputs,
+): ReasonNodeCannotBeLayer2Leader | undefined {
   const { ips, advertisements, policies, view } = context
   const ineligibleReason = findNodeIneligibleReason(view, node)
   const metallbReason = findReasonMetallbWouldNotElectNode(node, context)
@@ -187,7 +190,7 @@ function findNodeExclusion(node: string, context: Layer2ElectionContext): Reason
 /** Returns the reason why MetalLB's rules exclude a node, or undefined. These rules are checked before Troupe's. */
 export function findReasonMetallbWouldNotElectNode(
   node: string,
-  { advertisements, local, view }: Layer2ElectionContext,
+  { advertisements, local, view }: Layer2LeaderElectionInputs,
 ): "not-covered" | "no-local-endpoint" | ReasonNodeCannotAnnounce | undefined {
   const ineligibleReason = findNodeIneligibleReason(view, node)
   if (ineligibleReason !== undefined && !wouldMetallbStillElectNode(ineligibleReason)) return ineligibleReason
@@ -229,7 +232,7 @@ export function describeElectionExclusion(reason: ReasonNodeCannotBeLayer2Leader
 /** Drops each L2Advertisement with the election policy `subnet-aware`, unless this node's subnets contain the Service's IPs. */
 export const filterAdvertisementsBySubnet = (
   advertisements: readonly L2Advertisement[],
-  { ips, policies, view }: Layer2ElectionContext,
+  { ips, policies, view }: Layer2LeaderElectionInputs,
 ) =>
   advertisements.filter(
     (advertisement) => findNodeSubnetMismatch(advertisement, view.nodeName, ips, policies) === undefined,

@@ -20,7 +20,7 @@ export interface RankedElectionCandidate {
 }
 
 /** The criteria that Troupe adds to MetalLB's layer 2 election. They take precedence over MetalLB's own ranking of nodes. */
-export interface ElectionPolicyRankingCriteria {
+export interface NodePreferencesForLayer2Election {
   readonly local?: LocalEndpointCounts
   /** The nodes that ask to keep announcing the address (policy `sticky`), each with a sequence number. The highest wins. */
   readonly claims?: ReadonlyMap<string, number>
@@ -36,7 +36,7 @@ export function rankElectionCandidates(
   nodes: Iterable<string>,
   ip: Ip,
   getScore: (node: string) => number,
-  extraCriteria: ElectionPolicyRankingCriteria = {},
+  extraCriteria: NodePreferencesForLayer2Election = {},
 ): readonly RankedElectionCandidate[] {
   return [...new Set(nodes)]
     .map((node) => toRankedElectionCandidate(node, ip, getScore(node), extraCriteria))
@@ -48,7 +48,7 @@ export function toRankedElectionCandidate(
   node: string,
   ip: Ip,
   score: number,
-  { local, claims, spread }: ElectionPolicyRankingCriteria,
+  { local, claims, spread }: NodePreferencesForLayer2Election,
 ): RankedElectionCandidate {
   const ranked: { -readonly [Field in keyof RankedElectionCandidate]: RankedElectionCandidate[Field] } = {
     node,

@@ -1,6 +1,6 @@
 import type { ReasonNodeCannotBeLayer2Leader } from "./candidates.ts"
 import type { Layer2AnnouncementReason } from "./layer2-reasons.ts"
-import { canNodeAnswerUntilReplaced, type ReasonNodeCannotAnnounce } from "./node-eligibility.ts"
+import { canKeepAnsweringArpNdpDuringHandOver, type ReasonNodeCannotAnnounce } from "./node-eligibility.ts"
 
 /** A node in a layer 2 election. If the node cannot be elected, this includes the reason. */
 export interface NodeLayer2ElectionEligibility {
@@ -32,7 +32,7 @@ export function selectElectionCandidates(
     incompatibleNodes.length === 0 || drained.size === 0 ? undefined : findLeader([...eligible, ...drained.keys()])
   const drainReason = first === undefined ? undefined : drained.get(first)
   if (first === undefined || drainReason === undefined) return { candidates: eligible, reasons: listExclusions() }
-  if (incompatibleNodes.length === eligible.length && canNodeAnswerUntilReplaced(drainReason)) {
+  if (incompatibleNodes.length === eligible.length && canKeepAnsweringArpNdpDuringHandOver(drainReason)) {
     return {
       candidates: [first],
       reasons: [...listExclusions(first), { rule: "drain-waits", node: first, for: incompatibleNodes }],

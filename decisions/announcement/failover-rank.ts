@@ -6,19 +6,19 @@ import {
   selectL2AdvertisementsForService,
   listNodesInLayer2Election,
   type Layer2ElectionOptions,
-  buildLayer2ElectionContext,
+  buildLayer2LeaderElectionInputs,
   computeNodePreferenceScore,
   findExclusionReasonIgnoringLiveness,
   filterAdvertisementsBySubnet,
 } from "./candidates.ts"
 import type { SpeakerClusterView } from "./cluster-view.ts"
-import { type ElectionPolicyRankingCriteria, rankElectionCandidates } from "./election.ts"
+import { type NodePreferencesForLayer2Election, rankElectionCandidates } from "./election.ts"
 import { mergeAdvertisementInterfaces } from "./interfaces.ts"
-import { getElectionPolicyRankingCriteria } from "./policies.ts"
+import { getNodePreferencesForLayer2Election } from "./policies.ts"
 import type { AnnouncementDecision } from "./service.ts"
 
 /** This node's rank in the layer 2 election for a Service, computed as if all nodes were alive. */
-export interface LocalNodeLayer2FailoverRank {
+export interface OwnPositionInLayer2FailoverOrder {
   /** The addresses of the Service. The first address is the input of the election hash. */
   readonly ips: readonly Ip[]
   readonly interfaces: "all" | readonly string[]
@@ -52,14 +52,14 @@ export const maxDeadSpeakersTrackedPerAddress = 16
  * Computes this node's rank in the election as if all speakers were alive. Fast failover uses the rank to choose the node that
  * takes over before gossip has detected a failure. Returns undefined if this node is not a candidate.
  */
-export function computeOwnLayer2FailoverRank(
+export function computeOwnPositionInFailoverOrder(
   service: ParsedService,
   { ips: all, layer2Ips: ips = all, layer2 }: Extract<AnnouncementDecision, { kind: "considered" }>,
   poolAdvertisements: readonly L2Advertisement[],
   endpoints: ServiceEndpoints | undefined,
   view: SpeakerClusterView,
   scope: Layer2ElectionOptions = {},
-): LocalNodeLayer2FailoverRank | undefined {
+): OwnPositionInLayer2FailoverOrder | undefined {
   const me = view.nodeName
   const [first, ...others] = ips
   const election = layer2.reasons.find((reason) => reason.rule === "election")
@@ -67,7 +67,14 @@ export function computeOwnLayer2FailoverRank(
   if (first === undefined || speakers === "unknown" || speakers === "off") return undefined
   if (election?.candidates.some(({ node }) => node === me) !== true) return undefined
   const advertisements = selectL2AdvertisementsForService(service, poolAdvertisements)
-  const context = buildLayer2ElectionContext(service, [first, ...others], advertisements, endpoints, view, scope.shared)
+  const context = buildLayer2LeaderElectionInputs(
+    service,
+    [first, ...others],
+    advertisements,
+    endpoints,
+    view,
+    scope.shared,
+  )
   const { policies, preferred } = context
   const nodes = listNodesInLayer2Election(view, speakers, scope).filter(
     (node) => node === me || view.speakerNodes?.has(node) !== false,
@@ -75,11 +82,11 @@ export function computeOwnLayer2FailoverRank(
   const listEligible = (clusterView: SpeakerClusterView): readonly string[] =>
     nodes.filter((node) => findExclusionReasonIgnoringLiveness(node, { ...context, view: clusterView }) === undefined)
   const eligible = listEligible(view)
-  const precedence = getElectionPolicyRankingCriteria(election.ip, policies)
+  const precedence = getNodePreferencesForLayer2Election(election.ip, policies)
   const { claims, spread } = precedence
 
   const getScore = (node: string) => computeNodePreferenceScore(node, advertisements)
-  const rank = (criteria: ElectionPolicyRankingCriteria, among = eligible): readonly string[] =>
+  const rank = (criteria: NodePreferencesForLayer2Election, among = eligible): readonly string[] =>
     rankElectionCandidates(among, election.ip, getScore, { ...preferred, ...criteria }).map(({ node }) => node)
   // Rank the dead speakers too, because they may still announce the address. If none is dead, reuse the election's result.
   const elected = election.candidates.map(({ node }) => node)
@@ -88,7 +95,7 @@ export function computeOwnLayer2FailoverRank(
   const inElection = listAhead(order, me, speakers)
   // A speaker that is cut off from gossip may rank the nodes differently, so compute its ranking too. It does not know that this
   // node asked to keep the address (policy `sticky`). It knows only the first choice of the policy `spread`.
-  const withoutOwnClaim: ElectionPolicyRankingCriteria = omitUndefined({
+  const withoutOwnClaim: NodePreferencesForLayer2Election = omitUndefined({
     spread: spread?.slice(0, 1),
     claims: claims && new Map([...claims].filter(([node]) => node !== me)),
   })

@@ -7,9 +7,9 @@ import {
   listNodesInLayer2Election,
   type ReasonNodeCannotBeLayer2Leader,
   type Layer2ElectionOptions,
-  buildLayer2ElectionContext,
+  buildLayer2LeaderElectionInputs,
   computeNodePreferenceScore,
-  findAdvertisementBlockingSharedIp,
+  findAdvertisementIncompatibleWithIpSharing,
   findReasonNodeCannotBeLayer2Leader,
   filterAdvertisementsBySubnet,
 } from "./candidates.ts"
@@ -20,7 +20,7 @@ import { hasLocalTrafficPolicy, listEndpointNodes, listServingEndpoints } from "
 import { mergeAdvertisementInterfaces, areAllWantedInterfacesMissing } from "./interfaces.ts"
 import type { Layer2AnnouncementReason } from "./layer2-reasons.ts"
 import {
-  canNodeAnswerUntilReplaced,
+  canKeepAnsweringArpNdpDuringHandOver,
   wouldMetallbStillElectNode,
   type ReasonNodeCannotAnnounce,
   findNodeIneligibleReason,
@@ -29,7 +29,7 @@ import {
 import {
   resolveLayer2ElectionPolicies,
   explainLeaderChoiceByElectionPolicy,
-  getElectionPolicyRankingCriteria,
+  getNodePreferencesForLayer2Election,
 } from "./policies.ts"
 import type { WithdrawalReason } from "./withdrawal.ts"
 
@@ -65,7 +65,7 @@ export function decideLayer2Announcement(
   if (advertisements.length === 0) {
     return withhold("noMatchingAdvertisement", { rule: "no-advertisement-selects-service" })
   }
-  const advertisement = findAdvertisementBlockingSharedIp(advertisements, service)?.name
+  const advertisement = findAdvertisementIncompatibleWithIpSharing(advertisements, service)?.name
   if (advertisement !== undefined)
     return withhold("sharedIPWithServiceSelector", { rule: "shared-ip-with-service-selector", advertisement })
   const covering = advertisements.filter(({ nodes }) => nodes.has(me))
@@ -81,9 +81,9 @@ export function decideLayer2Announcement(
 
   const { policies, reasons: policyReasons } = resolveLayer2ElectionPolicies(advertisements, view.election)
   const { shared } = scope
-  const context = buildLayer2ElectionContext(service, ips, advertisements, endpoints, view, shared)
+  const context = buildLayer2LeaderElectionInputs(service, ips, advertisements, endpoints, view, shared)
   const [ip] = context.ips
-  const precedence = { ...context.preferred, ...getElectionPolicyRankingCriteria(ip, policies) }
+  const precedence = { ...context.preferred, ...getNodePreferencesForLayer2Election(ip, policies) }
   const rank = (nodes: readonly string[]) =>
     rankElectionCandidates(nodes, ip, (node) => computeNodePreferenceScore(node, advertisements), precedence)
   const { speakers } = view
@@ -149,7 +149,7 @@ export function findNodeToHandAddressTo(
   if (leader === undefined || leader === nodeName) return undefined
   const own = verdict.reasons.find((reason) => reason.rule === "candidate-excluded" && reason.node === nodeName)
   if (own?.rule !== "candidate-excluded") return leader
-  return isIneligibleReason(own.reason) && canNodeAnswerUntilReplaced(own.reason) ? leader : undefined
+  return isIneligibleReason(own.reason) && canKeepAnsweringArpNdpDuringHandOver(own.reason) ? leader : undefined
 }
 
 /** Returns true if the recorded reason for excluding this node is a drain, the out-of-service taint or a speaker shutdown. */

@@ -51,7 +51,7 @@ export const wouldMetallbStillElectNode = (reason: ReasonNodeCannotAnnounce): bo
   reason !== "network-unavailable" && reason !== "exclude-label"
 
 /** Returns true if a node that is excluded from announcing for `reason` can still answer ARP and NDP until another takes over. */
-export const canNodeAnswerUntilReplaced = (reason: ReasonNodeCannotAnnounce): boolean =>
+export const canKeepAnsweringArpNdpDuringHandOver = (reason: ReasonNodeCannotAnnounce): boolean =>
   reason !== "network-unavailable" && reason !== "out-of-service"
 
 /** The withdrawal reason to log when a node stops announcing Services, keyed by the cause of the node's exclusion. */

@@ -4,8 +4,8 @@ import type { Layer2ElectionPolicy } from "../../config/election-policy.ts"
 import type { L2Advertisement } from "../../config/snapshot.ts"
 import type { Ip } from "../../protocols/ip.ts"
 import { parsePrefix, type Prefix, prefixContains } from "../../protocols/prefix.ts"
-import type { ElectionPolicyRankingCriteria } from "./election.ts"
-import type { AddressSpreadOverNodes } from "./spread.ts"
+import type { NodePreferencesForLayer2Election } from "./election.ts"
+import type { EvenDistributionOfIpsOverNodes } from "./spread.ts"
 
 /** The data that the election policies `sticky`, `spread` and `subnet-aware` need. All speakers get the same data by gossip. */
 export type Layer2ElectionPolicyInputs =
@@ -17,7 +17,7 @@ export type Layer2ElectionPolicyInputs =
        * have higher sequence numbers. This map holds those numbers, keyed by `hashIpAddress` and then by node.
        */
       readonly claims: ReadonlyMap<number, ReadonlyMap<string, number>>
-      readonly spread: AddressSpreadOverNodes
+      readonly spread: EvenDistributionOfIpsOverNodes
     }
   /** The election policies, such as `sticky`, are off. Either a speaker does not support them, or fast failover is off. */
   | { readonly kind: "off"; readonly reason: string }
@@ -87,10 +87,10 @@ export function resolveLayer2ElectionPolicies(
  * Returns the data that the layer 2 election policies use to rank nodes for an address. For `sticky`, these are the nodes'
  * requests to keep announcing the address. For `spread`, this is a precomputed order of nodes.
  */
-export function getElectionPolicyRankingCriteria(
+export function getNodePreferencesForLayer2Election(
   ip: Ip,
   policies: ServiceLayer2ElectionPolicies | undefined,
-): ElectionPolicyRankingCriteria {
+): NodePreferencesForLayer2Election {
   if (policies === undefined) return {}
   const { inputs } = policies
   const claims = policies.isSticky ? inputs.claims.get(hashIpAddress(ip)) : undefined
@@ -134,7 +134,7 @@ export function findNodeSubnetMismatch(
 /** Builds the inputs of the election policies from the metadata that all speakers publish by gossip. */
 export function buildLayer2ElectionPolicyInputs(
   gossipMetadataByNode: ReadonlyMap<string, GossipNodeMeta>,
-  spread: AddressSpreadOverNodes,
+  spread: EvenDistributionOfIpsOverNodes,
 ): Layer2ElectionPolicyInputs {
   const claims = new Map<number, Map<string, number>>()
   const subnets = new Map<string, NodeSubnets>()

@@ -3,7 +3,7 @@ import type { Ip } from "../../protocols/ip.ts"
 import {
   selectL2AdvertisementsForService,
   type SharedAddressElectionInput,
-  findAdvertisementBlockingSharedIp,
+  findAdvertisementIncompatibleWithIpSharing,
 } from "./candidates.ts"
 import type { SpeakerClusterView } from "./cluster-view.ts"
 import { countLocalEndpoints, hasLocalTrafficPolicy, listServingEndpoints } from "./endpoints.ts"
@@ -32,7 +32,10 @@ export function buildSharedAddressElectionInput(
     const found = findLayer2AddressesAndPool(service, view)
     if (found === undefined || listServingEndpoints(endpoints).length === 0) return []
     const advertisements = selectL2AdvertisementsForService(service, found.pool.l2Advertisements)
-    if (advertisements.length === 0 || findAdvertisementBlockingSharedIp(advertisements, service) !== undefined)
+    if (
+      advertisements.length === 0 ||
+      findAdvertisementIncompatibleWithIpSharing(advertisements, service) !== undefined
+    )
       return []
     return [{ service, endpoints, ips: found.ips }]
   })

@@ -2,15 +2,15 @@ import { omitUndefined } from "../../common/omit-undefined.ts"
 import type { ServiceEndpoints, ParsedService } from "../../config/objects.ts"
 import {
   selectL2AdvertisementsForService,
-  type Layer2ElectionContext,
-  buildLayer2ElectionContext,
+  type Layer2LeaderElectionInputs,
+  buildLayer2LeaderElectionInputs,
   computeNodePreferenceScore,
   type SharedAddressElectionInput,
   findExclusionReasonIgnoringLiveness,
 } from "./candidates.ts"
 import type { SpeakerClusterView } from "./cluster-view.ts"
 import { compareElectionCandidates, type RankedElectionCandidate, toRankedElectionCandidate } from "./election.ts"
-import { getElectionPolicyRankingCriteria } from "./policies.ts"
+import { getNodePreferencesForLayer2Election } from "./policies.ts"
 import { findLayer2AddressesAndPool } from "./service.ts"
 import { maxDeadSpeakersTrackedPerAddress, maxStandbyNodesPerAddress } from "./failover-rank.ts"
 
@@ -60,7 +60,7 @@ export function selectTopLayer2ElectionCandidates(input: Layer2ElectionInput): T
   }
   const cutoff = candidates[maxStandbyNodesPerAddress]
   const listed = [...candidates, ...[...dead, ...drained].filter((ranked) => isBefore(ranked, cutoff))]
-  const { claims, spread = [] } = getElectionPolicyRankingCriteria(context.ips[0], context.policies)
+  const { claims, spread = [] } = getNodePreferencesForLayer2Election(context.ips[0], context.policies)
   const names = new Set([nodeName, ...listed.map(({ node }) => node), ...(claims?.keys() ?? []), ...spread])
   return omitUndefined({ nodes: [...names].sort(), cutoff })
 }
@@ -85,20 +85,28 @@ export function doesNodeHaveSpeaker(node: string, { speakers, speakerNodes, node
   return (speakerNodes ?? nodes).has(node) || (typeof speakers !== "string" && speakers.has(node))
 }
 
-function buildContext({ service, endpoints, view, shared }: Layer2ElectionInput): Layer2ElectionContext | undefined {
+function buildContext({
+  service,
+  endpoints,
+  view,
+  shared,
+}: Layer2ElectionInput): Layer2LeaderElectionInputs | undefined {
   const found = service && findLayer2AddressesAndPool(service, view)
   if (service === undefined || found === undefined) return undefined
   const advertisements = selectL2AdvertisementsForService(service, found.pool.l2Advertisements)
   return advertisements.length === 0
     ? undefined
-    : buildLayer2ElectionContext(service, found.ips, advertisements, endpoints, view, shared)
+    : buildLayer2LeaderElectionInputs(service, found.ips, advertisements, endpoints, view, shared)
 }
 
 /**
  * Computes the sort key for selecting the top candidates of a layer 2 election. The key can ignore the policies `sticky` and
  * `spread`, because their preferred nodes are always added to the selection afterward.
  */
-const rankNode = ({ ips, advertisements, preferred }: Layer2ElectionContext, node: string): RankedElectionCandidate =>
+const rankNode = (
+  { ips, advertisements, preferred }: Layer2LeaderElectionInputs,
+  node: string,
+): RankedElectionCandidate =>
   toRankedElectionCandidate(node, ips[0], computeNodePreferenceScore(node, advertisements), preferred)
 
 const isBefore = (ranked: RankedElectionCandidate, cutoff: RankedElectionCandidate | undefined): boolean =>

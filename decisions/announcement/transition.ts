@@ -5,7 +5,7 @@ import type { AnnouncementDecision } from "./service.ts"
 import type { WithdrawalReason } from "./withdrawal.ts"
 
 /** How this node announces one Service. At least one protocol is present. */
-export interface ServiceAnnouncement {
+export interface ActiveBgpAndLayer2Announcement {
   readonly pool: string
   readonly ips: readonly Ip[]
   readonly bgp?: { readonly routes: readonly AdvertisedRoute[] }
@@ -28,7 +28,7 @@ export type AnnouncementProtocol = "bgp" | "layer2"
  * different pools, a protocol may announce only one of them.
  */
 export function listAnnouncedAddresses(
-  announcement: ServiceAnnouncement | undefined,
+  announcement: ActiveBgpAndLayer2Announcement | undefined,
   protocol: AnnouncementProtocol,
 ): readonly Ip[] | undefined {
   const { ips, bgp, layer2 } = announcement ?? {}
@@ -37,25 +37,25 @@ export function listAnnouncedAddresses(
 }
 
 /** A change in this node's announcement of a Service, which the speaker logs or reports as a Kubernetes Event. */
-export type AnnouncementChangeEvent =
+export type ServiceAnnouncedOrWithdrawnEvent =
   | {
       readonly kind: "announced"
       readonly protocol: AnnouncementProtocol
-      readonly announcement: ServiceAnnouncement
+      readonly announcement: ActiveBgpAndLayer2Announcement
     }
   | { readonly kind: "interfaces-missing"; readonly ips: readonly Ip[]; readonly interfaces: readonly string[] }
   /** The Service is no longer announced by either BGP or layer 2. */
   | {
       readonly kind: "withdrawn"
       readonly protocol: AnnouncementProtocol
-      readonly announcement: ServiceAnnouncement
+      readonly announcement: ActiveBgpAndLayer2Announcement
       readonly reason: WithdrawalReason
     }
 
 interface AnnouncementAndChanges {
   /** How this node announces the Service after the change. If nothing has changed, this is the same object as `before`. */
-  readonly after: ServiceAnnouncement | undefined
-  readonly steps: readonly AnnouncementChangeEvent[]
+  readonly after: ActiveBgpAndLayer2Announcement | undefined
+  readonly steps: readonly ServiceAnnouncedOrWithdrawnEvent[]
 }
 
 /**
@@ -63,7 +63,7 @@ interface AnnouncementAndChanges {
  * and the changes to report. Unlike in MetalLB, nothing is reported if the announcement is unchanged.
  */
 export function applyAnnouncementDecision(
-  before: ServiceAnnouncement | undefined,
+  before: ActiveBgpAndLayer2Announcement | undefined,
   decision: AnnouncementDecision,
 ): AnnouncementAndChanges {
   switch (decision.kind) {
@@ -76,7 +76,10 @@ export function applyAnnouncementDecision(
   }
 }
 
-const buildWithdrawnStep = (announcement: ServiceAnnouncement, reason: WithdrawalReason): AnnouncementChangeEvent => ({
+const buildWithdrawnStep = (
+  announcement: ActiveBgpAndLayer2Announcement,
+  reason: WithdrawalReason,
+): ServiceAnnouncedOrWithdrawnEvent => ({
   kind: "withdrawn",
   protocol: announcement.layer2 === undefined ? "bgp" : "layer2",
   announcement,
@@ -84,11 +87,11 @@ const buildWithdrawnStep = (announcement: ServiceAnnouncement, reason: Withdrawa
 })
 
 function applyProtocolDecisions(
-  before: ServiceAnnouncement | undefined,
+  before: ActiveBgpAndLayer2Announcement | undefined,
   decision: AnnouncementDecision & { kind: "considered" },
 ): AnnouncementAndChanges {
   const { pool, ips, bgp, layer2 } = decision
-  const steps: AnnouncementChangeEvent[] = []
+  const steps: ServiceAnnouncedOrWithdrawnEvent[] = []
   let held = before
   if (held !== undefined && !hasSameAddresses(held.ips, ips)) {
     steps.push(buildWithdrawnStep(held, "loadBalancerIPChanged"))
@@ -96,7 +99,7 @@ function applyProtocolDecisions(
   }
 
   if (bgp.decision.kind === "announce") {
-    const next: ServiceAnnouncement = omitUndefined({
+    const next: ActiveBgpAndLayer2Announcement = omitUndefined({
       pool,
       ips,
       layer2: held?.layer2,
@@ -109,7 +112,7 @@ function applyProtocolDecisions(
   if (layer2.decision.kind === "announce") {
     const { interfaces, interfacesMissing } = layer2.decision
     const announced: Layer2Announcement = omitUndefined({ interfaces, interfacesMissing, ips: decision.layer2Ips })
-    const next: ServiceAnnouncement = omitUndefined({ pool, ips, bgp: held?.bgp, layer2: announced })
+    const next: ActiveBgpAndLayer2Announcement = omitUndefined({ pool, ips, bgp: held?.bgp, layer2: announced })
     if (!isSameJson(held?.layer2, next.layer2)) {
       steps.push({ kind: "announced", protocol: "layer2", announcement: next })
       if (interfacesMissing && interfaces !== "all") steps.push({ kind: "interfaces-missing", ips, interfaces })
@@ -122,10 +125,10 @@ function applyProtocolDecisions(
 
 function dropProtocol(
   protocol: AnnouncementProtocol,
-  held: ServiceAnnouncement | undefined,
+  held: ActiveBgpAndLayer2Announcement | undefined,
   reason: WithdrawalReason,
-  steps: AnnouncementChangeEvent[],
-): ServiceAnnouncement | undefined {
+  steps: ServiceAnnouncedOrWithdrawnEvent[],
+): ActiveBgpAndLayer2Announcement | undefined {
   if (held?.[protocol] === undefined) return held
   const { [protocol]: _, ...rest } = held
   if (held.bgp !== undefined && held.layer2 !== undefined) return rest

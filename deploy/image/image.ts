@@ -10,7 +10,7 @@ import {
   imageEntrypoint,
   fetchNativeFfiAddonFiles,
   nodeJsArchitectureNames,
-  buildImageLauncherScripts,
+  buildContainerEntrypointScripts,
 } from "./program.ts"
 import { placeholderImageRepository } from "./repository.ts"
 
@@ -42,7 +42,7 @@ export async function buildContainerImage(
   targetPlatforms: readonly OciPlatform[] = supportedImagePlatforms,
   name = getImageName(),
 ): Promise<BuiltContainerImage> {
-  const program = [...(await bundleJavaScriptForImage(project)), ...buildImageLauncherScripts()]
+  const program = [...(await bundleJavaScriptForImage(project)), ...buildContainerEntrypointScripts()]
   const images: SinglePlatformOciImage[] = []
   for (const platform of targetPlatforms) {
     images.push({

@@ -152,7 +152,7 @@ export async function fetchNativeFfiAddonFiles(
 }
 
 /** Returns the launcher scripts. MetalLB's chart and operator start `/speaker` and `/controller`. `/troupe` is the CLI. */
-export function buildImageLauncherScripts(): ImageLayerFile[] {
+export function buildContainerEntrypointScripts(): ImageLayerFile[] {
   const createLauncher = (name: string, script: string): ImageLayerFile => ({
     path: name,
     isExecutable: true,

@@ -11,7 +11,7 @@ import type { DiagnosisProbePlan } from "../plan.ts"
 import {
   buildFailedCheck,
   isDiagnosticProbeInapplicable,
-  buildCheckForIncompleteProbe,
+  buildUnknownResultForUnfinishedProbe,
   buildPassedCheck,
   getDataCollectedByDiagnosticProbe,
   buildInconclusiveCheck,
@@ -27,7 +27,7 @@ import {
   isProtocolApplicableToAddress,
 } from "../text.ts"
 import { isDroppedByRpFilter } from "./return-path.ts"
-import { groupDiagnosticProbesByBgpRouter } from "./routes.ts"
+import { groupPortTestResultsByIpAndRouter } from "./routes.ts"
 
 type Probe = PortProbeResult & { readonly from: string }
 
@@ -89,7 +89,7 @@ export function checkServicePortsReachable(
       const probes = getDataCollectedByDiagnosticProbe(input, from, probeName)?.filter(
         (probe) => probe.address === address,
       )
-      if (probes === undefined) return buildCheckForIncompleteProbe(input, from, probeName, subject)
+      if (probes === undefined) return buildUnknownResultForUnfinishedProbe(input, from, probeName, subject)
       return checkPath({ kind, subject, name: node, probes: probes.map((probe) => ({ ...probe, from })) })
     })
   }
@@ -108,7 +108,7 @@ export function checkServicePortsReachable(
       }),
     ]
   })
-  const routed = groupDiagnosticProbesByBgpRouter(input, plan).flatMap(({ address, peer, probes }) =>
+  const routed = groupPortTestResultsByIpAndRouter(input, plan).flatMap(({ address, peer, probes }) =>
     checkPath({ kind: "router", subject: { address }, name: peer, probes }),
   )
   return [...direct, ...routed]

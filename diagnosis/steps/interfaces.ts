@@ -2,7 +2,7 @@ import { ipFromNumber } from "../../protocols/ip.ts"
 import { getPrefixBounds } from "../../protocols/ip-range.ts"
 import type { FailureCauseExplanation, DiagnosisFinding } from "../diagnosis.ts"
 import type { ServiceDiagnosisInput } from "../input.ts"
-import type { ObservedInterface } from "../observations.ts"
+import type { NodeInterfaceStateAndSettings } from "../observations.ts"
 import { findInterfacesInSubnet, listNodeInterfaces, findAttachedSubnet } from "../subnets.ts"
 import { formatList, describeUnreachableAddresses } from "../text.ts"
 
@@ -43,7 +43,7 @@ function explainUnusableInterface(
   address: string,
 ): FailureCauseExplanation | undefined {
   const names = input.announced.layer2?.interfaces ?? "all"
-  const canAnswer = ({ canAnnounce, restriction }: ObservedInterface) =>
+  const canAnswer = ({ canAnnounce, restriction }: NodeInterfaceStateAndSettings) =>
     canAnnounce && restriction !== (address.includes(":") ? "no-link-local" : "no-broadcast")
   const selected = listNodeInterfaces(input, node).filter(({ name }) => names === "all" || names.includes(name))
   if (names !== "all" && selected.length === 0) return buildMissingInterfaceFinding(input, node, names)

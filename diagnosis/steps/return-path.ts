@@ -1,5 +1,5 @@
 import { apiGroup } from "../../common/api-group.ts"
-import { type ExternalClientToRouteBackTo, selectClientForReturnPathCheck } from "../client.ts"
+import { type ClientAddressUnderDiagnosis, selectClientForReturnPathCheck } from "../client.ts"
 import type { DiagnosisFinding, ServiceDiagnosticCheck } from "../diagnosis.ts"
 import type { ServiceDiagnosisInput } from "../input.ts"
 import type {
@@ -11,7 +11,7 @@ import type { DiagnosisProbePlan } from "../plan.ts"
 import {
   buildFailedCheck,
   isDiagnosticProbeInapplicable,
-  buildCheckForIncompleteProbe,
+  buildUnknownResultForUnfinishedProbe,
   buildPassedCheck,
   getDataCollectedByDiagnosticProbe,
   buildInconclusiveCheck,
@@ -36,10 +36,10 @@ export function checkRouteBackToClient(
   const checks = announcers.flatMap((node) => {
     if (isDiagnosticProbeInapplicable(input, node, "returnPath") || client?.address.includes(":")) return []
     const observation = getDataCollectedByDiagnosticProbe(input, node, "returnPath")
-    if (observation === undefined) return buildCheckForIncompleteProbe(input, node, "returnPath", { node })
+    if (observation === undefined) return buildUnknownResultForUnfinishedProbe(input, node, "returnPath", { node })
     const needed = ["interfaces", ...(node === leader ? (["clients"] as const) : ["routers" as const])] as const
     const missing = needed.find((probeName) => getDataCollectedByDiagnosticProbe(input, node, probeName) === undefined)
-    if (missing !== undefined) return buildCheckForIncompleteProbe(input, node, missing, { node })
+    if (missing !== undefined) return buildUnknownResultForUnfinishedProbe(input, node, missing, { node })
     const links = selectIngressLinks(input, node, observation)
     if (links.length === 0) return []
     return [
@@ -95,7 +95,7 @@ function checkClient(
   input: ServiceDiagnosisInput,
   node: string,
   links: readonly InterfaceWithRoutesBackToClients[],
-  { address, origin }: ExternalClientToRouteBackTo,
+  { address, origin }: ClientAddressUnderDiagnosis,
 ): ServiceDiagnosticCheck {
   if (links.some(({ omittedSources }) => omittedSources > 0))
     return buildCannotBeTestedResult(

@@ -6,7 +6,7 @@ import type { DiagnosisProbePlan } from "../plan.ts"
 import {
   buildFailedCheck,
   isDiagnosticProbeInapplicable,
-  buildCheckForIncompleteProbe,
+  buildUnknownResultForUnfinishedProbe,
   buildPassedCheck,
   getDataCollectedByDiagnosticProbe,
   buildCannotBeTestedResult,
@@ -29,7 +29,7 @@ const listRouterProbers = ({ probeNames }: DiagnosisProbePlan): readonly string[
   [...probeNames].flatMap(([node, names]) => (names.includes("routers") ? node : []))
 
 /** Collects the results of the probes that were sent through BGP routers, grouped by Service address and router. */
-export function groupDiagnosticProbesByBgpRouter(
+export function groupPortTestResultsByIpAndRouter(
   input: ServiceDiagnosisInput,
   plan: DiagnosisProbePlan,
 ): readonly ServiceIpTestsThroughRouter[] {
@@ -69,8 +69,8 @@ export function checkRoutesOnRouters(
         getDataCollectedByDiagnosticProbe(input, node, "routers") === undefined &&
         !isDiagnosticProbeInapplicable(input, node, "routers"),
     )
-    .map((node) => buildCheckForIncompleteProbe(input, node, "routers", {}))
-  const checks = groupDiagnosticProbesByBgpRouter(input, plan).map(({ address, peer, probes }) => {
+    .map((node) => buildUnknownResultForUnfinishedProbe(input, node, "routers", {}))
+  const checks = groupPortTestResultsByIpAndRouter(input, plan).map(({ address, peer, probes }) => {
     if (probes.some(({ outcome }) => outcome === "accepted" || outcome === "looped-back"))
       return buildPassedCheck({ address }, `${peer} forwards packets for ${address}`)
     const filtered: readonly string[] = [icmpErrorTexts.portClosed, icmpErrorTexts.prohibited]

@@ -4,7 +4,7 @@ import type { ApiServerClient } from "../client/cluster.ts"
 import { type ApiResourceCollection, crdCollection, defineApiCollection } from "../client/collections.ts"
 import { type ApiFailure, isNotFound } from "../client/failure.ts"
 import { isObject, type JsonObject, getObjectAt, asObjectArray } from "../client/json.ts"
-import { metallbFieldManagerQuery } from "./secret.ts"
+import { metallbFieldManagerQueryParams } from "./secret.ts"
 
 /** An object whose `caBundle` field must contain the CA certificate of Troupe's webhook server. */
 export interface WebhookCaInjectionTarget {
@@ -69,7 +69,7 @@ export async function injectCaBundle(
     verb: "update",
     path,
     resource,
-    query: metallbFieldManagerQuery,
+    query: metallbFieldManagerQueryParams,
     body: wanted,
     signal,
   })

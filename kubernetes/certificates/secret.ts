@@ -24,7 +24,7 @@ export interface EnsureCertificatesResult {
 }
 
 /** The query parameter that sets the field manager when certificates are written. It uses the same name as MetalLB. */
-export const metallbFieldManagerQuery = { fieldManager: "MetalLB" }
+export const metallbFieldManagerQueryParams = { fieldManager: "MetalLB" }
 
 /** Reads the certificates from the Secret, and renews them if necessary. Returns an error on a write conflict. */
 export async function ensureWebhookCertificates(
@@ -48,7 +48,7 @@ export async function ensureWebhookCertificates(
       ? await issueCertificatesInSubprocess(dnsName, nowMs)
       : { ca: present.ca, server: await issueServerCertificateInSubprocess(present.ca, dnsName, nowMs) }
   const body = withCertificates(secret, namespace, name, certificates)
-  const common = { resource: "secrets", query: metallbFieldManagerQuery, body, signal }
+  const common = { resource: "secrets", query: metallbFieldManagerQueryParams, body, signal }
   const written = await cluster.request(
     secret === undefined
       ? { verb: "create", path: collection, ...common }

@@ -16,7 +16,7 @@ export type CertificateIssueRequest =
   | { readonly kind: "server"; readonly ca: PemCertificateWithKey; readonly dnsName: string; readonly nowMs: number }
   | { readonly kind: "self-signed"; readonly nowMs: number }
 
-export interface CertificateIssueResponse {
+export interface CertificateGenerationResult {
   readonly ca?: PemCertificateWithKey
   readonly server: PemCertificateWithKey
 }
@@ -65,7 +65,7 @@ const program = fileURLToPath(new URL(`./issue-process${path.extname(import.meta
  * Issues certificates in a child process. The X.509 library is rarely needed, and loading it into this process would block for
  * 0.25 s and use 45 MB permanently.
  */
-async function runIssuer(request: CertificateIssueRequest): Promise<CertificateIssueResponse> {
+async function runIssuer(request: CertificateIssueRequest): Promise<CertificateGenerationResult> {
   const child = spawn(process.execPath, [program], { stdio: ["pipe", "pipe", "ignore"], timeout: timeoutMs })
   const ended = new Promise<number | null>((resolve, reject) => {
     child.once("error", reject)
@@ -76,5 +76,5 @@ async function runIssuer(request: CertificateIssueRequest): Promise<CertificateI
   child.stdin.end(JSON.stringify(request))
   const [output, code] = await Promise.all([text(child.stdout), ended])
   if (code !== 0) throw new Error(`the child process that issues certificates failed with exit code ${code}`)
-  return JSON.parse(output) as CertificateIssueResponse
+  return JSON.parse(output) as CertificateGenerationResult
 }

@@ -1,5 +1,5 @@
 import type { AfiSafi } from "./family.ts"
-import { capabilityCode } from "./iana.ts"
+import { bgpCapabilityCodes } from "./iana.ts"
 import { concatBytes, encodeUint16, encodeUint32, toDataView } from "./writer.ts"
 
 /** A BGP capability (RFC 5492 §4). An unknown one keeps its raw value. */
@@ -35,13 +35,13 @@ const notificationFlag = 0x4000
 const forwardingFlag = 0x80
 
 const codes: Readonly<Record<Exclude<BgpCapability["kind"], "unknown">, number>> = {
-  multiprotocol: capabilityCode.multiprotocol,
-  "route-refresh": capabilityCode.routeRefresh,
-  "extended-next-hop": capabilityCode.extendedNextHop,
-  "extended-message": capabilityCode.extendedMessage,
-  "graceful-restart": capabilityCode.gracefulRestart,
-  "four-octet-as": capabilityCode.fourOctetAs,
-  "enhanced-route-refresh": capabilityCode.enhancedRouteRefresh,
+  multiprotocol: bgpCapabilityCodes.multiprotocol,
+  "route-refresh": bgpCapabilityCodes.routeRefresh,
+  "extended-next-hop": bgpCapabilityCodes.extendedNextHop,
+  "extended-message": bgpCapabilityCodes.extendedMessage,
+  "graceful-restart": bgpCapabilityCodes.gracefulRestart,
+  "four-octet-as": bgpCapabilityCodes.fourOctetAs,
+  "enhanced-route-refresh": bgpCapabilityCodes.enhancedRouteRefresh,
 }
 
 /** Returns the code that IANA has assigned to a capability. */
@@ -96,23 +96,23 @@ export function decodeCapability(code: number, value: Uint8Array): BgpCapability
   const view = toDataView(value)
   const lengthError = `capability ${code} in the OPEN message has an invalid length of ${value.length} octets`
   switch (code) {
-    case capabilityCode.multiprotocol:
+    case bgpCapabilityCodes.multiprotocol:
       return value.length === 4
         ? { kind: "multiprotocol", afi: view.getUint16(0), safi: view.getUint8(3) }
         : lengthError
-    case capabilityCode.routeRefresh:
+    case bgpCapabilityCodes.routeRefresh:
       return value.length === 0 ? { kind: "route-refresh" } : lengthError
-    case capabilityCode.extendedNextHop:
+    case bgpCapabilityCodes.extendedNextHop:
       return value.length % 6 === 0
         ? { kind: "extended-next-hop", encodings: decodeNextHopEncodings(view) }
         : lengthError
-    case capabilityCode.extendedMessage:
+    case bgpCapabilityCodes.extendedMessage:
       return value.length === 0 ? { kind: "extended-message" } : lengthError
-    case capabilityCode.gracefulRestart:
+    case bgpCapabilityCodes.gracefulRestart:
       return value.length % 4 === 2 ? decodeGracefulRestart(view) : lengthError
-    case capabilityCode.fourOctetAs:
+    case bgpCapabilityCodes.fourOctetAs:
       return value.length === 4 ? { kind: "four-octet-as", asn: view.getUint32(0) } : lengthError
-    case capabilityCode.enhancedRouteRefresh:
+    case bgpCapabilityCodes.enhancedRouteRefresh:
       return value.length === 0 ? { kind: "enhanced-route-refresh" } : lengthError
     default:
       return { kind: "unknown", code, value: value.slice() }

@@ -6,7 +6,7 @@ export const bgpMessageType = { open: 1, update: 2, notification: 3, keepalive: 
 export const afi = { ipv4: 1, ipv6: 2 } as const
 export const safi = { unicast: 1 } as const
 
-export const capabilityCode = {
+export const bgpCapabilityCodes = {
   multiprotocol: 1,
   routeRefresh: 2,
   extendedNextHop: 5,

@@ -48,7 +48,7 @@ export const maxBgpMessageLength = 4096
 export const maxExtendedBgpMessageBytes = 65_535
 
 /** Encodes a message with its header (RFC 4271 §4). */
-export function encode(message: OutgoingBgpMessage, context: PathAttributeEncodingOptions): Uint8Array {
+export function encodeBgpMessage(message: OutgoingBgpMessage, context: PathAttributeEncodingOptions): Uint8Array {
   switch (message.kind) {
     case "open":
       return withHeader(bgpMessageType.open, encodeOpenBody(message))
@@ -88,7 +88,7 @@ export function writeBgpHeader(message: Uint8Array, type: number): void {
 }
 
 /** Decodes one complete message (RFC 4271 §4). The error is the NOTIFICATION to send. Never throws. */
-export function decode(
+export function decodeBgpMessage(
   bytes: Uint8Array,
   context: PathAttributeEncodingOptions,
 ): Result<ReceivedBgpMessage, BgpProtocolError> {

@@ -62,7 +62,7 @@ const countNameBytes = (name: string): number => fieldHeaderBytes + Buffer.byteL
 const countAddressBytes = (ip: Ip): number => fieldHeaderBytes + (getIpFamily(ip) === "ipv4" ? 4 : 16)
 
 /** Returns how many heartbeats from the start of `messages` fit into one Ethernet frame. The first heartbeat always fits. */
-export function countHeartbeatsPerFrame(messages: readonly SpeakerHeartbeatMessage[]): number {
+export function countHeartbeatsThatFitInFrame(messages: readonly SpeakerHeartbeatMessage[]): number {
   let length = fixedBytes + countNameBytes(messages[0]?.from ?? "")
   for (const [i, { to, sample, addresses, suspects }] of messages.entries()) {
     length += fieldHeaderBytes + messageBytes + countNameBytes(to)
@@ -76,7 +76,7 @@ export function countHeartbeatsPerFrame(messages: readonly SpeakerHeartbeatMessa
 
 /**
  * Encodes one sender's heartbeats as an Ethernet frame. Without `destinationMac`, the frame is a broadcast.
- * Pass at most `countHeartbeatsPerFrame` messages. The frame is signed with every key, so a receiver needs only one of them.
+ * Pass at most `countHeartbeatsThatFitInFrame` messages. The frame is signed with every key, so a receiver needs only one of them.
  */
 export function encodeHeartbeats(
   messages: readonly SpeakerHeartbeatMessage[],

@@ -23,7 +23,7 @@ export type PortProbeResponse =
       readonly isUdp?: true
     }
 
-export type PortProbeDecodeError =
+export type TcpOrIcmpResponseDecodeError =
   | TruncatedInputError
   | { readonly kind: "ether-type"; readonly actual: number }
   | { readonly kind: "ip-version"; readonly actual: number }
@@ -41,7 +41,9 @@ interface Packet {
 }
 
 /** Decodes a frame with a TCP segment, or with an ICMP error about a TCP or UDP packet. Never throws. */
-export function decodeTcpOrIcmpProbeResponse(bytes: Uint8Array): Result<PortProbeResponse, PortProbeDecodeError> {
+export function decodeTcpOrIcmpProbeResponse(
+  bytes: Uint8Array,
+): Result<PortProbeResponse, TcpOrIcmpResponseDecodeError> {
   const frame = decodeEthernetFrame(bytes)
   if (!frame.ok) return frame
   const { etherType, source: mac, payload } = frame.value
@@ -72,7 +74,7 @@ export function decodeTcpOrIcmpProbeResponse(bytes: Uint8Array): Result<PortProb
   return ok({ kind: "segment", segment, mac })
 }
 
-function decodePacket(bytes: Uint8Array): Result<Packet, PortProbeDecodeError> {
+function decodePacket(bytes: Uint8Array): Result<Packet, TcpOrIcmpResponseDecodeError> {
   const version = (bytes[0] ?? 0) >> 4
   if (version === 6) {
     if (bytes.length < 40) return err({ kind: "truncated", need: 40, actual: bytes.length })
@@ -127,7 +129,7 @@ const reasonsIpv6: Reasons = {
 function decodeIcmp(
   { source: by, payload }: Packet,
   reasons: Reasons,
-): Result<PortProbeResponse, PortProbeDecodeError> {
+): Result<PortProbeResponse, TcpOrIcmpResponseDecodeError> {
   if (payload.length < 8) return err({ kind: "truncated", need: 8, actual: payload.length })
   const [type = 0, code = 0] = payload
   const known = reasons[type]

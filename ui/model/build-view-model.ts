@@ -4,7 +4,7 @@ import {
   describeNodeIneligibleReason,
   findNodeIneligibleReason,
 } from "../../decisions/announcement/node-eligibility.ts"
-import { selectDaemonPods } from "../../admin/connect/pods.ts"
+import { selectControllerAndSpeakerPods } from "../../admin/connect/pods.ts"
 import { type ParsedClusterObjects, parseClusterObjects } from "../../admin/manifests/parse-objects.ts"
 import { createKubernetesObjectMap, type KubernetesObjectMap } from "../../admin/manifests/objects.ts"
 import {
@@ -160,7 +160,7 @@ function getReadinessByNode(
 ): ReadonlyMap<string, boolean> {
   const nodes = new Map<string, boolean>()
   for (const pod of pods) {
-    const [daemon] = selectDaemonPods([pod])
+    const [daemon] = selectControllerAndSpeakerPods([pod])
     if (daemon?.component === component) nodes.set(daemon.node, nodes.get(daemon.node) === true || isReady(pod))
   }
   return nodes

@@ -1,7 +1,7 @@
 import { findLoadBalancerClass } from "../../admin/manifests/load-balancer-class.ts"
 import { toKubernetesObjectKey, type KubernetesObjectMap } from "../../admin/manifests/objects.ts"
 import type { SelectedKubernetesCluster } from "../../admin/connect/cluster.ts"
-import { findDaemons, type SelectedControllersAndSpeakers } from "../../admin/connect/daemons.ts"
+import { findDaemons, type DaemonsTargetedByCliCommand } from "../../admin/connect/daemons.ts"
 import type { ApiServerClient } from "../../kubernetes/client/cluster.ts"
 import { type JsonObject, getObjectAt, asString } from "../../kubernetes/client/json.ts"
 import { Layer2FailoverTracker } from "./takeovers.ts"
@@ -36,7 +36,7 @@ export interface WatchedClusterState {
   readonly model: () => ClusterViewModel
   readonly past: MergedDaemonEventHistory
   /** Finds the running controllers and speakers of the cluster. */
-  readonly daemons: () => Promise<SelectedControllersAndSpeakers>
+  readonly daemons: () => Promise<DaemonsTargetedByCliCommand>
   readonly stop: () => Promise<void>
 }
 

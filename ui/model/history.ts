@@ -8,7 +8,7 @@ import {
   type EventHistoryFetchedFromDaemon,
   filterHistoryByService,
 } from "../../admin/history.ts"
-import type { ControllerOrSpeakerProcess, SelectedControllersAndSpeakers } from "../../admin/connect/daemons.ts"
+import type { ControllerOrSpeakerProcess, DaemonsTargetedByCliCommand } from "../../admin/connect/daemons.ts"
 import { omitUndefined } from "../../common/omit-undefined.ts"
 import { estimatePoolExhaustionMs } from "./forecast.ts"
 import type { EventTimeline, ClusterViewModel, BgpSessionHistory } from "./view-model.ts"
@@ -46,7 +46,7 @@ const discoveryRetryMs = 2_000
 
 /** Long-polls the histories of all daemons, and calls `onEntries` with each batch of new entries. */
 export function watchEventHistory(
-  find: () => Promise<SelectedControllersAndSpeakers>,
+  find: () => Promise<DaemonsTargetedByCliCommand>,
   onEntries: (pending: readonly EventHistoryEntryWithSource[]) => void,
 ): MergedDaemonEventHistory {
   const startMs = Date.now()
@@ -69,7 +69,7 @@ export function watchEventHistory(
 
   async function discover(): Promise<void> {
     const found = await find().catch(
-      (thrown: Error): SelectedControllersAndSpeakers => ({ daemons: [], missing: [thrown.message] }),
+      (thrown: Error): DaemonsTargetedByCliCommand => ({ daemons: [], missing: [thrown.message] }),
     )
     if (stopped.signal.aborted) return
     missing = found.missing

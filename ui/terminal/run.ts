@@ -17,7 +17,7 @@ export interface TerminalUiOptions extends ClusterSelectionOptions, ServiceFilte
 }
 
 /** The additional content and keyboard shortcuts that `troupe lab` adds to the `troupe top` screen. */
-export interface ExtraTerminalUiContentAndKeys {
+export interface TerminalUiBannerAndShortcuts {
   /** Returns the test cluster's latest HTTP results (from its client) and routes (from its router). Called twice a second. */
   readonly observe: () => Promise<Pick<TerminalDashboardData, "client" | "routes">>
   readonly keys: Readonly<Record<string, KeyboardShortcut>>
@@ -46,7 +46,7 @@ const maxEventAgeMs = 3_600_000
 export async function runTerminalUi(
   options: TerminalUiOptions,
   stopped: AbortSignal,
-  lab?: ExtraTerminalUiContentAndKeys,
+  additions?: TerminalUiBannerAndShortcuts,
 ): Promise<void> {
   const { troupeNamespace: installNamespace, lbClass } = options
   const place = await selectCluster(options)
@@ -54,7 +54,7 @@ export async function runTerminalUi(
     const oldestMs = Date.now() - maxEventAgeMs
     const quit = new AbortController()
     const ended = AbortSignal.any([quit.signal, stopped])
-    const { banner = [], hints = [], keys: actions = {} } = lab ?? {}
+    const { banner = [], hints = [], keys: actions = {} } = additions ?? {}
     const keys = Object.entries(actions).map(([key, { label }]) => [key, label] as const)
     let content: TerminalDashboardData = { model: undefined, events: [], keys, banner, hints }
     let state = initialTerminalViewState
@@ -82,7 +82,7 @@ export async function runTerminalUi(
       isStale = true
       update({})
     }
-    async function keepObserving({ observe }: ExtraTerminalUiContentAndKeys): Promise<void> {
+    async function keepObserving({ observe }: TerminalUiBannerAndShortcuts): Promise<void> {
       while (!ended.aborted) {
         update(await observe().catch(() => ({})))
         await setTimeout(observeIntervalMs)
@@ -107,8 +107,8 @@ export async function runTerminalUi(
     })
     try {
       draw()
-      lab?.listen(showMessage)
-      if (lab !== undefined) void keepObserving(lab)
+      additions?.listen(showMessage)
+      if (additions !== undefined) void keepObserving(additions)
       if (!ended.aborted) await once(ended, "abort")
     } finally {
       clearTimeout(timer)

@@ -1,7 +1,7 @@
 import { omitUndefined } from "../../../common/omit-undefined.ts"
 import type {
   NeighborResolutionObservation,
-  ArpNdpRequestsAndReplies,
+  ArpNdpProbeOutcome,
   DiagnosticProbeResult,
 } from "../../../diagnosis/observations.ts"
 import { formatMac } from "../../../protocols/ethernet/mac.ts"
@@ -81,11 +81,7 @@ async function probeLink(
   resolver: NeighborResolver,
   { subject: { leader }, environment }: DiagnosticProbeContext,
 ): Promise<NeighborResolutionObservation> {
-  async function collect(
-    target: Ip,
-    sent: SentArpNdpRequest,
-    waitMs = replyTimeoutMs,
-  ): Promise<ArpNdpRequestsAndReplies> {
+  async function collect(target: Ip, sent: SentArpNdpRequest, waitMs = replyTimeoutMs): Promise<ArpNdpProbeOutcome> {
     await sleepOnActorClock(environment, waitMs)
     const replies = resolver.replies
       .filter(({ ip, to, atMs }) => ip === target && to === sent.sender && atMs >= sent.atMs)

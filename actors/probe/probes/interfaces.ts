@@ -1,5 +1,5 @@
 import type {
-  ObservedInterface,
+  NodeInterfaceStateAndSettings,
   ObservedInterfacesAndNeighbors,
   DiagnosticProbeResult,
   ObservedNeighborCacheEntry,
@@ -38,7 +38,7 @@ export function probeInterfacesAndNeighbors({
     0,
     maxInterfaces,
   )
-  const interfaces: ObservedInterface[] = []
+  const interfaces: NodeInterfaceStateAndSettings[] = []
   for (const link of reported) {
     const settings = host.settings(link.name)
     // The interface was removed since it was listed.

@@ -18,7 +18,7 @@ import {
   toProbeSuccess,
 } from "../context.ts"
 import { resolveNextHopMac, findNextHopToBgpPeer, type NextHopToBgpPeer, selectSourceAddress } from "../router-path.ts"
-import { findIpsToTestBgpPortWithoutPassword, type SourceAndDestinationIps } from "../alternate-source.ts"
+import { findAlternateSourceIpForBgpProbe, type SourceAndDestinationIps } from "../alternate-source.ts"
 
 const maxSessions = 16
 /** A TCP port that should be closed on any BGP peer. It is probed for comparison with the BGP port. */
@@ -76,17 +76,15 @@ async function probePeer(
   const [unsigned, toClosedPort, fromOtherAddress] = await Promise.all([
     tryPort({ source, destination: peer }, port),
     tryPort({ source, destination: peer }, closedPort),
-    findIpsToTestBgpPortWithoutPassword(path.observation, { source, mac: mac.observation }, context).then(
-      async (pair) => {
-        if (pair === undefined)
-          return toProbeFailure(
-            "not-applicable",
-            "cannot test whether the BGP peer expects a password, because the test needs a second source address on this node",
-          )
-        const result = await tryPort(pair, port)
-        return "observation" in result ? toProbeSuccess({ ...result.observation, from: pair.source }) : result
-      },
-    ),
+    findAlternateSourceIpForBgpProbe(path.observation, { source, mac: mac.observation }, context).then(async (pair) => {
+      if (pair === undefined)
+        return toProbeFailure(
+          "not-applicable",
+          "cannot test whether the BGP peer expects a password, because the test needs a second source address on this node",
+        )
+      const result = await tryPort(pair, port)
+      return "observation" in result ? toProbeSuccess({ ...result.observation, from: pair.source }) : result
+    }),
   ])
   return {
     unsigned,

@@ -11,7 +11,9 @@ import { explainIneligibleNodes } from "./nodes.ts"
 import { listLayer2AnnouncementReasons } from "./reasons.ts"
 
 /** Explains that the elected layer 2 node has none of the L2Advertisements' interfaces. Returns undefined if that is not so. */
-export function explainMissingInterface(input: ServiceDiagnosisInput): Omit<DiagnosisFinding, "effect"> | undefined {
+export function explainNodeLacksAdvertisedInterface(
+  input: ServiceDiagnosisInput,
+): Omit<DiagnosisFinding, "effect"> | undefined {
   const found = [...input.announced.verdicts].flatMap(([node, verdict]) =>
     listLayer2AnnouncementReasons(verdict).flatMap((reason) =>
       reason.rule === "interfaces-missing" ? [{ node, missing: reason.interfaces }] : [],

@@ -2,7 +2,7 @@
 // INTERFACE ADDRESS EVERY_MS`, in the client's network namespace. Times are CLOCK_MONOTONIC, which all processes of a machine
 // share.
 import { createPacketSocketApi } from "../../../io/packet-port.ts"
-import { createPollLoop } from "../../../io/poll-loop.ts"
+import { createSocketPollEventLoop } from "../../../io/poll-loop.ts"
 import { buildArpRequestFrame, decodeArpIpMacBinding } from "../../../protocols/arp/claim.ts"
 import { formatMac } from "../../../protocols/ethernet/mac.ts"
 import { parseIp } from "../../../protocols/ip.ts"
@@ -10,7 +10,7 @@ import { parseIp } from "../../../protocols/ip.ts"
 const [name, address = "", every = "10"] = process.argv.slice(2)
 const target = parseIp(address)
 if (target === undefined) throw new Error(`no address: ${address}`)
-const loop = createPollLoop()
+const loop = createSocketPollEventLoop()
 const port = createPacketSocketApi(loop)
 const links = port.interfaces()
 const link = links.ok ? links.value.find((one) => one.name === name) : undefined

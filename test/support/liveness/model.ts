@@ -6,7 +6,7 @@ import type {
   ServiceIpOwnershipEvent,
   RemoteSpeakerGossipMember,
   SpeakerLivenessMonitorEnvironment,
-  OwnElectionRankForAddress,
+  ThisNodesRankToAnnounceAddress,
 } from "../../../cluster/liveness/state.ts"
 import type { SpeakerHeartbeatMessage } from "../../../protocols/heartbeat/message.ts"
 import type { Ip } from "../../../protocols/ip.ts"
@@ -230,7 +230,7 @@ export class ModelNode implements SpeakerLivenessMonitorEnvironment {
   elect(): void {
     const { options, members: all } = this.#model
     const { rankings, nodes, liveness = true, conflictPolicy = "defend" } = options
-    const addresses: OwnElectionRankForAddress[] = []
+    const addresses: ThisNodesRankToAnnounceAddress[] = []
     for (const [ip, ranking] of rankings) {
       if (!ranking.includes(this.index)) continue
       const ahead = ranking.slice(0, ranking.indexOf(this.index))

@@ -1,6 +1,11 @@
 import net from "node:net"
 import { splitBgpMessages } from "../../../protocols/bgp/framing.ts"
-import { decode, encode, type OutgoingBgpMessage, type ReceivedBgpMessage } from "../../../protocols/bgp/packet.ts"
+import {
+  decodeBgpMessage,
+  encodeBgpMessage,
+  type OutgoingBgpMessage,
+  type ReceivedBgpMessage,
+} from "../../../protocols/bgp/packet.ts"
 import {
   type OfferedBgpCapabilities,
   buildOpenMessage,
@@ -54,7 +59,7 @@ export async function startFakePeer(options: FakeOptions = {}): Promise<FakePeer
       routes: new Set(),
       bytes: 0,
       ended: false,
-      send: (message) => void socket.write(encode(message, { fourOctet: true })),
+      send: (message) => void socket.write(encodeBgpMessage(message, { fourOctet: true })),
     }
     connections.push(connection)
     let rest: Uint8Array = new Uint8Array(0)
@@ -65,7 +70,7 @@ export async function startFakePeer(options: FakeOptions = {}): Promise<FakePeer
       const frames = splitBgpMessages(rest, bytes)
       rest = frames.rest
       for (const frame of frames.messages) {
-        const message = decode(frame, { fourOctet: true })
+        const message = decodeBgpMessage(frame, { fourOctet: true })
         if (!message.ok) throw new Error(`the speaker sent what does not decode: ${message.error.reason}`)
         connection.messages.push(message.value)
         if (message.value.kind === "update") {

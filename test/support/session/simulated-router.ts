@@ -2,7 +2,12 @@ import type { CancelFunction } from "../../../common/host-network.ts"
 import { splitBgpMessages } from "../../../protocols/bgp/framing.ts"
 import { type NegotiatedBgpParameters, validateOpenAndNegotiate } from "../../../protocols/bgp/negotiation.ts"
 import { buildOpenMessage } from "../../../protocols/bgp/open.ts"
-import { decode, encode, type OutgoingBgpMessage, type ReceivedBgpMessage } from "../../../protocols/bgp/packet.ts"
+import {
+  decodeBgpMessage,
+  encodeBgpMessage,
+  type OutgoingBgpMessage,
+  type ReceivedBgpMessage,
+} from "../../../protocols/bgp/packet.ts"
 import { extractPrefixesFromBgpUpdate } from "../../../protocols/bgp/update.ts"
 import type { Ip } from "../../../protocols/ip.ts"
 import type { TcpConnection, TcpHandlers, ActorEnvironment } from "../../../supervision/environment.ts"
@@ -84,7 +89,7 @@ class Session {
       const frames = splitBgpMessages(this.#rest, bytes)
       this.#rest = frames.rest
       for (const frame of frames.messages) {
-        const message = decode(frame, { fourOctet: true })
+        const message = decodeBgpMessage(frame, { fourOctet: true })
         if (message.ok) this.#receive(message.value)
         else this.#protocolErrors.push(message.error.reason)
       }
@@ -144,6 +149,6 @@ class Session {
   }
 
   #send(message: OutgoingBgpMessage): void {
-    this.#connection.send(encode(message, { fourOctet: true }))
+    this.#connection.send(encodeBgpMessage(message, { fourOctet: true }))
   }
 }

@@ -7,7 +7,7 @@ import { type SpeakerConfig, speakerActor } from "../../../actors/speaker.ts"
 import type { GossipCommand, GossipMember, GossipMemberList } from "../../../cluster/messages.ts"
 import type { SpeakerPodNameAndIp } from "../../../config/objects.ts"
 import type { Actor, Log, ThreadEntryPoint } from "../../../supervision/actor.ts"
-import { DesiredStateMapReplica, type DesiredStateMapUpdate } from "../../../supervision/desired-state.ts"
+import { ReplicatedMapFollower, type ReplicatedMapUpdate } from "../../../supervision/desired-state.ts"
 import { createRealActorEnvironment } from "../../../supervision/real-environment.ts"
 import type { ActorRef } from "../../../supervision/reference.ts"
 import { startActorSystem } from "../../../supervision/system.ts"
@@ -230,13 +230,13 @@ interface Subscribe<R> {
 function recorder<M extends { readonly kind: string }, R>(): Recorder<M, R> {
   const received: Received<M> = []
   const state: { subscriber: ActorRef<R> | undefined } = { subscriber: undefined }
-  let replica = new DesiredStateMapReplica()
+  let replica = new ReplicatedMapFollower()
   let lose: (() => void) | undefined
   const actor: Actor<unknown, unknown, M> = {
     kind: "recorder",
     start() {
       state.subscriber = undefined
-      replica = new DesiredStateMapReplica()
+      replica = new ReplicatedMapFollower()
       received.push([])
       return undefined
     },
@@ -247,7 +247,7 @@ function recorder<M extends { readonly kind: string }, R>(): Recorder<M, R> {
           return (lose = undefined)
         }
         // Requests the full state after a gap, as the real thread does.
-        replica.apply(message.update as DesiredStateMapUpdate<unknown, unknown, unknown>, context)
+        replica.apply(message.update as ReplicatedMapUpdate<unknown, unknown, unknown>, context)
       }
       if (!isVersionCheck(message)) received.at(-1)?.push(message)
       if (message.kind === "subscribe") state.subscriber = (message as M & Subscribe<R>).subscriber

@@ -1,14 +1,14 @@
 import type {
   ArpNdpResponderEntry,
   Layer2Command,
-  GlobalLayer2Settings,
+  SettingsForAllLayer2Interfaces,
   Layer2AddressTableUpdate,
   Layer2FailureDetectionConfig,
 } from "../../../actors/layer2/messages.ts"
 import type { BgpCommand, DesiredBgpPeer } from "../../../actors/session/messages.ts"
 import { DesiredBgpPeerTable } from "../../../actors/session/peer-table.ts"
 import type { Ip } from "../../../protocols/ip.ts"
-import { DesiredStateMapReplica, type DesiredStateMapUpdate } from "../../../supervision/desired-state.ts"
+import { ReplicatedMapFollower, type ReplicatedMapUpdate } from "../../../supervision/desired-state.ts"
 import { createActorRef } from "../../../supervision/system.ts"
 
 /** An address of a layer 2 table. The role defaults to `own`. */
@@ -36,7 +36,7 @@ const noResync = { send() {} }
 
 /** Returns the table of a layer 2 thread after each update among `messages`, sorted by address. */
 export function tablesAfter(messages: readonly Layer2Command[]) {
-  const replica = new DesiredStateMapReplica<GlobalLayer2Settings, Ip, ArpNdpResponderEntry>()
+  const replica = new ReplicatedMapFollower<SettingsForAllLayer2Interfaces, Ip, ArpNdpResponderEntry>()
   const withRole = (wanted: ArpNdpResponderEntry["role"]): readonly Layer2Entry[] =>
     [...replica.entries]
       .flatMap(([ip, { role, ...address }]) => (role === wanted ? [{ ip, ...address }] : []))
@@ -72,5 +72,5 @@ export const isVersionCheck = ({
   update,
 }: {
   readonly kind: string
-  readonly update?: DesiredStateMapUpdate<unknown, unknown, unknown>
+  readonly update?: ReplicatedMapUpdate<unknown, unknown, unknown>
 }): boolean => update !== undefined && update.baseVersion === update.version

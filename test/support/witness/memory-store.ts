@@ -1,5 +1,5 @@
 import type {
-  SplitBrainStoreResponse,
+  IpOwnersRecordedInRedis,
   StoredAddressOwnershipClaim,
   SplitBrainDetectionStore,
 } from "../../../cluster/witness/messages.ts"
@@ -34,7 +34,7 @@ export class MemoryWitness {
         this.exchanges++
         if (this.mode === "refuses") throw new Error("ECONNREFUSED")
         if (this.mode === "hangs") return new Promise(() => undefined)
-        return requests.map(({ ip, operation }): SplitBrainStoreResponse => {
+        return requests.map(({ ip, operation }): IpOwnersRecordedInRedis => {
           const nowMs = this.#nowMs()
           const claims = this.#claims.get(ip) ?? new Map<string, StoredAddressOwnershipClaim>()
           this.#claims.set(ip, claims)

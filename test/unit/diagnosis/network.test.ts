@@ -11,7 +11,7 @@ import type {
   NeighborResolutionObservation,
   ConnectionProbeResult,
   EndpointConnectionResult,
-  ObservedInterface,
+  NodeInterfaceStateAndSettings,
   NodeDiagnosticProbeResults,
   ObservedArpNdpReply,
   BgpConnectionAttempts,
@@ -77,7 +77,7 @@ const pods = (outcomes: readonly ConnectionProbeResult[]): ResultTypeOfEachDiagn
   omitted: 0,
 })
 
-const eth0 = (more: Partial<ObservedInterface> = {}): ObservedInterface => ({
+const eth0 = (more: Partial<NodeInterfaceStateAndSettings> = {}): NodeInterfaceStateAndSettings => ({
   name: "eth0",
   mac: "",
   up: true,
@@ -91,7 +91,7 @@ const eth0 = (more: Partial<ObservedInterface> = {}): ObservedInterface => ({
   ...more,
 })
 
-const interfaces = (...seen: ObservedInterface[]): ResultTypeOfEachDiagnosticProbe["interfaces"] => ({
+const interfaces = (...seen: NodeInterfaceStateAndSettings[]): ResultTypeOfEachDiagnosticProbe["interfaces"] => ({
   interfaces: seen.length === 0 ? [eth0()] : seen,
   neighbors: [],
 })

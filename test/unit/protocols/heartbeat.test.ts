@@ -1,6 +1,6 @@
 import test from "ava"
 import {
-  countHeartbeatsPerFrame,
+  countHeartbeatsThatFitInFrame,
   decodeHeartbeats,
   deriveHeartbeatHmacKeys,
   encodeHeartbeats,
@@ -59,7 +59,7 @@ test("the longest names and a full address list fit an MTU of 1,280 bytes", (t) 
 
 test("messages for several recipients share a frame, as many as fit", (t) => {
   const messages = Array.from({ length: 100 }, (_, i) => ({ ...ack, to: `node-${i}`, session: i }))
-  const count = countHeartbeatsPerFrame(messages)
+  const count = countHeartbeatsThatFitInFrame(messages)
   const roundTrip = (length: number) =>
     decodeHeartbeats(encodeHeartbeats(messages.slice(0, length), undefined, keys), keys)
   t.true(count > 10)

@@ -21,13 +21,13 @@ interface AddressesProps {
   readonly focus: ClusterMapDisplayOptions
   readonly protocol: "layer 2" | "BGP"
   /** The name of the node that announces the addresses, or of the router that receives them. */
-  readonly owner: string
+  readonly nodeOrRouterName: string
 }
 
 const maxChips = 100
 
 /** Shows the Service addresses of a node or router. A collapsed list shows only the addresses of highlighted Services. */
-export function AddressChips({ services, focus, protocol, owner }: AddressesProps) {
+export function ServiceAddressList({ services, focus, protocol, nodeOrRouterName }: AddressesProps) {
   const [isExpanded, setExpanded] = useState(false)
   const isHighlighted = (key: string) => key === focus.selected || focus.highlighted?.has(key) === true
   const all = services.flatMap(({ key, addresses, problem }) => addresses.map((ip) => ({ key, ip, problem })))
@@ -55,7 +55,7 @@ export function AddressChips({ services, focus, protocol, owner }: AddressesProp
           </a>
         `,
       )}
-      ${shown.length > maxChips && html`<a class="more" href=${toDashboardHref({ view: "services", search: owner })}>Show all</a>`}
+      ${shown.length > maxChips && html`<a class="more" href=${toDashboardHref({ view: "services", search: nodeOrRouterName })}>Show all</a>`}
     </div>
   `
 }

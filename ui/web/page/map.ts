@@ -42,8 +42,13 @@ export function ClusterMapView({ model, order = [], report, view, selected, high
   const root = useAddressMoveAnimation(services)
   const renderNode = (node: NodeViewModel) => {
     const { name } = node
-    const own = (held.get(name) ?? []).map(({ service }) => service)
-    const props = { node, own, sessions: sessions.filter((item) => item.node === name), rank: order.indexOf(name) }
+    const layer2Services = (held.get(name) ?? []).map(({ service }) => service)
+    const props = {
+      node,
+      layer2Services,
+      sessions: sessions.filter((item) => item.node === name),
+      failoverPosition: order.indexOf(name),
+    }
     if (areMany) return html`<${NodeTile} key=${name} ...${props} />`
     const breakable = report === undefined ? [] : experiments.filter((item) => item.node === name)
     return html`

@@ -1,20 +1,20 @@
 import { html } from "htm/preact"
 import type { ComponentChildren } from "preact"
 import type { NodeViewModel, ServiceViewModel, BgpSessionViewModel } from "../../model/view-model.ts"
-import { AddressChips, type ClusterMapDisplayOptions } from "./chip.ts"
+import { ServiceAddressList, type ClusterMapDisplayOptions } from "./chip.ts"
 import { toDashboardHref } from "./route.ts"
 import { formatCount } from "./format.ts"
 
 interface NodeProps {
   readonly node: NodeViewModel
   /** The Services that the node announces by layer 2. */
-  readonly own: readonly ServiceViewModel[]
+  readonly layer2Services: readonly ServiceViewModel[]
   readonly sessions: readonly BgpSessionViewModel[]
   /**
    * The node's position among the nodes that can announce the selected Service, in failover order. It starts at 0, and is -1 if
    * the node cannot announce that Service.
    */
-  readonly rank: number
+  readonly failoverPosition: number
 }
 
 function describeNodeState({ speaker, problem }: NodeViewModel): { readonly severity: string; readonly text?: string } {
@@ -31,7 +31,7 @@ interface CardProps extends NodeProps {
 }
 
 /** Shows a node with its sessions and addresses. */
-export function NodeCard({ node, own, sessions, rank, focus, children }: CardProps) {
+export function NodeCard({ node, layer2Services, sessions, failoverPosition, focus, children }: CardProps) {
   const state = describeNodeState(node)
   const severity = state.severity === "good" && sessions.some(({ up }) => !up) ? "warn" : state.severity
   return html`
@@ -45,27 +45,28 @@ export function NodeCard({ node, own, sessions, rank, focus, children }: CardPro
           ${sessions.map(({ router, up }) => html`<span class=${up ? "muted" : "bad"}>${router} ${up ? "up" : "down"}</span>`)}
         </p>`
       }
-      <${AddressChips} services=${own} focus=${focus} protocol="layer 2" owner=${node.name} />
-      ${rank === 1 && html`<span class="chip next">Standby for this Service</span>`}
+      <${ServiceAddressList} services=${layer2Services} focus=${focus} protocol="layer 2" nodeOrRouterName=${node.name} />
+      ${failoverPosition === 1 && html`<span class="chip next">Standby for this Service</span>`}
       ${children}
     </article>
   `
 }
 
 /** Shows a node as a small tile, for large clusters. */
-export function NodeTile({ node, own, sessions, rank }: NodeProps) {
+export function NodeTile({ node, layer2Services, sessions, failoverPosition }: NodeProps) {
   const state = describeNodeState(node)
   const down = sessions.filter(({ up }) => !up).length
   const severity = down > 0 ? "bad" : state.severity
-  const text = state.text ?? (down > 0 ? `${formatCount(down, "BGP session")} down` : rank === 1 ? "Standby" : "")
+  const text =
+    state.text ?? (down > 0 ? `${formatCount(down, "BGP session")} down` : failoverPosition === 1 ? "Standby" : "")
   return html`
     <a
-      class=${`card tile ${severity} ${rank === 0 ? "selected" : ""}`}
+      class=${`card tile ${severity} ${failoverPosition === 0 ? "selected" : ""}`}
       href=${toDashboardHref({ view: "services", search: node.name })}
       data-node=${node.name}
     >
       <strong><i class=${`mark ${severity}`}></i>${node.name}</strong>
-      <span><span class="number">${own.length.toLocaleString("en")}</span> <small>Services</small></span>
+      <span><span class="number">${layer2Services.length.toLocaleString("en")}</span> <small>Services</small></span>
       <small>${text}</small>
     </a>
   `

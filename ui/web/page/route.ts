@@ -1,7 +1,7 @@
 import { useEffect, useState } from "preact/hooks"
 
 /** The parsed URL fragment, such as `#/services/default/web` or `#/services?node-1`. */
-export interface DashboardUrlLocation {
+export interface ParsedDashboardUrlFragment {
   readonly view: string
   /** The `namespace/name` of the Service whose details are open. */
   readonly service?: string
@@ -9,11 +9,11 @@ export interface DashboardUrlLocation {
 }
 
 /** Returns the URL fragment for a dashboard location, such as `#/services/default/web`. */
-export function toDashboardHref({ view, service, search }: DashboardUrlLocation): string {
+export function toDashboardHref({ view, service, search }: ParsedDashboardUrlFragment): string {
   return `#/${view}${service === undefined ? "" : `/${service}`}${search ? `?${encodeURIComponent(search)}` : ""}`
 }
 
-function read(): DashboardUrlLocation {
+function read(): ParsedDashboardUrlFragment {
   const [path = "", search] = location.hash.replace(/^#\//, "").split("?")
   const [view = "", ...rest] = path.split("/")
   return {
@@ -24,7 +24,7 @@ function read(): DashboardUrlLocation {
 }
 
 /** Returns the parsed URL fragment, and renders the component again when the fragment changes. */
-export function useDashboardUrlLocation(): DashboardUrlLocation {
+export function useDashboardUrlLocation(): ParsedDashboardUrlFragment {
   const [place, setPlace] = useState(read)
   useEffect(() => {
     const onHashChange = () => setPlace(read())

@@ -1,6 +1,6 @@
 import { html } from "htm/preact"
 import type { BgpRouterViewModel, ServiceViewModel, BgpSessionViewModel } from "../../model/view-model.ts"
-import { AddressChips, type ClusterMapDisplayOptions } from "./chip.ts"
+import { ServiceAddressList, type ClusterMapDisplayOptions } from "./chip.ts"
 import { formatCount } from "./format.ts"
 
 interface RouterProps {
@@ -21,7 +21,7 @@ export function RouterCard({ router: { name, address, asn }, sessions, services,
     <article class=${`card router ${severity}`} data-router=${name}>
       <h3><i class=${`mark ${severity}`}></i>${name} <small><span class="mono">${address}</span> · AS ${asn}</small></h3>
       <p class=${`session ${severity}`}>${up} of ${formatCount(own.length, "BGP session")} up</p>
-      <${AddressChips} services=${routed} focus=${focus} protocol="BGP" owner=${name} />
+      <${ServiceAddressList} services=${routed} focus=${focus} protocol="BGP" nodeOrRouterName=${name} />
     </article>
   `
 }

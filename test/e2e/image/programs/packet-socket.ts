@@ -2,7 +2,7 @@ import { fileURLToPath } from "node:url"
 import { isMainThread, Worker } from "node:worker_threads"
 import { enablePermittedCapabilities } from "../../../../io/capabilities.ts"
 import { createPacketSocketApi } from "../../../../io/packet-port.ts"
-import { createPollLoop } from "../../../../io/poll-loop.ts"
+import { createSocketPollEventLoop } from "../../../../io/poll-loop.ts"
 
 // Runs bundled in the image, and checks whether a worker thread may open a packet socket.
 if (isMainThread) {
@@ -10,7 +10,7 @@ if (isMainThread) {
   thread.on("exit", (code) => process.exit(code))
 } else {
   enablePermittedCapabilities()
-  const loop = createPollLoop()
+  const loop = createSocketPollEventLoop()
   const loopback = 1
   const opened = createPacketSocketApi(loop).open(
     { interfaceIndex: loopback, frames: "arp" },

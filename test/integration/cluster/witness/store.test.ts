@@ -9,8 +9,8 @@ import ava from "ava"
 import { parseRedisUrl } from "../../../../daemon/witness/address.ts"
 import { openRedisForSplitBrainDetection } from "../../../../daemon/witness/redis-store.ts"
 import type {
-  SplitBrainStoreResponse,
-  SplitBrainStoreRequest,
+  IpOwnersRecordedInRedis,
+  RequestToRecordIpOwnerInRedis,
   SplitBrainDetectionStore,
 } from "../../../../cluster/witness/messages.ts"
 import { omitUndefined } from "../../../../common/omit-undefined.ts"
@@ -54,21 +54,22 @@ async function freePort(): Promise<number> {
   await new Promise((done) => listener.close(done))
   return typeof address === "object" && address !== null ? address.port : 0
 }
-const claim = (epoch?: number, ip = web): SplitBrainStoreRequest => ({
+const claim = (epoch?: number, ip = web): RequestToRecordIpOwnerInRedis => ({
   ip,
   operation: omitUndefined({ kind: "claim", epoch }),
 })
-const watch: SplitBrainStoreRequest = { ip: web, operation: { kind: "watch" } }
-const release: SplitBrainStoreRequest = { ip: web, operation: { kind: "release" } }
+const watch: RequestToRecordIpOwnerInRedis = { ip: web, operation: { kind: "watch" } }
+const release: RequestToRecordIpOwnerInRedis = { ip: web, operation: { kind: "release" } }
 const as = (to: SplitBrainDetectionStore, node: string, ttlMs = 60_000) => ({
-  exchange: async (...requests: readonly SplitBrainStoreRequest[]) => to.exchange({ node, macs, ttlMs }, requests),
-  async one(request: SplitBrainStoreRequest): Promise<SplitBrainStoreResponse> {
+  exchange: async (...requests: readonly RequestToRecordIpOwnerInRedis[]) =>
+    to.exchange({ node, macs, ttlMs }, requests),
+  async one(request: RequestToRecordIpOwnerInRedis): Promise<IpOwnersRecordedInRedis> {
     const [answer] = await to.exchange({ node, macs, ttlMs }, [request])
     if (answer === undefined) throw new Error("no answer")
     return answer
   },
 })
-const otherNodes = ({ others }: SplitBrainStoreResponse) => others.map(({ node, epoch }) => [node, epoch])
+const otherNodes = ({ others }: IpOwnersRecordedInRedis) => others.map(({ node, epoch }) => [node, epoch])
 
 const kinds = {
   async Redis() {

@@ -7,7 +7,7 @@ import { FileDescriptorTable, createFileDescriptorTable } from "../../../../io/d
 import { errno, socketLevel } from "../../../../io/linux.ts"
 import { assembleBpf } from "../../../../io/packet-filters.ts"
 import { openPacketSocket } from "../../../../io/packet-socket.ts"
-import type { PollLoop } from "../../../../io/poll-loop.ts"
+import type { SocketPollEventLoop } from "../../../../io/poll-loop.ts"
 import { getBufferMemoryAddress } from "../../../../io/system-calls.ts"
 
 const setsockopt = process.arch === "x64" ? 54 : 208
@@ -38,7 +38,7 @@ const loop = {
     ready.push(run)
     return () => undefined
   },
-} as unknown as PollLoop
+} as unknown as SocketPollEventLoop
 const loopback = 1
 const received: number[] = []
 const open = (which: number) => {

@@ -3,8 +3,8 @@
 // loop.
 import { readdirSync, readFileSync } from "node:fs"
 import { parentPort, workerData } from "node:worker_threads"
-import { RealTimePriorityController, type ThreadPriorityChange } from "../../../../io/priority.ts"
-import { createPollLoop } from "../../../../io/poll-loop.ts"
+import { ThreadRealTimePriorityManager, type ThreadPriorityChange } from "../../../../io/priority.ts"
+import { createSocketPollEventLoop } from "../../../../io/poll-loop.ts"
 
 /** Field 41 of proc_pid_stat(5); the name in field 2 may hold anything but ends with the last parenthesis. */
 function policy(thread: string): number {
@@ -20,8 +20,8 @@ export type PriorityReport =
   | { readonly kind: "idle"; readonly usedMs: number }
 
 const post = (report: PriorityReport) => parentPort?.postMessage(report, [])
-const loop = createPollLoop()
-const priority = new RealTimePriorityController(loop.timers, (change) =>
+const loop = createSocketPollEventLoop()
+const priority = new ThreadRealTimePriorityManager(loop.timers, (change) =>
   post({ kind: "changed", change, policies: policies() }),
 )
 post({ kind: "started", ok: priority.preferThisThread().ok, policies: policies() })

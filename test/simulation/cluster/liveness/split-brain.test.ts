@@ -2,7 +2,7 @@
 import test from "ava"
 import { serviceConditionsActor } from "../../../../actors/service-conditions/service-conditions.ts"
 import { serviceSplitBrainCondition } from "../../../../decisions/service-conditions.ts"
-import { speakerReportTtlMs } from "../../../../config/cluster-api.ts"
+import { serviceProblemsReportTtlMs } from "../../../../config/cluster-api.ts"
 import type { ServiceCondition } from "../../../../config/objects.ts"
 import type { Log } from "../../../../supervision/actor.ts"
 import { startActorSystem } from "../../../../supervision/system.ts"
@@ -129,6 +129,6 @@ test("a stale report keeps an existing condition for a while, but creates none",
   })
   await it.sim.runFor(10_000)
   t.is(condition(it)?.status, "True")
-  await it.sim.runFor(speakerReportTtlMs)
+  await it.sim.runFor(serviceProblemsReportTtlMs)
   t.like(condition(it), { status: "False", reason: "Healed" })
 })

@@ -9,7 +9,7 @@ import {
 import type { ServiceReconcileResult } from "../../../../actors/allocator/messages.ts"
 import { type AddressSharingConstraints, PoolAllocator } from "../../../../decisions/allocation/pool-allocator.ts"
 import type { AllocationReason } from "../../../../decisions/allocation/reasons.ts"
-import { onAddressReleased, onServiceReconciled } from "../../../../actors/allocator/reconcile.ts"
+import { requeueServicesWaitingForAddress, onServiceReconciled } from "../../../../actors/allocator/reconcile.ts"
 import { AllocationSimulator } from "../../../../admin/planning/allocation.ts"
 import type { ParsedService } from "../../../../config/objects.ts"
 import type { IpFamily } from "../../../../protocols/ip.ts"
@@ -89,7 +89,7 @@ test("a release during a reconcile prevents caching and requeues the waiting Ser
     }
     now.services.set("ns/web", entry)
     now.running = { key: "ns/web", mode: "converge", mayHaveChanged: false }
-    if (meanwhile) onAddressReleased(now, "a")
+    if (meanwhile) requeueServicesWaitingForAddress(now, "a")
     const decision = { state: "waiting", isWaitingForRelease: true, ingress: [] }
     const verdict = { decision, reasons: [refusal("a"), { kind: "not-assigned", refusal: { kind: "none-available" } }] }
     const outcome = {

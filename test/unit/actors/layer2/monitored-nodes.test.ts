@@ -3,10 +3,10 @@ import {
   mergePerInterfaceHeartbeatResults,
   updateHeartbeatResultsByInterface,
 } from "../../../../actors/layer2/report.ts"
-import type { Layer2RootActorState } from "../../../../actors/layer2/state.ts"
+import type { Layer2ThreadState } from "../../../../actors/layer2/state.ts"
 
 test("a removed interface leaves no entry behind", (t) => {
-  let nodes: Layer2RootActorState["monitoredNodes"] = new Map()
+  let nodes: Layer2ThreadState["monitoredNodes"] = new Map()
   const report = (name: string, received: readonly string[]) => {
     nodes = updateHeartbeatResultsByInterface(nodes, {
       kind: "interface-nodes",

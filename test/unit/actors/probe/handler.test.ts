@@ -1,6 +1,6 @@
 import test from "ava"
 import type { RunDiagnosticProbesReply } from "../../../../actors/probe/messages.ts"
-import { DiagnosticProbeHandler } from "../../../../daemon/probe.ts"
+import { DiagnosticProbeHttpHandler } from "../../../../daemon/probe.ts"
 
 const observations = { service: "default/web", node: "node-1", atMs: 0, durationMs: 1, answers: {} }
 
@@ -11,7 +11,7 @@ function setUp(answer: RunDiagnosticProbesReply | undefined = { kind: "observed"
     calls.push(args)
     return Promise.resolve(answer)
   }
-  const { handler, metrics } = bound(new DiagnosticProbeHandler(probe, () => nowMs))
+  const { handler, metrics } = bound(new DiagnosticProbeHttpHandler(probe, () => nowMs))
   return {
     calls,
     later: (ms: number) => void (nowMs += ms),
@@ -28,7 +28,7 @@ function setUp(answer: RunDiagnosticProbesReply | undefined = { kind: "observed"
     },
   }
 }
-const bound = (it: DiagnosticProbeHandler) => ({ handler: it.handler, metrics: it.metrics.bind(it) })
+const bound = (it: DiagnosticProbeHttpHandler) => ({ handler: it.handler, metrics: it.metrics.bind(it) })
 
 test("a request names a Service and probes; an invalid one gets a helpful error", async (t) => {
   const { post, calls } = setUp()

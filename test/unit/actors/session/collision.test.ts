@@ -4,7 +4,12 @@ import type { DesiredBgpPeer, BgpPeerSettings } from "../../../../actors/session
 import { splitBgpMessages } from "../../../../protocols/bgp/framing.ts"
 import { describeNotification } from "../../../../protocols/bgp/notification.ts"
 import { buildOpenMessage, defaultOfferedBgpCapabilities } from "../../../../protocols/bgp/open.ts"
-import { decode, encode, type OutgoingBgpMessage, type ReceivedBgpMessage } from "../../../../protocols/bgp/packet.ts"
+import {
+  decodeBgpMessage,
+  encodeBgpMessage,
+  type OutgoingBgpMessage,
+  type ReceivedBgpMessage,
+} from "../../../../protocols/bgp/packet.ts"
 import type { Ip } from "../../../../protocols/ip.ts"
 import { createSimulator } from "../../../../supervision/simulator/environment.ts"
 import type { ActorEnvironment } from "../../../../supervision/environment.ts"
@@ -32,14 +37,14 @@ function call(t: ExecutionContext, port: number, localAddress = "127.0.0.1"): Ca
     const frames = splitBgpMessages(rest, bytes)
     rest = frames.rest
     for (const frame of frames.messages) {
-      const message = decode(frame, { fourOctet: true })
+      const message = decodeBgpMessage(frame, { fourOctet: true })
       if (message.ok) messages.push(message.value)
     }
   })
   return {
     messages,
     ended: () => ended,
-    send: (message) => void socket.write(encode(message, { fourOctet: true })),
+    send: (message) => void socket.write(encodeBgpMessage(message, { fourOctet: true })),
   }
 }
 
@@ -219,7 +224,7 @@ function connectFrom(
     ? { ...defaultOfferedBgpCapabilities, gracefulRestart: restart }
     : defaultOfferedBgpCapabilities
   let rest: Uint8Array = new Uint8Array(0)
-  const send = (message: OutgoingBgpMessage): void => void tcp.send(encode(message, { fourOctet: true }))
+  const send = (message: OutgoingBgpMessage): void => void tcp.send(encodeBgpMessage(message, { fourOctet: true }))
   const tcp = environment.network.connectTcp(
     { address: "10.1.0.9", port: 179, timeoutMs: 10_000 },
     {
@@ -228,7 +233,7 @@ function connectFrom(
         const frames = splitBgpMessages(rest, bytes)
         rest = frames.rest
         for (const frame of frames.messages) {
-          const message = decode(frame, { fourOctet: true })
+          const message = decodeBgpMessage(frame, { fourOctet: true })
           if (!message.ok) continue
           if (message.value.kind === "open") send(keepalive)
           if (message.value.kind === "update") seen.routes += message.value.nlri.length

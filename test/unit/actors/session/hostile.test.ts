@@ -1,6 +1,6 @@
 import test from "ava"
 import type { DesiredBgpPeer, BgpPeerSettings } from "../../../../actors/session/messages.ts"
-import { encode, type OutgoingBgpMessage } from "../../../../protocols/bgp/packet.ts"
+import { encodeBgpMessage, type OutgoingBgpMessage } from "../../../../protocols/bgp/packet.ts"
 import type { Ip } from "../../../../protocols/ip.ts"
 import { parsePrefix, type Prefix } from "../../../../protocols/prefix.ts"
 import type { ActorTreeNode } from "../../../../supervision/introspection.ts"
@@ -47,7 +47,7 @@ async function flood(
   messages: readonly OutgoingBgpMessage[],
   done: () => Promise<boolean>,
 ): Promise<void> {
-  const chunk = Buffer.concat(messages.map((message) => encode(message, { fourOctet: true })))
+  const chunk = Buffer.concat(messages.map((message) => encodeBgpMessage(message, { fourOctet: true })))
   while (!(await done())) {
     await new Promise<void>((resolve, reject) => socket.write(chunk, (error) => (error ? reject(error) : resolve())))
     await new Promise(setImmediate)

@@ -2,7 +2,7 @@ import test from "ava"
 import { setFlagsFromString } from "node:v8"
 import { runInNewContext } from "node:vm"
 import type { DesiredBgpPeer, BgpSessionReport, BgpPeerSettings } from "../../../../actors/session/messages.ts"
-import { encode, type OutgoingBgpMessage, type ReceivedBgpMessage } from "../../../../protocols/bgp/packet.ts"
+import { encodeBgpMessage, type OutgoingBgpMessage, type ReceivedBgpMessage } from "../../../../protocols/bgp/packet.ts"
 import { type OfferedBgpCapabilities, buildOpenMessage } from "../../../../protocols/bgp/open.ts"
 import type { Ip } from "../../../../protocols/ip.ts"
 import { parsePrefix } from "../../../../protocols/prefix.ts"
@@ -193,7 +193,7 @@ for (const { title, answer, settings, expectedError, established } of misbehavio
   })
 
 test("a peer that sends one octet at a time is decoded correctly", async (t) => {
-  const bytes = [open({}), keepalive, keepalive].flatMap((one) => [...encode(one, { fourOctet: true })])
+  const bytes = [open({}), keepalive, keepalive].flatMap((one) => [...encodeBgpMessage(one, { fourOctet: true })])
   const slow = await startFakePeer({
     answer(message, { socket }) {
       if (message.kind !== "open") return
@@ -258,7 +258,7 @@ test.serial("a million routes from a peer are not retained, and its session stay
     asPath: [{ type: "sequence", asns: [64513] }],
     nextHop: "192.0.2.9" as Ip,
   } as const
-  const update = encode({ kind: "update", withdrawn: [], attributes, nlri }, { fourOctet: true })
+  const update = encodeBgpMessage({ kind: "update", withdrawn: [], attributes, nlri }, { fourOctet: true })
   collect()
   const before = process.memoryUsage().heapUsed
   const [connection] = flooding.connections

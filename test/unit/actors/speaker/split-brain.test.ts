@@ -1,6 +1,6 @@
 // Tests what a speaker reports to the controller when its layer 2 thread detects many split brains at once.
 import test from "ava"
-import { maxServiceProblemsPerReport, speakerReportTtlMs } from "../../../../config/cluster-api.ts"
+import { maxServiceProblemsPerReport, serviceProblemsReportTtlMs } from "../../../../config/cluster-api.ts"
 import { serviceSplitBrainCondition } from "../../../../decisions/service-conditions.ts"
 import type { ServiceIpOwnershipEventMessage } from "../../../../actors/layer2/messages.ts"
 import type { ActorRef } from "../../../../supervision/reference.ts"
@@ -44,7 +44,7 @@ test("a split brain is reported at once, repeatedly while it lasts, and once whe
   await speaker.pass(25_000)
   const sofar = reports(speaker).length
   t.true(sofar >= 2, "otherwise the controller would take it for the stale report of a dead node")
-  t.true(sofar <= 1 + speakerReportTtlMs / 15_000)
+  t.true(sofar <= 1 + serviceProblemsReportTtlMs / 15_000)
   await speaker.pass(20_000)
   t.deepEqual(reported(speaker), [])
   const sets = reports(speaker).length

@@ -3,7 +3,7 @@ import { decodeGossipPacket, encodeGossipPacket } from "../../../../protocols/me
 import { gossipSettingsByProfile, type GossipProtocolSettings } from "../../../../cluster/swim/settings.ts"
 import {
   type GossipProtocolEffect,
-  type GossipEndpoint,
+  type GossipIpAndPort,
   type GossipProtocolEvent,
   createGossipProtocolState,
   listGossipMembers,
@@ -16,7 +16,7 @@ import { fixedRandom } from "../../../support/gossip/random.ts"
 
 interface Station {
   readonly name: string
-  readonly endpoint: GossipEndpoint
+  readonly endpoint: GossipIpAndPort
   state: GossipProtocolState
   up: boolean
   /** Incremented on each restart. Events for an earlier generation are dropped. */
@@ -222,7 +222,7 @@ export class Ring {
     return order
   }
 
-  #stationAt({ address }: GossipEndpoint): Station | undefined {
+  #stationAt({ address }: GossipIpAndPort): Station | undefined {
     return [...this.stations.values()].find((station) => station.endpoint.address === address)
   }
 

@@ -1,7 +1,7 @@
 // Tests the leader and the reasons under each election policy.
 import test from "ava"
 import { decideLayer2Announcement } from "../../../../decisions/announcement/layer2.ts"
-import { computeOwnLayer2FailoverRank } from "../../../../decisions/announcement/failover-rank.ts"
+import { computeOwnPositionInFailoverOrder } from "../../../../decisions/announcement/failover-rank.ts"
 import {
   describeLayer2AnnouncementReason,
   type Layer2AnnouncementReason,
@@ -11,7 +11,10 @@ import {
   type Layer2ElectionPolicyInputs,
   buildLayer2ElectionPolicyInputs,
 } from "../../../../decisions/announcement/policies.ts"
-import { emptyAddressSpreadOverNodes, type AddressSpreadOverNodes } from "../../../../decisions/announcement/spread.ts"
+import {
+  emptyDistributionOfIpsOverNodes,
+  type EvenDistributionOfIpsOverNodes,
+} from "../../../../decisions/announcement/spread.ts"
 import type { SpeakerClusterView } from "../../../../decisions/announcement/cluster-view.ts"
 import { hashIpAddress, hashInterfaceName, type GossipNodeMeta } from "../../../../cluster/node-meta.ts"
 import type { Layer2ElectionPolicy } from "../../../../config/election-policy.ts"
@@ -27,7 +30,7 @@ const web6 = ip("2001:db8::5")
 type AdvertisedMeta = Partial<Pick<GossipNodeMeta, "subnets" | "claims">>
 const on = (
   metas: Readonly<Record<string, AdvertisedMeta>>,
-  spread: AddressSpreadOverNodes = emptyAddressSpreadOverNodes,
+  spread: EvenDistributionOfIpsOverNodes = emptyDistributionOfIpsOverNodes,
 ): Layer2ElectionPolicyInputs =>
   buildLayer2ElectionPolicyInputs(
     new Map(
@@ -43,7 +46,7 @@ const subnets = (...of: readonly (readonly [string, string])[]): AdvertisedMeta 
 const claims = (epoch: number, address = web): AdvertisedMeta => ({
   claims: [{ address: hashIpAddress(address), epoch }],
 })
-const spread = (...order: readonly string[]): AddressSpreadOverNodes => ({
+const spread = (...order: readonly string[]): EvenDistributionOfIpsOverNodes => ({
   orders: new Map([[web, order]]),
   shares: new Map([[order[0] ?? "", 3]]),
 })
@@ -256,7 +259,7 @@ function standing(
   })
   const { decision } = decideServiceAnnouncement(facts, endpoints("alpha"), surround)
   if (decision.kind !== "considered") throw new Error(decision.kind)
-  return computeOwnLayer2FailoverRank(facts, decision, advertisements, endpoints("alpha"), surround)
+  return computeOwnPositionInFailoverOrder(facts, decision, advertisements, endpoints("alpha"), surround)
 }
 
 test("the failover order is the election order", (t) => {

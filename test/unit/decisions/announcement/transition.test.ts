@@ -1,9 +1,9 @@
 import test from "ava"
 import type { AnnouncementDecision } from "../../../../decisions/announcement/service.ts"
 import {
-  type ServiceAnnouncement,
+  type ActiveBgpAndLayer2Announcement,
   applyAnnouncementDecision,
-  type AnnouncementChangeEvent,
+  type ServiceAnnouncedOrWithdrawnEvent,
 } from "../../../../decisions/announcement/transition.ts"
 import type { WithdrawalReason } from "../../../../decisions/announcement/withdrawal.ts"
 import { ip } from "../../../support/announcer/objects.ts"
@@ -13,9 +13,9 @@ const routes = [route("192.0.2.10/32")]
 const everywhere = { interfaces: "all", interfacesMissing: false } as const
 const nowhere = { interfaces: ["eth7"], interfacesMissing: true } as const
 const held = (
-  protocols: Pick<ServiceAnnouncement, "bgp" | "layer2">,
+  protocols: Pick<ActiveBgpAndLayer2Announcement, "bgp" | "layer2">,
   ...ips: readonly string[]
-): ServiceAnnouncement => ({
+): ActiveBgpAndLayer2Announcement => ({
   pool: "first",
   ips: (ips.length === 0 ? ["192.0.2.10"] : ips).map(ip),
   ...protocols,
@@ -23,7 +23,7 @@ const held = (
 
 interface Wanted {
   readonly bgp: WithdrawalReason | { readonly routes: typeof routes }
-  readonly layer2: WithdrawalReason | "undecided" | (ServiceAnnouncement["layer2"] & {})
+  readonly layer2: WithdrawalReason | "undecided" | (ActiveBgpAndLayer2Announcement["layer2"] & {})
   readonly ips?: readonly string[]
 }
 
@@ -48,7 +48,7 @@ function considered({ bgp, layer2, ips = ["192.0.2.10"] }: Wanted): Announcement
   }
 }
 
-const summarize = (steps: readonly AnnouncementChangeEvent[]) =>
+const summarize = (steps: readonly ServiceAnnouncedOrWithdrawnEvent[]) =>
   steps.map((step) => {
     switch (step.kind) {
       case "announced":
@@ -63,10 +63,10 @@ const summarize = (steps: readonly AnnouncementChangeEvent[]) =>
 const both = held({ bgp: { routes }, layer2: everywhere })
 const table: readonly (readonly [
   string,
-  ServiceAnnouncement | undefined,
+  ActiveBgpAndLayer2Announcement | undefined,
   AnnouncementDecision,
   readonly string[],
-  ServiceAnnouncement | undefined,
+  ActiveBgpAndLayer2Announcement | undefined,
 ])[] = [
   ["nothing to nothing", undefined, considered({ bgp: "notOwner", layer2: "notOwner" }), [], undefined],
   [

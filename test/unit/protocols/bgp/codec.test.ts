@@ -1,16 +1,16 @@
 import test from "ava"
-import { decode, encode } from "../../../../protocols/bgp/packet.ts"
+import { decodeBgpMessage, encodeBgpMessage } from "../../../../protocols/bgp/packet.ts"
 import { birdOld, captured, hex, metallb, recorded, toHex } from "./goldens.ts"
 
 for (const golden of [...metallb, ...recorded]) {
   const context = { fourOctet: golden.fourOctet }
 
   test(`${golden.name}: encodes to the golden bytes`, (t) => {
-    t.is(toHex(encode(golden.message, context)), golden.hex)
+    t.is(toHex(encodeBgpMessage(golden.message, context)), golden.hex)
   })
 
   test(`${golden.name}: decodes to the message`, (t) => {
-    const decoded = decode(hex(golden.hex), context)
+    const decoded = decodeBgpMessage(hex(golden.hex), context)
     const want = golden.message.kind === "update" ? { ...golden.message, errors: [] } : golden.message
     t.deepEqual(decoded, { ok: true, value: want })
   })
@@ -18,13 +18,13 @@ for (const golden of [...metallb, ...recorded]) {
   test(`${golden.name}: no truncation decodes as a message`, (t) => {
     const whole = hex(golden.hex)
     for (let length = 0; length < whole.length; length++) {
-      t.false(decode(whole.subarray(0, length), context).ok, `${length} octets`)
+      t.false(decodeBgpMessage(whole.subarray(0, length), context).ok, `${length} octets`)
       // With a matching length field, the inner fields must detect the truncation, unless it is a shorter valid message.
       const cut = whole.slice(0, length)
       if (length < 19) continue
       cut[16] = length >> 8
       cut[17] = length & 0xff
-      const decoded = decode(cut, context)
+      const decoded = decodeBgpMessage(cut, context)
       if (golden.message.kind !== "update" && golden.message.kind !== "notification")
         t.false(decoded.ok, `${length} octets`)
       else if (decoded.ok && decoded.value.kind === "update")
@@ -37,14 +37,17 @@ for (const { name, message, hex: bytes } of captured) {
   test(`BIRD, captured: ${name}`, (t) => {
     const whole = hex("ff".repeat(16) + bytes)
     const want = message.kind === "update" ? { ...message, errors: [] } : message
-    t.deepEqual(decode(whole, { fourOctet: true }), { ok: true, value: want })
+    t.deepEqual(decodeBgpMessage(whole, { fourOctet: true }), { ok: true, value: want })
     // Re-encoding gives the same message, though not always the same octets.
-    t.deepEqual(decode(encode(message, { fourOctet: true }), { fourOctet: true }), { ok: true, value: want })
+    t.deepEqual(decodeBgpMessage(encodeBgpMessage(message, { fourOctet: true }), { fourOctet: true }), {
+      ok: true,
+      value: want,
+    })
   })
 }
 
 test("RFC 6793 §4.2.3: AS4_PATH of an old speaker replaces AS_TRANS", (t) => {
-  const decoded = decode(hex(birdOld.hex), { fourOctet: false })
+  const decoded = decodeBgpMessage(hex(birdOld.hex), { fourOctet: false })
   t.true(decoded.ok && decoded.value.kind === "update" && decoded.value.errors.length === 0)
   if (decoded.ok && decoded.value.kind === "update") {
     t.deepEqual(decoded.value.attributes.asPath, birdOld.asPath)
@@ -72,7 +75,7 @@ const refused: readonly [name: string, bytes: string, code: number, subcode: num
 ]
 for (const [name, bytes, code, subcode, data] of refused) {
   test(`rejected: ${name}`, (t) => {
-    const decoded = decode(hex(bytes), { fourOctet: true })
+    const decoded = decodeBgpMessage(hex(bytes), { fourOctet: true })
     t.false(decoded.ok)
     if (decoded.ok) return
     t.deepEqual(
@@ -84,7 +87,7 @@ for (const [name, bytes, code, subcode, data] of refused) {
 }
 
 test("RFC 9072: optional parameters with a two-octet length are decoded", (t) => {
-  const decoded = decode(hex(`${marker}0029 01 04 fc00 005a c0000201 ff ff 0009 02 0006 4104 0000fc00`), {
+  const decoded = decodeBgpMessage(hex(`${marker}0029 01 04 fc00 005a c0000201 ff ff 0009 02 0006 4104 0000fc00`), {
     fourOctet: true,
   })
   t.true(decoded.ok)

@@ -1,6 +1,6 @@
 import test from "ava"
 import { parseCommunities } from "../../../../protocols/bgp/communities.ts"
-import { decode, encode } from "../../../../protocols/bgp/packet.ts"
+import { decodeBgpMessage, encodeBgpMessage } from "../../../../protocols/bgp/packet.ts"
 import { hex, ip, prefix, toHex } from "./goldens.ts"
 
 test("each community type goes into its own attribute, sorted and without duplicates", (t) => {
@@ -57,12 +57,12 @@ test("RFC 8092 §3, RFC 4360 §2: both attributes round-trip with the right octe
   if (!communities.ok) return t.fail()
   const attributes = { origin: "igp", asPath: [], nextHop: ip("192.0.2.1"), ...communities.value } as const
   const update = { kind: "update", withdrawn: [], attributes, nlri: [prefix("198.51.100.7/32")] } as const
-  const bytes = encode(update, { fourOctet: true })
+  const bytes = encodeBgpMessage(update, { fourOctet: true })
   const attribute = [
     "c00804fde80001",
     "c010080002fde800000001",
     "c02018 0000fde80000000100000002 ffffffff0000000000000001",
   ]
   t.true(toHex(bytes).includes(toHex(hex(attribute.join("")))))
-  t.deepEqual(decode(bytes, { fourOctet: true }), { ok: true, value: { ...update, errors: [] } })
+  t.deepEqual(decodeBgpMessage(bytes, { fourOctet: true }), { ok: true, value: { ...update, errors: [] } })
 })

@@ -5,8 +5,8 @@ import { splitBgpMessages } from "../../../../protocols/bgp/framing.ts"
 import { validateOpenAndNegotiate } from "../../../../protocols/bgp/negotiation.ts"
 import { describeNotification } from "../../../../protocols/bgp/notification.ts"
 import {
-  decode,
-  encode,
+  decodeBgpMessage,
+  encodeBgpMessage,
   bgpHeaderLength,
   maxBgpMessageLength,
   type ReceivedBgpMessage,
@@ -24,11 +24,11 @@ import { Mutations } from "./mutations.ts"
 
 /** Any input must decode to a usable value, or to a described NOTIFICATION that can itself be encoded. */
 function survives(bytes: Uint8Array, fourOctet: boolean): boolean {
-  const decoded = decode(bytes, { fourOctet })
+  const decoded = decodeBgpMessage(bytes, { fourOctet })
   if (decoded.ok) return usable(decoded.value)
   const { code, subcode, data, reason } = decoded.error
-  const answer = encode({ kind: "notification", code, subcode, data }, { fourOctet })
-  return reason.length > 0 && answer.length <= maxBgpMessageLength && decode(answer, { fourOctet }).ok
+  const answer = encodeBgpMessage({ kind: "notification", code, subcode, data }, { fourOctet })
+  return reason.length > 0 && answer.length <= maxBgpMessageLength && decodeBgpMessage(answer, { fourOctet }).ok
 }
 
 const ours = { myASN: 64512, peerASN: "external", holdSeconds: 90, identifier: "192.0.2.1" as Ip } as const
@@ -105,7 +105,7 @@ test(`${runs} mutated messages each decode or give a NOTIFICATION, and none thro
     } catch (error) {
       return t.fail(`seed ${seed}, run ${run}: ${String(error)}: ${toHex(bytes)}`)
     }
-    if (decode(bytes, { fourOctet }).ok) good++
+    if (decodeBgpMessage(bytes, { fourOctet }).ok) good++
   }
   t.log(`seed ${seed}: ${good} of ${runs} decoded`)
   t.true(good > runs / 20 && good < runs, "some are good, some are not")
@@ -148,7 +148,7 @@ test(`${runs / 10} mutated messages as a chunked stream leave the session in a v
       rest = frames.rest
       for (const frame of frames.messages) {
         if (!connection.open) break
-        const decoded = decode(frame, { fourOctet: true })
+        const decoded = decodeBgpMessage(frame, { fourOctet: true })
         feed(decoded.ok ? eventOf(decoded.value) : { kind: "protocol-error", error: decoded.error })
       }
       if (connection.open && frames.error !== undefined) feed({ kind: "protocol-error", error: frames.error })

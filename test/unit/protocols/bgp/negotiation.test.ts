@@ -1,7 +1,7 @@
 import test from "ava"
 import { validateOpenAndNegotiate, type NegotiatedBgpParameters } from "../../../../protocols/bgp/negotiation.ts"
 import { type OfferedBgpCapabilities, buildOpenMessage } from "../../../../protocols/bgp/open.ts"
-import { decode, encode } from "../../../../protocols/bgp/packet.ts"
+import { decodeBgpMessage, encodeBgpMessage } from "../../../../protocols/bgp/packet.ts"
 import {
   describeNotification,
   wrapInHardResetNotification,
@@ -27,7 +27,10 @@ const everything: OfferedBgpCapabilities = {
 /** Negotiates two offers through encoded OPENs. */
 function agreed(ours: OfferedBgpCapabilities, theirs: OfferedBgpCapabilities): NegotiatedBgpParameters {
   const context = { fourOctet: true }
-  const decoded = decode(encode(buildOpenMessage(64513, 90, ip("192.0.2.2"), theirs), context), context)
+  const decoded = decodeBgpMessage(
+    encodeBgpMessage(buildOpenMessage(64513, 90, ip("192.0.2.2"), theirs), context),
+    context,
+  )
   if (!decoded.ok || decoded.value.kind !== "open") throw new Error("our own OPEN does not decode")
   const verdict = validateOpenAndNegotiate(decoded.value, {
     myASN: 64512,

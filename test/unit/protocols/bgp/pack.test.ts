@@ -5,7 +5,12 @@ import {
   packPrefixesIntoBgpUpdates,
   packWithdrawalsIntoBgpUpdates,
 } from "../../../../protocols/bgp/pack.ts"
-import { decode, encode, maxExtendedBgpMessageBytes, maxBgpMessageLength } from "../../../../protocols/bgp/packet.ts"
+import {
+  decodeBgpMessage,
+  encodeBgpMessage,
+  maxExtendedBgpMessageBytes,
+  maxBgpMessageLength,
+} from "../../../../protocols/bgp/packet.ts"
 import { extractPrefixesFromBgpUpdate } from "../../../../protocols/bgp/update.ts"
 import { ipFromNumber } from "../../../../protocols/ip.ts"
 import { type Prefix, toEnclosingPrefix } from "../../../../protocols/prefix.ts"
@@ -19,11 +24,14 @@ const hosts = (count: number): Prefix[] =>
 test("packing is equivalent to encoding one UPDATE", (t) => {
   const nlri = [prefix("0.0.0.0/0"), prefix("10.0.0.0/9"), prefix("198.51.100.0/24"), prefix("198.51.100.7/32")]
   const [packed] = packPrefixesIntoBgpUpdates([{ attributes, prefixes: nlri }], context)
-  t.is(toHex(packed?.bytes ?? hex("")), toHex(encode({ kind: "update", withdrawn: [], attributes, nlri }, context)))
+  t.is(
+    toHex(packed?.bytes ?? hex("")),
+    toHex(encodeBgpMessage({ kind: "update", withdrawn: [], attributes, nlri }, context)),
+  )
   const [withdrawn] = packWithdrawalsIntoBgpUpdates(nlri)
   t.is(
     toHex(withdrawn?.bytes ?? hex("")),
-    toHex(encode({ kind: "update", withdrawn: nlri, attributes: {}, nlri: [] }, context)),
+    toHex(encodeBgpMessage({ kind: "update", withdrawn: nlri, attributes: {}, nlri: [] }, context)),
   )
 })
 
@@ -46,14 +54,14 @@ test("every prefix is advertised once, in valid messages of at most 4096 octets"
         }
         const advertised: string[] = []
         for (const { bytes } of packPrefixesIntoBgpUpdates([{ attributes: set, prefixes }], context)) {
-          const decoded = decode(bytes, context)
+          const decoded = decodeBgpMessage(bytes, context)
           if (bytes.length > maxBgpMessageLength || !decoded.ok || decoded.value.kind !== "update") return false
           if (decoded.value.errors.length > 0) return false
           advertised.push(...decoded.value.nlri.map(({ text }) => text))
         }
         const withdrawn: string[] = []
         for (const { bytes } of packWithdrawalsIntoBgpUpdates(prefixes)) {
-          const decoded = decode(bytes, context)
+          const decoded = decodeBgpMessage(bytes, context)
           if (bytes.length > maxBgpMessageLength || !decoded.ok || decoded.value.kind !== "update") return false
           withdrawn.push(...decoded.value.withdrawn.map(({ text }) => text))
         }
@@ -104,7 +112,7 @@ test("IPv6: packing is equivalent to encoding one UPDATE, and the routes come fi
     )
     const mpReach = { family: "ipv6", ...hops, nlri } as const
     const update = { kind: "update", withdrawn: [], attributes: { origin, asPath, mpReach }, nlri: [] } as const
-    t.is(toHex(packed?.bytes ?? hex("")), toHex(encode(update, context)))
+    t.is(toHex(packed?.bytes ?? hex("")), toHex(encodeBgpMessage(update, context)))
     t.is(packed?.bytes[24], 14)
   }
   const [withdrawn] = packWithdrawalsIntoBgpUpdates(nlri)
@@ -114,7 +122,7 @@ test("IPv6: packing is equivalent to encoding one UPDATE, and the routes come fi
     attributes: { mpUnreach: { family: "ipv6", withdrawn: nlri } },
     nlri: [],
   } as const
-  t.is(toHex(withdrawn?.bytes ?? hex("")), toHex(encode(update, context)))
+  t.is(toHex(withdrawn?.bytes ?? hex("")), toHex(encodeBgpMessage(update, context)))
 })
 
 test("every IPv6 prefix is advertised and withdrawn once, in valid messages within the size limit", (t) => {
@@ -137,7 +145,7 @@ test("every IPv6 prefix is advertised and withdrawn once, in valid messages with
         const announced: string[] = []
         const withdrawn: string[] = []
         for (const { bytes } of messages) {
-          const decoded = decode(bytes, context)
+          const decoded = decodeBgpMessage(bytes, context)
           if (bytes.length > limit || !decoded.ok || decoded.value.kind !== "update") return false
           if (decoded.value.errors.length > 0) return false
           const routes = extractPrefixesFromBgpUpdate(decoded.value)

@@ -1,7 +1,7 @@
 import test from "ava"
 import fc from "fast-check"
 import { matchesPrefixFilter, parsePrefixFilter, type PrefixFilter } from "../../../../protocols/bgp/import-filter.ts"
-import { decode } from "../../../../protocols/bgp/packet.ts"
+import { decodeBgpMessage } from "../../../../protocols/bgp/packet.ts"
 import {
   createAdjRibIn,
   type BgpSessionParametersForRouteImport,
@@ -215,7 +215,7 @@ test("a malformed UPDATE withdraws its routes (RFC 7606)", (t) => {
   // ORIGIN 7, AS_PATH empty, NEXT_HOP, 10.0.0.0/8.
   const body = [0, 0, 0, 14, 0x40, 1, 1, 7, 0x40, 2, 0, 0x40, 3, 4, 192, 0, 2, 2, 8, 10]
   const message = Uint8Array.from([...Array.from({ length: 16 }, () => 255), 0, 19 + body.length, 2, ...body])
-  const decoded = decode(message, { fourOctet: true })
+  const decoded = decodeBgpMessage(message, { fourOctet: true })
   if (!decoded.ok || decoded.value.kind !== "update") return t.fail()
   t.true(applyUpdateToAdjRibIn(rib, decoded.value, everything, context).hasChanged)
   t.is(rib.routes.size, 0)

@@ -1,6 +1,6 @@
 import test from "ava"
 import fc from "fast-check"
-import { decode, maxBgpMessageLength } from "../../../../protocols/bgp/packet.ts"
+import { decodeBgpMessage, maxBgpMessageLength } from "../../../../protocols/bgp/packet.ts"
 import { extractPrefixesFromBgpUpdate } from "../../../../protocols/bgp/update.ts"
 import {
   type AdjRibOutDiff,
@@ -41,7 +41,7 @@ function send(
       if (update.key === undefined) sent.delete(text)
       else sent.set(text, update.key)
     }
-    const decoded = decode(update.bytes, context)
+    const decoded = decodeBgpMessage(update.bytes, context)
     if (!decoded.ok || decoded.value.kind !== "update") throw new Error("our own UPDATE does not decode")
     const { attributes } = decoded.value
     const { announced, withdrawn } = extractPrefixesFromBgpUpdate(decoded.value)

@@ -1,5 +1,5 @@
 import test from "ava"
-import { decode } from "../../../../protocols/bgp/packet.ts"
+import { decodeBgpMessage } from "../../../../protocols/bgp/packet.ts"
 import { extractPrefixesFromBgpUpdate } from "../../../../protocols/bgp/update.ts"
 import { hex } from "./goldens.ts"
 
@@ -47,7 +47,7 @@ const nonFatal: readonly [name: string, attributes: string, treatment: "discard"
 ]
 for (const [name, attributes, treatment, code] of nonFatal) {
   test(`RFC 7606 ${name}: ${treatment}`, (t) => {
-    const decoded = decode(updateBytes(attributes, route), { fourOctet: true })
+    const decoded = decodeBgpMessage(updateBytes(attributes, route), { fourOctet: true })
     t.true(decoded.ok && decoded.value.kind === "update")
     if (!decoded.ok || decoded.value.kind !== "update") return
     const { withdrawn, nlri, errors } = decoded.value
@@ -79,7 +79,7 @@ const fatal: readonly [name: string, bytes: Uint8Array, subcode: number][] = [
 ]
 for (const [name, bytes, subcode] of fatal) {
   test(`session reset: ${name}`, (t) => {
-    const decoded = decode(bytes, { fourOctet: true })
+    const decoded = decodeBgpMessage(bytes, { fourOctet: true })
     t.false(decoded.ok)
     if (!decoded.ok) t.deepEqual([decoded.error.code, decoded.error.subcode], [3, subcode])
   })
@@ -87,7 +87,7 @@ for (const [name, bytes, subcode] of fatal) {
 
 test("unknown optional attributes keep their bytes, extended length included", (t) => {
   const value = "ab".repeat(300)
-  const decoded = decode(updateBytes(`${good} d0fe012c ${value}`, route), { fourOctet: true })
+  const decoded = decodeBgpMessage(updateBytes(`${good} d0fe012c ${value}`, route), { fourOctet: true })
   t.true(decoded.ok)
   if (decoded.ok && decoded.value.kind === "update") {
     t.deepEqual(decoded.value.attributes.unknown, [{ flags: 0xc0, code: 0xfe, value: hex(value) }])
@@ -95,7 +95,7 @@ test("unknown optional attributes keep their bytes, extended length included", (
 })
 
 test("host bits of a received prefix are cleared", (t) => {
-  const decoded = decode(updateBytes(good, "14 0a01ff"), { fourOctet: true })
+  const decoded = decodeBgpMessage(updateBytes(good, "14 0a01ff"), { fourOctet: true })
   t.true(decoded.ok && decoded.value.kind === "update" && decoded.value.nlri[0]?.text === "10.1.240.0/20")
 })
 
@@ -106,7 +106,7 @@ test("RFC 7606 §3 (d): an IPv6 route without ORIGIN or AS_PATH is withdrawn; it
     [`800e1e ${mpRoute} 400101 00 400200`, []],
     [`800e1e ${mpRoute}`, [1, 2]],
   ] as const) {
-    const decoded = decode(updateBytes(attributes, ""), { fourOctet: true })
+    const decoded = decodeBgpMessage(updateBytes(attributes, ""), { fourOctet: true })
     if (!decoded.ok || decoded.value.kind !== "update") return t.fail()
     t.deepEqual(
       decoded.value.errors.map(({ code }) => code),
@@ -123,7 +123,7 @@ test("RFC 7606 §3 (d): an IPv6 route without ORIGIN or AS_PATH is withdrawn; it
 })
 
 test("RFC 7606 §3 (c): invalid flags of MP_REACH_NLRI withdraw its routes", (t) => {
-  const decoded = decode(updateBytes(`c00e1e ${mpRoute} 400101 00 400200`, ""), { fourOctet: true })
+  const decoded = decodeBgpMessage(updateBytes(`c00e1e ${mpRoute} 400101 00 400200`, ""), { fourOctet: true })
   if (!decoded.ok || decoded.value.kind !== "update") return t.fail()
   t.deepEqual(
     decoded.value.errors.map(({ code, treatment }) => [code, treatment]),
@@ -136,7 +136,9 @@ test("RFC 7606 §3 (c): invalid flags of MP_REACH_NLRI withdraw its routes", (t)
 })
 
 test("routes of an unsupported family are kept as bytes", (t) => {
-  const decoded = decode(updateBytes("800e09 000146 04 c0000201 00 400101 00 400200", ""), { fourOctet: true })
+  const decoded = decodeBgpMessage(updateBytes("800e09 000146 04 c0000201 00 400101 00 400200", ""), {
+    fourOctet: true,
+  })
   if (!decoded.ok || decoded.value.kind !== "update") return t.fail()
   t.deepEqual(decoded.value.errors, [])
   t.deepEqual(decoded.value.attributes.unknown, [{ flags: 0x80, code: 14, value: hex("000146 04 c0000201 00") }])

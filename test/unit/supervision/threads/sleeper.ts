@@ -1,4 +1,4 @@
-import { createPollLoop } from "../../../../io/poll-loop.ts"
+import { createSocketPollEventLoop } from "../../../../io/poll-loop.ts"
 import type { Actor } from "../../../../supervision/actor.ts"
 import { createRealActorEnvironment } from "../../../../supervision/real-environment.ts"
 import type { ActorRef } from "../../../../supervision/reference.ts"
@@ -24,7 +24,7 @@ const sleeper: Actor<undefined, undefined, SleeperMessage> = {
 const silent = () => {}
 runActorInThisThread(sleeper, {
   environment() {
-    const loop = createPollLoop()
+    const loop = createSocketPollEventLoop()
     return createRealActorEnvironment({ timers: loop.timers, immediate: loop.immediate })
   },
   log: () => ({ debug: silent, info: silent, warn: silent, error: silent }),

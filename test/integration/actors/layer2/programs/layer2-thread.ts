@@ -1,8 +1,8 @@
 // The layer 2 thread, wired as in the speaker.
 import { type Layer2Config, type Layer2ActorMessage, layer2Actor } from "../../../../../actors/layer2/layer2.ts"
-import type { Layer2RootActorState } from "../../../../../actors/layer2/state.ts"
+import type { Layer2ThreadState } from "../../../../../actors/layer2/state.ts"
 import { createPacketSocketApi } from "../../../../../io/packet-port.ts"
-import { createPollLoop } from "../../../../../io/poll-loop.ts"
+import { createSocketPollEventLoop } from "../../../../../io/poll-loop.ts"
 import { createRealActorEnvironment } from "../../../../../supervision/real-environment.ts"
 import { runActorInThisThread } from "../../../../../supervision/thread.ts"
 import { log } from "./log.ts"
@@ -11,9 +11,9 @@ export interface ThreadConfig extends Layer2Config {
   readonly descriptors: SharedArrayBuffer
 }
 
-runActorInThisThread<ThreadConfig, Layer2RootActorState, Layer2ActorMessage>(layer2Actor, {
+runActorInThisThread<ThreadConfig, Layer2ThreadState, Layer2ActorMessage>(layer2Actor, {
   environment({ descriptors }) {
-    const loop = createPollLoop(descriptors)
+    const loop = createSocketPollEventLoop(descriptors)
     return createRealActorEnvironment({
       timers: loop.timers,
       immediate: loop.immediate,
