@@ -54,8 +54,8 @@ import { exportThreadPriorityMetrics, exportGossipMetrics } from "./metrics/comp
 import { queryActor } from "./query-actor.ts"
 
 /**
- * The interval between health checks of the connection to the API server. An extra check runs when another node stops
- * answering, because that node may have hosted the API server.
+ * The interval between health checks of the connection to the API server. An extra check runs when a node stops answering this
+ * speaker's probes, because that node may have hosted the API server.
  */
 const apiHealthCheckMs = 2_000
 /** How long to wait for the results of diagnostic probes. This exceeds each probe's timeout, so a probe can report timing out. */

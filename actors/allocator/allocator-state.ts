@@ -62,7 +62,7 @@ export interface AllocatorServiceRecord {
 interface RunningReconcile {
   readonly key: ServiceKey
   readonly mode: ServiceReconcileRequest["mode"]
-  /** True if an address, or a port of a shared address, may have been freed during this reconcile. The result may be stale. */
+  /** True if an address or port may have been freed during this reconcile. A "pool exhausted" result may then be stale. */
   mayHaveChanged: boolean
 }
 

@@ -295,7 +295,7 @@ export function storeServiceAndQueueReconcile(
   queueAnnouncementDecision(state, key, context)
 }
 
-/** The speaker announces nothing until every Service's actor has replied. It skips an actor after this many restarts. */
+/** Announcements are not updated until every Service's actor has replied once. An actor is skipped after this many restarts. */
 const maxBlockingStarts = 3
 
 /**

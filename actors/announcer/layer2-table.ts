@@ -148,8 +148,8 @@ export function buildArpNdpResponderEntry(
       interfacesOf: failoverRank.interfacesOf,
     })
   }
-  // This node is no longer the leader for the address. Removing the entry stops ARP and NDP replies at once, so keep the entry
-  // while the new leader takes over.
+  // This node is neither the announcer nor a backup for the address. Removing an existing entry stops ARP and NDP replies at
+  // once. Keep the entry only while another node is taking the address over.
   if (
     previousEntry === undefined ||
     (previousEntry.role === "standby" && !handingOver.has(ip)) ||

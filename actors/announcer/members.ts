@@ -177,8 +177,8 @@ export function updateKnownGossipMembers(
 }
 
 /**
- * Builds a placeholder gossip member, marked dead, for each node with a speaker Pod. The layer 2 thread looks up the MAC of every
- * member. It can then tell a speaker that never joined gossip from a foreign device that uses a Service's address.
+ * Builds a placeholder gossip member, marked dead, for each node with a speaker Pod. The layer 2 thread looks up unknown member
+ * MACs. It can then tell a speaker that never joined gossip from a foreign device that uses a Service's address.
  */
 function buildMembersFromPods(
   nodes: ReadonlyMap<string, ParsedNode>,

@@ -10,7 +10,7 @@ import { isEndpointReady, listEndpointNodes, listServingEndpoints } from "../../
 const delayMs = 3_000
 /**
  * Layer 2 elections briefly ignore a node that has just become able to serve a Service, so that kube-proxy can catch up. This
- * shorter delay applies if the endpoints on all other nodes are terminating, because those may stop serving soon.
+ * shorter delay applies if all of the Service's older endpoints are terminating, because those may stop serving soon.
  */
 const shortDelayMs = 1_000
 

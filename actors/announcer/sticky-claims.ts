@@ -36,7 +36,7 @@ export const initialStateForKeepingIpsOnThisNode: StateForKeepingIpsOnThisNode =
 export interface AnnouncedIpToKeepOnThisNode {
   /** True if this node would win the election for the address if all nodes were alive and the policy `sticky` were off. */
   readonly isDefaultLeader: boolean
-  /** True if this node just took the address over from a failed node. The node then asks to keep the address without delay. */
+  /** True if this node just took the address over from a failed node. It then need not wait `claimAfterMs` to ask to keep it. */
   readonly isTakenOver: boolean
 }
 

@@ -44,7 +44,8 @@ export interface DaemonsTargetedByCliCommand {
 
 /**
  * Finds the controllers and speakers that the options select (one daemon, a cluster or a local test lab), and calls `use` with
- * them. The default is the current kubeconfig's cluster. In a Pod or without a kubeconfig, it is the speaker on this machine.
+ * them. The default is the current kubeconfig's cluster. Without a kubeconfig, a running lab is used. In a Pod, or if there is
+ * no kubeconfig and no lab, the speaker on this machine is used.
  * @throws {UserError} if none is found.
  */
 export async function withSelectedDaemons<T>(

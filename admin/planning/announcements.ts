@@ -25,7 +25,7 @@ export interface ActiveSpeakerConfiguration extends Pick<ParsedClusterObjects, "
   readonly listSharers: (service: ParsedService) => readonly ServiceWithEndpoints[]
   /**
    * The cluster-wide configuration, with the BGPPeers and BGPAdvertisements of all nodes. If the resources are invalid, this is
-   * the previous configuration, or else their valid subset. Absent if neither exists.
+   * the previous configuration. Without a previous one, only the valid resources are used. Absent if no configuration is valid.
    */
   readonly clusterWide?: ConfigurationSnapshot
   /** The validation errors in the current MetalLB resources. Node selectors do not limit which resources are checked. */

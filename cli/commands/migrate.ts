@@ -22,7 +22,7 @@ export async function runConvertLegacyConfigMapCommand(options: MigrateConfigMap
   if (!migrated.ok) throw new UserError(`failed to generate resources: ${migrated.error}`)
   for (const change of migrated.value.changes) printError(change)
   for (const key of migrated.value.unknown)
-    printError(`warning: the ConfigMap key ${key} is unknown and was not converted`)
+    printError(`warning: the configuration key ${key} is unknown and was not converted`)
   const text = formatResourcesYaml(migrated.value.resources)
   if (options.out === undefined) process.stdout.write(text)
   else writeOutputFile(options.out, text)

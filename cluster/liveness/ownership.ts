@@ -423,8 +423,9 @@ export class Layer2AddressOwnershipTracker {
   }
 
   /**
-   * Handles an address for which both this node and the speaker `from` answer ARP or NDP. This node yields if it loses the
-   * comparison of their election ranks. Returns true if heartbeat pings must keep asking `from` about the address.
+   * Handles an address for which both this node and the speaker `from` answer ARP or NDP. The node with the lower precedence
+   * yields. In a tie, the node whose name sorts last yields.
+   * Returns true if heartbeat pings must keep asking `from` about the address.
    */
   #contest(
     ip: Ip,

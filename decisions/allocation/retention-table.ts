@@ -80,7 +80,7 @@ export class TableOfIpsRetainedForServices {
   }
 
   /**
-   * Merges another controller's changes to the saved copy of this table. The changes are the difference from `base` to `stored`.
+   * Updates this table after another controller has changed the saved copy from `base` to `stored`.
    * Skips Services that currently hold addresses. Merged addresses are marked as released until `update` says otherwise.
    */
   merge(base: RetainedIpsByService, stored: RetainedIpsByService, nowMs: number): void {

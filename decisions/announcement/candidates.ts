@@ -151,7 +151,7 @@ export function findExclusionReasonIgnoringLiveness(
   const reason = findNodeExclusion(node, context)
   const { speakers } = context.view
   if (reason !== undefined || typeof speakers === "string" || !hasLostLink(node, context)) return reason
-  // This node has lost its link to the address's network. Exclude it from the election only if another candidate still has a
+  // `node` has lost its link to the address's network. Exclude it from the election only if another candidate still has a
   // link. If none has, clients may still reach the address through another interface.
   const hasAlternative = speakers
     .values()

@@ -190,7 +190,7 @@ export function createKubernetesWatchAndWriteApi(
   })
   const getNamespaceInformer = once(() => addInformer(namespaceCollection, parseKubernetesNamespace))
   const getSecretInformer = once(() => {
-    // Only speakers watch Secrets, so this is also the place to start their watch of the ConfigMap `bgpextras`.
+    // Only speakers need the BGP password Secrets or the ConfigMap `bgpextras`, so both watches start here.
     watchBgpExtrasConfigMap(context, readExtras)
     return addInformer(secretCollection(namespace), createPasswordSecretParser())
   })

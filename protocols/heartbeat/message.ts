@@ -44,9 +44,9 @@ export interface SpeakerHeartbeatMessage {
 /** A node that does not answer the sender's heartbeats. */
 export interface SuspectedNodeInHeartbeat {
   readonly name: string
-  /** The reason why the sender considers this node down. It is set only in an `ack` heartbeat. */
+  /** The reason why the sender considers the node `name` down. It is set only in an `ack` heartbeat. */
   readonly cause?: NodeFailureCause
-  /** True if the sender has already declared this node down. Absent for a mere suspicion. Set only in an `ack` heartbeat. */
+  /** True if the sender has declared the node `name` down. Absent for a mere suspicion. Set only in an `ack` heartbeat. */
   readonly isConfirmed?: true
 }
 

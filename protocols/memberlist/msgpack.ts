@@ -17,6 +17,9 @@ const utf8 = new TextDecoder("utf-8", { fatal: true, ignoreBOM: true })
 /**
  * Reads msgpack values in sequence, and keeps the first error. After an error every read returns a zero value, so callers check
  * for errors only once, at the end.
+ *
+ * memberlist sends the old msgpack format, which has no `str8`, `bin` or `ext`. Like memberlist's Go codec, this reader also
+ * accepts `str8` and `bin`.
  */
 export class MsgpackReader {
   readonly bytes: Uint8Array

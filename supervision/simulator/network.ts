@@ -31,7 +31,7 @@ export interface SimulatedFaultInjector {
   /** Ends the partition between `a` and `b`, or all partitions of `a`. Without arguments, ends all partitions. */
   heal(a?: string, b?: string): void
   shape(conditions: Partial<SimulatedDelayAndLoss>): void
-  /** Adds packet loss in the direction `from` → `to`. `share` is the probability of loss, between 0 and 1. */
+  /** Sets the probability (0 to 1) of packet loss from `from` to `to`. It applies on top of the network-wide loss. */
   setLoss(from: string, to: string, share: number): void
   /** Powers a simulated host off without notifying its peers. Creating a new environment for the host boots it again. */
   kill(host: string): void
