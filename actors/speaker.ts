@@ -95,7 +95,7 @@ export type SpeakerMessage =
 
 type Message =
   | SpeakerMessage
-  | { readonly kind: "thread-started"; readonly thread: "gossip" | "layer2" | "witness" }
+  | { readonly kind: "thread-started"; readonly thread: "gossip" | "layer2" | "split-brain-detector" }
   | { readonly kind: "bgp-thread-started"; readonly thread: BgpOrBfdThreadName }
   | StartOrStopBgpAndBfdThreadsMessage
   /** The BGP or BFD thread has been unused for `unneededMs`. */
@@ -162,7 +162,7 @@ export const speakerActor: Actor<SpeakerConfig, SpeakerState, Message> = {
   },
   start(config, context) {
     const { threads, nodeName, api, loadBalancerClass, ignoreExcludeLoadBalancer } = config
-    const notifyStarted = (thread: "gossip" | "layer2" | "witness") => (): Message => ({
+    const notifyStarted = (thread: "gossip" | "layer2" | "split-brain-detector") => (): Message => ({
       kind: "thread-started",
       thread,
     })
@@ -177,7 +177,7 @@ export const speakerActor: Actor<SpeakerConfig, SpeakerState, Message> = {
         id: "witness",
         actor: splitBrainDetectorActor,
         config: { nodeName, store: config.witness.store },
-        started: notifyStarted("witness"),
+        started: notifyStarted("split-brain-detector"),
       })
     const nodeWatch =
       gossip &&
@@ -416,7 +416,7 @@ function spawnApi({ config, announcer }: SpeakerState, context: ActorContext<Mes
         services: true,
         endpoints: true,
         configuration: true,
-        passwordSecrets: config.frr?.secrets !== "backend-only",
+        passwordSecrets: config.frr?.secrets !== "frr-k8s-only",
         nodes: true,
         speakerPods: labelSelector === undefined ? undefined : { labelSelector },
       }),

@@ -37,19 +37,19 @@ export async function backUpServiceIpAssignments(
 }
 
 /**
- * Reserves the imported IP addresses for their Services, from `nowMs` (Unix milliseconds) on. Never modifies a Service. Skips
+ * Reserves the IP addresses in `backup` for their Services, from `nowMs` (Unix milliseconds) on. Never modifies a Service. Skips
  * records that conflict with a current address assignment, and returns a message for each of them.
  * @throws {UserError} if retention is off, the records are too large, or the cluster cannot be read or written.
  */
 export async function restoreServiceIpReservationsFromBackup(
   cluster: ApiServerClient,
   namespace: string,
-  imported: RetainedIpsByService,
+  backup: RetainedIpsByService,
   nowMs: number,
 ): Promise<readonly string[]> {
   const assigned = await listAssignments(cluster)
-  const conflicts = findConflicts(imported, assigned)
-  const accepted = [...imported].filter(([key]) => !conflicts.has(key) && !assigned.has(key))
+  const conflicts = findConflicts(backup, assigned)
+  const accepted = [...backup].filter(([key]) => !conflicts.has(key) && !assigned.has(key))
   const claimed = new Set(accepted.flatMap(([, { addresses }]) => addresses))
   const store = openConfigMapStore(cluster, namespace, retainedServiceIpsConfigMapName, noOpApiClientLogger)
   for (let attempt = 1; ; attempt++) {

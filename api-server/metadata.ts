@@ -41,7 +41,7 @@ const labelValue = /^(?:[A-Za-z0-9](?:[-A-Za-z0-9_.]*[A-Za-z0-9])?)?$/
 const qualifiedName = /^(?:[a-z0-9](?:[-a-z0-9.]*[a-z0-9])?\/)?[A-Za-z0-9](?:[-A-Za-z0-9_.]*[A-Za-z0-9])?$/
 const labelValueText =
   "a valid label must be an empty string or consist of alphanumeric characters, '-', '_' or '.', and must start and end with an alphanumeric character (e.g. 'MyValue',  or 'my_value',  or '12345', regex used for validation is '(([A-Za-z0-9][-A-Za-z0-9_.]*)?[A-Za-z0-9])?')"
-const nameText =
+const invalidKeyMessage =
   "name part must consist of alphanumeric characters, '-', '_' or '.', and must start and end with an alphanumeric character (e.g. 'MyName',  or 'my.name',  or '123-abc', regex used for validation is '([A-Za-z0-9][-A-Za-z0-9_.]*)?[A-Za-z0-9]')"
 
 /** Returns the validation errors of names, labels, annotations and finalizers. */
@@ -57,27 +57,29 @@ export function validateMetadata(kind: ServedResourceKind, metadata: ObjectMetad
     if (error !== undefined) out.push(invalidValueFieldError("metadata.name", name, error))
   }
   for (const [key, value] of Object.entries(labels)) {
-    if (!isQualified(key)) out.push(invalidValueFieldError("metadata.labels", key, nameText))
+    if (!isQualified(key)) out.push(invalidValueFieldError("metadata.labels", key, invalidKeyMessage))
     const error = validateMetadataLabelValue(value)
     if (error !== undefined) out.push(invalidValueFieldError("metadata.labels", value, error))
   }
   let bytes = 0
   for (const [key, value] of Object.entries(annotations)) {
     bytes += key.length + Buffer.byteLength(value)
-    if (!isQualified(key.toLowerCase())) out.push(invalidValueFieldError("metadata.annotations", key, nameText))
+    if (!isQualified(key.toLowerCase()))
+      out.push(invalidValueFieldError("metadata.annotations", key, invalidKeyMessage))
   }
   if (bytes > MAX_ANNOTATION_BYTES) {
     const message = `Too long: may not be more than ${MAX_ANNOTATION_BYTES} bytes`
     out.push({ reason: "FieldValueTooLong", message, field: "metadata.annotations" })
   }
   for (const finalizer of finalizers) {
-    if (!isQualified(finalizer)) out.push(invalidValueFieldError("metadata.finalizers", finalizer, nameText))
+    if (!isQualified(finalizer)) out.push(invalidValueFieldError("metadata.finalizers", finalizer, invalidKeyMessage))
   }
   return out
 }
 
 /** Returns the error for an invalid qualified name, such as a label key, or undefined. */
-export const validateQualifiedName = (key: string): string | undefined => (isQualified(key) ? undefined : nameText)
+export const validateQualifiedName = (labelKey: string): string | undefined =>
+  isQualified(labelKey) ? undefined : invalidKeyMessage
 
 /** Returns the error for an invalid label value, or undefined. */
 export function validateMetadataLabelValue(value: string): string | undefined {

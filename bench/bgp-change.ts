@@ -64,7 +64,7 @@ function alone(): number[] {
     peerASN: 64513,
     fourOctet: true,
     limit: 4096,
-    nextHops: { ipv4: { kind: "reachable", nextHop: "192.0.2.1" as Ip }, ipv6: { kind: "unwanted" } },
+    nextHops: { ipv4: { kind: "reachable", nextHop: "192.0.2.1" as Ip }, ipv6: { kind: "family-disabled" } },
   }
   const sent = new Map<string, string>()
   const tookMs: number[] = []

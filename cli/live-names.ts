@@ -50,7 +50,7 @@ async function readNames(
 
 function listContextNames({ kubeconfig }: ClusterSelectionOptions): readonly string[] {
   const files = kubeconfig === undefined ? findDefaultKubeconfig() : [kubeconfig]
-  if (files === undefined || files === "pod") return []
+  if (files === undefined || files === "in-cluster") return []
   return files
     .flatMap((file) => asArray(getObjectAt(parse(fs.readFileSync(file, "utf8")))["contexts"]))
     .map((context) => asString(getObjectAt(context)["name"]))

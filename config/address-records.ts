@@ -26,11 +26,11 @@ export interface IpsRetainedForService {
 export type RetainedIpsByService = ReadonlyMap<ServiceKey, IpsRetainedForService>
 
 /** Formats a record as one line: `default/web 192.0.2.1,2001:db8::1 2026-01-01T00:00:00.000Z`. */
-export const formatIpsRetainedForService = (
-  key: ServiceKey,
-  { addresses, releasedAtMs }: IpsRetainedForService,
-): string =>
-  `${key} ${addresses.join(",")}${releasedAtMs === undefined ? "" : ` ${new Date(releasedAtMs).toISOString()}`}\n`
+export function formatIpsRetainedForService(serviceKey: ServiceKey, record: IpsRetainedForService): string {
+  const { addresses, releasedAtMs } = record
+  const releasedAt = releasedAtMs === undefined ? "" : ` ${new Date(releasedAtMs).toISOString()}`
+  return `${serviceKey} ${addresses.join(",")}${releasedAt}\n`
+}
 
 /** Formats the current or last addresses of each Service as text: one line per Service, in sorted order. */
 export const formatRetainedIpsByService = (records: RetainedIpsByService): string =>

@@ -78,7 +78,7 @@ function readAdvertisement(
     if (community.ok) resolved.set(community.value.text, community.value)
     else {
       const error = `${community.error}\ninvalid community ${quoteStringLikeGo(text)} in BGP advertisement`
-      addError("communities", error, mayBeCommunityAlias(text) ? "transient" : undefined)
+      addError("communities", error, mayBeCommunityAlias(text) ? "referenced-object-missing" : undefined)
     }
   }
   const med = readIntegerAnnotation(annotations, `${apiGroup}/med`, { from: 0, to: 4_294_967_295 }, addError)

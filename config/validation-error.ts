@@ -18,14 +18,16 @@ export type ConfigurationKind =
   | "Community"
   | "BFDProfile"
 
-/**
- * Records a validation error for one object, without stopping the validation. Pass `transient` as the last argument if a
- * referenced object is missing. Pass `{ other }` to name an object that conflicts with this one.
- */
+interface ConflictWithOtherObject {
+  /** The name of the conflicting object of the same kind. */
+  readonly other: string
+}
+
+/** Records a validation error for one object, without stopping the validation. */
 export type ValidationErrorCallback = (
   field: string,
-  text: string,
-  kindOrConflict?: "transient" | { readonly other: string },
+  message: string,
+  cause?: "referenced-object-missing" | ConflictWithOtherObject,
 ) => void
 
 /**
@@ -39,12 +41,12 @@ export function createValidationErrorCollector(
 ): { addError: ValidationErrorCallback; isValid: () => boolean } {
   const before = errors.length
   return {
-    addError: (field, text, kindOrConflict) =>
+    addError: (field, text, cause) =>
       void errors.push({
         object: { kind, name },
         field,
         text,
-        ...(kindOrConflict === "transient" ? { isTransient: true } : kindOrConflict),
+        ...(cause === "referenced-object-missing" ? { isTransient: true } : cause),
       }),
     isValid: () => errors.length === before,
   }

@@ -45,7 +45,7 @@ export function selectBgpBackend(type = "native", flags: ParsedCommandLineFlags,
       return {
         kind: "frr-k8s",
         namespace,
-        secrets: isPassthrough ? "backend-only" : namespace === ownNamespace ? "backend" : "speaker",
+        secrets: isPassthrough ? "frr-k8s-only" : namespace === ownNamespace ? "speaker-and-frr-k8s" : "speaker",
       }
     }
     case "frr":
@@ -56,10 +56,10 @@ export function selectBgpBackend(type = "native", flags: ParsedCommandLineFlags,
 }
 
 /** Runs the FRR actor on the main thread, because its work is not time-critical. */
-export const createFrrActorEntryPoint = (host: FrrBackendApi): ThreadEntryPoint<BgpCommand> => ({
+export const createFrrActorEntryPoint = (frrBackend: FrrBackendApi): ThreadEntryPoint<BgpCommand> => ({
   kind: "inline",
   actor: frrActor as unknown as Actor<unknown, unknown, BgpCommand>,
-  config: { host },
+  config: { host: frrBackend },
 })
 
 /** The default debounce time of FRR reloads. It batches a burst of configuration changes, as a reload takes a second or more. */

@@ -60,7 +60,7 @@ export async function runDaemonUntilStopped(options: DaemonRunOptions): Promise<
     openPorts(options)
     const shutdown = await Promise.race([context.shutdownRequested, waitForFailure(system)])
     if (shutdown.hasFailed)
-      log.error("the daemon is exiting because its main internal component failed", {
+      log.error("the daemon is exiting because of an internal error from which it cannot recover", {
         op: "shutdown",
         error: shutdown.reason,
       })

@@ -37,15 +37,15 @@ export interface LimitsOnDeclaringNodesDead {
 
 /** One reason why the controller does or does not declare a node dead. */
 export type EvidenceWhetherNodeIsDead =
-  | { readonly rule: "silent"; readonly to: readonly string[]; readonly forMs: number }
-  | { readonly rule: "answers"; readonly to: string }
-  | { readonly rule: "answers-controller" }
+  | { readonly rule: "unresponsive-to-speakers"; readonly to: readonly string[]; readonly forMs: number }
+  | { readonly rule: "responds-to-speaker"; readonly to: string }
+  | { readonly rule: "responds-to-controller" }
   | { readonly rule: "probe-pending" }
   | { readonly rule: "no-reports" }
   | { readonly rule: "single-report" }
   | { readonly rule: "reported-late"; readonly by: readonly string[] }
   | { readonly rule: "too-short"; readonly afterMs: number }
-  | { readonly rule: "others-silent"; readonly others: readonly string[] }
+  | { readonly rule: "others-unresponsive"; readonly others: readonly string[] }
   | { readonly rule: "lease-renewed" }
   | { readonly rule: "cordoned" }
   | { readonly rule: "node-not-ready" }
@@ -74,10 +74,10 @@ export function decideWhetherNodeIsDead(evidence: DeadNodeEvidence): DeadNodeVer
   const known = nodes.get(node)
   if (known === undefined || known.isNotReady) return decideNotDead({ rule: "node-not-ready" })
   if (evidence.isLeaseRenewed) return decideNotDead({ rule: "lease-renewed" })
-  if (evidence.answersController === "yes") return decideNotDead({ rule: "answers-controller" })
+  if (evidence.answersController === "yes") return decideNotDead({ rule: "responds-to-controller" })
   const reports = [...evidence.reports].filter(([speaker]) => speaker !== node)
   for (const [speaker, { answered }] of reports)
-    if (answered.includes(node)) return decideNotDead({ rule: "answers", to: speaker })
+    if (answered.includes(node)) return decideNotDead({ rule: "responds-to-speaker", to: speaker })
   // If no node answers a speaker's probes, that speaker's own link is probably down. Ignore its report of unresponsive nodes.
   const connected = reports.filter(([, { answered }]) => answered.length > 0)
   const silences = connected.flatMap(([to, { silentForMs }]) => {
@@ -85,7 +85,11 @@ export function decideWhetherNodeIsDead(evidence: DeadNodeEvidence): DeadNodeVer
     return forMs === undefined ? [] : [{ to, forMs }]
   })
   const forMs = Math.min(...silences.map(({ forMs }) => forMs))
-  const silent: EvidenceWhetherNodeIsDead = { rule: "silent", to: silences.map(({ to }) => to).toSorted(), forMs }
+  const silent: EvidenceWhetherNodeIsDead = {
+    rule: "unresponsive-to-speakers",
+    to: silences.map(({ to }) => to).toSorted(),
+    forMs,
+  }
   // Keep the verdict `dead` until the node shows a sign of life, or Kubernetes takes over by marking it as not ready. A lack of
   // reports about the node is no sign of life, because reports can expire while speakers restart.
   if (dead.has(node)) return { decision: "dead", reasons: silences.length > 0 ? [silent] : [] }
@@ -103,7 +107,7 @@ export function decideWhetherNodeIsDead(evidence: DeadNodeEvidence): DeadNodeVer
   const lost = [...others].filter(
     (other) => other !== node && !dead.has(other) && nodes.get(other)?.isNotReady === false,
   )
-  if (lost.length > 0) return decideNotDead(silent, { rule: "others-silent", others: lost.toSorted() })
+  if (lost.length > 0) return decideNotDead(silent, { rule: "others-unresponsive", others: lost.toSorted() })
   const max = Math.min(limits.atOnce, Math.floor(nodes.size / 3))
   if (dead.size >= max) return decideNotDead(silent, { rule: "too-many-dead", dead: [...dead].toSorted(), max })
   if (evidence.answersController === "not-known-yet") return decideNotDead(silent, { rule: "probe-pending" })
@@ -113,11 +117,11 @@ export function decideWhetherNodeIsDead(evidence: DeadNodeEvidence): DeadNodeVer
 /** Describes why a node is or is not declared dead, for logs, Events and `troupe explain node`. */
 export function describeEvidenceWhetherNodeIsDead(reason: EvidenceWhetherNodeIsDead): string {
   switch (reason.rule) {
-    case "silent":
+    case "unresponsive-to-speakers":
       return `the node has not answered reachability probes from ${reason.to.length === 1 ? "node" : "nodes"} ${reason.to.join(", ")} for ${(reason.forMs / 1000).toFixed(1)} s`
-    case "answers":
+    case "responds-to-speaker":
       return `the node is alive, because it answers reachability probes from the speaker on ${reason.to}`
-    case "answers-controller":
+    case "responds-to-controller":
       return "the controller can reach the node"
     case "probe-pending":
       return "the controller is waiting for the result of its own TCP probe before it declares the node dead"
@@ -126,10 +130,10 @@ export function describeEvidenceWhetherNodeIsDead(reason: EvidenceWhetherNodeIsD
     case "single-report":
       return "only one speaker reports the node as unresponsive, and two are required to declare it dead"
     case "reported-late":
-      return `two speakers must confirm that the node is unresponsive, but the reports from ${reason.by.join(", ")} were delayed and may be outdated`
+      return `the node is declared dead only if two speakers report it as unresponsive, but the reports from ${reason.by.join(", ")} were delayed and may be outdated`
     case "too-short":
       return `a node counts as dead only after it has been unresponsive for ${reason.afterMs / 1000} s (--dead-node-after)`
-    case "others-silent":
+    case "others-unresponsive":
       return `other nodes are also unresponsive (${reason.others.join(", ")}), so the cause may be a network partition and not a dead node`
     case "lease-renewed":
       return "the node's kubelet is still renewing its Lease, so the node is alive"

@@ -56,16 +56,17 @@ export interface ServiceProblemReportedBySpeaker extends Pick<DetectedServicePro
 
 /** Computes a Service condition from the speakers' problem reports. Returns undefined if no update is needed. */
 export function decideServiceCondition(
-  { status, resolved, reasons, detailedReasons = [] }: ServiceConditionDefinition,
+  definition: ServiceConditionDefinition,
   currentCondition: ServiceCondition | undefined,
-  findings: readonly ServiceProblemReportedBySpeaker[],
+  reportedProblems: readonly ServiceProblemReportedBySpeaker[],
 ): ServiceCondition | undefined {
+  const { status, resolved, reasons, detailedReasons = [] } = definition
   const isCurrent = currentCondition?.status === status
-  const byReason = Map.groupBy(findings, ({ reason }) => reason)
-  const confirmed = findings.filter(
+  const byReason = Map.groupBy(reportedProblems, ({ reason }) => reason)
+  const confirmed = reportedProblems.filter(
     ({ reason, nodes = 1 }) => reasons.includes(reason) && (byReason.get(reason)?.length ?? 0) >= nodes,
   )
-  const explaining = findings.filter(({ reason }) => detailedReasons.includes(reason))
+  const explaining = reportedProblems.filter(({ reason }) => detailedReasons.includes(reason))
   const claims = confirmed.length > 0 && explaining.length > 0 ? explaining : confirmed
   if (claims.length === 0) return isCurrent ? resolved : undefined
   // Speakers may word the same problem differently. To avoid needless updates, leave the condition unchanged as long as any

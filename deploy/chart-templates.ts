@@ -78,8 +78,8 @@ export function toWebhooksHelmTemplate(yaml: string): string {
   return `${header}${wrapInCondition(condition, texts.join(""))}`
 }
 
-export function toExcludedInterfacesHelmTemplate(yaml: string): string {
-  const document = parseDocument(yaml)
+export function toExcludedInterfacesHelmTemplate(configMapManifestYaml: string): string {
+  const document = parseDocument(configMapManifestYaml)
   label(document)
   return `${header}${wrapInCondition("and .Values.speaker.enabled .Values.speaker.excludeInterfaces.enabled", print(document))}`
 }

@@ -38,17 +38,17 @@ export interface KubernetesControlPlane {
 }
 
 /**
- * Starts etcd and the API server on the control-plane host or, if `isStacked`, on each of the cluster's first three nodes.
+ * Starts etcd and the API server on the control-plane host or, if `isReplicatedOnNodes`, on each of the first three nodes.
  * Programs outside the cluster's network namespaces reach the API server at `localPort`.
  */
 export async function startControlPlane(
   cluster: DevClusterLayout,
   processes: ProcessSupervisor,
   localPort: number,
-  isStacked: boolean,
+  isReplicatedOnNodes: boolean,
 ): Promise<KubernetesControlPlane> {
   const { address } = cluster.controlPlane
-  const hosts: readonly TestLabHost[] = isStacked ? cluster.nodes.slice(0, 3) : [cluster.controlPlane]
+  const hosts: readonly TestLabHost[] = isReplicatedOnNodes ? cluster.nodes.slice(0, 3) : [cluster.controlPlane]
   const directory = `${cluster.directory}/control-plane`
   const authority = `${directory}/certificates/apiserver.crt`
   fs.mkdirSync(directory)
@@ -64,7 +64,7 @@ export async function startControlPlane(
   // Use `localhost`, because the API server's self-signed certificate is not valid for 127.0.0.1.
   writeUserKubeconfig(getKubeconfigPath(cluster), apiServerAdminUser.name, `https://localhost:${localPort}`)
 
-  if (isStacked) {
+  if (isReplicatedOnNodes) {
     await writeSharedApiServerCertificate(`${directory}/certificates`, [cluster.controlPlane, ...hosts])
     for (const [i, host] of [...cluster.nodes, cluster.controlPlane].entries())
       await routeClientToApiServer(cluster, host, hosts[i % hosts.length] ?? host)
@@ -79,13 +79,13 @@ export async function startControlPlane(
       name === "etcd" ? name : `${binaries}/${name}`,
       ...args,
     ])
-    return { name: isStacked ? `${host.name}-${name}` : name, namespace: host.namespace, ...command }
+    return { name: isReplicatedOnNodes ? `${host.name}-${name}` : name, namespace: host.namespace, ...command }
   }
   const defineServers = (host: TestLabHost) => [
     defineProgram(host, "etcd", [
       `--data-dir=${directory}/etcd-${host.name}`,
       "--unsafe-no-fsync",
-      ...(isStacked ? buildEtcdArguments(host, hosts) : []),
+      ...(isReplicatedOnNodes ? buildEtcdArguments(host, hosts) : []),
     ]),
     defineProgram(host, "kube-apiserver", [
       "--etcd-servers=http://127.0.0.1:2379",
@@ -101,7 +101,7 @@ export async function startControlPlane(
       ...buildApiServerArguments(directory),
     ]),
   ]
-  const commonArguments = [`--leader-elect=${isStacked}`, "--secure-port=0"]
+  const commonArguments = [`--leader-elect=${isReplicatedOnNodes}`, "--secure-port=0"]
   const asManager = writeUserKubeconfig(`${directory}/controller-manager.kubeconfig`, managerUser)
   const asScheduler = writeUserKubeconfig(`${directory}/scheduler.kubeconfig`, schedulerUser)
   const defineControllers = (host: TestLabHost) => [

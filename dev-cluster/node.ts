@@ -14,7 +14,7 @@ export const getNodeCgroupPath = (cluster: DevClusterLayout, node: string): stri
 export function prepareDevClusterNodeProgram(
   cluster: DevClusterLayout,
   host: DevClusterNode,
-  programDirectory: string,
+  binariesDirectory: string,
   imageDirectory: string,
 ): SupervisedProgram {
   const directory = `${cluster.directory}/${host.name}`
@@ -26,7 +26,7 @@ export function prepareDevClusterNodeProgram(
     NAMESPACE: host.namespace,
     CGROUP: getNodeCgroupPath(cluster, host.name),
     DIRECTORY: cluster.directory,
-    PROGRAMS: programDirectory,
+    PROGRAMS: binariesDirectory,
     IMAGES: imageDirectory,
   }
   const variables = Object.entries(environment).map(([name, value]) => `${name}=${value}`)

@@ -38,9 +38,9 @@ const timeoutMs = 2_000
 const retriedErrors = ["ECONNRESET", "EHOSTUNREACH"]
 
 /** Starts an HTTP client in a network namespace. The client sends ten requests a second, each on a new connection. */
-export function startHttpPollingClient(namespace: string, ip: string): HttpPollingClient {
+export function startHttpPollingClient(networkNamespace: string, serviceIp: string): HttpPollingClient {
   const results: HttpPollResult[] = []
-  const child = forkInNetworkNamespace(namespace, fileURLToPath(import.meta.url), [ip])
+  const child = forkInNetworkNamespace(networkNamespace, fileURLToPath(import.meta.url), [serviceIp])
   child.on("message", ({ ms, ...result }: Omit<HttpPollResult, "atMs"> & { ms: number }) => {
     results.push({ atMs: performance.now() - ms, ...result })
   })
@@ -50,7 +50,7 @@ export function startHttpPollingClient(namespace: string, ip: string): HttpPolli
     failed,
     summary() {
       const retried = results.filter(({ firstError }) => firstError !== undefined).length
-      return `${results.length} requests to ${ip}, ${failed().length} failed${retried > 0 ? `, ${retried} retried` : ""}`
+      return `${results.length} requests to ${serviceIp}, ${failed().length} failed${retried > 0 ? `, ${retried} retried` : ""}`
     },
     stop: () => killAndWait(child),
   }
@@ -60,10 +60,15 @@ export function startHttpPollingClient(namespace: string, ip: string): HttpPolli
  * Returns true if an HTTP request reuses the TCP source port of an earlier, failed request. The old conntrack entry then sends
  * the new request to the same Pod as the failed one.
  */
-export const hasSourcePortOfFailedRequest = (
-  { sourcePort, atMs }: HttpPollResult,
-  failed: readonly HttpPollResult[],
-): boolean => sourcePort !== undefined && failed.some((other) => other.sourcePort === sourcePort && other.atMs < atMs)
+export function hasSourcePortOfFailedRequest(
+  httpRequest: HttpPollResult,
+  failedRequests: readonly HttpPollResult[],
+): boolean {
+  const { sourcePort, atMs } = httpRequest
+  return (
+    sourcePort !== undefined && failedRequests.some((other) => other.sourcePort === sourcePort && other.atMs < atMs)
+  )
+}
 
 /** Sends HTTP requests at a fixed rate. Does not wait for responses, so that slow responses cannot lower the rate. */
 async function sendForever(host: string): Promise<never> {

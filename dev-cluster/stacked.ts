@@ -23,15 +23,15 @@ export async function runShellOnHost({ name, namespace }: TestLabHost, script: s
   return out
 }
 
-/** Acts as the control plane's load balancer: redirects new API connections from the `client` host to the `server` host. */
+/** Acts as the control plane's load balancer: redirects new API connections from `sourceHost` to `apiServerHost`. */
 export async function routeClientToApiServer(
-  { controlPlane }: DevClusterLayout,
-  client: TestLabHost,
-  server: TestLabHost,
+  cluster: DevClusterLayout,
+  sourceHost: TestLabHost,
+  apiServerHost: TestLabHost,
 ): Promise<void> {
-  const rule = `ip daddr ${controlPlane.address} tcp dport ${apiServerPort} dnat to ${server.address}`
+  const rule = `ip daddr ${cluster.controlPlane.address} tcp dport ${apiServerPort} dnat to ${apiServerHost.address}`
   const table = `table ip balancer { chain out { type nat hook output priority -110; ${rule}; }; }`
-  await runShellOnHost(client, `nft 'add table ip balancer; flush table ip balancer; ${table}'`)
+  await runShellOnHost(sourceHost, `nft 'add table ip balancer; flush table ip balancer; ${table}'`)
 }
 
 /** Clears a node's sockets, conntrack entries and kube-proxy rules, as a reboot would. Killing processes leaves these behind. */

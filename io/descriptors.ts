@@ -37,8 +37,8 @@ export class FileDescriptorTable {
 }
 
 /** Allocates the shared memory in which a worker thread records its open file descriptors. */
-export function createFileDescriptorTable(capacity = 8192): SharedArrayBuffer {
-  return new SharedArrayBuffer(capacity * Int32Array.BYTES_PER_ELEMENT)
+export function createFileDescriptorTable(maxOpenDescriptors = 8192): SharedArrayBuffer {
+  return new SharedArrayBuffer(maxOpenDescriptors * Int32Array.BYTES_PER_ELEMENT)
 }
 
 /** Closes the file descriptors of an exited thread, and returns how many it closed. Call it only after the `exit` event. */

@@ -57,7 +57,7 @@ const readSysctl = (interfaceName: string, name: string): number =>
  * address, so that the route lookup cannot fail for another reason.
  */
 function accepts(from: string, to: string, interfaceIndex: number): SyscallResult<boolean> {
-  const operation = `cannot check the reverse path to ${from}`
+  const operation = `cannot check whether the kernel's reverse path filter accepts packets from ${from}`
   const request = encodeNetlinkInboundRouteLookup(from, to, interfaceIndex)
   if (request === undefined) return toSyscallFailureWithoutErrnoName(operation, errno.invalid)
   const response = withNetlinkSocket((fd) => queryNetlink(fd, request, netlinkMessageType.newRoute, operation))

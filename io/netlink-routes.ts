@@ -131,11 +131,11 @@ export function encodeNetlinkRouteLookup(address: string, interfaceIndex: number
 
 /** Encodes a route lookup for an incoming packet. Returns undefined unless both addresses are valid and of one family. */
 export function encodeNetlinkInboundRouteLookup(
-  from: string,
-  to: string,
-  interfaceIndex: number,
+  packetSourceIp: string,
+  packetDestinationIp: string,
+  ingressInterfaceIndex: number,
 ): Uint8Array | undefined {
-  const [source, destination] = [parseIpAddressBytes(from), parseIpAddressBytes(to)]
+  const [source, destination] = [parseIpAddressBytes(packetSourceIp), parseIpAddressBytes(packetDestinationIp)]
   if (source === undefined || source.length !== destination?.length) return undefined
   const body = Buffer.alloc(bodyLength)
   body.writeUInt8(source.length === 4 ? addressFamily.ipv4 : addressFamily.ipv6, 0)
@@ -145,7 +145,7 @@ export function encodeNetlinkInboundRouteLookup(
     body,
     encodeAttribute(netlinkRouteAttribute.destination, destination),
     encodeAttribute(netlinkRouteAttribute.source, source),
-    encodeAttribute(netlinkRouteAttribute.inInterface, encodeNumber(interfaceIndex)),
+    encodeAttribute(netlinkRouteAttribute.inInterface, encodeNumber(ingressInterfaceIndex)),
   ])
 }
 

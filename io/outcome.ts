@@ -23,6 +23,9 @@ export function convertErrnoToNetworkError(operation: string, result: number): N
 }
 
 /** Like `toSyscallFailure`, but without the errno name in the message. */
-export function toSyscallFailureWithoutErrnoName(operation: string, result: number): SyscallFailure {
-  return err({ code: getSystemErrorName(result), message: `${operation}: ${getSystemErrorMessage(result)}` })
+export function toSyscallFailureWithoutErrnoName(messagePrefix: string, negativeErrno: number): SyscallFailure {
+  return err({
+    code: getSystemErrorName(negativeErrno),
+    message: `${messagePrefix}: ${getSystemErrorMessage(negativeErrno)}`,
+  })
 }

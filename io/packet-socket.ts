@@ -77,7 +77,7 @@ export class AfPacketSocket {
   joinGroup(mac: Uint8Array): SyscallResult<void> {
     return this.#isOpen
       ? this.#memberships.join(mac)
-      : toSyscallFailure("cannot join a multicast group", errno.noDevice)
+      : toSyscallFailure("cannot join an Ethernet multicast group on the interface", errno.noDevice)
   }
 
   leaveGroup(mac: Uint8Array): void {

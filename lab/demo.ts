@@ -146,7 +146,7 @@ async function runBgpSteps(lab: TestLab, step: DemoStepRunner, victim: string) {
         waitForGracefulRestarts(3 * restartsPerCrash),
       )
       for (const prefix of prefixes)
-        await step(`after the crashes, the router still routes ${prefix} to the nodes`, () =>
+        await step(`check that the router still routes ${prefix} to the nodes`, () =>
           actions.waitForBgpRoute(lab, prefix, names),
         )
       await step('delete the Service "shop" and check that its BGP routes are withdrawn', async () => {

@@ -136,6 +136,7 @@ function defineKeys(lab: TestLab, added: string[]): Readonly<Record<string, Keyb
 const pick = <T>(from: readonly T[]): T | undefined => from[Math.floor(Math.random() * from.length)]
 
 /** Returns all actor paths in the tree, with parents before children. */
-export function listActorPaths(tree: ActorTreeNode): string[] {
-  return [...(tree.path === "/" ? [] : [tree.path]), ...tree.children.flatMap(listActorPaths)]
+export function listActorPaths(supervisionTree: ActorTreeNode): string[] {
+  const { path, children } = supervisionTree
+  return [...(path === "/" ? [] : [path]), ...children.flatMap(listActorPaths)]
 }

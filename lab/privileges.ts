@@ -44,7 +44,7 @@ export async function detectNetworkNamespaceAccess(): Promise<NetworkNamespaceAc
   const advice =
     process.getuid?.() === 0
       ? "run this command on the host or in a privileged container"
-      : "use sudo or allow user namespaces"
+      : "run this command with sudo, or enable unprivileged user namespaces"
   return { kind: "unavailable", advice }
 }
 

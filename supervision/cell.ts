@@ -155,9 +155,12 @@ export class ActorInstance extends NactActor implements ActorRunQueueEntry {
     if (!this.#isInFlight) return this.#unwind()
     if (before === "starting") this.abortStart()
     this.#cancelTimeout = this.kernel.environment.timers.after(this.spec.shutdownMs, () => {
-      this.kernel.log.warn("an internal component did not finish its work in time and is stopped anyway", {
-        actor: this.location,
-      })
+      this.kernel.log.warn(
+        "an internal component was stopped by force because it was still busy after its shutdown timeout",
+        {
+          actor: this.location,
+        },
+      )
       this.#isInFlight = false
       this.#unwind()
     })

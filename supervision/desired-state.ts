@@ -15,7 +15,7 @@ import type { ActorRef } from "./reference.ts"
  */
 
 /** A full or incremental update of an actor's desired state, for other actors that keep a copy. It can cross threads. */
-export interface ReplicatedMapUpdate<Header, Key, Value> {
+export interface ReplicatedMapUpdate<MapWideSettings, Key, Value> {
   /** The actor that owns the desired state. When it restarts, it gets a new `uid` and its version numbers start over. */
   readonly owner: ActorRef<ReplicatedMapResyncRequest>
   /** The name of the replicated map, such as `routes`. One actor can own several maps. */
@@ -24,7 +24,7 @@ export interface ReplicatedMapUpdate<Header, Key, Value> {
   readonly baseVersion?: number
   readonly version: number
   /** The part of the desired state that is not stored by key. An incremental update omits it if it is unchanged. */
-  readonly header?: Header
+  readonly header?: MapWideSettings
   /** The map entries that changed, or all entries in a full update. An undefined value deletes the entry. */
   readonly entries: ReadonlyMap<Key, Value | undefined>
 }
@@ -36,8 +36,8 @@ export interface ReplicatedMapResyncRequest {
 }
 
 /** A copy of an actor's desired state. The actor's supervisor keeps it, so that the state survives a restart of the actor. */
-export interface DesiredStateSavedForActorRestart<Header, Key, Value> {
-  readonly header: Header
+export interface DesiredStateSavedForActorRestart<MapWideSettings, Key, Value> {
+  readonly header: MapWideSettings
   readonly entries: ReadonlyMap<Key, Value>
 }
 
@@ -48,11 +48,11 @@ export const replicatedMapSyncCheckIntervalMs = 10_000
  * A versioned key-value map that one actor owns and replicates to other actors with incremental updates. The `header` holds
  * settings that belong to no single key. Do not mutate the header or a value after setting it.
  */
-export class ReplicatedMapSource<Header, Key, Value> {
-  readonly #origin: Pick<ReplicatedMapUpdate<Header, Key, Value>, "owner" | "topic">
+export class ReplicatedMapSource<MapWideSettings, Key, Value> {
+  readonly #origin: Pick<ReplicatedMapUpdate<MapWideSettings, Key, Value>, "owner" | "topic">
   #entries = new Map<Key, Value>()
   #changes = new Map<Key, Value | undefined>()
-  #header: Header | undefined
+  #header: MapWideSettings | undefined
   #version = 0
 
   constructor(owner: ActorRef<ReplicatedMapResyncRequest>, topic: string) {
@@ -64,7 +64,7 @@ export class ReplicatedMapSource<Header, Key, Value> {
   }
 
   /** The settings that apply to the whole map. Undefined until `commit` or `restore` is first called. */
-  get header(): Header | undefined {
+  get header(): MapWideSettings | undefined {
     return this.#header
   }
 
@@ -87,7 +87,7 @@ export class ReplicatedMapSource<Header, Key, Value> {
    * Creates the next version of the desired state, and returns an update with the changes since the previous version. Returns
    * undefined if nothing has changed. The first update contains the whole state.
    */
-  commit(header: Header): ReplicatedMapUpdate<Header, Key, Value> | undefined {
+  commit(header: MapWideSettings): ReplicatedMapUpdate<MapWideSettings, Key, Value> | undefined {
     const entries = this.#changes
     const hasNewHeader = !isDeepStrictEqual(header, this.#header)
     if (this.isPublished && !hasNewHeader && entries.size === 0) return undefined
@@ -105,7 +105,7 @@ export class ReplicatedMapSource<Header, Key, Value> {
   }
 
   /** Returns an update with a full copy of the desired state, or undefined if no desired state has been set yet. */
-  fullUpdate(): ReplicatedMapUpdate<Header, Key, Value> | undefined {
+  fullUpdate(): ReplicatedMapUpdate<MapWideSettings, Key, Value> | undefined {
     if (this.#header === undefined) return undefined
     return { ...this.#origin, version: this.#version, header: this.#header, entries: new Map(this.#entries) }
   }
@@ -114,22 +114,22 @@ export class ReplicatedMapSource<Header, Key, Value> {
    * Returns an update that carries only the map's version number. Its recipients use the number to detect a missed update.
    * Returns undefined if the map has no version yet.
    */
-  versionCheck(): ReplicatedMapUpdate<Header, Key, Value> | undefined {
+  versionCheck(): ReplicatedMapUpdate<MapWideSettings, Key, Value> | undefined {
     if (!this.isPublished) return undefined
     return { ...this.#origin, baseVersion: this.#version, version: this.#version, entries: new Map() }
   }
 
   /** Restores the map's saved contents after the actor that owns the map restarts. Call it before the first `commit`. */
-  restore({ header, entries }: DesiredStateSavedForActorRestart<Header, Key, Value>): void {
+  restore({ header, entries }: DesiredStateSavedForActorRestart<MapWideSettings, Key, Value>): void {
     this.#header = header
     this.#entries = new Map(entries)
   }
 }
 
 /** A copy of the desired state that another actor publishes. Applying that actor's updates keeps the copy current. */
-export class ReplicatedMapFollower<Header, Key, Value> {
+export class ReplicatedMapFollower<MapWideSettings, Key, Value> {
   readonly #entries = new Map<Key, Value>()
-  #header: Header | undefined
+  #header: MapWideSettings | undefined
   #ownerUid: number | undefined
   #version: number | undefined
   #isResyncing = false
@@ -139,7 +139,7 @@ export class ReplicatedMapFollower<Header, Key, Value> {
   }
 
   /** The settings that apply to the whole map. Undefined until the first full update arrives. */
-  get header(): Header | undefined {
+  get header(): MapWideSettings | undefined {
     return this.#header
   }
 
@@ -150,7 +150,7 @@ export class ReplicatedMapFollower<Header, Key, Value> {
    * - An earlier update was missed. This method then asks the sender for the whole map.
    */
   apply(
-    update: ReplicatedMapUpdate<Header, Key, Value>,
+    update: ReplicatedMapUpdate<MapWideSettings, Key, Value>,
     context: Pick<ActorContext<never>, "send">,
   ): ReadonlyMap<Key, Value | undefined> | undefined {
     const { owner, topic, baseVersion, version, header, entries } = update
@@ -178,7 +178,7 @@ export class ReplicatedMapFollower<Header, Key, Value> {
   }
 
   /** Returns a copy of the desired state received from the owning actor, or undefined if no full update has arrived yet. */
-  save(): DesiredStateSavedForActorRestart<Header, Key, Value> | undefined {
+  save(): DesiredStateSavedForActorRestart<MapWideSettings, Key, Value> | undefined {
     return this.#header === undefined ? undefined : { header: this.#header, entries: new Map(this.#entries) }
   }
 }

@@ -53,7 +53,7 @@ export function planRestartsAfterActorExit(
   const { intensity } = policy
   const recentMs = supervisor.recentMs.filter((atMs) => nowMs - atMs < intensity.withinMs)
   if (recentMs.length >= intensity.restarts) {
-    const error = `${id} needed more than ${intensity.restarts} restarts within ${intensity.withinMs} ms. Last failure: ${exit.error ?? exit.reason}`
+    const error = `gave up restarting ${id} after more than ${intensity.restarts} failures within ${intensity.withinMs} ms. Last failure: ${exit.error ?? exit.reason}`
     return [{ ...supervisor, recentMs }, [{ kind: "give-up", error }]]
   }
   const counted = Number.isFinite(intensity.restarts) ? [...recentMs, nowMs] : []

@@ -53,7 +53,10 @@ export const connectTcp: SocketApi["connectTcp"] = (to, callbacks) => {
 const rejectOptions = (...options: readonly unknown[]): NetworkError | undefined =>
   options.every((option) => option === undefined)
     ? undefined
-    : { code: "ENOTSUP", message: "Node.js sockets cannot set the requested TCP socket options" }
+    : {
+        code: "ENOTSUP",
+        message: "internal error: this thread cannot set TCP options such as MD5 signatures or the TTL",
+      }
 
 function fail({ message, code }: NetworkError): never {
   throw Object.assign(new Error(message), { code })
@@ -93,11 +96,11 @@ interface TcpServerWithSocketOptions {
   readonly setKey: NonNullable<TcpListener["setKey"]>
   readonly setMinimumTtl: (socket: net.Socket, minimumTtl: number) => ReturnType<TcpServerWithSocketOptions["setKey"]>
 }
-type PrepareListener = (options: TcpListenOptions) => Promise<Result<TcpServerWithSocketOptions, NetworkError>>
+type TcpServerFactory = (options: TcpListenOptions) => Promise<Result<TcpServerWithSocketOptions, NetworkError>>
 
 /** Creates a `listenTcp` function. `prepare` opens the listening socket, and can set options that Node.js does not support. */
 export const createTcpListenWithSocketOptions =
-  (prepare: PrepareListener): SocketApi["listenTcp"] =>
+  (prepare: TcpServerFactory): SocketApi["listenTcp"] =>
   async (options, callbacks) => {
     const validationError = validateEndpoint(options)
     if (validationError !== undefined) return err(validationError)

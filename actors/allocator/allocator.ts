@@ -84,7 +84,7 @@ function handleMessage(state: AllocatorState, message: Message, context: Allocat
       else context.log.warn("the API server is unreachable, but Services keep their addresses", { reason })
       return
     }
-    case "pool-up": {
+    case "pool-actor-started": {
       const pool = state.pools.get(message.pool)
       if (pool === undefined) return
       const isRestart = pool.incarnation !== undefined
@@ -105,7 +105,7 @@ function handleMessage(state: AllocatorState, message: Message, context: Allocat
       state.poolStatusesDue.add(message.pool)
       return
     }
-    case "service-up":
+    case "service-actor-started":
       return requeueServiceAfterActorCrash(state, message.key)
     case "reconciled":
       onServiceReconciled(state, message, context)

@@ -127,9 +127,13 @@ export type AllocatorMessage =
 
 /** Messages from the allocator's children and timers. */
 export type AllocatorInternalMessage =
-  | { readonly kind: "pool-up"; readonly pool: string; readonly incarnation: ActorRef<PoolAllocatorActorMessage> }
+  | {
+      readonly kind: "pool-actor-started"
+      readonly pool: string
+      readonly incarnation: ActorRef<PoolAllocatorActorMessage>
+    }
   | { readonly kind: "pool-counters"; readonly pool: string; readonly counters: PoolAddressCounts }
-  | { readonly kind: "service-up"; readonly key: ServiceKey }
+  | { readonly kind: "service-actor-started"; readonly key: ServiceKey }
   | {
       readonly kind: "reconciled"
       readonly key: ServiceKey

@@ -28,7 +28,7 @@ export const poolAllocatorActor: Actor<PoolAllocatorActorConfig, PoolState, Pool
     const state: PoolState = { allocator, addresses, isServing: false, lastSent: addresses.getCounters() }
     // The allocator sends `serve` to this incarnation only. After a restart, a stale `serve` message must not let the pool assign
     // addresses before it knows which ones are in use.
-    context.send(allocator, { kind: "pool-up", pool: pool.name, incarnation: context.self })
+    context.send(allocator, { kind: "pool-actor-started", pool: pool.name, incarnation: context.self })
     return sendCounters(state, context)
   },
   receive(state, message, context) {

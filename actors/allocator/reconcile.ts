@@ -103,11 +103,9 @@ function sendReservations({ reservations: all, directory }: AllocatorState, cont
  * Lets the Service's addresses be reassigned without first checking by ARP or NDP that no host uses them. A speaker may still
  * answer for a released address, and the check would mistake that for a conflict.
  */
-export function exemptAddressesFromConflictProbe(
-  { probes, directory }: AllocatorState,
-  { last }: AllocatorServiceRecord,
-): void {
-  for (const [pool, addresses] of last?.assignment?.byPool ?? [])
+export function exemptAddressesFromConflictProbe(state: AllocatorState, service: AllocatorServiceRecord): void {
+  const { probes, directory } = state
+  for (const [pool, addresses] of service.last?.assignment?.byPool ?? [])
     if (directory.definitions.get(pool)?.probeBeforeAssign) for (const address of addresses) probes?.exempt(address)
 }
 

@@ -70,7 +70,7 @@ type Self = ActorContext<ServiceReconcileRequest>
 export const serviceAllocationActor: Actor<ServiceAllocationConfig, ServiceState, ServiceReconcileRequest> = {
   kind: "service",
   start(config, context) {
-    context.send(config.allocator, { kind: "service-up", key: config.key })
+    context.send(config.allocator, { kind: "service-actor-started", key: config.key })
     return { ...config, assignment: undefined, isCertain: false, hasPendingWrite: true }
   },
   async receive(before, request, context) {

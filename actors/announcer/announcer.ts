@@ -213,7 +213,7 @@ function handle(state: AnnouncerActorState, message: AnnouncerMessage, context: 
     case "thread-started":
       return initializeStartedWorkerThread(state, message.thread, context)
     case "peers-started":
-      return resendDesiredStateToSubscribers(state, "routes", "fullUpdate", context)
+      return resendDesiredStateToSubscribers(state, "bgp-routes", "fullUpdate", context)
     case "resync":
       return resendDesiredStateToSubscribers(state, message.topic, "fullUpdate", context)
     case "check-versions":
@@ -222,7 +222,7 @@ function handle(state: AnnouncerActorState, message: AnnouncerMessage, context: 
       return
     case "reports-started":
       if (state.networkState !== undefined) context.send(config.reports, state.networkState)
-      return resendDesiredStateToSubscribers(state, "services", "fullUpdate", context)
+      return resendDesiredStateToSubscribers(state, "service-statuses", "fullUpdate", context)
     case "last-valid": {
       const { configuration } = state
       if (configuration.snapshot === undefined) state.configuration = { ...configuration, snapshot: message.snapshot }

@@ -60,13 +60,12 @@ export const listServicesBlockingNodeDrain = (
  * Records that a Service has been re-evaluated, so that this node's drain or shutdown no longer waits for it. Does nothing if the
  * drain or shutdown state has changed since the evaluation started.
  */
-export function unblockNodeDrainForService(
-  { waitingFor, isLeaving, isDrained }: NodeDrainState,
-  { key, input: { view } }: AnnouncementDecisionResult,
-): void {
+export function unblockNodeDrainForService(drain: NodeDrainState, decision: AnnouncementDecisionResult): void {
+  const { waitingFor, isLeaving, isDrained } = drain
+  const { view } = decision.input
   const reflectsDrain =
     (view.leaving === true) === isLeaving && (view.drained?.has(view.nodeName) === true) === isDrained
-  if (reflectsDrain) waitingFor?.delete(key)
+  if (reflectsDrain) waitingFor?.delete(decision.key)
 }
 
 /** Summarizes which Services other nodes take over at shutdown. */

@@ -47,7 +47,7 @@ export function collectLayer2ElectionPolicyInputs(
   config: AnnouncerConfig,
   snapshot: ConfigurationSnapshot,
   members: KnownGossipMembers,
-  { spread }: EvenIpDistributionCache,
+  ipDistribution: EvenIpDistributionCache,
 ): Layer2ElectionPolicyInputs | undefined {
   if (!usesPolicy(snapshot, () => true)) return undefined
   const metas = new Map<string, GossipNodeMeta>()
@@ -63,7 +63,7 @@ export function collectLayer2ElectionPolicyInputs(
     return { kind: "off", reason: `the speaker on node ${name} is too old to support layer 2 election policies` }
   }
   const liveness = decideFastFailoverState(config, members)
-  if (liveness === "on") return buildLayer2ElectionPolicyInputs(metas, spread)
+  if (liveness === "on") return buildLayer2ElectionPolicyInputs(metas, ipDistribution.spread)
   return { kind: "off", reason: `fast failover is off (${liveness?.off ?? "not configured"})` }
 }
 

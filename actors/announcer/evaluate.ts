@@ -144,7 +144,7 @@ function logElection(
   if (now === undefined || (before?.kind === now.kind && (now.kind === "on" || isDeepStrictEqual(before, now)))) return
   if (now.kind === "on")
     return log.info(
-      `all speakers support the ${apiGroup}/election-policy annotation of L2Advertisements and use fast failover, so the annotation now decides which node announces an address`,
+      `all speakers now support the L2Advertisement annotation ${apiGroup}/election-policy, so it takes effect`,
       { event: "electionPolicies" },
     )
   log.warn(

@@ -38,8 +38,10 @@ export interface Layer2AddressTableState {
   readonly yielded: Map<Ip, number>
 }
 
-export const createLayer2AddressTableState = (table: Layer2AddressTableState["table"]): Layer2AddressTableState => ({
-  table,
+export const createLayer2AddressTableState = (
+  responderEntriesByIp: Layer2AddressTableState["table"],
+): Layer2AddressTableState => ({
+  table: responderEntriesByIp,
   isWaiting: false,
   report: undefined,
   taken: new Map(),
@@ -94,7 +96,8 @@ export function recordAddressTakenOverOrGivenUp(
  * Returns two predicates. `isJustTaken` is true for an address that this node has just taken over from a failed node. `isYielded`
  * is true for one that it stopped announcing because another device answers for it.
  */
-export function createIpOwnershipChangeLookup({ report, taken, yielded }: Layer2AddressTableState, nowMs: number) {
+export function createIpOwnershipChangeLookup(layer2: Layer2AddressTableState, nowMs: number) {
+  const { report, taken, yielded } = layer2
   const reported = new Set<string>(report?.liveness?.yielded)
   return {
     isJustTaken: (ip: Ip): boolean => isRecent(taken.get(ip), nowMs),
@@ -121,8 +124,9 @@ export interface InputsForAnsweringArpNdpForIp {
 export function buildArpNdpResponderEntry(
   ip: Ip,
   previousEntry: ArpNdpResponderEntry | undefined,
-  { config, cache, yieldedToWitness, taken, handingOver }: InputsForAnsweringArpNdpForIp,
+  inputs: InputsForAnsweringArpNdpForIp,
 ): ArpNdpResponderEntry | undefined {
+  const { config, cache, yieldedToWitness, taken, handingOver } = inputs
   const outcomes = cache.byAddress
     .get(ip)
     .flatMap((key) => cache.records.get(key)?.decided ?? [])

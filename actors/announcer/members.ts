@@ -53,23 +53,23 @@ export const markGossipMemberListIncomplete = ({
 
 /**
  * Stores a gossip member list. Layer 2 elections use the list once it includes all speakers, or once the wait for missing
- * speakers has timed out. `speakerAddresses` is undefined until the speaker Pods have been listed.
+ * speakers has timed out. `expectedSpeakerPodIps` is undefined until the speaker Pods have been listed.
  */
 export function storeGossipMemberList(
-  membership: GossipMembersForLayer2Election,
-  received: readonly GossipMember[],
-  speakerAddresses: readonly string[] | undefined,
+  current: GossipMembersForLayer2Election,
+  latestMembers: readonly GossipMember[],
+  expectedSpeakerPodIps: readonly string[] | undefined,
 ): GossipMembersForLayer2Election {
-  if (!membership.isSettled && !listsAllSpeakers(received, membership.speakers, speakerAddresses))
-    return { ...membership, received }
-  return useLatestGossipMembersForElections({ ...membership, received })
+  const next = { ...current, received: latestMembers }
+  if (!current.isSettled && !listsAllSpeakers(latestMembers, current.speakers, expectedSpeakerPodIps)) return next
+  return useLatestGossipMembersForElections(next)
 }
 
 /** Makes layer 2 leader elections use the latest gossip member list, even if some speakers are still missing from it. */
-export function useLatestGossipMembersForElections({
-  speakers,
-  received,
-}: GossipMembersForLayer2Election): GossipMembersForLayer2Election {
+export function useLatestGossipMembersForElections(
+  membership: GossipMembersForLayer2Election,
+): GossipMembersForLayer2Election {
+  const { speakers, received } = membership
   if (received === undefined) return { speakers, isSettled: false }
   return { speakers: new Set(received.filter(isLiveGossipMember).map(({ name }) => name)), received, isSettled: true }
 }

@@ -33,7 +33,7 @@ export type AnnouncerCommand =
   | ServiceIpOwnershipEventMessage
   | SplitBrainDetectorStatusReport
   /** The named thread has started or restarted, and needs its full state. */
-  | { readonly kind: "thread-started"; readonly thread: "gossip" | "layer2" | "witness" }
+  | { readonly kind: "thread-started"; readonly thread: "gossip" | "layer2" | "split-brain-detector" }
   /** The BGP peer manager (`peers`) or the status reporter (`reports`) has started or restarted, and needs its full state. */
   | { readonly kind: "peers-started" | "reports-started" }
   /** Gives a restarted announcer actor the last valid configuration, to use if the latest configuration is invalid. */

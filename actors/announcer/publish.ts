@@ -68,16 +68,11 @@ const reportAtLatestMs = 2_000
  * Returns the cluster-wide state that determines this node's layer 2 addresses and BGP routes. When any part of it changes, the
  * addresses and routes are published to the other actors again.
  */
-export const getStateAffectingAllAnnouncements = ({
-  view,
-  members,
-  splitBrain,
-  configuration,
-}: AnnouncerActorState) => ({
-  view,
-  byName: members.byName,
-  yieldedToWitness: splitBrain.yielded,
-  peerNames: configuration.peerNames,
+export const getStateAffectingAllAnnouncements = (state: AnnouncerActorState) => ({
+  view: state.view,
+  byName: state.members.byName,
+  yieldedToWitness: state.splitBrain.yielded,
+  peerNames: state.configuration.peerNames,
 })
 
 function publishTable(
@@ -152,21 +147,21 @@ function collectRoutes(
 }
 
 /** The names of the data sets that the announcer publishes: the layer 2 address table, the BGP routes and the Service list. */
-export const namesOfStateSentToOtherActors = ["table", "routes", "services"] as const
+export const namesOfStateSentToOtherActors = ["layer2-addresses", "bgp-routes", "service-statuses"] as const
 
 /**
- * Resends the layer 2 address table, the BGP routes or the Service list, as `topic` selects. With `versionCheck`, sends only that
- * data's version number, so that recipients can detect a missed update.
+ * Resends the layer 2 address table, the BGP routes or the Service list, as `mapName` selects. With `versionCheck`, sends only
+ * that data's version number, so that recipients can detect a missed update.
  */
 export function resendDesiredStateToSubscribers(
   state: AnnouncerActorState,
-  topic: string,
+  mapName: string,
   operation: "fullUpdate" | "versionCheck",
   context: ActorContext<AnnouncerMessage>,
 ): void {
   const { config, layer2, routes, services } = state
-  if (topic === "table") sendTable(config, layer2.table[operation](), context)
-  else if (topic === "routes") {
+  if (mapName === "layer2-addresses") sendTable(config, layer2.table[operation](), context)
+  else if (mapName === "bgp-routes") {
     const update = routes[operation]()
     if (update !== undefined) context.send(config.peers, { kind: "advertise", update })
   } else {
@@ -277,12 +272,12 @@ export function resendAllServiceIpsToLayer2Thread(
 /** Subscribes to a component that has just started or restarted, and sends it the state that it needs. */
 export function initializeStartedWorkerThread(
   state: AnnouncerActorState,
-  thread: "gossip" | "layer2" | "witness",
+  component: "gossip" | "layer2" | "split-brain-detector",
   context: ActorContext<AnnouncerMessage>,
 ): void {
   const { config, members } = state
   const subscribe = { kind: "subscribe", subscriber: context.self } as const
-  switch (thread) {
+  switch (component) {
     case "gossip":
       if (config.gossip === undefined) return
       state.members = { ...members, membership: markGossipMemberListIncomplete(members.membership), joined: undefined }
@@ -292,7 +287,7 @@ export function initializeStartedWorkerThread(
     case "layer2":
       subscribeToLayer2ThreadReports(config, context)
       return resendAllServiceIpsToLayer2Thread(state, context)
-    case "witness":
+    case "split-brain-detector":
       if (config.witness === undefined) return
       state.splitBrain = { ...state.splitBrain, lastSent: undefined }
       context.send(config.witness.ref, subscribe)

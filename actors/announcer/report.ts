@@ -43,11 +43,13 @@ export function* listAnnounceableServices(
 
 /** Collects the live gossip members, the ARP and NDP state and any split-brain conflicts, for the speaker's problem detection. */
 export function collectNetworkHealthObservations(
-  { byName }: KnownGossipMembers,
-  { report }: Layer2AddressTableState,
+  members: KnownGossipMembers,
+  layer2: Layer2AddressTableState,
   splitBrain: SplitBrainTrackingState,
   view: SpeakerClusterView | undefined,
 ): NetworkHealthObservations {
+  const { byName } = members
+  const { report } = layer2
   const ineligibleReason = view && findNodeIneligibleReason(view, view.nodeName)
   return omitUndefined({
     kind: "network-state",

@@ -32,19 +32,19 @@ export interface NewEndpointsAwaitingStabilization {
  */
 export function excludeEndpointsUntilStable(
   allEndpoints: ServiceEndpoints,
-  before: {
+  previousResult: {
     readonly counted: ServiceEndpoints | undefined
     readonly stabilizing: NewEndpointsAwaitingStabilization | undefined
   },
   nowMs: number,
 ): { readonly counted: ServiceEndpoints; readonly stabilizing?: NewEndpointsAwaitingStabilization } {
-  const known = listEndpointNodes(listServingEndpoints(before.counted))
+  const known = listEndpointNodes(listServingEndpoints(previousResult.counted))
   const established = listServingEndpoints(allEndpoints).filter(({ nodeName = "" }) => known.has(nodeName))
   if (established.length === 0) return { counted: allEndpoints }
   const waitMs = established.some(isEndpointReady) ? delayMs : shortDelayMs
   const sinceMs = new Map(
     [...listEndpointNodes(listServingEndpoints(allEndpoints)).difference(known)]
-      .map((node) => [node, before.stabilizing?.sinceMs.get(node) ?? nowMs] as const)
+      .map((node) => [node, previousResult.stabilizing?.sinceMs.get(node) ?? nowMs] as const)
       .filter(([, atMs]) => nowMs < atMs + waitMs),
   )
   if (sinceMs.size === 0) return { counted: allEndpoints }

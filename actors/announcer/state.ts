@@ -51,15 +51,15 @@ export function createAnnouncerActorState(
     cache: createSpeakerServiceAndNodeCache(),
     configuration: createSpeakerConfigurationState(getNowMs),
     members: initialKnownGossipMembers,
-    layer2: createLayer2AddressTableState(new ReplicatedMapSource(self, "table")),
+    layer2: createLayer2AddressTableState(new ReplicatedMapSource(self, "layer2-addresses")),
     sticky: initialStateForKeepingIpsOnThisNode,
     splitBrain: initialSplitBrainTrackingState,
     drain: createNodeDrainState(),
     view: undefined,
     spreadPolicy: emptyEvenIpDistributionCache,
     pending: createAnnouncementReconcileQueues(getNowMs),
-    routes: new ReplicatedMapSource(self, "routes"),
-    services: new ReplicatedMapSource(self, "services"),
+    routes: new ReplicatedMapSource(self, "bgp-routes"),
+    services: new ReplicatedMapSource(self, "service-statuses"),
     networkState: undefined,
   }
 }

@@ -169,13 +169,14 @@ function findHeldAddresses(
 
 /** Builds this node's gossip metadata. Returns undefined if it publishes none, or if the inputs are not known yet. */
 export function buildOwnGossipMetadata(
-  { claiming }: StateForKeepingIpsOnThisNode,
+  stickyPolicy: StateForKeepingIpsOnThisNode,
   config: Pick<AnnouncerConfig, "nodeName" | "gossip" | "livenessConfig">,
   members: InputForKeepingIpsOnThisNode["members"],
   report: Layer2StatusReport | undefined,
   isDrained: boolean,
   view: SpeakerClusterView | undefined,
 ): GossipNodeMeta | undefined {
+  const { claiming } = stickyPolicy
   if (config.gossip === undefined || config.livenessConfig === undefined || report?.macs === undefined) return undefined
   // The gossip metadata lists the addresses that this node asks to keep. After a restart, wait until gossip has delivered the old
   // list, because publishing now would overwrite it.

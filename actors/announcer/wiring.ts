@@ -45,8 +45,8 @@ export type AnnouncerMessage =
   | AnnouncerCommand
   | AnnouncementDecisionResult
   | ReplicatedMapResyncRequest
-  | InternalMessage
-type InternalMessage =
+  | TimerOrChildActorMessage
+type TimerOrChildActorMessage =
   | { readonly kind: "service-started"; readonly key: ServiceKey }
   /** A timer message: the hold-down time of a Service's new endpoints has ended, so layer 2 elections now count them. */
   | { readonly kind: "endpoints-due"; readonly key: ServiceKey }

@@ -2,8 +2,8 @@ import type { DatagramMetadata } from "../../common/host-network.ts"
 import type { BfdDecodeError, BfdPacket } from "../../protocols/bfd/packet.ts"
 
 /** The fields that are used to find the BFD session to which a received packet belongs. */
-export interface BfdSessionLookupEntry<Owner> {
-  readonly owner: Owner
+export interface BfdSessionLookupEntry<SessionRef> {
+  readonly owner: SessionRef
   readonly discriminator: number
   readonly peer: string
   readonly local?: string
@@ -13,16 +13,16 @@ export interface BfdSessionLookupEntry<Owner> {
   readonly minimumTtl: number
 }
 
-export interface BfdSessionLookupTable<Owner> {
-  readonly byDiscriminator: ReadonlyMap<number, BfdSessionLookupEntry<Owner>>
-  readonly byPeer: ReadonlyMap<string, readonly BfdSessionLookupEntry<Owner>[]>
+export interface BfdSessionLookupTable<SessionRef> {
+  readonly byDiscriminator: ReadonlyMap<number, BfdSessionLookupEntry<SessionRef>>
+  readonly byPeer: ReadonlyMap<string, readonly BfdSessionLookupEntry<SessionRef>[]>
 }
 
 export type BfdDropReason = BfdDecodeError["kind"] | "ttl" | "no-session"
 
-export const buildBfdSessionLookupTable = <Owner>(
-  targets: readonly BfdSessionLookupEntry<Owner>[],
-): BfdSessionLookupTable<Owner> => ({
+export const buildBfdSessionLookupTable = <SessionRef>(
+  targets: readonly BfdSessionLookupEntry<SessionRef>[],
+): BfdSessionLookupTable<SessionRef> => ({
   byDiscriminator: new Map(targets.map((target) => [target.discriminator, target])),
   byPeer: Map.groupBy(targets, ({ peer }) => peer),
 })
@@ -41,11 +41,11 @@ export interface ReceivedBfdPacketMetadata extends Omit<DatagramMetadata, "inter
  * interface if that is 0 (RFC 5880 §6.3, RFC 5881 §3, RFC 5883 §4). Requires TTL 255 for single-hop (RFC 5881 §5), and
  * the profile's minimum for multihop (RFC 5883 §5).
  */
-export function findSessionForBfdPacket<Owner>(
-  lookupTable: BfdSessionLookupTable<Owner>,
+export function findSessionForBfdPacket<SessionRef>(
+  lookupTable: BfdSessionLookupTable<SessionRef>,
   packet: BfdPacket,
   packetInfo: ReceivedBfdPacketMetadata,
-): BfdSessionLookupEntry<Owner> | BfdDropReason {
+): BfdSessionLookupEntry<SessionRef> | BfdDropReason {
   if (!packetInfo.multihop && packetInfo.ttl !== 255) return "ttl"
   // RFC 5880 §6.8.6 discards packets with an unknown discriminator. But after our AdminDown, FRR keeps sending Down packets
   // with our old discriminator, so a restarted passive session would never come up. Such packets are therefore matched by
@@ -71,10 +71,10 @@ export function findBfdEchoDropReason(
   return findByAddress(lookupTable, packetInfo) === undefined ? "no-session" : undefined
 }
 
-function findByAddress<Owner>(
-  { byPeer }: BfdSessionLookupTable<Owner>,
+function findByAddress<SessionRef>(
+  { byPeer }: BfdSessionLookupTable<SessionRef>,
   packetInfo: ReceivedBfdPacketMetadata,
-): BfdSessionLookupEntry<Owner> | undefined {
+): BfdSessionLookupEntry<SessionRef> | undefined {
   const candidates = (byPeer.get(packetInfo.from) ?? []).filter(
     (target) =>
       target.multihop === packetInfo.multihop &&
@@ -82,7 +82,7 @@ function findByAddress<Owner>(
       matchesInterface(target, packetInfo),
   )
   // If several sessions match, prefer one that is bound to an interface, a local address or both.
-  const countBindings = ({ interface: device, local }: BfdSessionLookupEntry<Owner>) =>
+  const countBindings = ({ interface: device, local }: BfdSessionLookupEntry<SessionRef>) =>
     Number(device !== undefined) + Number(local !== undefined)
   return candidates.toSorted((a, b) => countBindings(b) - countBindings(a))[0]
 }

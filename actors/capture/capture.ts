@@ -51,7 +51,7 @@ interface Capture {
   dropped: number
 }
 
-interface FramesState {
+interface CaptureThreadBuffers {
   readonly config: FrameCaptureConfig
   readonly captures: Map<string, Capture>
 }
@@ -63,10 +63,10 @@ const maxFrames = 5_000
 const maxBytes = 2 * 1024 * 1024
 const pollTimeoutMs = 10_000
 
-type FramesMessage = CapturedFramesRequest | { readonly kind: "expire" }
+type CaptureThreadMessage = CapturedFramesRequest | { readonly kind: "expire" }
 
 /** Buffers captured frames until they are polled. Runs in its own thread, so that a flood delays no other actor. */
-export const frameCaptureActor: Actor<FrameCaptureConfig, FramesState, FramesMessage> = {
+export const frameCaptureActor: Actor<FrameCaptureConfig, CaptureThreadBuffers, CaptureThreadMessage> = {
   kind: "captured-frames",
   start(config, context) {
     context.timers.every("gone", pollTimeoutMs / 2, { kind: "expire" })
@@ -108,7 +108,7 @@ function flush(capture: Capture, nowMs: number): CapturedFrames {
 function startCapture(
   address: string,
   { gossip }: FrameCaptureConfig,
-  { environment }: ActorContext<FramesMessage>,
+  { environment }: ActorContext<CaptureThreadMessage>,
 ): Capture {
   const { clock, packets } = environment
   const sockets: PacketSocket[] = []

@@ -40,6 +40,6 @@ export function buildLayer2HistoryEntry({
 }
 
 const conflictActions = {
-  defended: "this node repeated its ARP or NDP announcement to keep the Service address",
+  defended: "this node defended the Service address by sending gratuitous ARP or NDP again",
   ceased: "this node has stopped answering ARP or NDP for the address",
 } as const

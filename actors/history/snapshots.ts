@@ -76,25 +76,26 @@ export interface ServiceSnapshotInEventHistory {
 const maxExchanges = 50
 
 /**
- * Yields history records with the inputs of a Service's announcement decision. `before` is the previously recorded cluster
- * state. The parts of that state that have not changed are not recorded again.
+ * Yields history records with the inputs of a Service's announcement decision. The parts of the cluster state that have not
+ * changed since `lastRecordedView` are not recorded again.
  */
 export function* serializeAnnouncementInputsForReplay(
   atMs: number,
   key: ServiceKey,
-  { service, endpoints, view, shared }: Layer2ElectionInput,
-  before: SpeakerClusterView | undefined,
+  electionInput: Layer2ElectionInput,
+  lastRecordedView: SpeakerClusterView | undefined,
 ): Iterable<ClusterObjectSnapshot> {
-  if (before === undefined) yield createDeletedObjectSnapshot(atMs, "everything")
-  if (view !== before) {
+  const { service, endpoints, view, shared } = electionInput
+  if (lastRecordedView === undefined) yield createDeletedObjectSnapshot(atMs, "everything")
+  if (view !== lastRecordedView) {
     const { nodes, snapshot, hasFailoverRanks: _, election, ...others } = view
     const speaker = omitUndefined<SpeakerClusterViewSnapshot>({
       ...others,
       election: election && withoutAddresses(election),
     })
     yield createSnapshot(atMs, "speaker", speaker)
-    yield* recordChanges(atMs, "node", nodes, before?.nodes, trimNode)
-    yield* recordChanges(atMs, "pool", snapshot.pools, before?.snapshot.pools, (pool) => pool)
+    yield* recordChanges(atMs, "node", nodes, lastRecordedView?.nodes, trimNode)
+    yield* recordChanges(atMs, "pool", snapshot.pools, lastRecordedView?.snapshot.pools, (pool) => pool)
   }
   if (service === undefined) return yield createDeletedObjectSnapshot(atMs, `service ${key}`)
   const ip = shared?.ips[0] ?? parseIp(service.ingress[0]?.ip ?? "")
@@ -109,15 +110,16 @@ export function* serializeAnnouncementInputsForReplay(
   yield createSnapshot(atMs, `service ${key}`, known)
 }
 
-/** Yields snapshots of the Service and the pools for `troupe history replay`. Skips the pools that are the same in `before`. */
+/** Yields snapshots of the Service and the pools for `troupe history replay`. Skips the pools that have not changed. */
 export function* serializeIpAllocationInputs(
   atMs: number,
   key: ServiceKey,
-  { service, pools, hints, exchanges }: AllocationInputs,
-  before: ReadonlyMap<string, ValidatedAddressPool> | undefined,
+  allocationInputs: AllocationInputs,
+  lastRecordedPools: ReadonlyMap<string, ValidatedAddressPool> | undefined,
 ): Iterable<ClusterObjectSnapshot> {
-  if (before === undefined) yield createDeletedObjectSnapshot(atMs, "everything")
-  if (pools !== before) yield* recordChanges(atMs, "pool", pools, before, (pool) => pool)
+  const { service, pools, hints, exchanges } = allocationInputs
+  if (lastRecordedPools === undefined) yield createDeletedObjectSnapshot(atMs, "everything")
+  if (pools !== lastRecordedPools) yield* recordChanges(atMs, "pool", pools, lastRecordedPools, (pool) => pool)
   const recorded = exchanges.length > maxExchanges ? undefined : exchanges
   const state = omitUndefined<ServiceSnapshotInEventHistory>({
     service: trimService(service),
@@ -127,11 +129,11 @@ export function* serializeIpAllocationInputs(
   yield createSnapshot(atMs, `service ${key}`, state)
 }
 
-/** Creates a snapshot that marks `subject`, such as `node alpha`, as deleted. `everything` invalidates all earlier snapshots. */
-export const createDeletedObjectSnapshot = (atMs: number, subject: string): ClusterObjectSnapshot => ({
+/** Creates a snapshot that marks an object, such as `node alpha`, as deleted. `everything` invalidates all earlier snapshots. */
+export const createDeletedObjectSnapshot = (atMs: number, kindAndName: string): ClusterObjectSnapshot => ({
   atMs,
   type: "fact",
-  subject,
+  subject: kindAndName,
 })
 const createSnapshot = (atMs: number, subject: string, value: unknown): ClusterObjectSnapshot => ({
   atMs,

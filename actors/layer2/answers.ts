@@ -25,16 +25,17 @@ export function checkIfAnnouncedOnInterface(
 }
 
 /**
- * Returns whether this node announces an address on this interface (`here`), on others (`elsewhere`), or not at all. `elected` is
- * the result of the layer 2 election. Failure detection can override it, as after a takeover from a failed node.
+ * Returns whether this node announces an address on this interface (`here`), on others (`elsewhere`), or not at all. Failure
+ * detection can override the result of the layer 2 election, as after a takeover from a failed node.
  */
 export function applyFailoverToElectionResult(
-  elected: AnnouncedOnThisOrOtherInterface,
+  electionResult: AnnouncedOnThisOrOtherInterface,
   ip: Ip,
-  { taken, yielded, handingOver }: AddressesTakenOverOrGivenUp,
+  failoverOverrides: AddressesTakenOverOrGivenUp,
 ): AnnouncedOnThisOrOtherInterface {
+  const { taken, yielded, handingOver } = failoverOverrides
   if (yielded.has(ip)) return undefined
-  return taken.has(ip) || handingOver?.has(ip) === true ? "here" : elected
+  return taken.has(ip) || handingOver?.has(ip) === true ? "here" : electionResult
 }
 
 const none: ReadonlySet<Ip> = new Set()

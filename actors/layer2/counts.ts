@@ -19,7 +19,7 @@ export interface ArpNdpFrameCounts {
   readonly inquiries: ReadonlyMap<string, ReceivedDiagnosticProbeCounts>
   readonly requesters: ArpNdpRequestersByAddress
 }
-export type ArpNdpCounterName = Exclude<keyof ArpNdpFrameCounts, "dropped" | "inquiries" | "requesters">
+export type ArpNdpCounterName = "requestsReceived" | "responsesSent" | "gratuitousSent"
 
 /**
  * Counts the ARP or NDP probes that one speaker sent to this node for `troupe diagnose`. Unlike an ordinary request, an ARP probe

@@ -13,14 +13,14 @@ export interface AddressHandOverToOtherNodes {
 
 const maxWaiters = 16
 
-/** Registers the actor `waiter` to be notified when this node has handed its addresses to other nodes on all `interfaces`. */
+/** Registers the actor `replyTo` to be notified when this node has handed its addresses to other nodes on all given interfaces. */
 export const addActorAwaitingAddressHandOver = (
   handOver: AddressHandOverToOtherNodes | undefined,
-  waiter: ActorRef<AddressHandOverReply>,
-  interfaces: Iterable<string>,
+  replyTo: ActorRef<AddressHandOverReply>,
+  pendingInterfaceNames: Iterable<string>,
 ): AddressHandOverToOtherNodes => ({
-  waiters: [...(handOver?.waiters ?? []), waiter].slice(-maxWaiters),
-  waitingFor: new Set(interfaces),
+  waiters: [...(handOver?.waiters ?? []), replyTo].slice(-maxWaiters),
+  waitingFor: new Set(pendingInterfaceNames),
 })
 
 /**

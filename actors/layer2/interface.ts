@@ -45,9 +45,9 @@ export interface Layer2InterfaceActorConfig {
 }
 
 export type MessageFromLayer2InterfaceActor =
-  | { readonly kind: "counted"; readonly counts: ArpNdpFrameCounts }
-  | { readonly kind: "interface-handed-over"; readonly name: string }
-  | { readonly kind: "watch-changed"; readonly name: string; readonly isWatching: boolean }
+  | { readonly kind: "frame-counts"; readonly counts: ArpNdpFrameCounts }
+  | { readonly kind: "address-hand-over-done"; readonly name: string }
+  | { readonly kind: "failure-detection-toggled"; readonly name: string; readonly isWatching: boolean }
 
 /** Per-interface settings from the speaker's flags. */
 export interface InterfaceArpNdpSettings {
@@ -78,10 +78,10 @@ interface InterfaceDesiredState {
 export type Layer2InterfaceActorMessage =
   | InterfaceDesiredState
   | FailureDetectorToInterfaceMessage
-  | { readonly kind: "watch-started" }
-  | { readonly kind: "watch-late" }
-  | { readonly kind: "burst" }
-  | { readonly kind: "flush" }
+  | { readonly kind: "failure-detector-started" }
+  | { readonly kind: "failure-detector-timed-out" }
+  | { readonly kind: "send-due-announcements" }
+  | { readonly kind: "flush-frame-counts" }
   /** Asks the interface actor to reply once it has handed over the addresses whose layer 2 election this node has lost. */
   | { readonly kind: "await-hand-over"; readonly name: string }
   | { readonly kind: "failed"; readonly error: Error }
@@ -121,7 +121,7 @@ const flushMs = 2000
 const urgentFlushMs = 200
 const limitRetryMs = 100
 /** How long the failure detection actor may take to check new election results. After that, they are applied unchecked. */
-const watchLateMs = 50
+const failureDetectorTimeoutMs = 50
 
 /** Answers ARP and NDP on one interface, and announces new addresses. */
 export const layer2InterfaceActor: Actor<
@@ -139,7 +139,7 @@ export const layer2InterfaceActor: Actor<
   start: (config, context) => ({
     config,
     frameCounter: new ArpNdpFrameCounter((isUrgent) =>
-      context.timers.set("flush", isUrgent ? urgentFlushMs : flushMs, { kind: "flush" }),
+      context.timers.set("flush", isUrgent ? urgentFlushMs : flushMs, { kind: "flush-frame-counts" }),
     ),
     activity: new InboundArpNdpActivityTracker(),
     desired: undefined,
@@ -158,18 +158,18 @@ export const layer2InterfaceActor: Actor<
     switch (message.kind) {
       case "desired":
         return applyDesired(state, message, context)
-      case "watch-started":
+      case "failure-detector-started":
         updateWatch(state, undefined, context)
         return { ...state, isWatchStarted: state.watch !== undefined }
-      case "watch-late":
+      case "failure-detector-timed-out":
         return commit(state, state.overrides, context)
       case "overrides":
         return onOverrides(state, message, context)
       case "announce":
         return reannounce(state, message.ips, message.mode, context)
-      case "burst":
+      case "send-due-announcements":
         return announce(state, context)
-      case "flush":
+      case "flush-frame-counts":
         flush(state, context)
         return state
       case "await-hand-over":
@@ -188,7 +188,7 @@ export const layer2InterfaceActor: Actor<
 
 /**
  * Applies new settings and layer 2 election results. The failure detection actor checks the results first, because another node
- * may still answer for an address. The results take effect when that actor replies, or after `watchLateMs`.
+ * may still answer for an address. The results take effect when that actor replies, or after `failureDetectorTimeoutMs`.
  */
 function applyDesired(
   before: Layer2InterfaceActorState,
@@ -222,7 +222,7 @@ function applyDesired(
     (livenessConfig?.liveness === true && includesInterface(livenessConfig.watchesNodesOn ?? [], link.name))
   if (readsAll || isWatching !== (state.watch !== undefined)) {
     context.send(config.parent, {
-      kind: "watch-changed",
+      kind: "failure-detection-toggled",
       name: link.name,
       isWatching: isWatching || message.watch === "frozen",
     })
@@ -234,7 +234,8 @@ function applyDesired(
   }
   const next = { ...state, watch: state.watch ?? spawnWatch(state, context), generation: state.generation + 1 }
   // Set a deadline for the failure detection actor to check the election results. Do not extend a running deadline.
-  if (before.waiting === undefined) context.timers.set("watch-late", watchLateMs, { kind: "watch-late" })
+  if (before.waiting === undefined)
+    context.timers.set("failure-detector-timed-out", failureDetectorTimeoutMs, { kind: "failure-detector-timed-out" })
   if (state.isWatchStarted) updateWatch(next, readsAll ? undefined : changed, context)
   return state.watch === undefined && taken !== undefined
     ? reconcile(next, { ...state.overrides, taken: taken.intersection(watched) }, [], context)
@@ -251,7 +252,7 @@ function commit(
   overrides: AddressesTakenOverOrGivenUp,
   context: Self,
 ): Layer2InterfaceActorState {
-  context.timers.cancel("watch-late")
+  context.timers.cancel("failure-detector-timed-out")
   for (const [ip, answer] of state.waiting ?? []) setOrDelete(state.answers, ip, answer)
   return reconcile({ ...state, waiting: undefined }, overrides, state.waiting?.keys() ?? [], context)
 }
@@ -264,7 +265,7 @@ function spawnWatch(
     id: "watch",
     actor: nodeFailureDetectorActor,
     config: { parent: context.self, reporter: parent, activity, resources, isOwnMac },
-    started: () => ({ kind: "watch-started" }),
+    started: () => ({ kind: "failure-detector-started" }),
   })
 }
 
@@ -380,7 +381,7 @@ function reconcile(
 function reportHandOverEnd(state: Layer2InterfaceActorState, context: Self): Layer2InterfaceActorState {
   const { handingOver: name, waiting, overrides, ...rest } = state
   if (name === undefined || waiting !== undefined || overrides.handingOver !== undefined) return state
-  context.send(state.config.parent, { kind: "interface-handed-over", name })
+  context.send(state.config.parent, { kind: "address-hand-over-done", name })
   return { ...rest, waiting, overrides }
 }
 
@@ -426,11 +427,11 @@ function announce(state: Layer2InterfaceActorState, context: Self): Layer2Interf
   )
   const waitMs = isLimited ? limitRetryMs : getNextAnnouncementDelayMs(bursts, context.environment.clock.monotonicMs())
   if (waitMs === undefined) context.timers.cancel("burst")
-  else context.timers.set("burst", waitMs, { kind: "burst" })
+  else context.timers.set("burst", waitMs, { kind: "send-due-announcements" })
   return { ...state, bursts }
 }
 
 function flush({ frameCounter, config }: Layer2InterfaceActorState, context: Self): void {
   const counts = frameCounter.take()
-  if (counts !== undefined) context.send(config.parent, { kind: "counted", counts })
+  if (counts !== undefined) context.send(config.parent, { kind: "frame-counts", counts })
 }

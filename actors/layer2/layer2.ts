@@ -67,7 +67,7 @@ export type Layer2ActorMessage =
   | FailureDetectorToRootActorMessage
   | GossipEncryptionKeysMessage
   | { readonly kind: "links-changed" }
-  | { readonly kind: "scan" }
+  | { readonly kind: "scan-interfaces" }
   | { readonly kind: "ready"; readonly name: string }
   | { readonly kind: "report" }
 
@@ -93,7 +93,7 @@ export const layer2Actor: Actor<Layer2Config, Layer2ThreadState, Layer2ActorMess
   kind: "layer2",
   start(config, context) {
     const exclude = compileOrThrow("excludeInterfaces", config.excludeInterfaces)
-    context.send(context.self, { kind: "scan" })
+    context.send(context.self, { kind: "scan-interfaces" })
     const table: Layer2ThreadState["table"] = new ReplicatedMapFollower()
     return {
       useOf: memoize((link) => decideInterfaceArpNdpSupport(link, exclude).decision),
@@ -136,7 +136,7 @@ export const layer2Actor: Actor<Layer2Config, Layer2ThreadState, Layer2ActorMess
       case "keys":
         state.resources.keys = deriveHeartbeatHmacKeys(message.keys)
         return state
-      case "scan":
+      case "scan-interfaces":
         context.timers.set("scan", Math.max(scanEveryMs, scanMsPerInterface * state.answering.size), message)
         // Subscribe to the gossip keys again, because the gossip actor loses its subscriber when it restarts.
         subscribeKeys(state.livenessConfig, context)
@@ -158,12 +158,12 @@ export const layer2Actor: Actor<Layer2Config, Layer2ThreadState, Layer2ActorMess
         context.send(replyTo, { kind: "request-counts", requests, requesters })
         return state
       }
-      case "interface-handed-over":
+      case "address-hand-over-done":
         return onHandedOver(state, message.name, context)
-      case "counted":
+      case "frame-counts":
         state.totals.add(message.counts)
         return scheduleReport(state, context)
-      case "watch-changed":
+      case "failure-detection-toggled":
         if (message.isWatching && state.answering.has(message.name)) state.watching.add(message.name)
         else state.watching.delete(message.name)
         return state

@@ -11,7 +11,7 @@ import type { ArpNdpResponderEntry, Layer2FailureDetectionConfig } from "./messa
  */
 export function getThisNodesRankToAnnounceAddress(
   { link, arp, ndp }: { readonly link: NetworkInterface; readonly arp: boolean; readonly ndp: boolean },
-  livenessConfig: Layer2FailureDetectionConfig,
+  failureDetection: Layer2FailureDetectionConfig,
   ip: Ip,
   address: ArpNdpResponderEntry | undefined,
 ): ThisNodesRankToAnnounceAddress | undefined {
@@ -19,7 +19,7 @@ export function getThisNodesRankToAnnounceAddress(
   if (!(getIpFamily(ip) === "ipv4" ? arp : ndp)) return undefined
   const { role, ahead = [], aheadWithStaleGossip, interfacesOf } = address
   // Conflict detection needs gossip to tell speakers from other hosts. If gossip is off, skip the addresses this node has won.
-  if (role === "own" && livenessConfig.gossip === undefined) return undefined
+  if (role === "own" && failureDetection.gossip === undefined) return undefined
   const elsewhere = ahead.filter((name) => interfacesOf?.[name]?.includes(link.name) === false)
   return omitUndefined({
     ip,

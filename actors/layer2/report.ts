@@ -4,7 +4,7 @@ import { memoize } from "../../common/collections.ts"
 import { omitUndefined } from "../../common/omit-undefined.ts"
 import { formatMac } from "../../protocols/ethernet/mac.ts"
 import type { NodeHeartbeatReport, Layer2StatusReport } from "./messages.ts"
-import type { Layer2ThreadState } from "./state.ts"
+import type { ArpNdpInterface, Layer2ThreadState } from "./state.ts"
 import { collectInterfaceSubnets, getLinkSubnets } from "./subnets.ts"
 import type { NodeHeartbeatStatusOnInterface } from "./watch.ts"
 
@@ -15,8 +15,8 @@ export const formatLinkMac = memoize(({ mac }: NetworkInterface) => formatMac(ma
  * Returns the MACs of the interfaces that answer ARP or NDP. Gossip publishes only the first 16, so interfaces that have a subnet
  * come first. Each group is sorted by interface index.
  */
-export function listLayer2InterfaceMacs(answering: Layer2ThreadState["answering"]): readonly string[] {
-  const links = Array.from(answering.values(), ({ link }) => link).sort((a, b) => a.index - b.index)
+export function listLayer2InterfaceMacs(interfacesByName: ReadonlyMap<string, ArpNdpInterface>): readonly string[] {
+  const links = Array.from(interfacesByName.values(), ({ link }) => link).sort((a, b) => a.index - b.index)
   const addressed = links.filter((link) => getLinkSubnets(link).length > 0)
   return [...new Set([...addressed, ...links].map(formatLinkMac))]
 }
@@ -66,8 +66,8 @@ export function mergePerInterfaceHeartbeatResults(
   return { kind: "monitored-nodes", responsive: [...responsive], silent: [...silent] }
 }
 
-/** Builds the layer 2 thread's status report. `scope` selects all ARP and NDP frame counters, or only those that changed. */
-export function buildLayer2StatusReport(state: Layer2ThreadState, scope: "all" | "changes"): Layer2StatusReport {
+/** Builds the layer 2 thread's status report. `counterScope` selects all ARP and NDP frame counters, or only those that changed. */
+export function buildLayer2StatusReport(state: Layer2ThreadState, counterScope: "all" | "changes"): Layer2StatusReport {
   const { totals, livenessConfig, watchReports, livenessTotals } = state
   const collect = (kind: keyof AddressesTakenOverOrGivenUp) =>
     [...new Set(watchReports.values().flatMap(({ overrides }) => overrides[kind] ?? []))].sort()
@@ -76,7 +76,7 @@ export function buildLayer2StatusReport(state: Layer2ThreadState, scope: "all" |
   return {
     kind: "layer2-report",
     ...summarizeLayer2Interfaces(state),
-    ...totals.report(scope),
+    ...totals.report(counterScope),
     ...(livenessConfig === undefined
       ? {}
       : {

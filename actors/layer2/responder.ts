@@ -54,8 +54,8 @@ export interface ArpNdpResponderOptions {
 
 /** Drop reasons for valid frames that are not meant for this node. They are not counted. */
 const harmless: ReadonlySet<string> = new Set([
-  "announce-ip",
-  "not-match-interface",
+  "ip-not-announced",
+  "announced-on-other-interface",
   "arp-reply",
   "ether-type",
   "ethernet-destination",
@@ -180,7 +180,7 @@ export class ArpNdpResponder {
     const verdict = respond(bytes, this.mac, this.answers)
     if (verdict.decision === "drop") {
       if (!harmless.has(verdict.reason)) this.#setup.frameCounter.drop(verdict.reason)
-      if (verdict.reason !== "not-match-interface") return
+      if (verdict.reason !== "announced-on-other-interface") return
       const fields = { op: ignoreOp, reason: "notMatchInterface", ip: verdict.target, interface: this.#name }
       return log.debug("ignoring request", fields)
     }

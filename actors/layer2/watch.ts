@@ -94,8 +94,8 @@ export type NodeFailureDetectorMessage =
 
 /** Timeout of a connection to a peer's gossip port. */
 export const gossipPortConnectTimeoutMs = 900
-const countDelayMs = 200
-const countIntervalMs = 10_000
+const urgentStatusReportDelayMs = 200
+const routineStatusReportDelayMs = 10_000
 /** The maximum number of address ownership events to log in one batch, so that logging does not delay announcements. */
 const eventBatchSize = 64
 
@@ -152,7 +152,7 @@ class NodeFailureDetectorState implements SpeakerLivenessMonitorEnvironment {
   flush(): void {
     this.#isFlushQueued = false
     const hasNews = this.#hasAnsweringChanged || this.#events.length + this.#announcements.burst.length > 0
-    this.#countWithin(hasNews ? countDelayMs : countIntervalMs)
+    this.#countWithin(hasNews ? urgentStatusReportDelayMs : routineStatusReportDelayMs)
     if (this.#hasAnsweringChanged) this.#publishAnswering()
     for (const mode of ["burst", "once"] as const) {
       const ips = this.#announcements[mode].splice(0)
@@ -178,7 +178,7 @@ class NodeFailureDetectorState implements SpeakerLivenessMonitorEnvironment {
       heartbeats,
       dropped,
     })
-    if (counts.probesSent + counts.conflicts + counts.contests > 0) this.#countWithin(countIntervalMs)
+    if (counts.probesSent + counts.conflicts + counts.contests > 0) this.#countWithin(routineStatusReportDelayMs)
   }
 
   stop(): void {
@@ -257,7 +257,7 @@ class NodeFailureDetectorState implements SpeakerLivenessMonitorEnvironment {
     if (name === undefined || isDeepStrictEqual(nodes, this.#nodes)) return
     this.#nodes = nodes
     this.#context.send(this.#config.reporter, { kind: "interface-nodes", name, nodes })
-    this.#countWithin(countDelayMs)
+    this.#countWithin(urgentStatusReportDelayMs)
   }
 
   report(event: ServiceIpOwnershipEvent): void {
@@ -268,7 +268,7 @@ class NodeFailureDetectorState implements SpeakerLivenessMonitorEnvironment {
   countDrop(reason: string): void {
     this.#dropped.set(reason, (this.#dropped.get(reason) ?? 0) + 1)
     // Report unauthenticated heartbeats less often than other drops. Another cluster on the segment may send them constantly.
-    this.#countWithin(reason === "unauthenticated-heartbeat" ? countIntervalMs : countDelayMs)
+    this.#countWithin(reason === "unauthenticated-heartbeat" ? routineStatusReportDelayMs : urgentStatusReportDelayMs)
   }
 
   #openSockets(desired: LivenessDesiredState): void {
@@ -291,7 +291,7 @@ class NodeFailureDetectorState implements SpeakerLivenessMonitorEnvironment {
     const { keys } = this.#config.resources
     const decoded = decodeHeartbeats(frame, keys)
     if (decoded.ok) for (const message of decoded.value) this.#segment.onHeartbeat(message)
-    else if (decoded.error !== "foreign" && keys.length > 0) this.countDrop(`${decoded.error}-heartbeat`)
+    else if (decoded.error !== "other-protocol" && keys.length > 0) this.countDrop(`${decoded.error}-heartbeat`)
   }
 
   #schedule(): void {

@@ -8,10 +8,10 @@ import { deriveRouterId } from "./router-id.ts"
 /**
  * The component that reads the Secrets with BGP passwords.
  * - `speaker`: This speaker reads them.
- * - `backend`: The speaker validates each Secret, and passes only a reference to frr-k8s, which reads the password.
- * - `backend-only`: The speaker passes the reference to frr-k8s without reading the Secret (`--frrk8s-secret-passthrough`).
+ * - `speaker-and-frr-k8s`: The speaker validates each Secret, and passes only a reference to frr-k8s, which reads the password.
+ * - `frr-k8s-only`: The speaker passes the reference to frr-k8s without reading the Secret (`--frrk8s-secret-passthrough`).
  */
-export type BgpPasswordSecretReader = "speaker" | "backend" | "backend-only"
+export type BgpPasswordSecretReader = "speaker" | "speaker-and-frr-k8s" | "frr-k8s-only"
 
 /** Returns the peers that select this node, with their session settings. */
 export function selectDesiredBgpPeers(

@@ -158,13 +158,10 @@ export function openTcpUdpPortProber(
  */
 export async function probeServicePortsAtMac(
   link: InterfaceWithAnnounceEligibility,
-  {
-    source,
-    destination,
-    mac,
-  }: Pick<TcpUdpPortProbeTarget, "destination" | "mac"> & { readonly source: Ip | undefined },
+  frameAddresses: Pick<TcpUdpPortProbeTarget, "destination" | "mac"> & { readonly source: Ip | undefined },
   { environment, subject }: DiagnosticProbeContext,
 ): Promise<DiagnosticProbeResult<readonly Omit<PortProbeResult, "mac">[]>> {
+  const { source, destination, mac } = frameAddresses
   const targets = subject.ports.map((port) => ({ ...port, address: destination, interface: link.name }))
   if (source === undefined)
     return toProbeSuccess(targets.map((target) => ({ ...target, outcome: "no-source", afterMs: 0 })))

@@ -7,11 +7,11 @@ import { omitUndefined } from "../../common/omit-undefined.ts"
 
 /** Adds the node name to each ARP or NDP reply. `findNode` returns undefined for a MAC outside the cluster. */
 export function addNodeNamesToReplies(
-  answers: NodeDiagnosticProbeResults["answers"],
+  probeResults: NodeDiagnosticProbeResults["answers"],
   findNode: (mac: string) => string | undefined,
 ): NodeDiagnosticProbeResults["answers"] {
-  const { answerers } = answers
-  if (answerers === undefined || "error" in answerers) return answers
+  const { answerers } = probeResults
+  if (answerers === undefined || "error" in answerers) return probeResults
   const addNodeNames = <Some extends ArpNdpProbeOutcome>(exchange: Some): Some => ({
     ...exchange,
     replies: exchange.replies.map((reply) => {
@@ -27,5 +27,5 @@ export function addNodeNamesToReplies(
       forNodeAddress: forNodeAddress && addNodeNames(forNodeAddress),
     }),
   )
-  return { ...answers, answerers: { observation } }
+  return { ...probeResults, answerers: { observation } }
 }

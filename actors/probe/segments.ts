@@ -1,3 +1,4 @@
+import type { NetworkInterface } from "../../common/host-network.ts"
 import { type IpFamily, getIpFamily, type Ip, parseIp, isIpv6LinkLocal } from "../../protocols/ip.ts"
 import type { InterfaceWithAnnounceEligibility } from "./context.ts"
 import type { AnnouncingNode } from "./messages.ts"
@@ -30,12 +31,12 @@ export function selectDiagnosticProbeInterfaces(
   return [...shared, ...unnumbered].slice(0, maxLinks)
 }
 
-/** Returns an IP address of the announcing node. Only addresses in a subnet of this node's interface `link` qualify. */
+/** Returns an IP address of the announcing node. Only addresses in a subnet of this node's `localInterface` qualify. */
 export const findAnnouncingNodeIpInLocalSubnet = (
-  link: Pick<InterfaceWithAnnounceEligibility, "addresses">,
+  localInterface: Pick<NetworkInterface, "addresses">,
   family: IpFamily,
-  leader: AnnouncingNode | undefined,
+  announcingNode: AnnouncingNode | undefined,
 ): Ip | undefined =>
-  leader?.addresses
+  announcingNode?.addresses
     .flatMap((text) => parseIp(text) ?? [])
-    .find((ip) => getIpFamily(ip) === family && findOwnAddressInSameSubnet(link, ip) !== undefined)
+    .find((ip) => getIpFamily(ip) === family && findOwnAddressInSameSubnet(localInterface, ip) !== undefined)

@@ -7,16 +7,16 @@ import { parsePrefix, type Prefix, prefixContains } from "../../protocols/prefix
 const martians = ["0.0.0.0/8", "127.0.0.0/8", "224.0.0.0/3"].flatMap((text) => parsePrefix(text) ?? [])
 
 /**
- * Picks an example address in `prefix`. It avoids `ownAddresses` and the more specific prefixes in `allPrefixes`. Returns
- * undefined if there is none.
+ * Picks an example address in `prefix`. It avoids `excludedAddresses` and the more specific prefixes in `competingRoutes`.
+ * Returns undefined if there is none.
  */
 export function pickAddressInPrefix(
   prefix: Prefix,
-  allPrefixes: readonly Prefix[],
-  ownAddresses: ReadonlySet<string> = new Set(),
+  competingRoutes: readonly Prefix[],
+  excludedAddresses: ReadonlySet<string> = new Set(),
 ): Ip | undefined {
   const { first, last } = getPrefixBounds(prefix)
-  const holes = [...allPrefixes, ...martians]
+  const holes = [...competingRoutes, ...martians]
     .filter((other) => other.length > prefix.length && prefixContains(prefix, other.address))
     .map(getPrefixBounds)
   // Skip the network address.
@@ -24,7 +24,7 @@ export function pickAddressInPrefix(
   while (next <= last) {
     const hole = holes.find((range) => range.first <= next && next <= range.last)
     const address = ipFromNumber(next, prefix.family)
-    if (hole === undefined && !ownAddresses.has(address)) return address
+    if (hole === undefined && !excludedAddresses.has(address)) return address
     next = (hole?.last ?? next) + 1n
   }
   return undefined

@@ -1,18 +1,18 @@
 import type { DetectedServiceProblem } from "../../config/cluster-api.ts"
 import type { ServiceKey } from "../../config/objects.ts"
 import { formatServiceFailureSummary, summarizeArpNdpRepliesLostInTransit } from "../../diagnosis/summary-line.ts"
-import type { AnnounceableService, NetworkHealthObservations } from "./messages.ts"
+import type { AnnounceableService } from "./messages.ts"
 
 /** Returns a problem report for each Service whose announcing node does not reply to ARP or NDP probes. */
 export const findServicesWithoutArpOrNdpReply = (
   services: ReadonlyMap<ServiceKey, AnnounceableService>,
-  { silentLeaders: nodesWithoutReply }: Pick<NetworkHealthObservations, "silentLeaders">,
+  unresponsiveNodeByIp: ReadonlyMap<string, string>,
 ): readonly DetectedServiceProblem[] =>
-  nodesWithoutReply.size === 0
+  unresponsiveNodeByIp.size === 0
     ? []
     : [...services].flatMap(([service, { uid, ips }]) => {
-        const ip = ips.find((address) => nodesWithoutReply.has(address))
-        const leader = ip === undefined ? undefined : nodesWithoutReply.get(ip)
+        const ip = ips.find((address) => unresponsiveNodeByIp.has(address))
+        const leader = ip === undefined ? undefined : unresponsiveNodeByIp.get(ip)
         if (ip === undefined || leader === undefined) return []
         const message = formatServiceFailureSummary(summarizeArpNdpRepliesLostInTransit(service, ip, leader, false))
         return [{ service, uid, reason: "NoReply", message }]

@@ -253,7 +253,7 @@ function checkFindings(before: ReportsState, context: ActorContext<Message>): Re
   const { baselines } = own
   const findings = [
     ...listSplitBrainServiceProblems(splits, services, networkState),
-    ...findServicesWithoutArpOrNdpReply(services, networkState),
+    ...findServicesWithoutArpOrNdpReply(services, networkState.silentLeaders),
     ...own.findings,
     ...state.withoutSession,
     // The report to the controller has a size limit. Sort by Service, so that all speakers truncate to the same Services.

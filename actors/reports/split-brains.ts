@@ -52,10 +52,11 @@ function addSplits(known: DetectedSplitBrains, more: readonly SplitBrainRecord[]
 /** Refreshes the timestamp of each ongoing split brain, and removes those without recent evidence. */
 export function refreshDetectedSplitBrains(
   before: DetectedSplitBrains,
-  { conflicts, macs, yielded, liveMembers }: NetworkHealthObservations,
-  self: string,
+  evidence: NetworkHealthObservations,
+  ownNodeName: string,
   nowMs: number,
 ): DetectedSplitBrains {
+  const { conflicts, macs, yielded, liveMembers } = evidence
   const byWitness = conflicts.flatMap((conflict): readonly SplitBrainRecord[] => {
     if (conflict.ownEpoch === undefined) return []
     const { ip, node } = conflict
@@ -64,7 +65,7 @@ export function refreshDetectedSplitBrains(
         ip,
         node,
         reason: "BothAnnounce",
-        message: describeSplitBrainDetectedInRedis(self, macs, conflict),
+        message: describeSplitBrainDetectedInRedis(ownNodeName, macs, conflict),
         lastSeenMs: nowMs,
       },
     ]

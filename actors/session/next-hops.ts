@@ -28,21 +28,21 @@ export function selectNextHops(inputs: NextHopInputs): Readonly<Record<IpFamily,
 export const needsNextHopFromInterface = (settings: BgpPeerSettings, local: Ip): boolean =>
   listBgpSessionIpFamilies(settings).some((family) => family !== getIpFamily(local))
 
-/** Returns true if the new next hop (`next`) is usable, and the old one (`before`) is unreachable or gone from the interface. */
+/** Returns true if the `candidate` next hop is usable, and the `advertised` one is unreachable or gone from the interface. */
 export function shouldReplaceNextHop(
-  next: BgpNextHopSelection,
-  before: BgpNextHopSelection,
+  candidate: BgpNextHopSelection,
+  advertised: BgpNextHopSelection,
   interfaceAddresses: readonly string[],
 ): boolean {
-  if (next.kind !== "reachable" || before.kind === "unwanted") return false
-  if (before.kind === "unreachable") return true
-  return before.nextHop !== next.nextHop && !interfaceAddresses.includes(before.nextHop)
+  if (candidate.kind !== "reachable" || advertised.kind === "family-disabled") return false
+  if (advertised.kind === "unreachable") return true
+  return advertised.nextHop !== candidate.nextHop && !interfaceAddresses.includes(advertised.nextHop)
 }
 
 const familyNames: Readonly<Record<IpFamily, string>> = { ipv4: "IPv4", ipv6: "IPv6" }
 
 function selectNextHop(family: IpFamily, inputs: NextHopInputs): BgpNextHopSelection {
-  if (!inputs.families.includes(family)) return { kind: "unwanted" }
+  if (!inputs.families.includes(family)) return { kind: "family-disabled" }
   if (!inputs.negotiated.families.includes(family)) {
     return { kind: "unreachable", reason: `the peer does not support ${familyNames[family]} unicast` }
   }

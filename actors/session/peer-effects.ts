@@ -35,11 +35,11 @@ export function stepBgpSession(
       opens,
     },
   )
-  const exceededFamily =
+  const violation =
     event.kind === "update" && event.update !== undefined
       ? importRoutesFromBgpPeer(next, event.update, context)
       : undefined
-  return exceededFamily === undefined ? next : stopForPrefixLimit(exceededFamily, next, context)
+  return violation === undefined ? next : stopForPrefixLimit(violation.familyOverPrefixLimit, next, context)
 }
 
 /** Shuts the session down because the peer exceeded its prefix limit. */
@@ -78,7 +78,7 @@ export function performBgpSessionEffect(
       context.timers.set(effect.timer, effect.afterMs, { kind: "timer", timer: effect.timer })
       return state
     case "cancel-timers":
-      for (const timer of ["retry", "hold", "keepalive", "stable"] as const) context.timers.cancel(timer)
+      for (const timer of ["retry", "hold", "keepalive", "backoff-reset"] as const) context.timers.cancel(timer)
       return state
     case "state-changed":
       return onStateChanged(state, effect, context)

@@ -18,7 +18,7 @@ export function importRoutesFromBgpPeer(
   state: BgpPeerActorState,
   update: ReceivedBgpUpdate,
   context: BgpPeerActorContext,
-): IpFamily | undefined {
+): { readonly familyOverPrefixLimit: IpFamily } | undefined {
   const { importing, desired } = state
   if (importing === undefined || desired === undefined) return undefined
   const { rib, policy, settings, publication } = importing
@@ -30,7 +30,7 @@ export function importRoutesFromBgpPeer(
   }
   if (exceeded === undefined) return undefined
   if (!wasOverLimit) logPrefixLimitExceeded(context.log, desired, settings.maximum)
-  return settings.beyondMaximum === "shutdown" ? exceeded : undefined
+  return settings.beyondMaximum === "shutdown" ? { familyOverPrefixLimit: exceeded } : undefined
 }
 
 export function publishRoutesImportedFromBgpPeer(

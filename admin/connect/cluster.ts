@@ -58,7 +58,7 @@ export async function selectCluster({
       )
     return running[0] === undefined ? {} : selectLab(running[0])
   }
-  const [file, ...others] = defaultFiles === "pod" || defaultFiles === undefined ? [] : defaultFiles
+  const [file, ...others] = defaultFiles === "in-cluster" || defaultFiles === undefined ? [] : defaultFiles
   const owner = file === undefined || others.length > 0 ? undefined : findTestLabNameByKubeconfig(file)
   const isLab = file !== undefined && owner !== undefined && (context ?? readCurrentContext(file)) === labContext
   const selectedLab = isLab ? selectLab(owner) : undefined

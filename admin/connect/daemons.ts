@@ -81,7 +81,7 @@ function isLocalSpeaker(
 ): boolean {
   const defaultFiles = findDefaultKubeconfig()
   const isNamed = [kubeconfig, context, lab, selection.kubeconfig, selection.lab].some((option) => option !== undefined)
-  return !isNamed && (defaultFiles === undefined || defaultFiles === "pod")
+  return !isNamed && (defaultFiles === undefined || defaultFiles === "in-cluster")
 }
 
 /** Returns true if the options select all daemons of a cluster or lab. Returns false if they select one daemon or node. */

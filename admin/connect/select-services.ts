@@ -103,5 +103,5 @@ function resolveServiceKey(
   defaultNamespace: string,
 ): string | undefined {
   if (parseIp(name) !== undefined || (allNamespaces === true && !name.includes("/"))) return undefined
-  return parseServiceName(name, namespace)(defaultNamespace)
+  return parseServiceName(name, namespace).toNamespacedName(defaultNamespace)
 }

@@ -1,17 +1,17 @@
 import { UsageError } from "../../common/user-error.ts"
 
 /**
- * Parses `NAME` or `NAMESPACE/NAME`. The returned function takes the default namespace and returns `namespace/name`.
+ * Parses `NAME` or `NAMESPACE/NAME`. `toNamespacedName` takes the default namespace and returns `namespace/name`.
  * @throws {UsageError} if the name is malformed or contradicts -n.
  */
 export function parseServiceName(
   text: string,
   namespaceFlag: string | undefined,
-): (defaultNamespace: string) => string {
+): { readonly toNamespacedName: (defaultNamespace: string) => string } {
   const parts = /^(?:([^/]+)\/)?([^/]+)$/.exec(text)
   if (parts === null) throw new UsageError(`Invalid Service name "${text}". Use NAME, NAMESPACE/NAME or an address.`)
   const [, before, name = ""] = parts
   if (before !== undefined && namespaceFlag !== undefined && before !== namespaceFlag)
     throw new UsageError(`The namespace of ${text} does not match -n ${namespaceFlag}.`)
-  return (defaultNamespace) => `${before ?? namespaceFlag ?? defaultNamespace}/${name}`
+  return { toNamespacedName: (defaultNamespace) => `${before ?? namespaceFlag ?? defaultNamespace}/${name}` }
 }

@@ -40,13 +40,13 @@ export async function diagnoseServices(
 ): Promise<readonly ServiceReachabilityDiagnosis[]> {
   const { namespace, only, from, lbClass, signal = new AbortController().signal } = request
   const installNamespace = request.troupeNamespace
-  const resolveKey = name === undefined ? undefined : parseServiceName(name, namespace)
+  const parsedName = name === undefined ? undefined : parseServiceName(name, namespace)
   const client = from === undefined ? undefined : parseIp(from)
   if (from !== undefined && client === undefined) throw new UserError(`--from ${from} is not an IP address`)
   setMaxListeners(0, signal)
   const selection = await selectCluster(request)
   return withClusterClient(request, async (cluster) => {
-    const service = resolveKey?.(cluster.namespace ?? "default")
+    const service = parsedName?.toNamespacedName(cluster.namespace ?? "default")
     const isSelected = (key: ServiceKey) =>
       (only?.has(key) ?? true) && (namespace === undefined || key.startsWith(`${namespace}/`))
     const attempts = new Map<ServiceKey, readonly ServiceReachabilityDiagnosis[]>()

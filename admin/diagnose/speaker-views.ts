@@ -25,7 +25,7 @@ export function findGossipPartitions(statuses: readonly SpeakerStatus[]): Servic
  * in the larger partition.
  */
 export function replaceElectedWithObservedLeader(
-  announced: NodesAnnouncingService,
+  predicted: NodesAnnouncingService,
   service: ParsedService,
   pool: ValidatedAddressPool | undefined,
   statuses: readonly SpeakerStatus[],
@@ -33,18 +33,18 @@ export function replaceElectedWithObservedLeader(
   const [address] = listServiceAddresses({ service })
   const hasTaken = ({ liveness }: SpeakerStatus) => liveness?.report?.taken.some((ip) => ip === address) === true
   function isElected({ node, liveness }: SpeakerStatus): boolean {
-    const decision = announced.verdicts.get(node)?.decision
+    const decision = predicted.verdicts.get(node)?.decision
     const hasYielded = liveness?.report?.yielded.some((ip) => ip === address) === true
     return decision?.kind === "considered" && decision.layer2.decision.kind === "announce" && !hasYielded
   }
   const claimants = [...statuses.filter(hasTaken), ...statuses.filter(isElected)]
   const node = claimants.toSorted((a, b) => listAliveMembers(b).length - listAliveMembers(a).length)[0]?.node
-  if (node === undefined || announced.layer2 === undefined || node === announced.layer2.node) return announced
+  if (node === undefined || predicted.layer2 === undefined || node === predicted.layer2.node) return predicted
   const covering = pool?.l2Advertisements.filter(
     ({ nodes, serviceSelectors }) => nodes.has(node) && hasNoSelectorsOrMatchesAny(serviceSelectors, service.labels),
   )
   return {
-    ...announced,
+    ...predicted,
     layer2: { node, interfaces: covering?.length ? mergeAdvertisementInterfaces(covering) : "all" },
   }
 }

@@ -43,10 +43,11 @@ const needsRendering = ({ text }: ManifestFileError): boolean =>
  * kustomization files near the manifests are used to recognize patches.
  */
 export function separateManifestPatchesAndTemplates(
-  { manifests, errors: parseErrors }: ParsedManifests,
-  nearbyKustomizations: readonly ManifestObjectInFile[] = [],
+  parsed: ParsedManifests,
+  kustomizationFiles: readonly ManifestObjectInFile[] = [],
 ): ManifestsWithPatchesAndTemplates {
-  const kustomizations = [...manifests, ...nearbyKustomizations].filter(isKustomization)
+  const { manifests, errors: parseErrors } = parsed
+  const kustomizations = [...manifests, ...kustomizationFiles].filter(isKustomization)
   const patchFiles = new Set(
     kustomizations.flatMap((kustomization) => listReferencedFiles(kustomization, "patches", "patchesStrategicMerge")),
   )

@@ -154,7 +154,7 @@ function explainOne(
       ...(active.omitted === undefined || options.live !== undefined
         ? []
         : [
-            `the speakers keep their last valid configuration, so they may announce this Service differently. \`troupe explain\` uses the current configuration and ignores these invalid objects: ${active.omitted.join(", ")}`,
+            `the speakers keep their last valid configuration, so they may announce this Service differently. This output uses the current configuration, without these invalid objects: ${active.omitted.join(", ")}`,
           ]),
       ...(parsedObjects.speakers === "off" ? ["no speaker Pod was found, so every node is assumed to run one"] : []),
     ],

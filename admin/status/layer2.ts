@@ -92,7 +92,7 @@ function describeHeartbeats(interfaces: Readonly<Record<string, Layer2HeartbeatS
     const missing = unresponsive.length === 0 ? "" : `; no answer from ${unresponsive.join(", ")}`
     return ["heartbeats", `${name}: monitors ${responsive.join(", ")}${missing}`]
   })
-  return rows.length > 0 ? rows : [["heartbeats", "this speaker monitors no other speaker"]]
+  return rows.length > 0 ? rows : [["heartbeats", "this speaker exchanges no heartbeats with others"]]
 }
 
 function describePolicies({ state, reason, claims }: Layer2ElectionPoliciesStatus): string {

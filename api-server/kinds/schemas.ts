@@ -20,7 +20,7 @@ const keyed = (keys: readonly string[], items: OpenApiSchema): OpenApiSchema => 
 })
 const whole = (schema: OpenApiSchema): OpenApiSchema => ({ ...schema, "x-kubernetes-map-type": "atomic" })
 const open: OpenApiSchema = { type: "object", "x-kubernetes-preserve-unknown-fields": true }
-const kind = (properties: Record<string, OpenApiSchema>): OpenApiSchema =>
+const kubernetesObjectSchema = (properties: Record<string, OpenApiSchema>): OpenApiSchema =>
   struct({ apiVersion: text, kind: text, metadata: objectMetaSchema, ...properties })
 
 const reference = whole(
@@ -64,7 +64,7 @@ const loadBalancerIngress = struct({
   ports: list(struct({ port: integer, protocol: text, error: optional(text) })),
 })
 
-export const serviceSchema = kind({
+export const serviceSchema = kubernetesObjectSchema({
   spec: struct({
     ports: keyed(["port", "protocol"], servicePort),
     selector: whole(texts),
@@ -90,25 +90,25 @@ export const serviceSchema = kind({
   status: struct({ loadBalancer: struct({ ingress: list(loadBalancerIngress) }), conditions }),
 })
 
-export const namespaceSchema = kind({
+export const namespaceSchema = kubernetesObjectSchema({
   spec: struct({ finalizers: list(text) }),
   status: struct({ phase: text, conditions }),
 })
 
-export const configMapSchema = kind({
+export const configMapSchema = kubernetesObjectSchema({
   data: texts,
   binaryData: texts,
   immutable: optional(boolean),
 })
 
-export const secretSchema = kind({
+export const secretSchema = kubernetesObjectSchema({
   data: texts,
   stringData: texts,
   type: text,
   immutable: optional(boolean),
 })
 
-export const serviceAccountSchema = kind({
+export const serviceAccountSchema = kubernetesObjectSchema({
   secrets: keyed(["name"], reference),
   imagePullSecrets: keyed(["name"], struct({ name: text })),
   automountServiceAccountToken: optional(boolean),
@@ -125,7 +125,7 @@ const endpoint = struct({
   hints: optional(struct({ forZones: list(struct({ name: text })), forNodes: list(struct({ name: text })) })),
 })
 
-export const endpointSliceSchema = kind({
+export const endpointSliceSchema = kubernetesObjectSchema({
   addressType: text,
   endpoints: list(endpoint),
   ports: list(
@@ -133,7 +133,7 @@ export const endpointSliceSchema = kind({
   ),
 })
 
-export const leaseSchema = kind({
+export const leaseSchema = kubernetesObjectSchema({
   spec: struct({
     holderIdentity: optional(text),
     leaseDurationSeconds: optional(integer),
@@ -147,7 +147,7 @@ export const leaseSchema = kind({
 
 const source = struct({ component: text, host: text })
 
-export const coreEventSchema = kind({
+export const coreEventSchema = kubernetesObjectSchema({
   involvedObject: reference,
   reason: text,
   message: text,
@@ -164,7 +164,7 @@ export const coreEventSchema = kind({
   reportingInstance: text,
 })
 
-export const schemaForEventsV1 = kind({
+export const schemaForEventsV1 = kubernetesObjectSchema({
   regarding: reference,
   reason: text,
   note: text,
@@ -183,7 +183,7 @@ export const schemaForEventsV1 = kind({
 
 const taint = struct({ key: text, value: text, effect: text, timeAdded: optional(text) })
 
-export const nodeSchema = kind({
+export const nodeSchema = kubernetesObjectSchema({
   spec: struct({
     podCIDR: text,
     podCIDRs: { ...list(text), "x-kubernetes-list-type": "set", "x-kubernetes-patch-strategy": "merge" },

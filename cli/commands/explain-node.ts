@@ -23,7 +23,7 @@ export async function runExplainNodeCommand(name: string, options: ExplainNodeOp
       const answer = await fetchDeadNodes(at, name)
       if (answer !== null) return answer
     }
-    throw new UserError(`No controller reported the state of node ${name} in time.`)
+    throw new UserError(`Cannot tell whether node ${name} is considered dead, because no controller replied in time.`)
   })
   const node = status.nodes.find((verdict) => verdict.node === name)
   if (node === undefined) throw new UserError(`Node ${name} not found.`)

@@ -49,7 +49,7 @@ export async function runExplainServiceCommand(
   )
   const keys = selectServices(present.objects.values(), name, options, present.namespace).map(getServiceKey)
   if (keys.length === 0) throw new UserError(`No LoadBalancer Service matches -l ${options.selector}.`)
-  const all: FullExplanation[] = []
+  const all: ExplainCommandResult[] = []
   for (const key of keys) all.push(await explainOne(key, present, options))
   if (isStructuredOutput(output)) printJsonOrYaml(output, name !== undefined && all.length === 1 ? all[0] : all)
   else print(all.map(formatServiceIpAndAnnouncementReasons).join("\n\n"))
@@ -60,7 +60,7 @@ async function explainOne(
   key: string,
   { objects, warnings }: ObjectsListedFromLiveCluster,
   options: ExplainCommandOptions,
-): Promise<FullExplanation> {
+): Promise<ExplainCommandResult> {
   const { troupeNamespace: installNamespace } = options
   const responses = await querySpeakers(options, key)
   const loadBalancerClass = options.lbClass ?? findLoadBalancerClass(objects.values(), installNamespace)
@@ -140,14 +140,14 @@ function toSpeakerReport(status: SpeakerStatus, key: string): SpeakerReport {
   }
 }
 
-type FullExplanation = ServiceIpAndAnnouncementExplanation & {
+type ExplainCommandResult = ServiceIpAndAnnouncementExplanation & {
   /** The failure that `troupe diagnose` finds for the Service, if any. */
   readonly problem?: string
   readonly live?: readonly (SpeakerReport | SpeakerError)[]
 }
 
 /** Formats the explanation of one Service as text. */
-export function formatServiceIpAndAnnouncementReasons(explanation: FullExplanation): string {
+export function formatServiceIpAndAnnouncementReasons(explanation: ExplainCommandResult): string {
   const { problem, service, addresses, pool, request, allocation, sharesWith, announcements, notes } = explanation
   const { live = [] } = explanation
   const assignment = addresses.length === 0 ? "has no address" : `has ${addresses.join(", ")}`

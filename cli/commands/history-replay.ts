@@ -39,7 +39,7 @@ export async function runReplayEventHistoryCommand(files: readonly string[], opt
     print(`${same} of ${same + differences.length} decisions were reproduced`)
     if (unknown > 0)
       print(
-        `${unknown} more decisions were not checked, because the event history lacks the cluster state of that time`,
+        `${unknown} recorded IP allocations or announcements could not be replayed, because their inputs were not recorded`,
       )
   }
   for (const error of silent) printError(`troupe: ${error}`)

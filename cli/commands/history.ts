@@ -73,7 +73,7 @@ async function resolveSubjects(
   const { namespace, selector } = options
   if (name !== undefined && selector === undefined) {
     const isScoped = type === "service" && namespace !== undefined
-    return [parseIp(name) ?? (isScoped ? parseServiceName(name, namespace)(namespace) : name)]
+    return [parseIp(name) ?? (isScoped ? parseServiceName(name, namespace).toNamespacedName(namespace) : name)]
   }
   if (namespace === undefined && selector === undefined) return []
   const services = await withClusterClient(options, (cluster) => fetchServices(cluster, name, options))

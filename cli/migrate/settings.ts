@@ -1,4 +1,5 @@
 import { controllerFlags, speakerFlags } from "../../daemon/flags/daemon.ts"
+import type { CommandLineFlag } from "../../daemon/flags/parse.ts"
 import {
   isObject,
   type JsonObject,
@@ -18,8 +19,8 @@ export type DaemonFlagsAndEnv = ReadonlyMap<string, string>
 const flags = { controller: controllerFlags, speaker: speakerFlags }
 
 /** Returns Troupe's flag definition for a `--flag` or its environment variable, or undefined if there is none. */
-export const findDaemonFlag = (component: MetallbComponent, setting: string) =>
-  flags[component].find(({ name, alias, env }) => [`--${name}`, `--${alias}`, env].includes(setting))
+export const findDaemonFlag = (component: MetallbComponent, flagOrEnvVarName: string): CommandLineFlag | undefined =>
+  flags[component].find(({ name, alias, env }) => [`--${name}`, `--${alias}`, env].includes(flagOrEnvVarName))
 
 /** Reads the settings from a container's `command`, `args` and `env`. */
 export function readDaemonSettings(component: MetallbComponent, container: JsonObject): DaemonFlagsAndEnv {

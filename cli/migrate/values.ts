@@ -36,7 +36,7 @@ export function* checkHelmValues(release: HelmRelease): Iterable<MigrationFindin
   if (isHelmValueSet(bgpDebounceTimeout) && getObjectAt(frr)["enabled"] !== true)
     yield reportIgnored(
       "speaker.bgpDebounceTimeout",
-      "This delay before FRR reloads its configuration has no effect, because speaker.frr.enabled is not true.",
+      "The BGP debounce timeout has no effect, because it applies only to FRR and speaker.frr.enabled is not true.",
     )
   for (const component of metallbComponents) {
     const image = getObjectAt(values, component, "image")

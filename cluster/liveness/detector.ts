@@ -457,7 +457,7 @@ export class HeartbeatFailureDetector {
     const { cause, confirmation, linkTestMs } = suspicion
     if (confirmation !== undefined) return `${confirmation.by} cannot reach ${peer.name} either`
     const member = members.get(peer.name)
-    if (member?.state !== "alive") return `gossip does not list ${peer.name} as alive either`
+    if (member?.state !== "alive") return `memberlist gossip also considers ${peer.name} down`
     const isOnlyPeer = this.#ring.length === 1 && this.#ring[0] === peer && peer.ackedMs > -Infinity
     if (cause !== "process-dead" && !(isOnlyPeer && silentMs >= toleratedSpeakerProcessStallMs)) return undefined
     // Test this node's own link before declaring another speaker down. A node that receives no packets must not take over.

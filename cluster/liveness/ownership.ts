@@ -185,7 +185,7 @@ export class Layer2AddressOwnershipTracker {
   onPeerChange({ name }: RemoteSpeakerLivenessState): void {
     if (this.dependsOn(name) || this.#dependencies.size === 0) this.evaluateAll()
     for (const [ip, entry] of this.#entries)
-      if (isActive(entry) && this.#getPrecedence(ip, name) !== "first") this.query(name, ip)
+      if (isActive(entry) && this.#getPrecedence(ip, name) !== "outranks-peer") this.query(name, ip)
   }
 
   /** Makes the next heartbeat ping ask the speaker on node `name` whether it answers ARP or NDP for `ip`. */
@@ -212,7 +212,11 @@ export class Layer2AddressOwnershipTracker {
   buildAckPayload({ from, addresses }: SpeakerHeartbeatMessage): readonly ServiceIpClaimInHeartbeat[] {
     return addresses.map(({ ip, precedence }) => {
       if (precedence === "released") this.#onReleased(ip)
-      else if (precedence !== "none" && this.#getPrecedence(ip, from) !== "first" && isActive(this.#entries.get(ip)))
+      else if (
+        precedence !== "none" &&
+        this.#getPrecedence(ip, from) !== "outranks-peer" &&
+        isActive(this.#entries.get(ip))
+      )
         this.query(from, ip)
       return { ip, precedence: this.#getPrecedence(ip, from) }
     })
@@ -358,7 +362,7 @@ export class Layer2AddressOwnershipTracker {
     if (entry.state === "ceased") return
     if (entry.state === "yielded") {
       const { holder } = entry
-      if (this.#isReachable(holder) && this.#rank(watched, holder) !== "first") return this.#set(ip, entry)
+      if (this.#isReachable(holder) && this.#rank(watched, holder) !== "outranks-peer") return this.#set(ip, entry)
       return this.#succeed(watched, holder, this.#detector.peers.get(holder)?.failure)
     }
     if (entry.state === state) return
@@ -438,9 +442,9 @@ export class Layer2AddressOwnershipTracker {
     const lead =
       serviceIpClaimPrecedencesLowToHigh.indexOf(ownPrecedence) -
       serviceIpClaimPrecedencesLowToHigh.indexOf(peerPrecedence)
-    if (ownPrecedence === "first" || lead > 0 || (lead === 0 && config.self < from)) return false
+    if (ownPrecedence === "outranks-peer" || lead > 0 || (lead === 0 && config.self < from)) return false
     const nowMs = host.nowMs()
-    if (ownPrecedence === "disputed") {
+    if (ownPrecedence === "may-outrank-peer") {
       if (entry.competitor?.name !== from || nowMs - entry.competitor.sinceMs > addressDefendIntervalMs) {
         entry.competitor = { name: from, sinceMs: nowMs }
         host.report({ kind: "contested", ip, by: from, mac, defended: false })
@@ -463,9 +467,9 @@ export class Layer2AddressOwnershipTracker {
   #rank(
     { role, ahead, aheadWithStaleGossip }: ThisNodesRankToAnnounceAddress,
     peer: string,
-  ): "second" | "disputed" | "first" {
-    if (ahead.includes(peer)) return "second"
-    return role !== "own" || aheadWithStaleGossip?.includes(peer) === true ? "disputed" : "first"
+  ): "outranked-by-peer" | "may-outrank-peer" | "outranks-peer" {
+    if (ahead.includes(peer)) return "outranked-by-peer"
+    return role !== "own" || aheadWithStaleGossip?.includes(peer) === true ? "may-outrank-peer" : "outranks-peer"
   }
 
   #isReachable(name: string): boolean {

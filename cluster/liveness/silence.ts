@@ -25,7 +25,8 @@ export const computeHeartbeatPingRetryIntervalMs = (timeoutMs: number): number =
   Math.min(layer2HeartbeatIntervalMs, Math.max(minHeartbeatAckTimeoutMs, timeoutMs / 4))
 
 /** Returns how long a peer speaker must leave heartbeat pings unanswered before this node considers it failed. */
-export function computeHeartbeatFailureTimeoutMs({ timeoutMs, port, wasSeen }: MissedHeartbeatEvidence): number {
+export function computeHeartbeatFailureTimeoutMs(silentPeer: MissedHeartbeatEvidence): number {
+  const { timeoutMs, port, wasSeen } = silentPeer
   const retriesMs =
     2 * timeoutMs + (minMissedHeartbeatsToDeclareNodeDown - 2) * computeHeartbeatPingRetryIntervalMs(timeoutMs)
   if (!wasSeen) return retriesMs + extraTimeoutForFirstHeartbeatMs

@@ -77,22 +77,22 @@ const buildPushPull = (context: GossipStateMachineContext, join: boolean): Gossi
 /** Handles a request that another node sent on a gossip TCP connection. */
 export function onGossipTcpRequest(
   context: GossipStateMachineContext,
-  exchange: string,
+  connectionId: string,
   message: GossipTcpMessage,
 ): void {
   if (message.kind === "push-pull") {
     // Reply with this node's member list first, before merging the sender's list into it.
-    context.effects.push({ kind: "answer", exchange, message: buildPushPull(context, message.join) })
+    context.effects.push({ kind: "answer", exchange: connectionId, message: buildPushPull(context, message.join) })
     const error = mergeTable(context, message.nodes)
     if (error) rejectGossipMessage(context, "incompatible-versions", error)
   } else if (message.kind === "ping" && isAddressedToSelf(context, message)) {
     context.effects.push({
       kind: "answer",
-      exchange,
+      exchange: connectionId,
       message: { kind: "ack", seqNo: message.seqNo, payload: undefined },
     })
   } else {
-    context.effects.push({ kind: "close", exchange })
+    context.effects.push({ kind: "close", exchange: connectionId })
     if (message.kind === "ping")
       rejectGossipMessage(
         context,

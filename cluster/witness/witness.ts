@@ -30,9 +30,9 @@ const maxClaims = 4096
 
 export type SplitBrainDetectorMessage =
   | SplitBrainDetectorCommand
-  | { readonly kind: "due" }
-  | { readonly kind: "answered"; readonly exchange: number; readonly answers: readonly IpOwnersRecordedInRedis[] }
-  | { readonly kind: "failed"; readonly exchange: number; readonly reason: string }
+  | { readonly kind: "renew-or-timeout-timer" }
+  | { readonly kind: "redis-replied"; readonly exchange: number; readonly answers: readonly IpOwnersRecordedInRedis[] }
+  | { readonly kind: "redis-request-failed"; readonly exchange: number; readonly reason: string }
 
 type Announced = Omit<Extract<SplitBrainDetectorCommand, { readonly kind: "announced" }>, "kind">
 
@@ -89,11 +89,11 @@ export const splitBrainDetectorActor: Actor<
         const { kind: _, ...announced } = message
         return exchange(release({ ...state, announced }), context)
       }
-      case "due":
+      case "renew-or-timeout-timer":
         return onTimer(state, context)
-      case "answered":
+      case "redis-replied":
         return message.exchange === state.inFlight?.exchange ? onResponses(state, message.answers, context) : state
-      case "failed":
+      case "redis-request-failed":
         return message.exchange === state.inFlight?.exchange ? onFailure(state, message.reason, context) : state
       case "subscribe":
         return report({ ...state, subscriber: message.subscriber, lastSent: undefined }, context)
@@ -144,13 +144,17 @@ function startExchange(state: SplitBrainDetectorState, context: Self): SplitBrai
   const { config, announced } = state
   const number = state.exchanges + 1
   const requests = buildRequests(state)
-  context.timers.set("due", exchangeTimeoutMs, { kind: "due" })
+  context.timers.set("due", exchangeTimeoutMs, { kind: "renew-or-timeout-timer" })
   const claimant = { node: config.nodeName, macs: announced.macs, ttlMs }
   const sendToSelf = (message: SplitBrainDetectorMessage) => context.send(context.self, message)
   config.store.exchange(claimant, requests).then(
-    (answers) => sendToSelf({ kind: "answered", exchange: number, answers }),
+    (answers) => sendToSelf({ kind: "redis-replied", exchange: number, answers }),
     (error: unknown) =>
-      sendToSelf({ kind: "failed", exchange: number, reason: error instanceof Error ? error.message : "" }),
+      sendToSelf({
+        kind: "redis-request-failed",
+        exchange: number,
+        reason: error instanceof Error ? error.message : "",
+      }),
   )
   return { ...state, exchanges: number, inFlight: { exchange: number, requests }, isDirty: false }
 }
@@ -203,7 +207,7 @@ function onResponses(
       ownMACs: state.announced.macs,
     })
   }
-  context.timers.set("due", renewEveryMs, { kind: "due" })
+  context.timers.set("due", renewEveryMs, { kind: "renew-or-timeout-timer" })
   const counts = { ...state.counts, splits: state.counts.splits + fresh.length }
   const next = { ...state, epochs, released, conflicts, counts, inFlight: undefined, failuresInARow: 0, up: true }
   const published = report(next, context)
@@ -222,7 +226,7 @@ function onFailure(state: SplitBrainDetectorState, reason: string, context: Self
   const failuresInARow = Math.min(30, state.failuresInARow + 1)
   const pauseMs = Math.min(maxBackoffMs, renewEveryMs * 2 ** (failuresInARow - 1))
   const jitter = 0.75 + context.environment.random.u32() / 2 ** 32 / 2
-  context.timers.set("due", pauseMs * jitter, { kind: "due" })
+  context.timers.set("due", pauseMs * jitter, { kind: "renew-or-timeout-timer" })
   if (state.up !== false) {
     const fields = { op: "witness", witness: config.store.displayUrl, error: reason }
     context.log.warn(

@@ -90,7 +90,7 @@ export function exportAllocatorMetrics(
   )
   exporter.counter(
     "troupe_address_retention_evictions_total",
-    "Times that a Service's former addresses stopped being reserved for it because the address retention ConfigMap was full",
+    "Times that the controller forgot a Service's former addresses early, because the ConfigMap that stores them was full",
     [],
     toUnlabeledMetricSample(retention.evictions),
   )

@@ -78,7 +78,8 @@ export function exportSpeakerMetrics(exporter: MetricsExporter, metrics: Speaker
 }
 
 /** Returns the metrics of the speaker's work queues. Each queue is named after the MetalLB controller that does the same work. */
-export function listSpeakerWorkQueueMetrics({ deciding, configuring }: SpeakerMetrics): readonly WorkQueueMetrics[] {
+export function listSpeakerWorkQueueMetrics(metrics: SpeakerMetrics): readonly WorkQueueMetrics[] {
+  const { deciding, configuring } = metrics
   return [
     ...(deciding ? [{ name: "service", counts: deciding, workers: 1 }] : []),
     ...(configuring ? [{ name: "bgppeer", counts: configuring, workers: 1, isUnqueued: true }] : []),

@@ -20,7 +20,7 @@ export function exportSplitBrainDetectorMetrics(
   )
   exportGauge(
     "unclaimed",
-    "Addresses that this node announces without split-brain detection, because they exceed the detection's per-node limit",
+    "Addresses that this node announces without split-brain detection, because a node registers only a limited number of addresses in Redis",
     unclaimed,
   )
   exportGauge(

@@ -23,7 +23,7 @@ export function configureSplitBrainDetection(
   const onSplit = validReactionsToSplitBrain.find((choice) => choice === chosen)
   if (onSplit === undefined) {
     throw new UserError(
-      `--witness-split sets the reaction to a split brain, and must be one of ${validReactionsToSplitBrain.join(", ")}, got ${JSON.stringify(chosen)}`,
+      `--witness-split must be one of ${validReactionsToSplitBrain.join(", ")}, got ${JSON.stringify(chosen)}`,
     )
   }
   if (text === "") return undefined

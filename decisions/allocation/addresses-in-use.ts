@@ -14,7 +14,8 @@ function addUse(uses: Map<Ip, string>, addresses: readonly (string | undefined)[
 }
 
 /** Finds the addresses of nodes and BGP peers, and the network and broadcast addresses of their subnets. */
-export function findNodeAndPeerAddressesInUse({ nodes, peers, pools }: MetallbConfigResources): AddressesInUse {
+export function findNodeAndPeerAddressesInUse(resources: MetallbConfigResources): AddressesInUse {
+  const { nodes, peers, pools } = resources
   const uses = new Map<Ip, string>()
   for (const { name, spec } of peers) {
     addUse(uses, [spec.peerAddress], (ip) => `${ip} is also the address of BGPPeer ${name}`)

@@ -53,15 +53,16 @@ export function handlePoolAllocationRequest(
 }
 
 /**
- * Returns a Service's assignment after `pool` has assigned `addresses`. They replace the Service's old addresses, except those
- * from the second pool of a dual-stack Service (`otherPool`).
+ * Returns a Service's assignment after a pool has assigned `newAddresses`. They replace the Service's old addresses, except those
+ * from the second pool of a dual-stack Service (`request.otherPool`).
  */
 export function mergeNewAddressesIntoAssignment(
   before: MultiPoolAddressAssignment | undefined,
-  { pool, terms, otherPool }: PoolAllocationRequest,
-  addresses: readonly Ip[],
+  request: PoolAllocationRequest,
+  newAddresses: readonly Ip[],
 ): MultiPoolAddressAssignment {
-  const byPool = new Map([...(before?.byPool ?? [])].filter(([name]) => name === otherPool)).set(pool, addresses)
+  const { pool, terms, otherPool } = request
+  const byPool = new Map([...(before?.byPool ?? [])].filter(([name]) => name === otherPool)).set(pool, newAddresses)
   return { terms, byPool, addresses: [...byPool.values()].flat() }
 }
 

@@ -11,7 +11,7 @@ import type { AddressAllocationError } from "./reasons.ts"
 import { mayTakeDualStackIpsFromTwoPools, parseServiceStatusAddresses } from "./request.ts"
 
 /** An allocation decision as a generator. It yields each request for an address pool, and is resumed with the pool's response. */
-export type AddressAllocationCoroutine<T> = Generator<AllocationRequest, T, PoolAllocationResponse>
+export type AddressAllocationCoroutine<Outcome> = Generator<AllocationRequest, Outcome, PoolAllocationResponse>
 
 /** The addresses granted to a Service. `pool` is their pool's name, or `a,b` if they come from two pools. */
 export interface AddressesGrantedToService {
@@ -40,9 +40,10 @@ export function groupAddressesByPermittedPool(
 
 /** Assigns exactly these addresses: all of them, or none. */
 export function* assignAllGivenAddressesOrNone(
-  { service, terms, pools }: ServiceAddressAllocationContext,
+  context: ServiceAddressAllocationContext,
   addresses: readonly Ip[],
 ): AddressAllocationCoroutine<GrantedAddressesOrError> {
+  const { service, terms, pools } = context
   const byPool = groupAddressesByPermittedPool(service, pools, addresses)
   if (!byPool.ok) return byPool
   const parts = [...byPool.value].map(

@@ -71,12 +71,12 @@ export function buildAddressAssignedCondition(
 export function needsAddressAssignedConditionUpdate(
   { conditions }: ParsedService,
   wanted: ServiceCondition | undefined,
-  isWaitingForRelease: boolean,
+  isWaitingForFreeAddress: boolean,
 ): boolean {
   // Do not write the status just to say that an ARP or NDP probe of the address is pending. The probe ends within seconds.
   if (wanted?.reason === refusalReason["probe-pending"]) return false
   const present = conditions?.[addressAssignedConditionType]
-  if (present === undefined) return wanted !== undefined && (wanted.status !== "True" || isWaitingForRelease)
+  if (present === undefined) return wanted !== undefined && (wanted.status !== "True" || isWaitingForFreeAddress)
   if (wanted === undefined) return true
   return (["status", "reason", "message"] as const).some((field) => present[field] !== wanted[field])
 }

@@ -27,10 +27,13 @@ import type { AddressAllocationHints } from "./reservations.ts"
 import { findPoolContainingAddresses } from "./pool-index.ts"
 import type { Ip } from "../../protocols/ip.ts"
 
+/** The address pools, with a method that answers allocation requests synchronously. */
+type InMemoryPoolAllocator = Pick<AllocationTable, "pools" | "handle">
+
 /** Chooses a Service's addresses synchronously with `reconcileServiceAddressAllocation`, and records the assignment in `table`. */
 export function decideAllocation(
   service: ParsedService,
-  table: Pick<AllocationTable, "pools" | "handle">,
+  table: InMemoryPoolAllocator,
   hints: AddressAllocationHints = {},
 ): AllocationDecisionWithReasons {
   const steps = reconcileServiceAddressAllocation(service, table.pools, hints)

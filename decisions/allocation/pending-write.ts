@@ -51,30 +51,30 @@ export function applyPendingServiceStatusWrite(
 /** Returns true if the Service's `resourceVersion` is known to predate the controller's pending write to its status. */
 export const isServiceOlderThanPendingStatusWrite = (
   pendingWrite: PendingServiceStatusWrite | undefined,
-  service: ParsedService,
-): boolean => pendingWrite?.basedOn.includes(service.resourceVersion) === true
+  cachedService: ParsedService,
+): boolean => pendingWrite?.basedOn.includes(cachedService.resourceVersion) === true
 
 /**
  * Returns the status to write to a Service after an allocation, or undefined if no write is needed.
- * `observed` is the Service from the watch. `isObservedStale` is true if it predates the controller's last status write.
- * `withPendingWrite` is `observed` with that write applied.
+ * `cachedService` is the Service from the watch. `isCacheStale` is true if it predates the controller's last status write.
+ * `serviceAfterLastWrite` is `cachedService` with that write applied.
  */
 export function buildDesiredServiceStatus(
-  observed: ParsedService,
-  withPendingWrite: ParsedService,
+  cachedService: ParsedService,
+  serviceAfterLastWrite: ParsedService,
   outcome: AllocationDecision,
-  isObservedStale: boolean,
+  isCacheStale: boolean,
 ): DesiredServiceStatus | undefined {
   const hasDecidedPool = Object.hasOwn(outcome.annotations, allocatedFromPoolAnnotation)
   const pool = hasDecidedPool
     ? outcome.annotations[allocatedFromPoolAnnotation]
-    : withPendingWrite.annotations[allocatedFromPoolAnnotation]
+    : serviceAfterLastWrite.annotations[allocatedFromPoolAnnotation]
   const { ingress, condition, isWaitingForRelease } = outcome
   const isUnchanged =
-    pool === observed.annotations[allocatedFromPoolAnnotation] &&
-    isDeepStrictEqual(getIngressIps(observed), ingress) &&
-    !needsAddressAssignedConditionUpdate(observed, condition, isWaitingForRelease)
-  if (isUnchanged && !isObservedStale) return undefined
+    pool === cachedService.annotations[allocatedFromPoolAnnotation] &&
+    isDeepStrictEqual(getIngressIps(cachedService), ingress) &&
+    !needsAddressAssignedConditionUpdate(cachedService, condition, isWaitingForRelease)
+  if (isUnchanged && !isCacheStale) return undefined
   return {
     ingress,
     annotations: { [allocatedFromPoolAnnotation]: pool },

@@ -218,7 +218,7 @@ export function describeElectionExclusion(reason: ReasonNodeCannotBeLayer2Leader
     case "link-down":
       return "the node's link to the network of the Service's address is down"
     case "drain-unsupported":
-      return "the node's speaker does not recognize drains, so it cannot take over from a drained node"
+      return "the node's speaker does not support `troupe drain`, so it would not replace a drained node"
     case "network-unavailable":
     case "exclude-label":
     case "out-of-service":
@@ -230,10 +230,12 @@ export function describeElectionExclusion(reason: ReasonNodeCannotBeLayer2Leader
 }
 
 /** Drops each L2Advertisement with the election policy `subnet-aware`, unless this node's subnets contain the Service's IPs. */
-export const filterAdvertisementsBySubnet = (
+export function filterAdvertisementsBySubnet(
   advertisements: readonly L2Advertisement[],
-  { ips, policies, view }: Layer2LeaderElectionInputs,
-) =>
-  advertisements.filter(
+  electionInputs: Layer2LeaderElectionInputs,
+): readonly L2Advertisement[] {
+  const { ips, policies, view } = electionInputs
+  return advertisements.filter(
     (advertisement) => findNodeSubnetMismatch(advertisement, view.nodeName, ips, policies) === undefined,
   )
+}

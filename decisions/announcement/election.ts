@@ -48,8 +48,9 @@ export function toRankedElectionCandidate(
   node: string,
   ip: Ip,
   score: number,
-  { local, claims, spread }: NodePreferencesForLayer2Election,
+  preferences: NodePreferencesForLayer2Election,
 ): RankedElectionCandidate {
+  const { local, claims, spread } = preferences
   const ranked: { -readonly [Field in keyof RankedElectionCandidate]: RankedElectionCandidate[Field] } = {
     node,
     score,

@@ -16,7 +16,7 @@ export interface NodeLayer2ElectionEligibility {
  */
 export function selectElectionCandidates(
   eligibilities: readonly NodeLayer2ElectionEligibility[],
-  withoutDrainSupport: ReadonlySet<string>,
+  nodesUnawareOfDrains: ReadonlySet<string>,
   findLeader: (nodes: readonly string[]) => string | undefined,
 ): { readonly candidates: readonly string[]; readonly reasons: Layer2AnnouncementReason[] } {
   const eligible = eligibilities.flatMap(({ node, reason }) => (reason === undefined ? [node] : []))
@@ -27,7 +27,7 @@ export function selectElectionCandidates(
   const drained = new Map(
     eligibilities.flatMap(({ node, reason }) => (isIgnoredByMetallb(reason) ? [[node, reason]] : [])),
   )
-  const incompatibleNodes = eligible.filter((node) => withoutDrainSupport.has(node))
+  const incompatibleNodes = eligible.filter((node) => nodesUnawareOfDrains.has(node))
   const first =
     incompatibleNodes.length === 0 || drained.size === 0 ? undefined : findLeader([...eligible, ...drained.keys()])
   const drainReason = first === undefined ? undefined : drained.get(first)
@@ -42,7 +42,7 @@ export function selectElectionCandidates(
     (node): Layer2AnnouncementReason => ({ rule: "candidate-excluded", node, reason: "drain-unsupported" }),
   )
   return {
-    candidates: eligible.filter((node) => !withoutDrainSupport.has(node)),
+    candidates: eligible.filter((node) => !nodesUnawareOfDrains.has(node)),
     reasons: [...listExclusions(), ...unsupported],
   }
 }

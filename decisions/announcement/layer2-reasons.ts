@@ -42,7 +42,7 @@ export function describeLayer2AnnouncementReason(reason: Layer2AnnouncementReaso
     case "candidate-excluded":
       return `${reason.node} is not a candidate: ${describeElectionExclusion(reason.reason)}`
     case "drain-waits":
-      return `${reason.node} is drained but keeps announcing the address, because the speakers on ${reason.for.join(", ")} do not recognize the drain and would not take over`
+      return `${reason.node} is drained but keeps announcing the address, because the speakers on ${reason.for.join(", ")} are too old or run MetalLB, and would not take the address over`
     case "no-candidates":
       return "no node is a candidate"
     case "shared-address":

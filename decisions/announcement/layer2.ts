@@ -132,10 +132,9 @@ export function decideLayer2Announcement(
 }
 
 /** Returns the elected node, or undefined if no election was held. */
-export const findLayer2Leader = ({
-  reasons,
-}: DecisionWithReasons<Layer2AnnouncementDecision, Layer2AnnouncementReason>): string | undefined =>
-  reasons.find((reason) => reason.rule === "election")?.candidates[0]?.node
+export const findLayer2Leader = (
+  serviceDecision: DecisionWithReasons<Layer2AnnouncementDecision, Layer2AnnouncementReason>,
+): string | undefined => serviceDecision.reasons.find((reason) => reason.rule === "election")?.candidates[0]?.node
 
 /**
  * Returns the elected node that will take the address over from this node. This node must answer ARP and NDP in the meantime.

@@ -4,7 +4,7 @@ import type { Layer2ElectionPolicy } from "../../config/election-policy.ts"
 import type { L2Advertisement } from "../../config/snapshot.ts"
 import type { Ip } from "../../protocols/ip.ts"
 import { parsePrefix, type Prefix, prefixContains } from "../../protocols/prefix.ts"
-import type { NodePreferencesForLayer2Election } from "./election.ts"
+import type { NodePreferencesForLayer2Election, RankedElectionCandidate } from "./election.ts"
 import type { EvenDistributionOfIpsOverNodes } from "./spread.ts"
 
 /** The data that the election policies `sticky`, `spread` and `subnet-aware` need. All speakers get the same data by gossip. */
@@ -101,7 +101,7 @@ export function getNodePreferencesForLayer2Election(
 /** Explains how the election policy `sticky` or `spread` chose the announcing node. Returns an empty list if neither did. */
 export function explainLeaderChoiceByElectionPolicy(
   ip: Ip,
-  leader: { readonly node: string; readonly claim?: number; readonly place?: number } | undefined,
+  leader: RankedElectionCandidate | undefined,
   policies: ServiceLayer2ElectionPolicies | undefined,
 ): readonly EffectOfPolicyOnLayer2Election[] {
   if (leader === undefined || policies === undefined) return []
@@ -134,7 +134,7 @@ export function findNodeSubnetMismatch(
 /** Builds the inputs of the election policies from the metadata that all speakers publish by gossip. */
 export function buildLayer2ElectionPolicyInputs(
   gossipMetadataByNode: ReadonlyMap<string, GossipNodeMeta>,
-  spread: EvenDistributionOfIpsOverNodes,
+  ipPlacement: EvenDistributionOfIpsOverNodes,
 ): Layer2ElectionPolicyInputs {
   const claims = new Map<number, Map<string, number>>()
   const subnets = new Map<string, NodeSubnets>()
@@ -150,7 +150,7 @@ export function buildLayer2ElectionPolicyInputs(
     })
     subnets.set(node, { isTruncated: !meta.subnets.complete, list })
   }
-  return { kind: "on", subnets, claims, spread }
+  return { kind: "on", subnets, claims, spread: ipPlacement }
 }
 
 const rules: readonly string[] = [

@@ -24,12 +24,12 @@ const maxNamedServices = 5
  * Returns undefined if separate elections would agree anyway, or while any MetalLB speaker is running.
  */
 export function buildSharedAddressElectionInput(
-  group: readonly ServiceWithEndpoints[],
-  view: SpeakerClusterView,
+  servicesSharingIp: readonly ServiceWithEndpoints[],
+  cluster: SpeakerClusterView,
 ): SharedAddressElectionInput | undefined {
-  if (group.length < 2 || view.mixedRing === true) return undefined
-  const electing = group.flatMap(({ service, endpoints }) => {
-    const found = findLayer2AddressesAndPool(service, view)
+  if (servicesSharingIp.length < 2 || cluster.mixedRing === true) return undefined
+  const electing = servicesSharingIp.flatMap(({ service, endpoints }) => {
+    const found = findLayer2AddressesAndPool(service, cluster)
     if (found === undefined || listServingEndpoints(endpoints).length === 0) return []
     const advertisements = selectL2AdvertisementsForService(service, found.pool.l2Advertisements)
     if (

@@ -23,6 +23,12 @@ export interface AnnouncementInputChanges {
   readonly addressTags: ReadonlySet<number>
 }
 
+/** The addresses and the top layer 2 election candidates of a Service, as of one announcement decision. */
+interface ServiceIpsAndTopCandidates {
+  readonly ips: readonly Ip[]
+  readonly shortlist: TopLayer2ElectionCandidates | undefined
+}
+
 /** If more nodes than this change at once, all announcement decisions are recomputed, because most are affected anyway. */
 const maxChangedNodes = 64
 
@@ -55,14 +61,16 @@ export function findAnnouncementInputChanges(
 }
 
 /**
- * Returns true if a change in the cluster requires a new announcement decision for a Service. `ips` and `shortlist` come from the
- * previous decision. `shortlist` holds the top layer 2 election candidates. `input` is the state after the change.
+ * Returns true if a change in the cluster requires a new announcement decision for a Service. `input` is the state after the
+ * change.
  */
 export function isServiceAffectedByClusterChange(
-  { nodes, promoted, addressTags }: AnnouncementInputChanges,
-  { ips, shortlist }: { readonly ips: readonly Ip[]; readonly shortlist: TopLayer2ElectionCandidates | undefined },
+  change: AnnouncementInputChanges,
+  previousDecision: ServiceIpsAndTopCandidates,
   input: Layer2ElectionInput,
 ): boolean {
+  const { nodes, promoted, addressTags } = change
+  const { ips, shortlist } = previousDecision
   const { service, endpoints, shared } = input
   if (addressTags.size > 0 && (shared?.ips ?? ips).some((ip) => addressTags.has(hashIpAddress(ip)))) return true
   if (shortlist === undefined) return nodes.length > 0

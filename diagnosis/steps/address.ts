@@ -185,7 +185,7 @@ function explainReason(
 
 const explainInvalidRequest = ({ service }: ServiceDiagnosisInput): FailureCauseExplanation => ({
   cause: "request-invalid",
-  reason: "the Service's address request is invalid",
+  reason: "the IP address or pool that the Service requests is invalid",
   fix: [{ text: "Correct the request", run: `kubectl -n ${service.namespace} edit service ${service.name}` }],
 })
 

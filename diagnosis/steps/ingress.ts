@@ -55,7 +55,7 @@ export function checkLoadBalancerSourceRanges(input: ServiceDiagnosisInput): rea
       {},
       {
         cause: "client-not-in-source-ranges",
-        effect: `${service.key} does not admit traffic from ${client}`,
+        effect: `${service.key} rejects traffic from ${client}`,
         reason: "the client is outside spec.loadBalancerSourceRanges",
         measured: `the Service admits only ${formatList(sourceRanges)}`,
         fix: [
@@ -76,7 +76,7 @@ export function checkServicePortsReachable(
   function checkNode(kind: Path["kind"], node: string, address: string, probers: readonly string[]) {
     const subject = { address, node }
     const probeName = kind === "layer2" ? "ingress" : "nextHop"
-    const untestable = "the Service's ports on nodes that are alone on their layer 2 segment"
+    const untestable = "whether the Service's ports are open on a node that is alone on its layer 2 segment"
     if (probers.length === 0)
       return [
         buildCannotBeTestedResult(
@@ -127,7 +127,7 @@ function checkPort(input: ServiceDiagnosisInput, path: Path, { protocol, port }:
     buildCannotBeTestedResult(subject, `${name} (${reason})`, `${name} cannot be probed because ${reason}`)
   const sent = all.filter(({ source }) => source !== undefined)
   if (sent.length === 0)
-    return reportUntestable("the probing nodes have no usable source address in the IP family of the Service's address")
+    return reportUntestable("the nodes that send the test packets have no usable source address in the same IP family")
   const allowed = sent.filter(({ source = "", outcome }) => outcome === "accepted" || isAllowed(input, source))
   if (allowed.length === 0) return reportUntestable("loadBalancerSourceRanges excludes the nodes")
   const probes = allowed.filter(({ outcome }) => path.kind !== "router" || outcome !== "looped-back")

@@ -120,7 +120,7 @@ function checkForeignSubnet(
   )
   return [
     isIntended
-      ? buildCannotBeTestedResult({ address }, "client access to a pool that is outside the nodes' subnets", message)
+      ? buildCannotBeTestedResult({ address }, "whether clients can reach a pool outside the nodes' subnets", message)
       : buildInconclusiveCheck({ address }, message),
   ]
 }

@@ -20,7 +20,7 @@ import {
 import { findInterfacesInSubnet, isSameIpFamily, findSubnet } from "../subnets.ts"
 import { listServiceAddresses, formatList, formatSysctlName } from "../text.ts"
 
-const outsidePath = "the network between external clients and the cluster"
+const outsidePath = "whether traffic from external clients reaches the cluster"
 
 /** Checks that each announcing node accepts the client's packets and has a route back to the client. Covers IPv4 only. */
 export function checkRouteBackToClient(
@@ -100,7 +100,7 @@ function checkClient(
   if (links.some(({ omittedSources }) => omittedSources > 0))
     return buildCannotBeTestedResult(
       { node },
-      "the return route to the client on nodes with a very large routing table",
+      "whether nodes with a very large routing table have a route back to the client",
       `the routing table of ${node} is too large to check the route back to the client`,
     )
   const routes = links.flatMap((link) => {

@@ -61,10 +61,10 @@ export function explainUnansweredArpNdpRequests(
       measured,
       candidates: [
         {
-          text: `A cable or switch port is down, or the VLAN is missing on a trunk. In that case, a packet capture on ${leader} shows no frames from other hosts on its layer 2 segment`,
+          text: `A cable or switch port may be down, or a trunk may lack the VLAN. If so, a packet capture on ${leader} shows no frames from other hosts on its layer 2 segment`,
         },
         {
-          text: `A switch or firewall drops only ${protocol} packets. In that case, a packet capture on ${leader} still shows other traffic from the layer 2 segment`,
+          text: `A switch or firewall may drop only ${protocol} packets. If so, a packet capture on ${leader} still shows other traffic from the layer 2 segment`,
         },
       ],
       fix: [],

@@ -103,8 +103,9 @@ interface CachedService extends ServiceWithPublishNotReadyFlag {
  */
 export function createKubernetesWatchAndWriteApi(
   cluster: ApiServerClient,
-  { namespace, podName, readExtras, isSpeaker = false, log, time = systemClock }: KubernetesWatchAndWriteApiOptions,
+  options: KubernetesWatchAndWriteApiOptions,
 ): WatchAndWriteApiWithMetrics {
+  const { namespace, podName, readExtras, isSpeaker = false, log, time = systemClock } = options
   const informers: { stop(): Promise<void> }[] = []
   const events = createEventRecorder(cluster, time)
   const getCachedService = (key: string) => started.service?.values.get(key)?.object

@@ -40,13 +40,13 @@ export function loadAccessFromKubeconfig(
 
 /** Opens a port-forward connection, and authenticates with the ServiceAccount of the Pod in which this process runs. */
 export function forwardPortWithServiceAccount(
-  root: string,
-  time: ApiClientClock,
+  filesystemRoot: string,
+  clock: ApiClientClock,
   podPort: PortForwardTarget,
 ): ReturnType<ApiServerAccessConfig["forward"]> {
   const config = new KubeConfig()
-  config.loadFromCluster(root)
-  return forwardPort(config, time, podPort)
+  config.loadFromCluster(filesystemRoot)
+  return forwardPort(config, clock, podPort)
 }
 
 async function loadCredentials(config: KubeConfig): Promise<ApiServerCredentials> {

@@ -52,7 +52,7 @@ async function findLogin({
 }: ApiServerClientOptions): Promise<Result<FoundLogin, string>> {
   if (kubeconfig !== undefined) return loadFromKubeconfig([kubeconfig], context)
   const defaultFiles = findDefaultKubeconfig(root)
-  if (defaultFiles === "pod") {
+  if (defaultFiles === "in-cluster") {
     const from = "the Pod's service account"
     if (context !== undefined) return err(`context "${context}" cannot be selected without a kubeconfig`)
     return ok({ login: loadInClusterAccessConfig(process.env, root), from })

@@ -33,7 +33,7 @@ type Change = (pod: JsonObject) => JsonObject | undefined
  */
 export function createPodReadinessWriter(
   cluster: ApiServerClient,
-  services: () => ReadonlyMap<string, ServiceWithPublishNotReadyFlag>,
+  getCachedServices: () => ReadonlyMap<string, ServiceWithPublishNotReadyFlag>,
   log: ApiClientLogger,
   time: ApiClientClock,
 ) {
@@ -49,7 +49,7 @@ export function createPodReadinessWriter(
     const pods = getListItems(listed.value)
     // Change the readiness of the Pods behind LoadBalancer Services before that of the other Pods. kube-proxy applies the first
     // endpoint change at once, but delays further changes by a second.
-    const known = [...services().values()].map(({ service }) => service)
+    const known = [...getCachedServices().values()].map(({ service }) => service)
     const { urgent = [], others = [] } = Object.groupBy(pods, (pod) =>
       isBehindLoadBalancer(pod, known) ? "urgent" : "others",
     )
@@ -79,7 +79,7 @@ export function createPodReadinessWriter(
     const pods = isReady
       ? all.filter((pod) => (restoreReady(pod) ?? findCondition(pod, "Ready"))?.["status"] === "True")
       : all
-    const followsReadiness = (key: string) => services().get(key)?.publishNotReadyAddresses === false
+    const followsReadiness = (key: string) => getCachedServices().get(key)?.publishNotReadyAddresses === false
     return setEndpointReadiness(cluster, { pods, isReady, followsReadiness }, signal)
   }
 

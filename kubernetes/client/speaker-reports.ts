@@ -11,11 +11,13 @@ import type { KubernetesObjectWriterDependencies } from "./writer.ts"
  * the node. If `isUrgent` is true and a write is slow, more copies of the request are sent in parallel.
  */
 export function createPerNodeReportResourceWriter<Report extends { readonly nodeName: string }>(
-  { path, resource, apiVersion, kind }: ApiResourceCollection,
+  collection: ApiResourceCollection,
   buildSpec: (report: Report, wallMs: number) => JsonObject,
-  { cluster, namespace, getOwnPod, log, time }: KubernetesObjectWriterDependencies,
+  dependencies: KubernetesObjectWriterDependencies,
   { isUrgent = false } = {},
 ) {
+  const { path, resource, apiVersion, kind } = collection
+  const { cluster, namespace, getOwnPod, log, time } = dependencies
   const reconciler = startReconciler({ description: kind, workers: 1, reconcile, log, time })
   let report: Report | undefined
 

@@ -14,8 +14,8 @@ const retransmitMs = 25
  * Returns the only interface of a simulated host.
  * @throws {Error} if it has none.
  */
-export function getSimulatedHostInterface({ packets }: ActorEnvironment): NetworkInterface {
-  const interfaces = packets.interfaces()
+export function getSimulatedHostInterface(simulatedHost: Pick<ActorEnvironment, "packets">): NetworkInterface {
+  const interfaces = simulatedHost.packets.interfaces()
   if (!interfaces.ok || interfaces.value[0] === undefined)
     throw new Error("the simulated host has no network interface")
   return interfaces.value[0]

@@ -17,9 +17,9 @@ type ArpDropReason =
   /** The frame is addressed to another host, and was received in promiscuous mode. */
   | { readonly reason: "ethernet-destination"; readonly destination: Uint8Array }
   /** The ARP request asks for an address that this node does not announce. */
-  | { readonly reason: "announce-ip"; readonly target: Ip }
+  | { readonly reason: "ip-not-announced"; readonly target: Ip }
   /** This node announces the ARP request's target address, but not on the interface that received the request. */
-  | { readonly reason: "not-match-interface"; readonly target: Ip }
+  | { readonly reason: "announced-on-other-interface"; readonly target: Ip }
 
 export type ArpReplyDecision =
   | {

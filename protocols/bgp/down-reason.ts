@@ -25,6 +25,6 @@ export function describeBgpSessionDownReason(cause: BgpSessionDownReason): strin
     case "restarting":
       return "the session was closed for a graceful restart, so that the peer keeps the routes"
     case "stopped":
-      return `this node stopped the session with ${describeNotification(cause.notification)}`
+      return `this node closed the session and sent NOTIFICATION ${describeNotification(cause.notification)}`
   }
 }

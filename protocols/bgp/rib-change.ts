@@ -1,31 +1,31 @@
-interface Group {
+interface PrefixesWithSameAttributes {
   readonly prefixes: readonly string[]
 }
 
-interface Change<G extends Group> {
+interface AddedAndRemovedPrefixes<Group extends PrefixesWithSameAttributes> {
   /** The new prefixes, grouped by their BGP path attributes. */
-  readonly added: readonly G[]
+  readonly added: readonly Group[]
   /** The prefixes that were removed or whose path attributes changed. A changed prefix is also in `added`. */
   readonly removed: ReadonlySet<string>
 }
 
 /**
  * Returns the prefixes added and removed between `before` and `after`, in linear time. Each group holds prefixes with the same
- * BGP path attributes, which `getKey` identifies. Returns undefined if a key repeats within `before` or within `after`, or if
+ * BGP path attributes, which `getPathAttributesKey` identifies. Returns undefined if a key repeats within `before` or within `after`, or if
  * a group's prefixes are not sorted.
  */
-export function diffRouteGroups<G extends Group>(
-  before: readonly G[],
-  after: readonly G[],
-  getKey: (group: G) => string,
-): Change<G> | undefined {
-  const old = new Map(before.map((group) => [getKey(group), group]))
-  const keys = new Set(after.map(getKey))
+export function diffRouteGroups<Group extends PrefixesWithSameAttributes>(
+  before: readonly Group[],
+  after: readonly Group[],
+  getPathAttributesKey: (group: Group) => string,
+): AddedAndRemovedPrefixes<Group> | undefined {
+  const old = new Map(before.map((group) => [getPathAttributesKey(group), group]))
+  const keys = new Set(after.map(getPathAttributesKey))
   if (old.size < before.length || keys.size < after.length) return undefined
-  const added: G[] = []
+  const added: Group[] = []
   const removed = new Set<string>()
   for (const group of after) {
-    const prefixes = diffSortedPrefixes(old.get(getKey(group))?.prefixes ?? [], group.prefixes, removed)
+    const prefixes = diffSortedPrefixes(old.get(getPathAttributesKey(group))?.prefixes ?? [], group.prefixes, removed)
     if (prefixes === undefined) return undefined
     if (prefixes.length > 0) added.push({ ...group, prefixes })
   }

@@ -39,13 +39,13 @@ export interface BgpUpdateEncodingParameters extends PathAttributeEncodingOption
 }
 
 /**
- * The next hop for the routes of one IP family. `unreachable` gives the reason why there is no next hop. `unwanted` means that
- * the family is not enabled for this peer, so its routes are omitted without a warning.
+ * The next hop for the routes of one IP family. `unreachable` gives the reason why there is no next hop. `family-disabled` means
+ * that the family is not enabled for this peer, so its routes are omitted without a warning.
  */
 export type BgpNextHopSelection =
   | ({ readonly kind: "reachable" } & MultiprotocolNextHop)
   | { readonly kind: "unreachable"; readonly reason: string }
-  | { readonly kind: "unwanted" }
+  | { readonly kind: "family-disabled" }
 
 export interface AdjRibOutDiff {
   /** The new or changed routes to announce, grouped by path attributes. */
@@ -314,7 +314,7 @@ function createGroup(
   context: BgpUpdateEncodingParameters,
 ): Group | Omission {
   const hop = context.nextHops[family]
-  if (hop.kind === "unwanted") return {}
+  if (hop.kind === "family-disabled") return {}
   if (hop.kind === "unreachable") return { reason: hop.reason }
   const communities = parseCommunities(route.communities)
   if (!communities.ok) return { reason: communities.error }

@@ -92,7 +92,7 @@ export type BgpFsmEvent =
   | { readonly kind: "retry-timer" }
   | { readonly kind: "hold-timer" }
   | { readonly kind: "keepalive-timer" }
-  | { readonly kind: "stable-timer" }
+  | { readonly kind: "backoff-reset-timer" }
   /** The TCP connection is open. If `local` is IPv6, `identifier` is an IPv4 address that can serve as the BGP Identifier. */
   | { readonly kind: "tcp-opened"; readonly local: Ip; readonly identifier?: Ip }
   | { readonly kind: "tcp-closed"; readonly error?: string }
@@ -112,8 +112,8 @@ function buildOffer({ config, wasEstablished }: BgpSession): OfferedBgpCapabilit
   return { ...offer, gracefulRestart: { seconds: gracefulRestart.seconds, restarting: !wasEstablished } }
 }
 
-/** The timers of a BGP session. `stable` fires when the session has been up long enough to reset the reconnect back-off. */
-export type BgpSessionTimerName = "retry" | "hold" | "keepalive" | "stable"
+/** The timers of a BGP session. `backoff-reset` fires when the session has been up long enough to count as stable. */
+export type BgpSessionTimerName = "retry" | "hold" | "keepalive" | "backoff-reset"
 
 /** An action that the caller of `stepBgpStateMachine` must perform. */
 export type BgpFsmEffect =
@@ -217,7 +217,7 @@ const connected = {
 const unconnected = {
   "hold-timer": ignore,
   "keepalive-timer": ignore,
-  "stable-timer": ignore,
+  "backoff-reset-timer": ignore,
   open: ignore,
   keepalive: ignore,
   update: ignore,
@@ -258,7 +258,7 @@ const table: Table = {
       "peer accepted the connection but sent no OPEN; TTL security may be enabled on only one side",
     ),
     "keepalive-timer": ignore,
-    "stable-timer": ignore,
+    "backoff-reset-timer": ignore,
     // If the TCP connection closes in OpenSent, the next state is Active rather than Idle (RFC 4271 §8.2.2, event 18).
     "tcp-closed": (session, { error }, random) =>
       closeAndRetry(session, "active", omitUndefined({ kind: "connection-lost", error }), random),
@@ -283,11 +283,11 @@ const table: Table = {
     ...connected,
     "hold-timer": onOpenTimeout("peer sent an OPEN but no KEEPALIVE; TTL security may be enabled on only one side"),
     "keepalive-timer": onKeepaliveTimer,
-    "stable-timer": ignore,
+    "backoff-reset-timer": ignore,
     open: rejectUnexpected,
     keepalive: (session) => {
       const next: BgpSession = { ...session, state: "established" }
-      return [next, [...restartHold(next), stableTimer, buildStateChange(session, next)]]
+      return [next, [...restartHold(next), backoffResetTimer, buildStateChange(session, next)]]
     },
     update: rejectUnexpected,
     "route-refresh": rejectUnexpected,
@@ -295,7 +295,7 @@ const table: Table = {
   established: {
     ...connected,
     "keepalive-timer": onKeepaliveTimer,
-    "stable-timer": (session) => [{ ...session, failures: 0 }, []],
+    "backoff-reset-timer": (session) => [{ ...session, failures: 0 }, []],
     open: rejectUnexpected,
     keepalive: (session) => [session, restartHold(session)],
     // For the state machine, an UPDATE only restarts the hold timer. Its routes are processed in `rib-in.ts`.
@@ -311,7 +311,7 @@ const table: Table = {
   },
 }
 
-const stableTimer: BgpFsmEffect = { kind: "set-timer", timer: "stable", afterMs: bgpStableSessionUptimeMs }
+const backoffResetTimer: BgpFsmEffect = { kind: "set-timer", timer: "backoff-reset", afterMs: bgpStableSessionUptimeMs }
 const sendKeepalive: BgpFsmEffect = { kind: "send", message: { kind: "keepalive" } }
 
 const buildStateChange = (from: BgpSession, to: BgpSession, reason?: BgpSessionDownReason): BgpFsmEffect =>
@@ -333,7 +333,7 @@ function wait(session: BgpSession): Step {
 export const buildBgpTimerRestartEffects = (session: BgpSession, random: number): readonly BgpFsmEffect[] => {
   if (session.state === "open-sent") return [{ kind: "set-timer", timer: "hold", afterMs: openMessageTimeoutMs }]
   const timers = [...restartHold(session), ...restartKeepalive(session, random)]
-  return session.state === "established" ? [...timers, stableTimer] : timers
+  return session.state === "established" ? [...timers, backoffResetTimer] : timers
 }
 
 function onTcpOpened(

@@ -10,8 +10,8 @@ export type AnnouncedServiceIpLookup = Pick<ReadonlyMap<Ip, "here" | "elsewhere"
 export function findReasonToIgnoreArpOrNdp(
   announcedAddresses: AnnouncedServiceIpLookup,
   target: Ip,
-): "announce-ip" | "not-match-interface" | undefined {
+): "ip-not-announced" | "announced-on-other-interface" | undefined {
   const answer = announcedAddresses.get(target)
-  if (answer === undefined) return "announce-ip"
-  return answer === "here" ? undefined : "not-match-interface"
+  if (answer === undefined) return "ip-not-announced"
+  return answer === "here" ? undefined : "announced-on-other-interface"
 }

@@ -40,8 +40,8 @@ const scratch = Buffer.alloc(ethernetHeaderLength + maxBodyBytes + maxTags * tag
 const scratchBody = scratch.subarray(ethernetHeaderLength)
 const scratchMessage = Buffer.alloc(messageBytes)
 
-/** Why a frame is not a valid heartbeat. `foreign`: the frame belongs to another protocol that uses the same EtherType. */
-export type HeartbeatDecodeError = "foreign" | "malformed" | "unauthenticated"
+/** Why a frame is not a valid heartbeat. `other-protocol` occurs because other protocols can use the same EtherType. */
+export type HeartbeatDecodeError = "other-protocol" | "malformed" | "unauthenticated"
 
 /** The HMAC keys that authenticate heartbeats. They are key objects, because raw bytes make `createHmac` slower. */
 export type HeartbeatHmacKeys = readonly KeyObject[]
@@ -124,13 +124,13 @@ export function decodeHeartbeats(
   frame: Uint8Array,
   keys: HeartbeatHmacKeys,
 ): Result<readonly SpeakerHeartbeatMessage[], HeartbeatDecodeError> {
-  if (frame.length < ethernetHeaderLength + fixedBytes) return err("foreign")
+  if (frame.length < ethernetHeaderLength + fixedBytes) return err("other-protocol")
   const payload = Buffer.from(
     frame.buffer,
     frame.byteOffset + ethernetHeaderLength,
     frame.length - ethernetHeaderLength,
   )
-  if (payload.readUInt32BE(0) !== magic) return err("foreign")
+  if (payload.readUInt32BE(0) !== magic) return err("other-protocol")
   const length = payload.readUInt16BE(4)
   const tags = payload.readUInt8(6)
   const end = length + tags * tagBytes

@@ -11,7 +11,13 @@ export const nodeFailureCauses = [
   "released",
 ] as const
 /** How strongly the sender of a heartbeat claims a Service IP, weakest first. The index in this list is the wire value. */
-export const serviceIpClaimPrecedencesLowToHigh = ["none", "released", "second", "disputed", "first"] as const
+export const serviceIpClaimPrecedencesLowToHigh = [
+  "none",
+  "released",
+  "outranked-by-peer",
+  "may-outrank-peer",
+  "outranks-peer",
+] as const
 
 /** The reason why a node is considered down. */
 export type NodeFailureCause = (typeof nodeFailureCauses)[number]
@@ -60,9 +66,9 @@ export interface ServiceIpClaimInHeartbeat {
    * How strongly the sender claims the address.
    * - `none`: The sender does not announce the address.
    * - `released`: The sender has just stopped announcing it.
-   * - `second`: The sender announces it, but ranks the heartbeat's recipient above itself in the election.
-   * - `disputed`: The sender announces it and ranks itself above the recipient, but the recipient may disagree.
-   * - `first`: The sender announces it and is certain that it ranks above the recipient.
+   * - `outranked-by-peer`: The sender announces it, but ranks the heartbeat's recipient above itself in the election.
+   * - `may-outrank-peer`: The sender announces it and ranks itself above the recipient, but the recipient may disagree.
+   * - `outranks-peer`: The sender announces it and is certain that it ranks above the recipient.
    */
   readonly precedence: (typeof serviceIpClaimPrecedencesLowToHigh)[number]
 }

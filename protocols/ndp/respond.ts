@@ -16,8 +16,8 @@ type NdpDropReason =
   | { readonly reason: "no-source-ll"; readonly source: Ip }
   /** The sender MAC is multicast, so a reply would be flooded. */
   | { readonly reason: "group-sender"; readonly senderMac: Uint8Array }
-  | { readonly reason: "announce-ip"; readonly target: Ip }
-  | { readonly reason: "not-match-interface"; readonly target: Ip }
+  | { readonly reason: "ip-not-announced"; readonly target: Ip }
+  | { readonly reason: "announced-on-other-interface"; readonly target: Ip }
 
 export type NdpReplyDecision =
   | {

@@ -16,6 +16,8 @@ export interface TcpSegment {
   readonly rst: boolean
 }
 
+type AddressesAndPorts = Pick<TcpSegment, "source" | "destination" | "sourcePort" | "destinationPort">
+
 export const tcpFlagBits = { syn: 2, rst: 4, ack: 16 } as const
 export const ipProtocolNumbers = { icmp: 1, tcp: 6, udp: 17, icmpv6: 58 } as const
 export const tcpHeaderLength = 20
@@ -25,22 +27,28 @@ const window = 64_240
 
 /** Encodes a TCP segment in an Ethernet frame. Both MACs are six bytes. */
 export function buildTcpFrame(destinationMac: Uint8Array, sourceMac: Uint8Array, segment: TcpSegment): Uint8Array {
-  return buildIpFrame(destinationMac, sourceMac, segment, "tcp")
+  return buildIpFrame(destinationMac, sourceMac, segment, "tcp", encodeTcp)
 }
 
 /** Encodes a frame with a UDP datagram without data (RFC 768), between the addresses and ports of `flow`. */
 export function buildUdpFrameWithoutPayload(
   destinationMac: Uint8Array,
   sourceMac: Uint8Array,
-  flow: TcpSegment,
+  flow: AddressesAndPorts,
 ): Uint8Array {
-  return buildIpFrame(destinationMac, sourceMac, flow, "udp")
+  return buildIpFrame(destinationMac, sourceMac, flow, "udp", encodeUdp)
 }
 
-function buildIpFrame(to: Uint8Array, from: Uint8Array, segment: TcpSegment, protocol: "tcp" | "udp"): Uint8Array {
-  const isIpv6 = getIpFamily(segment.source) === "ipv6"
-  const [source, destination] = [ipToBytes(segment.source), ipToBytes(segment.destination)]
-  const content = (protocol === "tcp" ? encodeTcp : encodeUdp)(segment, source, destination)
+function buildIpFrame<Packet extends AddressesAndPorts>(
+  to: Uint8Array,
+  from: Uint8Array,
+  packet: Packet,
+  protocol: "tcp" | "udp",
+  encode: (packet: Packet, source: Uint8Array, destination: Uint8Array) => Uint8Array,
+): Uint8Array {
+  const isIpv6 = getIpFamily(packet.source) === "ipv6"
+  const [source, destination] = [ipToBytes(packet.source), ipToBytes(packet.destination)]
+  const content = encode(packet, source, destination)
   const header = (isIpv6 ? encodeIpv6Header : encodeIpv4Header)(
     source,
     destination,
@@ -75,7 +83,7 @@ function encodeTcp(segment: TcpSegment, source: Uint8Array, destination: Uint8Ar
 }
 
 function encodeUdp(
-  { sourcePort, destinationPort }: TcpSegment,
+  { sourcePort, destinationPort }: AddressesAndPorts,
   source: Uint8Array,
   destination: Uint8Array,
 ): Uint8Array {

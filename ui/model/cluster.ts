@@ -43,9 +43,10 @@ export interface WatchedClusterState {
 /** Watches a cluster's objects with the user's credentials, and calls `onChange` after each change. */
 export function watchClusterState(
   cluster: ApiServerClient,
-  { place, scope, installNamespace, lbClass }: WatchClusterOptions,
+  watchOptions: WatchClusterOptions,
   onChange: () => void,
 ): WatchedClusterState {
+  const { place, scope, installNamespace, lbClass } = watchOptions
   const name = place.lab === undefined ? cluster.context || cluster.server : formatTestLabDisplayName(place.lab)
   const filters = [scope.namespace && `-n ${scope.namespace}`, scope.selector && `-l ${scope.selector}`].filter(Boolean)
   const title = [name, ...filters].join(" ")

@@ -46,7 +46,7 @@ const maxEventAgeMs = 3_600_000
 export async function runTerminalUi(
   options: TerminalUiOptions,
   stopped: AbortSignal,
-  additions?: TerminalUiBannerAndShortcuts,
+  bannerAndShortcuts?: TerminalUiBannerAndShortcuts,
 ): Promise<void> {
   const { troupeNamespace: installNamespace, lbClass } = options
   const place = await selectCluster(options)
@@ -54,7 +54,7 @@ export async function runTerminalUi(
     const oldestMs = Date.now() - maxEventAgeMs
     const quit = new AbortController()
     const ended = AbortSignal.any([quit.signal, stopped])
-    const { banner = [], hints = [], keys: actions = {} } = additions ?? {}
+    const { banner = [], hints = [], keys: actions = {} } = bannerAndShortcuts ?? {}
     const keys = Object.entries(actions).map(([key, { label }]) => [key, label] as const)
     let content: TerminalDashboardData = { model: undefined, events: [], keys, banner, hints }
     let state = initialTerminalViewState
@@ -107,8 +107,8 @@ export async function runTerminalUi(
     })
     try {
       draw()
-      additions?.listen(showMessage)
-      if (additions !== undefined) void keepObserving(additions)
+      bannerAndShortcuts?.listen(showMessage)
+      if (bannerAndShortcuts !== undefined) void keepObserving(bannerAndShortcuts)
       if (!ended.aborted) await once(ended, "abort")
     } finally {
       clearTimeout(timer)

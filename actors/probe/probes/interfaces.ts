@@ -22,11 +22,10 @@ const maxAddresses = 32
 const maxNeighbors = 1_000
 
 /** Reads the sysctls and the ARP and NDP table entries of the interfaces that may carry the Service's traffic. */
-export function probeInterfacesAndNeighbors({
-  host,
-  links,
-  subject,
-}: DiagnosticProbeContext): DiagnosticProbeResult<ObservedInterfacesAndNeighbors> {
+export function probeInterfacesAndNeighbors(
+  context: DiagnosticProbeContext,
+): DiagnosticProbeResult<ObservedInterfacesAndNeighbors> {
+  const { host, links, subject } = context
   const own = new Set(subject.addresses)
   const ips = subject.addresses.flatMap((text) => parseIp(text) ?? [])
   const relevant = links.filter(

@@ -152,7 +152,7 @@ export function brokenServices({ nodes, client, router }: TestLabLayout): Readon
     },
     nonsense: {
       cause: "request-invalid",
-      line: "has no address: the Service's address request is invalid",
+      line: "has no address: the IP address or pool that the Service requests is invalid",
       objects: [service("nonsense", { annotations: { loadBalancerIPs: "192.0.2.300" } })],
     },
     "other-family": {

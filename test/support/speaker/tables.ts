@@ -25,7 +25,7 @@ export const fullTable = (
   kind: "table",
   update: {
     owner: createActorRef("/test"),
-    topic: "table",
+    topic: "layer2-addresses",
     version: 1,
     header: wire === undefined ? {} : { livenessConfig: wire },
     entries: new Map(entries.map(({ ip, role = "own", ...address }) => [ip as Ip, { role, ...address }])),

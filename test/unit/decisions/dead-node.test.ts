@@ -47,15 +47,15 @@ const rows: readonly Row[] = [
   [
     "a third speaker reaches it",
     { reports: new Map([...evidence.reports, ["charlie", report({}, "alpha", "bravo", "delta")]]) },
-    "answers",
+    "responds-to-speaker",
   ],
   [
     "another node is silent too, as in a network partition",
     { reports: new Map([...evidence.reports, ["charlie", report({ delta: 300, echo: 300 }, "alpha")]]) },
-    "others-silent",
+    "others-unresponsive",
   ],
   ["one of them could not reach the API server until now", { late: new Set(["bravo"]) }, "reported-late"],
-  ["it answers the controller", { answersController: "yes" }, "answers-controller"],
+  ["it answers the controller", { answersController: "yes" }, "responds-to-controller"],
   ["the controller has only just started to probe it", { answersController: "not-known-yet" }, "probe-pending"],
   ["its kubelet renews its Lease", { isLeaseRenewed: true }, "lease-renewed"],
   ["it is cordoned", { nodes: with_("delta", { isCordoned: true }) }, "cordoned"],

@@ -436,7 +436,7 @@ test("healthy", (t) => {
   t.is(layer.state, "works")
   t.is(
     layer.line,
-    `default/web works: ${leader} announces ${address}, and TCP port 80 accepts connections. Troupe cannot test the following from inside the cluster: the network between external clients and the cluster.`,
+    `default/web works: ${leader} announces ${address}, and TCP port 80 accepts connections. Troupe cannot test the following from inside the cluster: whether traffic from external clients reaches the cluster.`,
   )
   t.is(verdictOf(routed, byRouter({ outcome: "accepted", afterMs: 1 })).state, "works")
   // A node with an interface on another segment receives nothing there.

@@ -165,7 +165,7 @@ const failures: Readonly<Record<string, readonly [DiagnosisCause, readonly JsonO
   "its request is invalid": [
     "request-invalid",
     [...healthy, annotatedService("loadBalancerIPs", "192.0.2.300")],
-    "has no address: the Service's address request is invalid",
+    "has no address: the IP address or pool that the Service requests is invalid",
   ],
   "it requests an address of another family": [
     "request-invalid",

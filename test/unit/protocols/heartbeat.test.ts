@@ -23,7 +23,7 @@ const ack: SpeakerHeartbeatMessage = {
     { name: "delta" },
     { name: "echo", cause: "process-dead", isConfirmed: true },
   ],
-  addresses: [{ ip: ip("192.0.2.1"), precedence: "first" }],
+  addresses: [{ ip: ip("192.0.2.1"), precedence: "outranks-peer" }],
   sample: ip("2001:db8::1"),
 }
 

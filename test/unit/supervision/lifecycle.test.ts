@@ -283,7 +283,10 @@ test("too many restarts crash the parent, and at the top they end the system", a
   system.spawn({ id: "parent", actor: parent, config: undefined })
   const exit = await sim.settle(system.exited, { withinMs: 10_000_000 })
   t.is(exit.reason, "crash")
-  t.regex(exit.error ?? "", /^parent needed more than 10 restarts .*child needed more than 2 restarts .*boom$/)
+  t.regex(
+    exit.error ?? "",
+    /^gave up restarting parent after more than 10 failures .*child after more than 2 failures .*boom$/,
+  )
   t.is(system.counters().actors, 0)
   t.is(system.counters().restarts, 10 + 2 * 11)
 })

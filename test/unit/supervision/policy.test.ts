@@ -85,7 +85,9 @@ test("the supervisor gives up exactly when restarts exceed the intensity within 
     now = next
   }
   const [, effects] = planRestartsAfterActorExit(now, "b", crash, 999, middle)
-  t.deepEqual(effects, [{ kind: "give-up", error: "b needed more than 3 restarts within 1000 ms. Last failure: boom" }])
+  t.deepEqual(effects, [
+    { kind: "give-up", error: "gave up restarting b after more than 3 failures within 1000 ms. Last failure: boom" },
+  ])
   // The first has left the window.
   t.is(planRestartsAfterActorExit(now, "b", crash, 1_000, middle)[1][0]?.kind, "start")
 })

@@ -8,13 +8,15 @@ import { useApiRequest } from "./use-request.ts"
 import { toDashboardHref } from "./route.ts"
 import { TimelineEventItem } from "./events.ts"
 
-type Explained = ServiceIpAndAnnouncementExplanation & {
+type ExplanationWithFailoverOrder = ServiceIpAndAnnouncementExplanation & {
   /** The nodes that can announce the Service by layer 2, in failover order. The announcing node comes first. */
   readonly order: readonly string[]
 }
 
 /** Fetches the explanation of why a Service has its addresses and announcing nodes. Fetches it again when the Service changes. */
-export function useServiceExplanation(serviceModel: ServiceViewModel | undefined): Explained | undefined {
+export function useServiceExplanation(
+  serviceModel: ServiceViewModel | undefined,
+): ExplanationWithFailoverOrder | undefined {
   const path = serviceModel && `explanation?service=${encodeURIComponent(serviceModel.key)}`
   const { answer: explained } = useApiRequest<ServiceIpAndAnnouncementExplanation | null>(path, {
     state: JSON.stringify(serviceModel),
@@ -29,7 +31,7 @@ interface DetailsProps {
   /** The Service to show. Absent if it does not exist. */
   readonly serviceModel?: ServiceViewModel
   readonly view: string
-  readonly explanation?: Explained
+  readonly explanation?: ExplanationWithFailoverOrder
 }
 
 /** Shows the addresses, explanation, diagnosis and events of one Service. */
@@ -77,7 +79,7 @@ function ServiceSummary({
   `
 }
 
-function ExplanationPanel({ explanation }: { readonly explanation: Explained }) {
+function ExplanationPanel({ explanation }: { readonly explanation: ExplanationWithFailoverOrder }) {
   const { addresses, allocation, announcements, sharesWith } = explanation
   return html`
     <details open>

@@ -25,13 +25,14 @@ function describeNodeState({ speaker, problem }: NodeViewModel): { readonly seve
   return problem === undefined ? { severity: "good" } : { severity: "idle", text: `Not announcing: ${problem}` }
 }
 
-interface CardProps extends NodeProps {
+interface NodeCardProps extends NodeProps {
   readonly focus: ClusterMapDisplayOptions
   readonly children?: ComponentChildren
 }
 
 /** Shows a node with its sessions and addresses. */
-export function NodeCard({ node, layer2Services, sessions, failoverPosition, focus, children }: CardProps) {
+export function NodeCard(props: NodeCardProps) {
+  const { node, layer2Services, sessions, failoverPosition, focus, children } = props
   const state = describeNodeState(node)
   const severity = state.severity === "good" && sessions.some(({ up }) => !up) ? "warn" : state.severity
   return html`
@@ -53,7 +54,8 @@ export function NodeCard({ node, layer2Services, sessions, failoverPosition, foc
 }
 
 /** Shows a node as a small tile, for large clusters. */
-export function NodeTile({ node, layer2Services, sessions, failoverPosition }: NodeProps) {
+export function NodeTile(props: NodeProps) {
+  const { node, layer2Services, sessions, failoverPosition } = props
   const state = describeNodeState(node)
   const down = sessions.filter(({ up }) => !up).length
   const severity = down > 0 ? "bad" : state.severity

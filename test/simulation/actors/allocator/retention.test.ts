@@ -193,7 +193,7 @@ for (const problem of ["missing", "damaged", "forbidden"])
       if (problem === "forbidden") store.failure = problem
     })
     t.is(await create("new"), "10.0.0.2")
-    t.regex(JSON.stringify(log.lines), new RegExp(`"warn"[^}]*retained[^}]*${problem}`))
+    t.regex(JSON.stringify(log.lines), new RegExp(`"warn"[^}]*previous addresses[^}]*${problem}`))
   })
 
 test("beyond the size limit the oldest records are dropped and counted", async (t) => {

@@ -94,7 +94,7 @@ async function observe(it: Awaited<ReturnType<typeof speaker>>, read: () => unkn
 test("docs/bgp.md lists the fields that each backend supports", async (t) => {
   const native = await speaker({ gossip: "off" })
   const frrSpeaker = await speakerWithFrr({ mode: "frr", secrets: "speaker" })
-  const frrK8s = await speakerWithFrr({ mode: "frr-k8s", secrets: "backend" })
+  const frrK8s = await speakerWithFrr({ mode: "frr-k8s", secrets: "speaker-and-frr-k8s" })
   t.teardown(() => Promise.all([native, frrSpeaker, frrK8s].map(({ system }) => system.stop())))
   const nothing = { routers: [], bfdProfiles: [] }
   const options = { hostname: "node", logLevel: "error" }

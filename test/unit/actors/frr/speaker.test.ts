@@ -8,7 +8,10 @@ import { peerNamed } from "../../../support/configuration.ts"
 import { put } from "../../../support/speaker/harness.ts"
 import { speakerWithFrr } from "./speaker.ts"
 
-async function started(t: ExecutionContext, frr: SpeakerConfig["frr"] = { mode: "frr-k8s", secrets: "backend" }) {
+async function started(
+  t: ExecutionContext,
+  frr: SpeakerConfig["frr"] = { mode: "frr-k8s", secrets: "speaker-and-frr-k8s" },
+) {
   const it = await speakerWithFrr(frr)
   t.teardown(() => it.system.stop())
   const { frrHost } = it
@@ -110,11 +113,11 @@ test("passwords are passed as text, from a Secret, or as a Secret reference", as
     { password: "hunter2", passwordSecret: undefined },
     { password: undefined, passwordSecret },
   ]
-  t.deepEqual(await written("backend", { password: "hunter2" }), byText)
-  t.deepEqual(await written("backend", { passwordSecret }), byName, "frr-k8s in our namespace")
+  t.deepEqual(await written("speaker-and-frr-k8s", { password: "hunter2" }), byText)
+  t.deepEqual(await written("speaker-and-frr-k8s", { passwordSecret }), byName, "frr-k8s in our namespace")
   t.deepEqual(await written("speaker", { passwordSecret }), byText, "frr-k8s elsewhere")
   t.deepEqual(
-    await written("backend-only", { passwordSecret }, false),
+    await written("frr-k8s-only", { passwordSecret }, false),
     byName,
     "elsewhere, with passthrough: no Secret here",
   )

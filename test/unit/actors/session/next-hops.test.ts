@@ -71,7 +71,7 @@ test("loopback and link-local addresses are not used as a global next hop", (t) 
 
 test("an unconfigured family is skipped silently, and one that the peer lacks gives a reason", (t) => {
   t.deepEqual(hops({ local: "192.0.2.1", peer: "192.0.2.2", addresses: all, wanted: ["ipv4"] }).ipv6, {
-    kind: "unwanted",
+    kind: "family-disabled",
   })
   t.deepEqual(hops({ local: "192.0.2.1", peer: "192.0.2.2", addresses: all, agreed: ["ipv4"] }).ipv6, {
     kind: "unreachable",

@@ -100,12 +100,12 @@ const drops: readonly [name: string, frame: Uint8Array, verdict: ArpReplyDecisio
   [
     "an address that is not announced",
     request("10.9.0.9"),
-    { decision: "drop", reason: "announce-ip", target: ip("10.9.0.9") },
+    { decision: "drop", reason: "ip-not-announced", target: ip("10.9.0.9") },
   ],
   [
     "an address announced elsewhere",
     request("10.9.0.3"),
-    { decision: "drop", reason: "not-match-interface", target: ip("10.9.0.3") },
+    { decision: "drop", reason: "announced-on-other-interface", target: ip("10.9.0.3") },
   ],
   [
     "a short packet",

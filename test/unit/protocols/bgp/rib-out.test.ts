@@ -154,7 +154,7 @@ test("comparing whole groups gives the same result as comparing each prefix", (t
   fc.assert(
     fc.property(
       fc.array(someSet, { minLength: 2, maxLength: 6 }),
-      fc.constantFrom<BgpUpdateEncodingParameters["nextHops"]["ipv6"]>(ebgp.nextHops.ipv6, { kind: "unwanted" }),
+      fc.constantFrom<BgpUpdateEncodingParameters["nextHops"]["ipv6"]>(ebgp.nextHops.ipv6, { kind: "family-disabled" }),
       (sets, ipv6) => {
         const context = { ...ebgp, nextHops: { ...ebgp.nextHops, ipv6 } }
         const sent = new Map<string, string>()

@@ -77,7 +77,11 @@ const cells: readonly [state: BgpFsmState, event: BgpFsmEvent, next: BgpFsmState
     "idle",
     { kind: "stop", notification: admin },
     "idle",
-    ["close", "cancel-timers", "idle: this node stopped the session with Cease/Administrative Shutdown"],
+    [
+      "close",
+      "cancel-timers",
+      "idle: this node closed the session and sent NOTIFICATION Cease/Administrative Shutdown",
+    ],
   ],
 
   ["connect", opened, "open-sent", ["send OPEN", `hold in ${openMessageTimeoutMs}`, "open-sent"]],
@@ -91,7 +95,11 @@ const cells: readonly [state: BgpFsmState, event: BgpFsmEvent, next: BgpFsmState
     "connect",
     { kind: "stop", notification: admin },
     "idle",
-    ["close", "cancel-timers", "idle: this node stopped the session with Cease/Administrative Shutdown"],
+    [
+      "close",
+      "cancel-timers",
+      "idle: this node closed the session and sent NOTIFICATION Cease/Administrative Shutdown",
+    ],
   ],
 
   ["active", { kind: "retry-timer" }, "connect", ["connect", "connect"]],
@@ -100,7 +108,11 @@ const cells: readonly [state: BgpFsmState, event: BgpFsmEvent, next: BgpFsmState
     "active",
     { kind: "stop", notification: admin },
     "idle",
-    ["close", "cancel-timers", "idle: this node stopped the session with Cease/Administrative Shutdown"],
+    [
+      "close",
+      "cancel-timers",
+      "idle: this node closed the session and sent NOTIFICATION Cease/Administrative Shutdown",
+    ],
   ],
 
   [
@@ -194,7 +206,7 @@ const cells: readonly [state: BgpFsmState, event: BgpFsmEvent, next: BgpFsmState
       "send NOTIFICATION 6/2",
       "close",
       "cancel-timers",
-      "idle: this node stopped the session with Cease/Administrative Shutdown",
+      "idle: this node closed the session and sent NOTIFICATION Cease/Administrative Shutdown",
     ],
   ],
 
@@ -202,7 +214,7 @@ const cells: readonly [state: BgpFsmState, event: BgpFsmEvent, next: BgpFsmState
     "open-confirm",
     { kind: "keepalive" },
     "established",
-    ["hold in 30000", `stable in ${bgpStableSessionUptimeMs}`, "established"],
+    ["hold in 30000", `backoff-reset in ${bgpStableSessionUptimeMs}`, "established"],
   ],
   ["open-confirm", { kind: "keepalive-timer" }, "open-confirm", ["send KEEPALIVE", "keepalive in 10000"]],
   [
@@ -285,7 +297,7 @@ const cells: readonly [state: BgpFsmState, event: BgpFsmEvent, next: BgpFsmState
       "send NOTIFICATION 6/2",
       "close",
       "cancel-timers",
-      "idle: this node stopped the session with Cease/Administrative Shutdown",
+      "idle: this node closed the session and sent NOTIFICATION Cease/Administrative Shutdown",
     ],
   ],
 
@@ -348,7 +360,7 @@ const cells: readonly [state: BgpFsmState, event: BgpFsmEvent, next: BgpFsmState
       "send NOTIFICATION 6/2",
       "close",
       "cancel-timers",
-      "idle: this node stopped the session with Cease/Administrative Shutdown",
+      "idle: this node closed the session and sent NOTIFICATION Cease/Administrative Shutdown",
     ],
   ],
 ]
@@ -365,7 +377,7 @@ const everyEvent: readonly BgpFsmEvent[] = [
   { kind: "retry-timer" },
   { kind: "hold-timer" },
   { kind: "keepalive-timer" },
-  { kind: "stable-timer" },
+  { kind: "backoff-reset-timer" },
   opened,
   { kind: "tcp-closed" },
   { kind: "open", open: peerOpen },
@@ -461,7 +473,7 @@ test("RFC 4271 §4.4: with a hold time of 0 there is no KEEPALIVE and no hold ti
   const start = createBgpSession({ ...config, holdSeconds: 0 })
   const [session, effects] = run(upTo["open-confirm"], start)
   t.deepEqual(effects, ["send KEEPALIVE", "cancel-timers", "open-confirm"])
-  t.deepEqual(run([{ kind: "keepalive" }], session)[1], [`stable in ${bgpStableSessionUptimeMs}`, "established"])
+  t.deepEqual(run([{ kind: "keepalive" }], session)[1], [`backoff-reset in ${bgpStableSessionUptimeMs}`, "established"])
 })
 
 test("the OPEN carries the configured router id, else the local address", (t) => {
@@ -491,7 +503,7 @@ test("a stable session reconnects at once, and a flapping one backs off", (t) =>
   const again: readonly BgpFsmEvent[] = [{ kind: "retry-timer" }, ...upTo.established.slice(1)]
   const [flapped] = run([lost, ...again, lost, ...again], inState("established"))
   t.true(run([lost], flapped)[1].includes("retry in 2000"))
-  t.true(run([{ kind: "stable-timer" }, lost], flapped)[1].includes("retry in 0"))
+  t.true(run([{ kind: "backoff-reset-timer" }, lost], flapped)[1].includes("retry in 0"))
 })
 
 test("a stopped session stays down until it is started again", (t) => {

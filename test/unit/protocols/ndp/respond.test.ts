@@ -78,14 +78,14 @@ const drops: readonly [
     solicitation,
     ours,
     answers({}),
-    { decision: "drop", reason: "announce-ip", target: ip("fd00:9::abcd") },
+    { decision: "drop", reason: "ip-not-announced", target: ip("fd00:9::abcd") },
   ],
   [
     "an address announced elsewhere",
     solicitation,
     ours,
     answers({ "fd00:9::abcd": "elsewhere" }),
-    { decision: "drop", reason: "not-match-interface", target: ip("fd00:9::abcd") },
+    { decision: "drop", reason: "announced-on-other-interface", target: ip("fd00:9::abcd") },
   ],
   ["our own frame", solicitation, mac("02:00:00:00:00:0a"), here, { decision: "drop", reason: "own-frame" }],
   [
