@@ -1,17 +1,17 @@
 import type { AnnouncerConfig } from "./announcer/wiring.ts"
 import type { GossipCommand, GossipCounters, GossipKeyring } from "../cluster/messages.ts"
 import type { KubernetesWatchAndWriteApi } from "../config/cluster-api.ts"
-import type { ConfigurationSnapshot } from "../config/snapshot.ts"
+import type { ValidatedLoadBalancerConfig } from "../config/snapshot.ts"
 import { omitUndefined } from "../common/omit-undefined.ts"
 import type { Actor, ActorContext, ThreadEntryPoint } from "../supervision/actor.ts"
 import type { Ip } from "../protocols/ip.ts"
 import { ReplicatedMapFollower } from "../supervision/desired-state.ts"
 import type { ActorRef } from "../supervision/reference.ts"
 import { createActorRef } from "../supervision/system.ts"
-import type { SplitBrainDetectionStore } from "../cluster/witness/messages.ts"
+import type { RedisClientForSplitBrainDetection } from "../cluster/witness/messages.ts"
 import { splitBrainDetectorActor } from "../cluster/witness/witness.ts"
 import { announcerActor } from "./announcer/announcer.ts"
-import type { NodeDrainStatus, ShutdownHandOverPlan } from "./announcer/drain-messages.ts"
+import type { NodeDrainStatus, SpeakerShutdownIpHandOverSummary } from "./announcer/drain-messages.ts"
 import type { ReactionToSplitBrain } from "./announcer/yield-to-witness.ts"
 import type {
   AddressHandOverReply,
@@ -68,7 +68,7 @@ export interface SpeakerConfig
   /** The FRR backend. Absent for native BGP. */
   readonly frr?: { readonly mode: "frr" | "frr-k8s"; readonly secrets: BgpPasswordSecretReader }
   /** The optional external store that reveals when two nodes announce one address (split brain), and how this node reacts. */
-  readonly witness?: { readonly store: SplitBrainDetectionStore; readonly onSplit: ReactionToSplitBrain }
+  readonly witness?: { readonly store: RedisClientForSplitBrainDetection; readonly onSplit: ReactionToSplitBrain }
   /** The TCP ports on which this speaker checks that other nodes are alive. Requires gossip. Absent if nodes are not checked. */
   readonly nodeWatch?: TcpPortsForNodeLivenessProbes
   /** The label selector of the speaker Pods. This speaker contacts those Pods to join the gossip cluster. */
@@ -103,7 +103,7 @@ type Message =
   | { readonly kind: "announcer-started" | "peers-started" | "api-started" }
   | { readonly kind: "reports-started" }
   | { readonly kind: "api-exited" }
-  | { readonly kind: "accepted"; readonly snapshot: ConfigurationSnapshot }
+  | { readonly kind: "accepted"; readonly snapshot: ValidatedLoadBalancerConfig }
   | Layer2AddressTableUpdate
   | DesiredBgpPeersUpdate
 
@@ -121,7 +121,7 @@ interface SpeakerState {
   readonly nodeWatch: ActorRef<UnreachableNodeReporterMessage> | undefined
   readonly api: ActorRef<never> | undefined
   /** The last valid configuration. The speaker's root actor keeps it, so that it survives a restart of a child actor. */
-  readonly lastValid: ConfigurationSnapshot | undefined
+  readonly lastValid: ValidatedLoadBalancerConfig | undefined
   /** A copy of this node's layer 2 role for each Service address. It is sent to the announcer after that actor restarts. */
   readonly lastTable: ReplicatedMapFollower<SettingsForAllLayer2Interfaces, Ip, ArpNdpResponderEntry>
   /** A copy of the desired BGP peers and routes. It is sent to the `peers` actor after that actor restarts. */
@@ -465,10 +465,17 @@ async function shutDown(
 async function requestShutdownPlan(
   { config, gossip, layer2, announcer }: SpeakerState,
   context: ActorContext<Message>,
-): Promise<ShutdownHandOverPlan | undefined> {
+): Promise<SpeakerShutdownIpHandOverSummary | undefined> {
   if (config.livenessConfig !== undefined && gossip !== undefined) {
-    const createRequest = (replyTo: ActorRef<ShutdownHandOverPlan>): AnnouncerCommand => ({ kind: "leave", replyTo })
-    const plan = await context.ask<AnnouncerCommand, ShutdownHandOverPlan>(announcer, createRequest, planTimeoutMs)
+    const createRequest = (replyTo: ActorRef<SpeakerShutdownIpHandOverSummary>): AnnouncerCommand => ({
+      kind: "leave",
+      replyTo,
+    })
+    const plan = await context.ask<AnnouncerCommand, SpeakerShutdownIpHandOverSummary>(
+      announcer,
+      createRequest,
+      planTimeoutMs,
+    )
     if (plan.ok) return plan.value
   }
   // Stop the announcer, so that it cannot send an update that reopens BGP sessions.
@@ -479,7 +486,7 @@ async function requestShutdownPlan(
 
 async function handOver(
   { layer2 }: SpeakerState,
-  { handOverCount, withoutSuccessor }: ShutdownHandOverPlan,
+  { handOverCount, withoutSuccessor }: SpeakerShutdownIpHandOverSummary,
   context: ActorContext<Message>,
 ): Promise<void> {
   const logFields = { op: "shutdown", event: "handOver" }

@@ -1,10 +1,10 @@
 import { UserError } from "../common/user-error.ts"
 import {
-  type RetainedIpsByService,
-  formatRetainedIpsByService,
-  maxRetainedServiceIpsConfigMapBytes,
-  parseRetainedIpsByService,
-  retainedServiceIpsConfigMapName,
+  type IpReservationsByService,
+  formatIpReservationsByService,
+  maxIpReservationsConfigMapBytes,
+  parseIpReservationsByService,
+  serviceIpReservationsConfigMapName,
 } from "../config/address-records.ts"
 import type { ConfigMapStore } from "../config/config-map-store.ts"
 import type { ServiceKey } from "../config/objects.ts"
@@ -28,9 +28,9 @@ const maxAttempts = 5
 export async function backUpServiceIpAssignments(
   cluster: ApiServerClient,
   namespace: string,
-): Promise<RetainedIpsByService> {
+): Promise<IpReservationsByService> {
   const { records } = await readRecords(
-    openConfigMapStore(cluster, namespace, retainedServiceIpsConfigMapName, noOpApiClientLogger),
+    openConfigMapStore(cluster, namespace, serviceIpReservationsConfigMapName, noOpApiClientLogger),
   )
   for (const [key, addresses] of await listAssignments(cluster)) records.set(key, { addresses })
   return records
@@ -44,14 +44,14 @@ export async function backUpServiceIpAssignments(
 export async function restoreServiceIpReservationsFromBackup(
   cluster: ApiServerClient,
   namespace: string,
-  backup: RetainedIpsByService,
+  backup: IpReservationsByService,
   nowMs: number,
 ): Promise<readonly string[]> {
   const assigned = await listAssignments(cluster)
   const conflicts = findConflicts(backup, assigned)
   const accepted = [...backup].filter(([key]) => !conflicts.has(key) && !assigned.has(key))
   const claimed = new Set(accepted.flatMap(([, { addresses }]) => addresses))
-  const store = openConfigMapStore(cluster, namespace, retainedServiceIpsConfigMapName, noOpApiClientLogger)
+  const store = openConfigMapStore(cluster, namespace, serviceIpReservationsConfigMapName, noOpApiClientLogger)
   for (let attempt = 1; ; attempt++) {
     const { records, stored } = await readRecords(store)
     if (stored?.data["retention"] === "0s")
@@ -61,19 +61,19 @@ export async function restoreServiceIpReservationsFromBackup(
     for (const [key, { addresses }] of records)
       if (!assigned.has(key) && addresses.some((ip) => claimed.has(ip))) records.delete(key)
     for (const [key, { addresses }] of accepted) records.set(key, { addresses, releasedAtMs: nowMs })
-    const assignments = formatRetainedIpsByService(records)
-    if (assignments.length > maxRetainedServiceIpsConfigMapBytes)
+    const assignments = formatIpReservationsByService(records)
+    if (assignments.length > maxIpReservationsConfigMapBytes)
       throw new UserError(
-        `Nothing was imported because the list of addresses reserved for Services would exceed its limit of ${maxRetainedServiceIpsConfigMapBytes} bytes in ConfigMap ${namespace}/${retainedServiceIpsConfigMapName}.`,
+        `Nothing was imported because the list of addresses reserved for Services would exceed its limit of ${maxIpReservationsConfigMapBytes} bytes in ConfigMap ${namespace}/${serviceIpReservationsConfigMapName}.`,
       )
     const written = await store.apply({ ...stored?.data, assignments }, stored?.resourceVersion)
     if (written.ok) return [...conflicts.values()]
     if (written.error !== "conflict" || attempt === maxAttempts)
-      throw new UserError(`Cannot write ConfigMap ${namespace}/${retainedServiceIpsConfigMapName}: ${written.error}`)
+      throw new UserError(`Cannot write ConfigMap ${namespace}/${serviceIpReservationsConfigMapName}: ${written.error}`)
   }
 }
 
-function findConflicts(imported: RetainedIpsByService, assigned: ReadonlyMap<ServiceKey, readonly Ip[]>) {
+function findConflicts(imported: IpReservationsByService, assigned: ReadonlyMap<ServiceKey, readonly Ip[]>) {
   // Find the assigned addresses that conflict with the import. Skip an assignment that the import also contains: the import may
   // deliberately share that address between several Services.
   const holders = new Map<Ip, ServiceKey>()
@@ -93,10 +93,10 @@ function findConflicts(imported: RetainedIpsByService, assigned: ReadonlyMap<Ser
 
 async function readRecords(store: ConfigMapStore) {
   const result = await store.read()
-  if (!result.ok) throw new UserError(`Cannot read ConfigMap ${retainedServiceIpsConfigMapName}: ${result.error}`)
+  if (!result.ok) throw new UserError(`Cannot read ConfigMap ${serviceIpReservationsConfigMapName}: ${result.error}`)
   return {
     stored: result.value,
-    records: new Map(parseRetainedIpsByService(result.value?.data["assignments"] ?? "").records),
+    records: new Map(parseIpReservationsByService(result.value?.data["assignments"] ?? "").records),
   }
 }
 

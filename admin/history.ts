@@ -1,4 +1,4 @@
-import type { EventHistoryWithFetchTimestamps, EventHistoryEntryWithSource } from "../actors/history/merge.ts"
+import type { EventHistoryWithFetchTimestamps, HistoryEntryWithReportingDaemon } from "../actors/history/merge.ts"
 import type { EventHistoryHttpResponse } from "../actors/history/messages.ts"
 import { UserError } from "../common/user-error.ts"
 import { fetchDaemonEventHistory, type DaemonEventHistoryQuery } from "./connect/debug-client.ts"
@@ -61,7 +61,7 @@ export async function tryFetchDaemonEventHistory(
  */
 export function listEventHistorySearchTerms(
   name: string,
-  entries: readonly EventHistoryEntryWithSource[],
+  entries: readonly HistoryEntryWithReportingDaemon[],
 ): readonly string[] {
   const ips = entries.flatMap((entry) =>
     "service" in entry && isService(entry.service, name) && "ips" in entry ? entry.ips : [],
@@ -72,8 +72,8 @@ export function listEventHistorySearchTerms(
 /** Keeps the history entries that are about the Service `name` or about no Service. Drops the entries of other Services. */
 export const filterHistoryByService = (
   name: string,
-  entries: readonly EventHistoryEntryWithSource[],
-): readonly EventHistoryEntryWithSource[] =>
+  entries: readonly HistoryEntryWithReportingDaemon[],
+): readonly HistoryEntryWithReportingDaemon[] =>
   entries.filter((entry) => !("service" in entry) || isService(entry.service, name))
 
 const isService = (key: string, name: string): boolean => key === name || key.endsWith(`/${name}`)

@@ -12,7 +12,7 @@ import {
 } from "./object.ts"
 import { checkCelRules, hasCelRules } from "./schema/cel.ts"
 import { findJsonTypeMismatch } from "./schema/decode.ts"
-import { dropZeroValues, applySchemaDefaults, pruneUnknownFields } from "./schema/prune.ts"
+import { omitEmptyJsonFields, applySchemaDefaults, pruneUnknownFields } from "./schema/prune.ts"
 import { validateAgainstSchema } from "./schema/validate.ts"
 import { badRequestError, invalidValueFieldError, undecodableBodyError } from "./status.ts"
 
@@ -63,7 +63,7 @@ export function pruneAndDefaultObject(
   if (!kind.isCustom) {
     const error = findJsonTypeMismatch(kind.schema, body, kind.kind)
     if (error !== undefined) throw undecodableBodyError(kind, error)
-    if (kind.schema !== undefined) body = dropZeroValues(kind.schema, body) as JsonObject
+    if (kind.schema !== undefined) body = omitEmptyJsonFields(kind.schema, body) as JsonObject
     for (const half of ["spec", "status"]) {
       if (body[half] === null) delete body[half]
       else if (body[half] !== undefined && !isObject(body[half])) {

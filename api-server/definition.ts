@@ -1,5 +1,5 @@
 /** The fields of a CustomResourceDefinition (`apiextensions.k8s.io/v1`) that this server uses. */
-export interface ServedCrd {
+export interface EmbeddedApiServerCrd {
   readonly apiVersion?: string
   readonly kind?: string
   readonly metadata?: { readonly name?: string; readonly annotations?: Readonly<Record<string, string>> }
@@ -14,7 +14,7 @@ export interface ServedCrd {
       readonly shortNames?: readonly string[]
       readonly categories?: readonly string[]
     }
-    readonly versions: readonly ServedCrdVersion[]
+    readonly versions: readonly EmbeddedApiServerCrdVersion[]
     /**
      * The CRD's `spec.conversion`. The embedded API server stores it but never calls a conversion webhook. It uses the conversion
      * functions from its options instead.
@@ -24,7 +24,7 @@ export interface ServedCrd {
 }
 
 /** An entry of `spec.versions` in a CustomResourceDefinition. */
-export interface ServedCrdVersion {
+export interface EmbeddedApiServerCrdVersion {
   readonly name: string
   readonly served: boolean
   readonly storage: boolean

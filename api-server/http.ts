@@ -20,7 +20,7 @@ import {
   tooManyRequestsError,
 } from "./status.ts"
 import type { RevisionedObjectStore } from "./store.ts"
-import { isWatchQuery, serveWatch } from "./watch.ts"
+import { isWatchQuery, handleWatchRequest } from "./watch.ts"
 
 export interface ApiHttpListenerOptions {
   readonly store: RevisionedObjectStore
@@ -183,7 +183,7 @@ export class ApiHttpListener {
     this.#watches.add(end)
     response.on("close", end)
     try {
-      stop = serveWatch({
+      stop = handleWatchRequest({
         store,
         kind: call.target.kind,
         namespace: call.target.namespace,

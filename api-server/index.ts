@@ -1,3 +1,3 @@
-export type { ServedCrd } from "./definition.ts"
+export type { EmbeddedApiServerCrd } from "./definition.ts"
 export type { KubeObject } from "./object.ts"
 export { type EmbeddedApiServer, type EmbeddedApiServerOptions, startEmbeddedApiServer } from "./server.ts"

@@ -2,7 +2,7 @@ import type { ServedResourceKind } from "./kinds/kind.ts"
 import { validateObjectName } from "./names.ts"
 import { type ApiErrorStatusCause, isObject, type KubeObject, type ObjectMetadata } from "./object.ts"
 import { findJsonTypeMismatch } from "./schema/decode.ts"
-import { dropZeroValues } from "./schema/prune.ts"
+import { omitEmptyJsonFields } from "./schema/prune.ts"
 import { objectMetaSchema } from "./schema/shape.ts"
 import { invalidValueFieldError, requiredFieldError, undecodableBodyError } from "./status.ts"
 
@@ -21,7 +21,7 @@ export function decodeMetadata(object: KubeObject): ObjectMetadata {
   if (error !== undefined || !isObject(raw))
     throw undecodableBodyError({ kind: object.kind, version: object.apiVersion }, `${error}`)
   const known = Object.entries(raw).filter(([key]) => Object.hasOwn(objectMetaSchema.properties ?? {}, key))
-  const metadata = dropZeroValues(objectMetaSchema, Object.fromEntries(known)) as ObjectMetadata
+  const metadata = omitEmptyJsonFields(objectMetaSchema, Object.fromEntries(known)) as ObjectMetadata
   const managed = raw["managedFields"]
   // A client clears `managedFields` by sending `[{}]`, so never treat a non-empty list as an omitted field.
   if (Array.isArray(managed) && managed.length > 0) metadata.managedFields ??= []
@@ -78,7 +78,7 @@ export function validateMetadata(kind: ServedResourceKind, metadata: ObjectMetad
 }
 
 /** Returns the error for an invalid qualified name, such as a label key, or undefined. */
-export const validateQualifiedName = (labelKey: string): string | undefined =>
+export const validateKubernetesQualifiedName = (labelKey: string): string | undefined =>
   isQualified(labelKey) ? undefined : invalidKeyMessage
 
 /** Returns the error for an invalid label value, or undefined. */

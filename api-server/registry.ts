@@ -1,4 +1,4 @@
-import type { ServedCrd } from "./definition.ts"
+import type { EmbeddedApiServerCrd } from "./definition.ts"
 import { type ServedResourceKind, getApiVersion } from "./kinds/kind.ts"
 import type { JsonObject } from "./object.ts"
 import { type ApiVersionConverter, createKindsFromCrd } from "./kinds/custom.ts"
@@ -37,7 +37,7 @@ export class ResourceKindRegistry {
     return this.kinds.find((row) => row.kind === kind && getApiVersion(row) === apiVersion)
   }
 
-  define(definition: ServedCrd): readonly ServedResourceKind[] {
+  define(definition: EmbeddedApiServerCrd): readonly ServedResourceKind[] {
     const name = `${definition.spec.names.plural}.${definition.spec.group}`
     const kinds = createKindsFromCrd(definition, this.#conversions[name])
     this.#custom.set(name, kinds)

@@ -1,7 +1,7 @@
 import { once } from "node:events"
 import { unlink } from "node:fs/promises"
 import { type FailureInjectionSettings, createFailureInjectionSettings } from "./chaos.ts"
-import type { ServedCrd } from "./definition.ts"
+import type { EmbeddedApiServerCrd } from "./definition.ts"
 import { ExpiredKubernetesEventDeleter } from "./expiry.ts"
 import { ApiServerRestVerbHandlers } from "./handlers.ts"
 import { ApiHttpListener } from "./http.ts"
@@ -20,7 +20,7 @@ export interface EmbeddedApiServerOptions {
   /** TCP addresses and Unix sockets. TCP defaults to 127.0.0.1 and a free port. */
   readonly listen: readonly ListenAddress[]
   /** CustomResourceDefinitions to serve from the start. */
-  readonly definitions: readonly ServedCrd[]
+  readonly definitions: readonly EmbeddedApiServerCrd[]
   /**
    * The functions that convert objects between API versions, keyed by CRD name, such as `bgppeers.metallb.io`. If a CRD has no
    * function, conversion changes only `apiVersion`.
@@ -113,7 +113,7 @@ export async function startEmbeddedApiServer(options: EmbeddedApiServerOptions):
 
   function syncDefinition(crdName: string, now: KubeObject | undefined): void {
     if (now !== undefined) {
-      if (validateCrd(now).length === 0) registry.define(now as unknown as ServedCrd)
+      if (validateCrd(now).length === 0) registry.define(now as unknown as EmbeddedApiServerCrd)
       return
     }
     for (const kind of registry.remove(crdName)) {
@@ -213,7 +213,7 @@ function buildKubernetesService(allocator: ClusterIpAndNodePortAllocator): JsonO
   }
 }
 
-function toDefinitionObject(definition: ServedCrd): JsonObject {
+function toDefinitionObject(definition: EmbeddedApiServerCrd): JsonObject {
   const { plural } = definition.spec.names
   return {
     ...(cloneJson(definition) as unknown as JsonObject),

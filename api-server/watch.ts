@@ -17,7 +17,7 @@ interface WatchEventSink {
 /** Converts an object to the format that the watch client requested: the full object, a Table, or only the metadata. */
 type WatchObjectRenderer = (object: KubeObject, isFirst: boolean) => JsonObject
 
-export interface ServeWatchOptions {
+export interface WatchRequestHandlerOptions {
   readonly store: RevisionedObjectStore
   readonly kind: ServedResourceKind
   readonly namespace: string
@@ -31,7 +31,7 @@ export interface ServeWatchOptions {
  * Starts a watch and returns a function that stops it.
  * @throws {ApiError} for an invalid request, before any event is sent.
  */
-export function serveWatch(options: ServeWatchOptions): () => void {
+export function handleWatchRequest(options: WatchRequestHandlerOptions): () => void {
   const { store, kind, namespace, query, sink } = options
   const matches = parseLabelAndFieldSelectors(kind, query)
   const from = parseResourceVersion(query)

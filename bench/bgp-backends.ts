@@ -14,7 +14,7 @@ import { fileURLToPath } from "node:url"
 import { buildFrrConfiguration } from "../actors/frr/neighbors.ts"
 import type { DesiredBgpPeer } from "../actors/session/messages.ts"
 import { startEmbeddedApiServer } from "../api-server/index.ts"
-import { createKubernetesWatchAndWriteApi } from "../kubernetes/client/cluster-api.ts"
+import { createInstrumentedKubernetesClient } from "../kubernetes/client/cluster-api.ts"
 import { loadApiServerClient } from "../kubernetes/client/load.ts"
 import { toFrrConfigurationSpec } from "../protocols/frr/object.ts"
 import { renderFrrConf } from "../protocols/frr/text.ts"
@@ -62,7 +62,7 @@ async function frrK8s(site: Site): Promise<Backend> {
   const { stop } = await startFrrK8s(site, file, "as-shipped")
   const cluster = await loadApiServerClient({ kubeconfig: file })
   if (!cluster.ok) throw new Error(cluster.error)
-  const api = createKubernetesWatchAndWriteApi(cluster.value, { namespace, log: memoryLog() })
+  const api = createInstrumentedKubernetesClient(cluster.value, { namespace, log: memoryLog() })
   const host = api.frrK8s({ namespace, nodeName })
   return {
     name: "frr-k8s",

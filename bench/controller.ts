@@ -14,7 +14,7 @@ import v8 from "node:v8"
 import vm from "node:vm"
 import type { AllocatorMessage, AllocatorMetrics } from "../actors/allocator/messages.ts"
 import { controllerActor } from "../actors/controller.ts"
-import { createKubernetesWatchAndWriteApi } from "../kubernetes/client/cluster-api.ts"
+import { createInstrumentedKubernetesClient } from "../kubernetes/client/cluster-api.ts"
 import { loadApiServerClient } from "../kubernetes/client/load.ts"
 import { type EmbeddedApiServer, startEmbeddedApiServer } from "../api-server/index.ts"
 import { customResourceDefinitions } from "../kubernetes/resources/definitions.ts"
@@ -193,7 +193,7 @@ async function start(kubeconfig: string) {
   const log = { debug: quietly, info: quietly, warn: loudly, error: loudly }
   const cluster = await loadApiServerClient({ kubeconfig })
   if (!cluster.ok) throw new Error(cluster.error)
-  const api = createKubernetesWatchAndWriteApi(cluster.value, { namespace, log })
+  const api = createInstrumentedKubernetesClient(cluster.value, { namespace, log })
   const system = startActorSystem({ name: "bench", environment: createRealActorEnvironment(), log })
   system.spawn({ id: "controller", actor: controllerActor, config: { api, namespace } })
   const delay = monitorEventLoopDelay({ resolution: 1 })

@@ -11,7 +11,7 @@ import path from "node:path"
 import { setTimeout as sleep } from "node:timers/promises"
 import { buildFrrConfiguration } from "../actors/frr/neighbors.ts"
 import { startEmbeddedApiServer } from "../api-server/index.ts"
-import { createKubernetesWatchAndWriteApi } from "../kubernetes/client/cluster-api.ts"
+import { createInstrumentedKubernetesClient } from "../kubernetes/client/cluster-api.ts"
 import { loadApiServerClient } from "../kubernetes/client/load.ts"
 import { frrK8sDefinitions } from "../test/support/frr/kinds.ts"
 import { kubeconfig, memoryLog } from "../test/support/kubernetes/client/fake-api.ts"
@@ -33,7 +33,7 @@ async function measure(arriveSeconds: number): Promise<readonly string[]> {
   writeFileSync(file, kubeconfig(server.url))
   const cluster = await loadApiServerClient({ kubeconfig: file })
   if (!cluster.ok) throw new Error(cluster.error)
-  const api = createKubernetesWatchAndWriteApi(cluster.value, { namespace, log: memoryLog() })
+  const api = createInstrumentedKubernetesClient(cluster.value, { namespace, log: memoryLog() })
   const host = api.frrK8s({ namespace, nodeName: "node-a" })
   const object = () => JSON.stringify(server.objects.list("frrk8s.metallb.io/v1beta1", "FRRConfiguration", namespace))
   const fromMs = performance.now()

@@ -7,7 +7,11 @@
 // kube-controller-manager and Troupe's controller. Each run prints the roles that the node really had, and the controllers' log.
 import { setTimeout } from "node:timers/promises"
 import type { DevCluster } from "../dev-cluster/cluster.ts"
-import { routeClientToApiServer, runShellOnHost, debianPackagesForStackedControlPlane } from "../dev-cluster/stacked.ts"
+import {
+  redirectHostToApiServerReplica,
+  runShellOnHost,
+  debianPackagesForHaControlPlane,
+} from "../dev-cluster/stacked.ts"
 import { createDemoService, installHelmChartAndWait } from "../dev-cluster/troupe.ts"
 import { waitForArpReply } from "../lab/actions.ts"
 import type { TestLabHost } from "../lab/layout.ts"
@@ -36,7 +40,7 @@ async function prepare(cluster: DevCluster, role: string) {
   const survivors = layout.nodes.filter((node) => node !== victim)
   if (victim === undefined || survivors[0] === undefined) throw new Error("no controller leads")
   const unpins = await Promise.all(survivors.map((node) => pinApiServer(node, role === "api-server" ? victim : node)))
-  await routeClientToApiServer(layout, layout.controlPlane, survivors[0])
+  await redirectHostToApiServerReplica(layout, layout.controlPlane, survivors[0])
   if (!fits("etcd", victim)) await moveEtcdLeader(cluster, role === "etcd" ? victim : survivors[0])
   if (!fits("manager", victim)) await moveManagerAway(cluster, role === "manager" ? survivors : [victim])
   return { victim, survivors, unpins }
@@ -117,7 +121,7 @@ async function measureAll(cluster: DevCluster): Promise<void> {
     }
 }
 
-const needs = { ...debianPackagesForStackedControlPlane, etcdctl: "etcd-client" }
+const needs = { ...debianPackagesForHaControlPlane, etcdctl: "etcd-client" }
 const isDone = await onClusters({ names: ["stacked"], stacked: true, needs }, (all) => Promise.all(all.map(measureAll)))
 results.print()
 process.exit(isDone ? 0 : 1)

@@ -9,7 +9,7 @@ import { listApiCollection } from "../admin/manifests/cluster.ts"
 import { namespaceCollection, nodeCollection } from "../kubernetes/client/collections.ts"
 import { getMetallbConfigApiCollections } from "../kubernetes/client/parse/configuration.ts"
 import { asArray, getObjectAt, asString } from "../kubernetes/client/json.ts"
-import { findDefaultKubeconfig } from "../kubernetes/client/default-config.ts"
+import { findKubeconfigOrInClusterConfig } from "../kubernetes/client/default-config.ts"
 
 /** The kinds of names that shell completion can list. */
 export type ShellCompletableArgumentType = CliResourceType | "namespace" | "context" | "lab"
@@ -49,7 +49,7 @@ async function readNames(
 }
 
 function listContextNames({ kubeconfig }: ClusterSelectionOptions): readonly string[] {
-  const files = kubeconfig === undefined ? findDefaultKubeconfig() : [kubeconfig]
+  const files = kubeconfig === undefined ? findKubeconfigOrInClusterConfig() : [kubeconfig]
   if (files === undefined || files === "in-cluster") return []
   return files
     .flatMap((file) => asArray(getObjectAt(parse(fs.readFileSync(file, "utf8")))["contexts"]))

@@ -31,7 +31,7 @@ import type {
 } from "./messages.ts"
 import { openGossipSockets } from "./sockets.ts"
 import { encodeGossipNodeMeta } from "./node-meta.ts"
-import { GossipKeyPerPeerTracker } from "./peer-keys.ts"
+import { GossipEncryptionKeysByPeer } from "./peer-keys.ts"
 import { GossipTcpConnectionManager } from "./streams.ts"
 import { GossipErrorCounter } from "./error-counter.ts"
 
@@ -57,7 +57,7 @@ interface GossipState {
   readonly listener: TcpListener
   readonly streams: GossipTcpConnectionManager
   readonly ring: KnownGossipMemberAddresses
-  readonly peerKeys: GossipKeyPerPeerTracker
+  readonly peerKeys: GossipEncryptionKeysByPeer
   readonly errorCounter: GossipErrorCounter
   /** How many datagrams have arrived, and how many have been handled. Changed in place. */
   readonly datagrams: { received: number; read: number }
@@ -157,7 +157,7 @@ async function initialize(config: ResolvedGossipConfig, context: Gossip): Promis
   const inbound = { isOpen: !config.isSilentUntilPeers }
   const dispatch = (event: GossipProtocolEvent) => context.send(self, { kind: "machine", event })
   const ring = new KnownGossipMemberAddresses()
-  const peerKeys = new GossipKeyPerPeerTracker(keys)
+  const peerKeys = new GossipEncryptionKeysByPeer(keys)
   const errorCounter = new GossipErrorCounter(log)
   const datagrams = { received: 0, read: 0 }
   const streams = new GossipTcpConnectionManager({

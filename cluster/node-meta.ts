@@ -233,9 +233,9 @@ export interface NodeClaimToKeepAnnouncingIp {
 }
 
 /** A speaker supports election policies if its gossip node metadata has at least this version. */
-export const minGossipFormatForElectionPolicies = 2
+export const minGossipVersionForL2ElectionPolicy = 2
 /** A speaker supports node drains if its gossip metadata has at least this version. */
-export const minGossipFormatForNodeDrain = 2
+export const minGossipVersionSupportingNodeDrain = 2
 /** The version of node metadata that this speaker publishes. */
 export const gossipNodeMetaVersion = 2
 const prefix = [0x54, 0x72] as const

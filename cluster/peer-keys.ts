@@ -4,7 +4,7 @@ import { maxGossipMembers } from "../protocols/memberlist/numbers.ts"
  * Tracks which gossip encryption key each peer uses. Different MetalLB versions derive different keys from the same Secret.
  * This node accepts all of those keys, and replies to each peer with the peer's key.
  */
-export class GossipKeyPerPeerTracker {
+export class GossipEncryptionKeysByPeer {
   #keys: readonly Uint8Array[]
   readonly #byAddress = new Map<string, Uint8Array>()
   /** The encryption key for a peer from which no message has been received yet. */

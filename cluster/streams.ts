@@ -18,7 +18,7 @@ import {
 } from "./stream-eviction.ts"
 import type { KnownGossipMemberAddresses } from "./known-ring.ts"
 import type { GossipIpAndPort } from "./swim/state.ts"
-import type { GossipKeyPerPeerTracker } from "./peer-keys.ts"
+import type { GossipEncryptionKeysByPeer } from "./peer-keys.ts"
 
 export interface GossipStreamOptions {
   readonly network: SocketApi
@@ -26,7 +26,7 @@ export interface GossipStreamOptions {
   readonly shouldCompress: boolean
   /** The source address of the gossip TCP connections that this node opens. */
   readonly sourceAddress: string | undefined
-  readonly peerKeys: GossipKeyPerPeerTracker
+  readonly peerKeys: GossipEncryptionKeysByPeer
   /** Pairs `key` with a new nonce, to encrypt one gossip message. Returns undefined if encryption is off. */
   readonly createEncryption: (key: Uint8Array | undefined) => GossipEncryptionParameters | undefined
   readonly inboundTimeoutMs: number

@@ -6,13 +6,13 @@ import type { ServiceKey } from "./objects.ts"
  * The ConfigMap that records each Service's addresses, under the key `assignments`. The key `retention` says how long a released
  * address stays reserved for its Service.
  */
-export const retainedServiceIpsConfigMapName = "troupe-address-retention"
+export const serviceIpReservationsConfigMapName = "troupe-address-retention"
 
 /** The size limit for the text of all address retention records. A ConfigMap holds at most 1 MiB. */
-export const maxRetainedServiceIpsConfigMapBytes = 900_000
+export const maxIpReservationsConfigMapBytes = 900_000
 
 /** A record of the addresses that are assigned to a Service, or were last assigned to it. */
-export interface IpsRetainedForService {
+export interface ServiceIpReservation {
   /**
    * The Service's addresses, in order of preference. There is normally at most one per IP family. After a pool is deleted, the
    * old addresses from that pool stay listed for a short time, before their replacements.
@@ -23,27 +23,27 @@ export interface IpsRetainedForService {
 }
 
 /** The current or last addresses of each Service, by the Service's `namespace/name`. */
-export type RetainedIpsByService = ReadonlyMap<ServiceKey, IpsRetainedForService>
+export type IpReservationsByService = ReadonlyMap<ServiceKey, ServiceIpReservation>
 
 /** Formats a record as one line: `default/web 192.0.2.1,2001:db8::1 2026-01-01T00:00:00.000Z`. */
-export function formatIpsRetainedForService(serviceKey: ServiceKey, record: IpsRetainedForService): string {
+export function formatServiceIpReservation(serviceKey: ServiceKey, record: ServiceIpReservation): string {
   const { addresses, releasedAtMs } = record
   const releasedAt = releasedAtMs === undefined ? "" : ` ${new Date(releasedAtMs).toISOString()}`
   return `${serviceKey} ${addresses.join(",")}${releasedAt}\n`
 }
 
 /** Formats the current or last addresses of each Service as text: one line per Service, in sorted order. */
-export const formatRetainedIpsByService = (records: RetainedIpsByService): string =>
-  Array.from(records, ([key, record]) => formatIpsRetainedForService(key, record))
+export const formatIpReservationsByService = (records: IpReservationsByService): string =>
+  Array.from(records, ([key, record]) => formatServiceIpReservation(key, record))
     .sort()
     .join("")
 
-/** Parses the output of `formatRetainedIpsByService`, skipping blank lines and `#` comments. Line numbers start at 1. Never throws. */
-export function parseRetainedIpsByService(text: string): {
-  records: RetainedIpsByService
+/** Parses the output of `formatIpReservationsByService`, skipping blank lines and `#` comments. Line numbers start at 1. Never throws. */
+export function parseIpReservationsByService(text: string): {
+  records: IpReservationsByService
   invalidLines: readonly number[]
 } {
-  const records = new Map<ServiceKey, IpsRetainedForService>()
+  const records = new Map<ServiceKey, ServiceIpReservation>()
   const invalidLines: number[] = []
   for (const [index, line] of text.split("\n").entries()) {
     const [key = "", list = "", time, ...extra] = line.trim().split(/\s+/)

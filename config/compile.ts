@@ -20,7 +20,7 @@ import { validateTypesAgainstSchema } from "./resources/check.ts"
 import type { TypedOpenApiSchema } from "./resources/schema.ts"
 import { specSchemasByKind } from "./resources/specs.ts"
 import { matchesAnySelector, validateLabelSelector } from "./selector.ts"
-import type { ConfigurationSnapshot } from "./snapshot.ts"
+import type { ValidatedLoadBalancerConfig } from "./snapshot.ts"
 
 export interface CompileConfigurationOptions {
   /**
@@ -41,7 +41,7 @@ export interface CompileConfigurationOptions {
 export function compileConfiguration(
   resources: MetallbConfigResources,
   { nodeName, namespace = "metallb-system", mode = "native" }: CompileConfigurationOptions = {},
-): Result<ConfigurationSnapshot, readonly ValidationError[]> {
+): Result<ValidatedLoadBalancerConfig, readonly ValidationError[]> {
   const errors: ValidationError[] = []
   const labels = resources.nodes.find(({ name }) => name === nodeName)?.labels
   const selectForNode = <S extends { readonly nodeSelectors?: readonly LabelSelector[] }>(

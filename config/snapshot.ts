@@ -5,7 +5,7 @@ import type { BFDProfileSpec, LabelSelector } from "./objects.ts"
 import type { SecretText } from "./secret-text.ts"
 
 /** A validated, immutable configuration. */
-export interface ConfigurationSnapshot {
+export interface ValidatedLoadBalancerConfig {
   /** The pools by name, in name order. */
   readonly pools: ReadonlyMap<string, ValidatedAddressPool>
   /** The BGP peers, in name order. */

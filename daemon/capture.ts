@@ -1,6 +1,6 @@
 import { packetCaptureSupervisorActor } from "../actors/capture/capture.ts"
 import type { CapturedFramesRequest, CapturedFrames } from "../actors/capture/messages.ts"
-import { createFileDescriptorTable } from "../io/descriptors.ts"
+import { allocateWorkerFdTrackingBuffer } from "../io/descriptors.ts"
 import { parseIp } from "../protocols/ip.ts"
 import type { ActorRef } from "../supervision/reference.ts"
 import type { ActorSystem } from "../supervision/system.ts"
@@ -31,7 +31,7 @@ export function createPacketCaptureHandler(
   system: ActorSystem,
   { isAllowed, gossip, logLevel }: CaptureOptions,
 ): HttpHandler {
-  const config: PacketCaptureThreadConfig = { gossip, logLevel, descriptors: createFileDescriptorTable() }
+  const config: PacketCaptureThreadConfig = { gossip, logLevel, descriptors: allocateWorkerFdTrackingBuffer() }
   const thread = { kind: "module", url: getThreadModuleUrl("capture"), config } as const
   const actor = isAllowed
     ? system.spawn({ id: "capture", actor: packetCaptureSupervisorActor, config: { thread } })

@@ -10,7 +10,7 @@ import type { DeadNodeDetectionStatusRequest, DeadNodeDetectionStatus } from "..
 import { createTokenAuthorizer } from "../kubernetes/client/access.ts"
 import { HelmValuesToResourcesReconciler } from "../kubernetes/client/chart-resources.ts"
 import { systemClock } from "../kubernetes/client/time.ts"
-import { createKubernetesWatchAndWriteApi } from "../kubernetes/client/cluster-api.ts"
+import { createInstrumentedKubernetesClient } from "../kubernetes/client/cluster-api.ts"
 import { createRealActorEnvironment } from "../supervision/real-environment.ts"
 import { createActorRef, startActorSystem } from "../supervision/system.ts"
 import { omitUndefined } from "../common/omit-undefined.ts"
@@ -34,7 +34,7 @@ import { startWebhooks, readWebhookMode } from "./webhooks.ts"
 import { exportWorkQueueMetrics, toWorkQueueMetrics } from "./metrics/work.ts"
 import { parseDurationMs } from "../common/duration.ts"
 import { addressConflictProbeConfigMapName } from "../config/address-probes.ts"
-import { retainedServiceIpsConfigMapName } from "../config/address-records.ts"
+import { serviceIpReservationsConfigMapName } from "../config/address-records.ts"
 import { openConfigMapStore } from "../kubernetes/client/config-map-store.ts"
 import { queryActor } from "./query-actor.ts"
 import type { ActorRef } from "../supervision/reference.ts"
@@ -58,7 +58,7 @@ export async function runController(context: DaemonStartupContext): Promise<numb
   const retentionMs = parseRetentionMs(flags.text("address-retention"))
   const cluster = await connectToCluster(context)
   const gossipKey = ensureGossipKeySecret(cluster, context)
-  const api = createKubernetesWatchAndWriteApi(cluster, { namespace, podName: flags.text("pod-name"), log })
+  const api = createInstrumentedKubernetesClient(cluster, { namespace, podName: flags.text("pod-name"), log })
   setInterval(() => api.checkConnection(), apiHealthCheckMs).unref()
   const system = startActorSystem({
     name: "controller",
@@ -80,7 +80,7 @@ export async function runController(context: DaemonStartupContext): Promise<numb
     system.spawn({ id: "dead-nodes", actor: deadNodeDetectorActor, config: { api, ...deadNodes, isLeader } })
     const retention = {
       durationMs: retentionMs,
-      store: openConfigMapStore(cluster, namespace, retainedServiceIpsConfigMapName, log),
+      store: openConfigMapStore(cluster, namespace, serviceIpReservationsConfigMapName, log),
     }
     const probeStore = openConfigMapStore(cluster, namespace, addressConflictProbeConfigMapName, log)
     const controller = system.spawn({

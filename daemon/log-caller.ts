@@ -7,7 +7,7 @@ import fs from "node:fs"
 export const logCallSitesFile = "log-call-sites.json"
 
 /** Returns true for the source files of the logger and the actor runtime. They are skipped when finding a log line's `caller`. */
-export const isLoggerOrRuntimeSourceFile = (file: string): boolean =>
+export const isFileSkippedWhenFindingLogCaller = (file: string): boolean =>
   /\/daemon\/log(ging|-caller)\.ts|\/supervision\//.test(file)
 
 const bundledCallSites = import.meta.url.endsWith(".ts")
@@ -23,7 +23,7 @@ export function findLogCaller(): string {
   for (const frame of stack.split("\n")) {
     const [, line, column] = /([^/\\]+\.(?:ts|mjs):\d+):(\d+)\)?$/.exec(frame) ?? []
     const source = bundledCallSites ? bundledCallSites[`${line}:${column}`] : line
-    if (source !== undefined && !isLoggerOrRuntimeSourceFile(frame)) return source
+    if (source !== undefined && !isFileSkippedWhenFindingLogCaller(frame)) return source
   }
   return "troupe"
 }

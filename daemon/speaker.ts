@@ -8,10 +8,10 @@ import { type SpeakerConfig, type SpeakerMessage, speakerActor } from "../actors
 import type { GossipCounters } from "../cluster/messages.ts"
 import { resolveGossipConfig } from "../cluster/gossip-config.ts"
 import { gossipNodeMetaVersion } from "../cluster/node-meta.ts"
-import { createFileDescriptorTable } from "../io/descriptors.ts"
+import { allocateWorkerFdTrackingBuffer } from "../io/descriptors.ts"
 import { disableParallelGarbageCollection } from "../io/priority.ts"
 import { createTokenAuthorizer } from "../kubernetes/client/access.ts"
-import { createKubernetesWatchAndWriteApi } from "../kubernetes/client/cluster-api.ts"
+import { createInstrumentedKubernetesClient } from "../kubernetes/client/cluster-api.ts"
 import { omitUndefined } from "../common/omit-undefined.ts"
 import { createRealActorEnvironment } from "../supervision/real-environment.ts"
 import type { ActorRef } from "../supervision/reference.ts"
@@ -88,7 +88,7 @@ export async function runSpeaker(context: DaemonStartupContext): Promise<number>
   const secret = gossip && loadGossipSecret(cluster, context)
   const gossipWithKey = secret === undefined ? gossip : secret.key.then((secretKey) => ({ ...gossip, secretKey }))
   const sidecar = backend.kind === "frr" ? connectFrrSidecar(flags, context.logLevel, log) : undefined
-  const api = createKubernetesWatchAndWriteApi(
+  const api = createInstrumentedKubernetesClient(
     cluster,
     omitUndefined({
       namespace,
@@ -271,7 +271,7 @@ const configureDetectorThread = (logLevel: LogLevel) =>
     "address-probe",
     omitUndefined<AddressConflictDetectorThreadConfig>({
       logLevel,
-      descriptors: createFileDescriptorTable(),
+      descriptors: allocateWorkerFdTrackingBuffer(),
       excludeInterfaces: readExcludedInterfaces(),
     }),
   )
@@ -283,7 +283,7 @@ function configureBgpThreads(
 ): Pick<SpeakerConfig["threads"], "bgp" | "bfd"> {
   if (frr !== undefined) return { bgp: createFrrActorEntryPoint(frr) }
   const bgp: BgpThreadConfig = { logLevel }
-  const bfd: BfdThreadConfig = { logLevel, descriptors: createFileDescriptorTable(), stepDowns: stepDowns.bfd }
+  const bfd: BfdThreadConfig = { logLevel, descriptors: allocateWorkerFdTrackingBuffer(), stepDowns: stepDowns.bfd }
   return { bgp: createThreadEntry("bgp", bgp), bfd: createThreadEntry("bfd", bfd) }
 }
 
@@ -299,7 +299,7 @@ function configureThreads(
     )
   const layer2: Layer2ThreadConfig = omitUndefined({
     logLevel,
-    descriptors: createFileDescriptorTable(),
+    descriptors: allocateWorkerFdTrackingBuffer(),
     stepDowns: stepDowns.layer2,
     excludeInterfaces,
     repeatSeconds: flags.number("layer2-repeat-seconds") || undefined,
@@ -309,7 +309,7 @@ function configureThreads(
   })
   const observer: DiagnosticProbeThreadConfig = omitUndefined({
     logLevel,
-    descriptors: createFileDescriptorTable(),
+    descriptors: allocateWorkerFdTrackingBuffer(),
     excludeInterfaces,
   })
   return { layer2: createThreadEntry("layer2", layer2), observer: createThreadEntry("probe", observer) }

@@ -78,7 +78,7 @@ export function toWebhooksHelmTemplate(yaml: string): string {
   return `${header}${wrapInCondition(condition, texts.join(""))}`
 }
 
-export function toExcludedInterfacesHelmTemplate(configMapManifestYaml: string): string {
+export function templatizeExcludeInterfacesConfigMap(configMapManifestYaml: string): string {
   const document = parseDocument(configMapManifestYaml)
   label(document)
   return `${header}${wrapInCondition("and .Values.speaker.enabled .Values.speaker.excludeInterfaces.enabled", print(document))}`

@@ -5,7 +5,7 @@ import { customResourceDefinitions } from "../kubernetes/resources/definitions.t
 import { formatCrdYaml } from "../kubernetes/resources/yaml.ts"
 import {
   toCrdHelmTemplate,
-  toExcludedInterfacesHelmTemplate,
+  templatizeExcludeInterfacesConfigMap,
   toNodeFencingRbacHelmTemplate,
   toRbacHelmTemplate,
   toWebhooksHelmTemplate,
@@ -39,7 +39,7 @@ export function generateDeployFiles(): ReadonlyMap<string, string> {
   files.set("chart/templates/webhooks.yaml", toWebhooksHelmTemplate(readSource("webhooks.yaml")))
   files.set(
     "chart/templates/exclude-interfaces.yaml",
-    toExcludedInterfacesHelmTemplate(readSource("exclude-interfaces.yaml")),
+    templatizeExcludeInterfacesConfigMap(readSource("exclude-interfaces.yaml")),
   )
   return files
 }

@@ -13,8 +13,8 @@ import { startTcpProxyIntoNetworkNamespace } from "./proxy.ts"
 import { writeImageArchives } from "./images.ts"
 import { type DevClusterLayout, createDevClusterLayout, type DevClusterNode } from "./layout.ts"
 import { buildClusterNetwork } from "./network.ts"
-import { findInitPidOfDevClusterNode, prepareDevClusterNodeProgram, removeNodeCgroups } from "./node.ts"
-import { resetHostNetworkState, routeClientToApiServer } from "./stacked.ts"
+import { findInitPidOfDevClusterNode, prepareDevClusterNodeBootCommand, removeNodeCgroups } from "./node.ts"
+import { resetHostNetworkState, redirectHostToApiServerReplica } from "./stacked.ts"
 
 /** A running Kubernetes cluster, with a client host and a router. */
 export interface DevCluster extends ClusterAdminClient {
@@ -85,7 +85,8 @@ export async function startDevCluster(options: DevClusterOptions = {}): Promise<
     const images = `${layout.directory}/images`
     await awaitUnlessStopped(writeImageArchives(images, { hasFrr: options.frr === true }))
     onProgress("built the images for Troupe and for the pause container")
-    const boot = (host: DevClusterNode) => processes.start(prepareDevClusterNodeProgram(layout, host, programs, images))
+    const boot = (host: DevClusterNode) =>
+      processes.start(prepareDevClusterNodeBootCommand(layout, host, programs, images))
     layout.nodes.forEach(boot)
 
     const kubeconfig = getKubeconfigPath(layout)
@@ -135,7 +136,7 @@ export async function startDevCluster(options: DevClusterOptions = {}): Promise<
         const survivor = layout.nodes.find(({ name }) => processes.isRunning(`${name}-kube-apiserver`))
         if (survivor === undefined) return
         for (const client of [layout.controlPlane, ...layout.nodes.slice(3)])
-          await routeClientToApiServer(layout, client, survivor)
+          await redirectHostToApiServerReplica(layout, client, survivor)
       },
       async powerOn(host) {
         const bootedMs = Date.now()

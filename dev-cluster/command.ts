@@ -11,7 +11,7 @@ import { getDevClusterBinaryPath } from "./programs/build.ts"
 import { type DevCluster, startDevCluster } from "./cluster.ts"
 import { runClusterDemo } from "./demo.ts"
 import { findMissingDevClusterRequirements } from "./requirements.ts"
-import { debianPackagesForStackedControlPlane } from "./stacked.ts"
+import { debianPackagesForHaControlPlane } from "./stacked.ts"
 import {
   createDemoService,
   buildDemoDeployment,
@@ -40,7 +40,7 @@ async function runClusterCommand({ name, nodes, stacked = false, script, troupe 
     throw new UserError(`Unknown script "${script}". Available: demo.`)
   }
   if (script !== undefined && !troupe) throw new UserError("--script cannot be used with --no-troupe")
-  const missing = await findMissingDevClusterRequirements(stacked ? debianPackagesForStackedControlPlane : {})
+  const missing = await findMissingDevClusterRequirements(stacked ? debianPackagesForHaControlPlane : {})
   if (missing !== undefined) throw new UserError(`the cluster ${missing}`)
 
   const stopped = new AbortController()

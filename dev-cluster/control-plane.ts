@@ -14,7 +14,7 @@ import { wrapCommandToDieWithParent } from "./process.ts"
 import {
   apiServerPort,
   buildEtcdArguments,
-  routeClientToApiServer,
+  redirectHostToApiServerReplica,
   writeSharedApiServerCertificate,
 } from "./stacked.ts"
 
@@ -67,7 +67,7 @@ export async function startControlPlane(
   if (isReplicatedOnNodes) {
     await writeSharedApiServerCertificate(`${directory}/certificates`, [cluster.controlPlane, ...hosts])
     for (const [i, host] of [...cluster.nodes, cluster.controlPlane].entries())
-      await routeClientToApiServer(cluster, host, hosts[i % hosts.length] ?? host)
+      await redirectHostToApiServerReplica(cluster, host, hosts[i % hosts.length] ?? host)
   }
 
   const binaries = path.dirname(await getDevClusterBinaryPath("kube-apiserver"))

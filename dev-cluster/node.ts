@@ -11,7 +11,7 @@ const script = fileURLToPath(new URL("./node/node.sh", import.meta.url))
 export const getNodeCgroupPath = (cluster: DevClusterLayout, node: string): string => `troupe-${cluster.name}-${node}`
 
 /** Writes a dev cluster node's CNI configuration, and returns the program that runs the node. Killing it kills the whole node. */
-export function prepareDevClusterNodeProgram(
+export function prepareDevClusterNodeBootCommand(
   cluster: DevClusterLayout,
   host: DevClusterNode,
   binariesDirectory: string,

@@ -60,7 +60,7 @@ export function startHttpPollingClient(networkNamespace: string, serviceIp: stri
  * Returns true if an HTTP request reuses the TCP source port of an earlier, failed request. The old conntrack entry then sends
  * the new request to the same Pod as the failed one.
  */
-export function hasSourcePortOfFailedRequest(
+export function isReusingFailedRequestSourcePort(
   httpRequest: HttpPollResult,
   failedRequests: readonly HttpPollResult[],
 ): boolean {

@@ -9,7 +9,7 @@ import type { DevClusterLayout } from "./layout.ts"
 export const apiServerPort = 6443
 
 /** The extra programs, with their Debian packages, that a control plane on the nodes (stacked topology) needs. */
-export const debianPackagesForStackedControlPlane = { conntrack: "conntrack", openssl: "openssl" }
+export const debianPackagesForHaControlPlane = { conntrack: "conntrack", openssl: "openssl" }
 
 /**
  * Runs a shell script in a host's network namespace, and returns its output.
@@ -24,7 +24,7 @@ export async function runShellOnHost({ name, namespace }: TestLabHost, script: s
 }
 
 /** Acts as the control plane's load balancer: redirects new API connections from `sourceHost` to `apiServerHost`. */
-export async function routeClientToApiServer(
+export async function redirectHostToApiServerReplica(
   cluster: DevClusterLayout,
   sourceHost: TestLabHost,
   apiServerHost: TestLabHost,

@@ -77,7 +77,7 @@ export interface DiagnosisFinding
 }
 
 /** The explanation of why a diagnostic check failed. It omits what was measured and how clients are affected. */
-export type FailureCauseExplanation = Omit<DiagnosisFinding, "effect" | "measured">
+export type ServiceOutageCauseAndFix = Omit<DiagnosisFinding, "effect" | "measured">
 
 /** The cause of a Service's failure, as a stable identifier for scripts and alerts. `docs/diagnose.md` lists all causes. */
 export type DiagnosisCause = (typeof diagnosisCauses)[number]

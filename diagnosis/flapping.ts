@@ -1,7 +1,7 @@
 import { formatElapsedTime } from "../common/elapsed.ts"
 import { quoteUntrustedText } from "../common/plain-text.ts"
 import type { DiagnosisFinding, ServiceDiagnosticCheck } from "./diagnosis.ts"
-import type { ServiceDisruption, ServiceDiagnosisInput } from "./input.ts"
+import type { PastServiceInterruptionEvent, ServiceDiagnosisInput } from "./input.ts"
 import { buildFailedCheck } from "./checks.ts"
 import { listServiceAddresses, formatList, pluralize } from "./text.ts"
 
@@ -13,10 +13,10 @@ const minRepeats = 3
  * Returns the extra time for which a Service still counts as flapping after its disruptions seem to have stopped. The time is
  * longer if another controller keeps overwriting the Service's status, because such writes come at irregular intervals.
  */
-const getGraceMs = (kind: ServiceDisruption["kind"]): number => (kind === "overwritten" ? 30_000 : 5_000)
+const getGraceMs = (kind: PastServiceInterruptionEvent["kind"]): number => (kind === "overwritten" ? 30_000 : 5_000)
 
 /** Repeated disruptions of a Service that have the same kind and reason, and involve the same node or field manager. */
-interface Series extends ServiceDisruption {
+interface Series extends PastServiceInterruptionEvent {
   readonly count: number
   /** True if the Service is still flapping: the disruption has occurred at least `minRepeats` times, and the last was recent. */
   readonly isOngoing: boolean

@@ -1,5 +1,5 @@
 import type { AllocationDecisionWithReasons } from "../decisions/allocation/outcome.ts"
-import type { ServiceAnnouncementVerdict } from "../decisions/announcement/service.ts"
+import type { AnnouncementDecisionWithReasons } from "../decisions/announcement/service.ts"
 import type { EndpointSliceEntry, ParsedNode, ParsedService } from "../config/objects.ts"
 import type { ValidatedAddressPool } from "../config/snapshot.ts"
 import type { IpFamily, Ip } from "../protocols/ip.ts"
@@ -39,7 +39,7 @@ export interface ServiceDiagnosisInput {
   readonly gossipPartitions: readonly (readonly [string, string])[]
   /** The error of each speaker that did not respond, by node. */
   readonly silentSpeakers: ReadonlyMap<string, string>
-  readonly disruptions: readonly ServiceDisruption[]
+  readonly disruptions: readonly PastServiceInterruptionEvent[]
   /** The running daemons whose history could not be read. */
   readonly missingHistories: readonly string[]
   readonly network: NetworkProbeResults
@@ -64,7 +64,7 @@ export interface NodesAnnouncingService {
   /** The advertised routes, sorted by node. */
   readonly bgp: readonly { readonly node: string; readonly prefix: string; readonly peers: readonly string[] }[]
   /** By node name, whether and why the node announces the Service. Nodes without a speaker or a configuration are omitted. */
-  readonly verdicts: ReadonlyMap<string, ServiceAnnouncementVerdict>
+  readonly verdicts: ReadonlyMap<string, AnnouncementDecisionWithReasons>
 }
 
 /** One BGP session of a node. Some fields are optional, because they are unknown if the source is a BGPSessionState object. */
@@ -75,7 +75,7 @@ export type NodeBgpSession = { readonly node: string; readonly families?: readon
   Partial<ObservedBgpSession>
 
 /** A recent event from the daemons' history that affected clients of the Service. */
-export interface ServiceDisruption {
+export interface PastServiceInterruptionEvent {
   readonly kind: "overwritten" | "withdrawn" | "moved" | "session-lost"
   /**
    * The node that the disruption happened on. For `moved`, this is the node that lost the address.

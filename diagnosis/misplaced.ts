@@ -1,4 +1,4 @@
-import type { FailureCauseExplanation } from "./diagnosis.ts"
+import type { ServiceOutageCauseAndFix } from "./diagnosis.ts"
 import type { ServiceDiagnosisInput } from "./input.ts"
 
 /**
@@ -9,7 +9,7 @@ export function findResourceInWrongNamespace(
   { misplaced, installNamespace }: ServiceDiagnosisInput,
   kinds: readonly string[],
   name?: string,
-): FailureCauseExplanation | undefined {
+): ServiceOutageCauseAndFix | undefined {
   const found = misplaced.find((resource) => kinds.includes(resource.kind) && resource.name === (name ?? resource.name))
   return (
     found && {

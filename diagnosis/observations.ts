@@ -66,7 +66,7 @@ export type DiagnosticProbeErrorReason =
 /** Maps the name of each diagnostic probe to the type of the data that it collects. */
 export interface ResultTypeOfEachDiagnosticProbe {
   /** The settings and neighbor cache entries of the interfaces that may carry the Service's traffic. */
-  readonly interfaces: ObservedInterfacesAndNeighbors
+  readonly interfaces: NodeInterfacesAndArpNdpCache
   /** The hosts that answer ARP or NDP for the Service's addresses. */
   readonly answerers: readonly NeighborResolutionObservation[]
   /** The ARP and NDP request counters of the announcing node. */
@@ -78,7 +78,7 @@ export interface ResultTypeOfEachDiagnosticProbe {
   /** The results of probing the Service's ports directly on one node that announces the Service by BGP. */
   readonly nextHop: readonly PortProbeResult[]
   /** The results of probing the Service's ports through each BGP peer. */
-  readonly routers: readonly ServicePortTestThroughRouter[]
+  readonly routers: readonly ServicePortProbeResultViaBgpPeer[]
   /** For each client prefix, how this node routes replies and whether `rp_filter` accepts the client's packets. */
   readonly returnPath: ObservedRoutesBackToClients
   /** Whether the Service's endpoints accept connections from this node. */
@@ -88,7 +88,7 @@ export interface ResultTypeOfEachDiagnosticProbe {
 }
 
 /** A node's network interfaces and neighbor entries, as reported by the `interfaces` probe. */
-export interface ObservedInterfacesAndNeighbors {
+export interface NodeInterfacesAndArpNdpCache {
   /** The interfaces that can answer ARP or NDP, plus those in a Service address's subnet or listed for announcing the Service. */
   readonly interfaces: readonly NodeInterfaceStateAndSettings[]
   /** The ARP and NDP neighbor cache entries of the interfaces in `interfaces`. At most 1,000 are listed. */
@@ -221,7 +221,7 @@ export interface PortProbeResult extends Omit<ConnectionProbeResult, "outcome">,
 }
 
 /** A port probe that was sent through a router that has a BGP session with this node. */
-export interface ServicePortTestThroughRouter extends PortProbeResult {
+export interface ServicePortProbeResultViaBgpPeer extends PortProbeResult {
   /** The name of the BGPPeer. */
   readonly peer: string
   readonly router: string
@@ -242,13 +242,13 @@ export interface InterfaceWithRoutesBackToClients {
   readonly interface: string
   readonly rpFilter: number
   /** The return route for each IPv4 client prefix. The longest prefix is first, so the first match applies. */
-  readonly sources: readonly ReturnRouteToClientPrefix[]
+  readonly sources: readonly ReplyRouteForClientSubnet[]
   /** The number of prefixes that did not fit into `sources`, plus 1 if the node's routing table was too large to read in full. */
   readonly omittedSources: number
 }
 
 /** A node's route back to the clients in one prefix, and whether their packets pass the node's reverse path filter. */
-export interface ReturnRouteToClientPrefix {
+export interface ReplyRouteForClientSubnet {
   /** The destination prefix of one of the node's routes, such as `203.0.113.0/30`, or `0.0.0.0/0` for all other clients. */
   readonly prefix: string
   /** True if packets from this prefix pass the reverse path filter of the interface. */

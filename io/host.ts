@@ -3,8 +3,12 @@ import type { HostNetworkConfigReader } from "../common/host-network.ts"
 import { errno, addressFamily, netlinkMessageType } from "./linux.ts"
 import { listKernelNeighbors } from "./neighbors.ts"
 import { queryNetlink, dumpNetlink, enableNetlinkStrictChecking, withNetlinkSocket } from "./netlink-socket.ts"
-import { encodeNetlinkInboundRouteLookup, decodeNetlinkUnicastRoute, encodeRouteDumpRequest } from "./netlink-routes.ts"
-import { type SyscallResult, toSyscallFailureWithoutErrnoName } from "./outcome.ts"
+import {
+  encodeRouteLookupForReceivedPacket,
+  decodeNetlinkUnicastRoute,
+  encodeRouteDumpRequest,
+} from "./netlink-routes.ts"
+import { type SyscallResult, toSyscallFailureWithStrerrorMessage } from "./outcome.ts"
 import { createKernelRoutingApi } from "./routing.ts"
 import { readKernelTcpCounters } from "./tcp-counters.ts"
 
@@ -58,8 +62,8 @@ const readSysctl = (interfaceName: string, name: string): number =>
  */
 function accepts(from: string, to: string, interfaceIndex: number): SyscallResult<boolean> {
   const operation = `cannot check whether the kernel's reverse path filter accepts packets from ${from}`
-  const request = encodeNetlinkInboundRouteLookup(from, to, interfaceIndex)
-  if (request === undefined) return toSyscallFailureWithoutErrnoName(operation, errno.invalid)
+  const request = encodeRouteLookupForReceivedPacket(from, to, interfaceIndex)
+  if (request === undefined) return toSyscallFailureWithStrerrorMessage(operation, errno.invalid)
   const response = withNetlinkSocket((fd) => queryNetlink(fd, request, netlinkMessageType.newRoute, operation))
   if (response.ok) return { ok: true, value: true }
   // If the reverse path filter rejects the packet, the lookup fails with EINVAL since Linux 6.14, and with EXDEV before.

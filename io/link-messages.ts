@@ -9,7 +9,7 @@ import {
   socketProtocol,
   socketType,
 } from "./linux.ts"
-import { syscallSuccess, type SyscallResult, toSyscallFailureWithoutErrnoName } from "./outcome.ts"
+import { syscallSuccess, type SyscallResult, toSyscallFailureWithStrerrorMessage } from "./outcome.ts"
 import { bind, closeFileDescriptor, getInterfaceIndexByName, socket, sendToSocketAddress } from "./system-calls.ts"
 import { toMissingDeviceFailure, setIntegerSocketOption, setTcpOptions } from "./tcp-options.ts"
 
@@ -48,7 +48,7 @@ export function withIcmpv6Socket(
     socketType.raw | socketType.nonBlocking | socketType.closeOnExec,
     socketProtocol.icmpv6,
   )
-  if (fd < 0) return toSyscallFailureWithoutErrnoName("cannot open an ICMPv6 socket", fd)
+  if (fd < 0) return toSyscallFailureWithStrerrorMessage("cannot open an ICMPv6 socket", fd)
   try {
     const bound = setTcpOptions(fd, { device }, "::")
     if (!bound.ok) return bound
@@ -75,7 +75,7 @@ export function withIcmpv6Socket(
         const at = encodeScopedAddress(address, index)
         const result = at === undefined ? errno.invalid : bind(fd, at, at.length)
         return result < 0
-          ? toSyscallFailureWithoutErrnoName(
+          ? toSyscallFailureWithStrerrorMessage(
               `cannot bind an ICMPv6 socket to ${address} on interface "${device}"`,
               result,
             )
@@ -88,7 +88,7 @@ export function withIcmpv6Socket(
             ? errno.invalid
             : sendToSocketAddress(fd, bytes, bytes.length, socketMessageFlag.noSignal, at, at.length)
         return result < 0
-          ? toSyscallFailureWithoutErrnoName(`cannot send ICMPv6 to ${to} on interface "${device}"`, result)
+          ? toSyscallFailureWithStrerrorMessage(`cannot send ICMPv6 to ${to} on interface "${device}"`, result)
           : syscallSuccess
       },
     })

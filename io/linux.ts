@@ -101,7 +101,7 @@ export const routingRuleAttribute = {
   table: 15,
   protocol: 21,
 } as const
-export const routingRuleAction = { toTable: 1 } as const
+export const routingRuleActionNumbers = { toTable: 1 } as const
 export const netlinkNeighborAttribute = { destination: 1, linkLayerAddress: 2, cacheInfo: 3 } as const
 export const netlinkNeighborFlag = { router: 0x80 } as const
 export const netlinkNeighborState = {

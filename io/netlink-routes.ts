@@ -7,7 +7,7 @@ import {
   netlinkMessageType,
   netlinkRouteAttribute,
   routeType,
-  routingRuleAction,
+  routingRuleActionNumbers,
   routingRuleAttribute,
 } from "./linux.ts"
 import { decodeNetlinkAttributes } from "./netlink.ts"
@@ -86,7 +86,7 @@ export function encodeNetlinkRoutingRuleChange(
   body.writeUInt8(source.family, 0)
   body.writeUInt8(source.length, 2)
   body.writeUInt8(table < compatibleTable ? table : 0, 4)
-  body.writeUInt8(routingRuleAction.toTable, 7)
+  body.writeUInt8(routingRuleActionNumbers.toTable, 7)
   const parts = [
     body,
     ...(source.length === 0 ? [] : [encodeAttribute(routingRuleAttribute.source, source.bytes)]),
@@ -130,7 +130,7 @@ export function encodeNetlinkRouteLookup(address: string, interfaceIndex: number
 }
 
 /** Encodes a route lookup for an incoming packet. Returns undefined unless both addresses are valid and of one family. */
-export function encodeNetlinkInboundRouteLookup(
+export function encodeRouteLookupForReceivedPacket(
   packetSourceIp: string,
   packetDestinationIp: string,
   ingressInterfaceIndex: number,
@@ -216,7 +216,7 @@ function decodeGateway(attributes: ReadonlyMap<number, Uint8Array>): string | un
 export function decodeNetlinkRoutingRule(
   body: DataView,
 ): (KernelRoutingRule & { readonly protocol: number }) | undefined {
-  if (body.byteLength < bodyLength || body.getUint8(7) !== routingRuleAction.toTable) return undefined
+  if (body.byteLength < bodyLength || body.getUint8(7) !== routingRuleActionNumbers.toTable) return undefined
   const attributes = decodeNetlinkAttributes(body, bodyLength)
   const from = formatPrefix(body.getUint8(0), body.getUint8(2), attributes.get(routingRuleAttribute.source))
   if (from === undefined) return undefined

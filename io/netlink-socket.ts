@@ -10,7 +10,7 @@ import {
   socketType,
 } from "./linux.ts"
 import { readNetlinkError, splitNetlinkMessages, type NetlinkMessage } from "./netlink.ts"
-import { type SyscallResult, toSyscallFailureWithoutErrnoName } from "./outcome.ts"
+import { type SyscallResult, toSyscallFailureWithStrerrorMessage } from "./outcome.ts"
 import { bind, closeFileDescriptor, receiveFromSocket, setsockopt, socket, sendOnSocket } from "./system-calls.ts"
 
 /** The size of the receive buffer. It is large enough for any datagram of a netlink dump. */
@@ -22,10 +22,10 @@ const attempts = 5
 /** Opens an rtnetlink socket, calls `use` synchronously, and closes the socket. */
 export function withNetlinkSocket<T>(use: (fd: number) => SyscallResult<T>): SyscallResult<T> {
   const fd = socket(addressFamily.netlink, socketType.raw | socketType.closeOnExec, rtnetlinkSocketProtocol)
-  if (fd < 0) return toSyscallFailureWithoutErrnoName("cannot open a netlink socket", fd)
+  if (fd < 0) return toSyscallFailureWithStrerrorMessage("cannot open a netlink socket", fd)
   try {
     const bound = bindNetlink(fd, 0)
-    return bound < 0 ? toSyscallFailureWithoutErrnoName("cannot bind a netlink socket", bound) : use(fd)
+    return bound < 0 ? toSyscallFailureWithStrerrorMessage("cannot bind a netlink socket", bound) : use(fd)
   } finally {
     closeFileDescriptor(fd)
   }
@@ -59,7 +59,7 @@ export function dumpNetlink<T>(
   const isDump = (Buffer.from(request).readUInt16LE(6) & netlinkMessageFlags.dump) !== 0
   for (let attempt = 1; ; attempt++) {
     const sent = sendOnSocket(fd, request, request.length, socketMessageFlag.noSignal)
-    if (sent < 0) return toSyscallFailureWithoutErrnoName(`cannot request ${subject}`, sent)
+    if (sent < 0) return toSyscallFailureWithStrerrorMessage(`cannot request ${subject}`, sent)
     let left = limit
     const found = readResponse(
       fd,
@@ -72,7 +72,7 @@ export function dumpNetlink<T>(
     const failed = found.value.find((message) => message.type === netlinkMessageType.error)
     // ENOENT means that the address family or table does not exist.
     if (failed !== undefined && readNetlinkError(failed.body) !== errno.noEntry) {
-      return toSyscallFailureWithoutErrnoName(`cannot read ${subject}`, readNetlinkError(failed.body))
+      return toSyscallFailureWithStrerrorMessage(`cannot read ${subject}`, readNetlinkError(failed.body))
     }
     const values = found.value.filter((message) => message.type === type).map(({ body }) => decode(body))
     return { ok: true, value: values.filter((value) => value !== undefined) }
@@ -87,12 +87,12 @@ export function queryNetlink(
   operation: string,
 ): SyscallResult<DataView> {
   const sent = sendOnSocket(fd, request, request.length, socketMessageFlag.noSignal)
-  if (sent < 0) return toSyscallFailureWithoutErrnoName(operation, sent)
+  if (sent < 0) return toSyscallFailureWithStrerrorMessage(operation, sent)
   const answered = readResponse(fd, (message) => message.type === type, "an answer")
   if (!answered.ok) return answered
   const [answer] = answered.value
   if (answer?.type === type) return { ok: true, value: answer.body }
-  return toSyscallFailureWithoutErrnoName(
+  return toSyscallFailureWithStrerrorMessage(
     operation,
     answer === undefined ? errno.noEntry : readNetlinkError(answer.body),
   )
@@ -108,7 +108,7 @@ function readResponse(
   for (;;) {
     const length = receiveFromSocket(fd, buffer, netlinkBufferBytes, socketMessageFlag.doNotWait)
     if (length === errno.intr) continue
-    if (length < 0) return toSyscallFailureWithoutErrnoName(`cannot read ${subject}`, length)
+    if (length < 0) return toSyscallFailureWithStrerrorMessage(`cannot read ${subject}`, length)
     for (const message of splitNetlinkMessages(buffer.slice(0, length))) {
       all.push(message)
       if (isLast(message) || message.type === netlinkMessageType.error) return { ok: true, value: all }

@@ -23,7 +23,7 @@ export function convertErrnoToNetworkError(operation: string, result: number): N
 }
 
 /** Like `toSyscallFailure`, but without the errno name in the message. */
-export function toSyscallFailureWithoutErrnoName(messagePrefix: string, negativeErrno: number): SyscallFailure {
+export function toSyscallFailureWithStrerrorMessage(messagePrefix: string, negativeErrno: number): SyscallFailure {
   return err({
     code: getSystemErrorName(negativeErrno),
     message: `${messagePrefix}: ${getSystemErrorMessage(negativeErrno)}`,

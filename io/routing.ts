@@ -26,7 +26,7 @@ import {
   enableNetlinkStrictChecking,
   withNetlinkSocket,
 } from "./netlink-socket.ts"
-import { syscallSuccess, type SyscallResult, toSyscallFailureWithoutErrnoName } from "./outcome.ts"
+import { syscallSuccess, type SyscallResult, toSyscallFailureWithStrerrorMessage } from "./outcome.ts"
 import { getInterfaceIndexByName, receiveFromSocket, sendOnSocket } from "./system-calls.ts"
 
 /** Creates a synchronous API for kernel routes and rules. `protocol` tags the ones it adds, like `proto` in `ip route`. */
@@ -89,7 +89,7 @@ function applyBatch(
   })
   const bytes = Buffer.concat(requests.filter((request) => request !== undefined))
   const sent = bytes.length === 0 ? 0 : sendOnSocket(fd, bytes, bytes.length, socketMessageFlag.noSignal)
-  if (sent < 0) return toSyscallFailureWithoutErrnoName("cannot change routes", sent)
+  if (sent < 0) return toSyscallFailureWithStrerrorMessage("cannot change routes", sent)
   const failed = readFailures(fd)
   if (!failed.ok) return failed
   const outcomes = batch.map((change, i) => {
@@ -98,7 +98,7 @@ function applyBatch(
     const isHarmless = change.kind !== "set-route" && alreadyAppliedCodes.some((code) => code === result)
     return result === 0 || isHarmless
       ? syscallSuccess
-      : toSyscallFailureWithoutErrnoName(describeChange(change), result)
+      : toSyscallFailureWithStrerrorMessage(describeChange(change), result)
   })
   return { ok: true, value: outcomes }
 }
@@ -111,7 +111,7 @@ function readFailures(fd: number): SyscallResult<ReadonlyMap<number, number>> {
     const length = receiveFromSocket(fd, buffer, netlinkBufferBytes, socketMessageFlag.doNotWait)
     if (length === errno.intr) continue
     if (length === errno.again) return { ok: true, value: found }
-    if (length < 0) return toSyscallFailureWithoutErrnoName("cannot change routes", length)
+    if (length < 0) return toSyscallFailureWithStrerrorMessage("cannot change routes", length)
     for (const { type, body } of splitNetlinkMessages(buffer.subarray(0, length))) {
       if (type === netlinkMessageType.error) found.set(readNetlinkErrorSequenceNumber(body), readNetlinkError(body))
     }
@@ -142,9 +142,9 @@ function reach(address: string, device?: string): SyscallResult<RouteLookupResul
   const index = device === undefined ? undefined : getInterfaceIndexByName(device)
   const operation = `cannot look up the route to ${address}`
   if (index !== undefined && index <= 0)
-    return toSyscallFailureWithoutErrnoName(`${operation} by "${device}"`, errno.noDevice)
+    return toSyscallFailureWithStrerrorMessage(`${operation} by "${device}"`, errno.noDevice)
   const request = encodeNetlinkRouteLookup(address, index)
-  if (request === undefined) return toSyscallFailureWithoutErrnoName(operation, errno.invalid)
+  if (request === undefined) return toSyscallFailureWithStrerrorMessage(operation, errno.invalid)
   return withNetlinkSocket((fd) => {
     const answer = queryNetlink(fd, request, netlinkMessageType.newRoute, operation)
     return answer.ok ? decodeLookupResult(answer.value, address) : answer

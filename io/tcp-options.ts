@@ -8,7 +8,12 @@ import {
   socketOptionNumbers,
   tcpSocketOption,
 } from "./linux.ts"
-import { syscallSuccess, type SyscallResult, toSyscallFailureWithoutErrnoName, type SyscallFailure } from "./outcome.ts"
+import {
+  syscallSuccess,
+  type SyscallResult,
+  toSyscallFailureWithStrerrorMessage,
+  type SyscallFailure,
+} from "./outcome.ts"
 import { bind, setsockopt } from "./system-calls.ts"
 
 /** Options to set before a TCP socket connects or listens. `TcpConnectOptions` in `supervision/environment.ts` documents them. */
@@ -67,7 +72,7 @@ export function setIntegerSocketOption(
 ): SyscallResult<void> {
   const bytes = new Uint8Array(Int32Array.of(value).buffer)
   const result = setsockopt(fd, level, option, bytes, bytes.length)
-  return result < 0 ? toSyscallFailureWithoutErrnoName(`cannot set ${description}`, result) : syscallSuccess
+  return result < 0 ? toSyscallFailureWithStrerrorMessage(`cannot set ${description}`, result) : syscallSuccess
 }
 
 function bindToDevice(fd: number, name: string): SyscallResult<void> {
@@ -78,7 +83,7 @@ function bindToDevice(fd: number, name: string): SyscallResult<void> {
     : errno.noDevice
   if (result !== errno.noDevice)
     return result < 0
-      ? toSyscallFailureWithoutErrnoName(`cannot bind to network device "${name}"`, result)
+      ? toSyscallFailureWithStrerrorMessage(`cannot bind to network device "${name}"`, result)
       : syscallSuccess
   return toMissingDeviceFailure(name)
 }
@@ -92,7 +97,7 @@ export function bindSocket(fd: number, address: string, port: number): SyscallRe
   const bytes = encodeSocketAddress(address, port)
   const result = bytes === undefined ? errno.invalid : bind(fd, bytes, bytes.length)
   return result < 0
-    ? toSyscallFailureWithoutErrnoName(`cannot bind to ${address} port ${port}`, result)
+    ? toSyscallFailureWithStrerrorMessage(`cannot bind to ${address} port ${port}`, result)
     : syscallSuccess
 }
 
@@ -103,7 +108,7 @@ function setTcpMd5Key(fd: number, peer: string, password: string): SyscallResult
   const result = setsockopt(fd, socketLevel.tcp, tcpSocketOption.md5Signature, signature, signature.length)
   signature.fill(0)
   if (result !== errno.noProtocolOption)
-    return result < 0 ? toSyscallFailureWithoutErrnoName("cannot set a TCP MD5 password", result) : syscallSuccess
+    return result < 0 ? toSyscallFailureWithStrerrorMessage("cannot set a TCP MD5 password", result) : syscallSuccess
   return toUnsupportedFailure("this kernel has no TCP MD5 signatures (CONFIG_TCP_MD5SIG)")
 }
 
@@ -141,9 +146,11 @@ type PeerKey = Pick<TcpOptions, "md5Password" | "authentication">
 function removeAuthenticationKey(fd: number, peer: string, key: TcpAoKey): SyscallResult<void> {
   const request = encodeTcpAoKeyRemoval(peer, key)
   const description = "cannot remove a TCP-AO key"
-  if (request === undefined) return toSyscallFailureWithoutErrnoName(description, errno.invalid)
+  if (request === undefined) return toSyscallFailureWithStrerrorMessage(description, errno.invalid)
   const result = setsockopt(fd, socketLevel.tcp, tcpSocketOption.removeAuthenticationKey, request, request.length)
-  return result < 0 && result !== errno.noEntry ? toSyscallFailureWithoutErrnoName(description, result) : syscallSuccess
+  return result < 0 && result !== errno.noEntry
+    ? toSyscallFailureWithStrerrorMessage(description, result)
+    : syscallSuccess
 }
 
 /** Adds a TCP-AO key (RFC 5925). On a connecting socket, it becomes the current key in both directions. */
@@ -158,7 +165,7 @@ function addAuthenticationKey(
   const result = setsockopt(fd, socketLevel.tcp, tcpSocketOption.addAuthenticationKey, request, request.length)
   request.fill(0)
   if (result !== errno.noProtocolOption)
-    return result < 0 ? toSyscallFailureWithoutErrnoName("cannot set a TCP-AO key", result) : syscallSuccess
+    return result < 0 ? toSyscallFailureWithStrerrorMessage("cannot set a TCP-AO key", result) : syscallSuccess
   return toUnsupportedFailure("this kernel has no TCP-AO (Linux 6.7 or later with CONFIG_TCP_AO)")
 }
 

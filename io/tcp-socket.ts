@@ -1,7 +1,7 @@
 import net from "node:net"
 import { findRouterLinkLocalAddress } from "./link-routers.ts"
 import { errno, addressFamily, ipv6SocketOptionNumbers, socketLevel, socketOptionNumbers, socketType } from "./linux.ts"
-import { syscallSuccess, type SyscallResult, toSyscallFailureWithoutErrnoName } from "./outcome.ts"
+import { syscallSuccess, type SyscallResult, toSyscallFailureWithStrerrorMessage } from "./outcome.ts"
 import { closeFileDescriptor, getInterfaceIndexByName, listen, socket } from "./system-calls.ts"
 import { explainTcpConnectTimeout, readKernelTcpCounters } from "./tcp-counters.ts"
 import {
@@ -81,7 +81,7 @@ function resolveHost({ address, device, unnumbered }: TcpDestinationAndOptions):
  * Opens TCP sockets with options that Node lacks, such as TCP MD5 keys. If the kernel does not support an option, each
  * connection that needs it fails with an error.
  */
-export const nativeTcpSocketApi = {
+export const syscallBasedTcpSocketFactory = {
   prepare: createUnconnectedTcpSocket,
   prepareListener: listenTcpWithOptions,
   supportsTcpMd5: true,
@@ -140,7 +140,7 @@ export function listenTcpWithOptions(options: ListenAt): Promise<SyscallResult<T
       const setKey: TcpListenerWithPeerAuthentication["setKey"] = (peer, key) =>
         isOpen
           ? setPeerKey(peer, key)
-          : toSyscallFailureWithoutErrnoName("cannot set the TCP authentication key of a peer", errno.badDescriptor)
+          : toSyscallFailureWithStrerrorMessage("cannot set the TCP authentication key of a peer", errno.badDescriptor)
       resolve({ ok: true, value: { port, server, setKey, setMinimumTtl } })
     })
   })
@@ -149,7 +149,7 @@ export function listenTcpWithOptions(options: ListenAt): Promise<SyscallResult<T
 function setMinimumTtl(socket: net.Socket, minimumTtl: number): SyscallResult<void> {
   const fd = getDescriptor(socket)
   if (fd === undefined)
-    return toSyscallFailureWithoutErrnoName("cannot set the minimum TTL of a TCP socket", errno.badDescriptor)
+    return toSyscallFailureWithStrerrorMessage("cannot set the minimum TTL of a TCP socket", errno.badDescriptor)
   return setTcpOptions(fd, { minimumTtl }, socket.localAddress ?? "")
 }
 
@@ -171,14 +171,14 @@ function startListening(fd: number, options: ListenAt): SyscallResult<void> {
   if (!bound.ok) return bound
   const result = listen(fd, 128)
   return result < 0
-    ? toSyscallFailureWithoutErrnoName(`cannot listen on ${options.address} port ${options.port}`, result)
+    ? toSyscallFailureWithStrerrorMessage(`cannot listen on ${options.address} port ${options.port}`, result)
     : syscallSuccess
 }
 
 function openStream(address: string): SyscallResult<number> {
   const type = socketType.stream | socketType.nonBlocking | socketType.closeOnExec
   const fd = socket(address.includes(":") ? addressFamily.ipv6 : addressFamily.ipv4, type, 0)
-  return fd < 0 ? toSyscallFailureWithoutErrnoName("cannot open a TCP socket", fd) : { ok: true, value: fd }
+  return fd < 0 ? toSyscallFailureWithStrerrorMessage("cannot open a TCP socket", fd) : { ok: true, value: fd }
 }
 
 function bindSource(fd: number, address: string, source: string): SyscallResult<void> {

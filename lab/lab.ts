@@ -8,7 +8,7 @@ import { enableFrrModeForSpeaker, prepareFrrDaemonCommands } from "./frr.ts"
 import { startEndpointSliceController } from "./endpoints.ts"
 import { type KubeClient, createKubeClient } from "./kube.ts"
 import { getTestLabApiSocketPath, getTestLabDebugSocketPath } from "../admin/connect/local-labs.ts"
-import { type TestLabHost, getKubeconfigPath, type TestLabLayout, apiServerRelayPort } from "./layout.ts"
+import { type TestLabHost, getKubeconfigPath, type TestLabLayout, testLabNodeToApiServerProxyPort } from "./layout.ts"
 import { type TestLabNetwork, startNetnsTestLabNetwork } from "./network.ts"
 import * as objects from "./objects.ts"
 import {
@@ -79,7 +79,7 @@ export async function startTestLab(
     fs.writeFileSync(getKubeconfigPath(layout), formatKubeconfig(api.url))
     fs.writeFileSync(
       `${layout.directory}/node.kubeconfig`,
-      formatKubeconfig(isSimulated ? api.url : `http://127.0.0.1:${apiServerRelayPort}`),
+      formatKubeconfig(isSimulated ? api.url : `http://127.0.0.1:${testLabNodeToApiServerProxyPort}`),
     )
     await seed(cluster, layout)
     const endpoints = new AbortController()
@@ -199,7 +199,7 @@ function defineNodeAgent(layout: TestLabLayout, node: string): SupervisedProgram
       "--api-socket",
       getTestLabApiSocketPath(layout),
       "--api-port",
-      String(apiServerRelayPort),
+      String(testLabNodeToApiServerProxyPort),
     ],
   }
 }

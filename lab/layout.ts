@@ -50,7 +50,7 @@ export const testLabNodeAsn = 64512
 /** The AS number of the router. */
 export const testLabRouterAsn = 64513
 /** The port on each lab node that forwards connections to the lab's API server. */
-export const apiServerRelayPort = 6443
+export const testLabNodeToApiServerProxyPort = 6443
 
 /** Computes the names and addresses of a lab with this many nodes. */
 export function createTestLabLayout(name: string, nodes: number): TestLabLayout {

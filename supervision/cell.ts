@@ -4,7 +4,7 @@ import { omitUndefined } from "../common/omit-undefined.ts"
 import type { Actor, ActorExit, MailboxLimits, ActorRestartPolicy } from "./actor.ts"
 import { ActorContextImplementation } from "./context.ts"
 import { formatThrownError } from "./describe.ts"
-import type { ChildSupervisor } from "./family.ts"
+import type { ChildActorSupervisor } from "./family.ts"
 import type { ActorTreeNode } from "./introspection.ts"
 import type { ActorRuntime } from "./kernel.ts"
 import { type TimerOrChildActorEvent, ActorMailbox, cancelledActorMessageMarker } from "./mailbox.ts"
@@ -49,7 +49,7 @@ export class ActorInstance extends NactActor implements ActorRunQueueEntry {
   /** An earlier actor with the same path that was removed but is still stopping. This actor starts once that actor has exited. */
   predecessor: ActorInstance | undefined
   exit: ActorExit | undefined
-  family: ChildSupervisor | undefined
+  family: ChildActorSupervisor | undefined
   readonly context: ActorContextImplementation
   #state: unknown
   #hasStarted = false

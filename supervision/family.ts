@@ -33,7 +33,7 @@ interface RestartPlan {
 }
 
 /** Manages the children of one actor and performs the restarts that `planRestartsAfterActorExit` decides. */
-export class ChildSupervisor {
+export class ChildActorSupervisor {
   readonly #owner: ActorInstance
   readonly #children = new Map<string, Child>()
   /** The child actors that have been removed but have not finished stopping. */

@@ -10,7 +10,7 @@ import {
   sumPerThreadActorCounters,
   type PerThreadActorCounters,
 } from "./counters.ts"
-import { ChildSupervisor } from "./family.ts"
+import { ChildActorSupervisor } from "./family.ts"
 import { AdapterForNactActorLibrary } from "./nact-adapter.ts"
 import type { ActorRef } from "./reference.ts"
 import { ActorRunQueue } from "./run-queue.ts"
@@ -252,8 +252,8 @@ export class ActorRuntime {
     })
   }
 
-  #getSupervisor(parent: ActorInstance): ChildSupervisor {
-    return (parent.family ??= new ChildSupervisor(parent))
+  #getSupervisor(parent: ActorInstance): ChildActorSupervisor {
+    return (parent.family ??= new ChildActorSupervisor(parent))
   }
 
   #deliverReplyOrForward(to: ActorRef<never>, message: unknown, isUrgent: boolean): void {

@@ -99,7 +99,7 @@ interface TcpServerWithSocketOptions {
 type TcpServerFactory = (options: TcpListenOptions) => Promise<Result<TcpServerWithSocketOptions, NetworkError>>
 
 /** Creates a `listenTcp` function. `prepare` opens the listening socket, and can set options that Node.js does not support. */
-export const createTcpListenWithSocketOptions =
+export const createTcpListenFunction =
   (prepare: TcpServerFactory): SocketApi["listenTcp"] =>
   async (options, callbacks) => {
     const validationError = validateEndpoint(options)

@@ -1,7 +1,7 @@
 import { isMainThread, parentPort, workerData } from "node:worker_threads"
 import type { Actor, Log } from "./actor.ts"
 import { ActorInstance, type ChildActorSpecWithDefaults } from "./cell.ts"
-import { ChildSupervisor } from "./family.ts"
+import { ChildActorSupervisor } from "./family.ts"
 import { ActorRuntime } from "./kernel.ts"
 import type { WorkerThreadStartupData } from "./thread-host.ts"
 import { type ThreadControlMessage, WorkerThreadChannelEndpoint, type InterThreadMessage } from "./thread-port.ts"
@@ -57,7 +57,7 @@ export function runActorInThisThread<Config, State, Message>(
   kernel.uplink = { link, rootPath: path }
   port.on("message", (batch: readonly InterThreadMessage[]) => link.receiveBatch(batch))
   link.control({ kind: "hello" })
-  const family = new ChildSupervisor(kernel.guardian)
+  const family = new ChildActorSupervisor(kernel.guardian)
   kernel.guardian.family = family
   const root = family.add({ ...spec, ready: () => link.control({ kind: "ready" }) })
   root.watch((exit) => {

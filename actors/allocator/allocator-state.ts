@@ -19,7 +19,7 @@ import type { ConfigMapStore } from "../../config/config-map-store.ts"
 import { ServiceReconcileQueue } from "../../decisions/allocation/reconcile-queue.ts"
 import { AddressReservationTracker } from "../../decisions/allocation/reservations.ts"
 import { AddressConflictProbeCoordinator } from "./probe-coordinator.ts"
-import type { RetainedServiceIpsConfigMapSyncer } from "./retention-sync.ts"
+import type { ServiceIpReservationConfigMapSyncer } from "./retention-sync.ts"
 
 /** The settings of the address allocator, and references to the actors that it sends messages to. */
 export interface AllocatorConfig {
@@ -99,7 +99,7 @@ export interface AllocatorState {
    * Persists retained addresses, which stay reserved for their former Services, in a ConfigMap. Undefined until the watches
    * have synced, or if address retention is off.
    */
-  retentionSync: RetainedServiceIpsConfigMapSyncer | undefined
+  retentionSync: ServiceIpReservationConfigMapSyncer | undefined
   readonly probes: AddressConflictProbeCoordinator | undefined
   /**
    * The Services that wait for the pool of their previous address to be created. Pools are often created one after another, so

@@ -21,7 +21,7 @@ import {
   onServiceReconciled,
   exemptAddressesFromConflictProbe,
 } from "./reconcile.ts"
-import { RetainedServiceIpsConfigMapSyncer } from "./retention-sync.ts"
+import { ServiceIpReservationConfigMapSyncer } from "./retention-sync.ts"
 import { findServiceAddressesNotFromPools } from "../../decisions/allocation/addresses-in-use.ts"
 import type { ConfigMapData } from "../../config/config-map-store.ts"
 
@@ -144,7 +144,7 @@ function onSynced(state: AllocatorState, existing: ReadonlySet<ServiceKey>, cont
     .some(({ service: resources }) => resources.conditions?.[addressAssignedConditionType] !== undefined)
   state.retentionSync =
     config.retention &&
-    new RetainedServiceIpsConfigMapSyncer(reservations.retention, config.retention.store, hasRunBefore, context)
+    new ServiceIpReservationConfigMapSyncer(reservations.retention, config.retention.store, hasRunBefore, context)
   startAllocatorResync(state, "everything")
 }
 

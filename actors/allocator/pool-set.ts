@@ -7,7 +7,7 @@ import type { AllocatorState } from "./allocator-state.ts"
 import type { AllocatorContext } from "./messages.ts"
 import { poolAllocatorActor } from "./pool.ts"
 import { startAllocatorResync } from "./reconcile.ts"
-import { findNodeAndPeerAddressesInUse } from "../../decisions/allocation/addresses-in-use.ts"
+import { findIpsTakenByNodesAndBgpPeers } from "../../decisions/allocation/addresses-in-use.ts"
 import { shouldProbeIpBeforeAssigning } from "../../config/pools.ts"
 
 /**
@@ -22,7 +22,7 @@ export function applyPoolConfiguration(
   resources: MetallbConfigResources,
   context: AllocatorContext,
 ): void {
-  state.reservations.setKnownUses("configuration", findNodeAndPeerAddressesInUse(resources))
+  state.reservations.setKnownUses("configuration", findIpsTakenByNodesAndBgpPeers(resources))
   if (resources.pools.some(shouldProbeIpBeforeAssigning)) state.probes?.configure(resources)
   // Errors in advertisements and peers affect only the speakers. They must not block allocation.
   const compiled = compileConfiguration(omitSpeakerOnlyConfiguration(resources), { namespace: state.config.namespace })

@@ -1,11 +1,11 @@
 import { formatDuration } from "../../common/duration.ts"
 import {
-  formatRetainedIpsByService,
-  parseRetainedIpsByService,
-  retainedServiceIpsConfigMapName,
+  formatIpReservationsByService,
+  parseIpReservationsByService,
+  serviceIpReservationsConfigMapName,
 } from "../../config/address-records.ts"
 import type { ConfigMapStore, ConfigMapDataWithResourceVersion } from "../../config/config-map-store.ts"
-import type { TableOfIpsRetainedForServices } from "../../decisions/allocation/retention-table.ts"
+import type { ServiceIpReservationTable } from "../../decisions/allocation/retention-table.ts"
 import type { AllocatorContext } from "./messages.ts"
 
 /**
@@ -18,19 +18,19 @@ const bytesPerMs = 30
 const idleMs = 30_000
 /** A ConfigMap stores each Service's previous addresses. After this many failed reads, allocation starts without that data. */
 const maxInitialReads = 3
-const fields = { op: "addressRetention", configMap: retainedServiceIpsConfigMapName }
+const fields = { op: "addressRetention", configMap: serviceIpReservationsConfigMapName }
 
 /**
  * Saves retained addresses (those reserved for their former Services) in a ConfigMap, and loads them from it. Writes are
  * batched and conditional on the resource version. Changes by other writers are merged. Allocation continues if a request
  * fails.
  */
-export class RetainedServiceIpsConfigMapSyncer {
+export class ServiceIpReservationConfigMapSyncer {
   /** True once the ConfigMap with each Service's last addresses has been read, or reading it has failed repeatedly. */
   isLoaded = false
   /** Counts errors with the ConfigMap that stores each Service's last addresses: failed requests, and missing or damaged data. */
   errors = 0
-  readonly #table: TableOfIpsRetainedForServices
+  readonly #table: ServiceIpReservationTable
   readonly #store: ConfigMapStore
   readonly #context: AllocatorContext
   readonly #watch: { stop(): Promise<void> }
@@ -52,12 +52,7 @@ export class RetainedServiceIpsConfigMapSyncer {
    * Starts to read the ConfigMap of retained addresses. `isExpected` is true if Troupe has run in this cluster before. In that
    * case, a missing ConfigMap means that data was lost.
    */
-  constructor(
-    table: TableOfIpsRetainedForServices,
-    store: ConfigMapStore,
-    isExpected: boolean,
-    context: AllocatorContext,
-  ) {
+  constructor(table: ServiceIpReservationTable, store: ConfigMapStore, isExpected: boolean, context: AllocatorContext) {
     this.#table = table
     this.#store = store
     this.#isExpected = isExpected
@@ -127,11 +122,11 @@ export class RetainedServiceIpsConfigMapSyncer {
 
   #merge(stored: ConfigMapDataWithResourceVersion | undefined, nowMs: number): void {
     const text = stored?.data["assignments"]
-    const { records, invalidLines } = parseRetainedIpsByService(text ?? "")
+    const { records, invalidLines } = parseIpReservationsByService(text ?? "")
     const isIntact = text !== undefined && invalidLines.length === 0
     // `merge` treats a Service that is in `base` but not in the new ConfigMap as deleted. A damaged ConfigMap may have lost
     // Services by accident, so in that case `base` includes only the Services that are still present.
-    const base = [...parseRetainedIpsByService(this.#storedText).records].filter(
+    const base = [...parseIpReservationsByService(this.#storedText).records].filter(
       ([key]) => isIntact || records.has(key),
     )
     this.#table.merge(new Map(base), records, nowMs)
@@ -153,7 +148,7 @@ export class RetainedServiceIpsConfigMapSyncer {
     table.prune(this.#context.environment.clock.wallMs())
     const { revision, retentionMs } = table
     if (!this.#canWrite || revision === this.#savedRevision) return
-    const data = { retention: formatDuration(retentionMs), assignments: formatRetainedIpsByService(table.records) }
+    const data = { retention: formatDuration(retentionMs), assignments: formatIpReservationsByService(table.records) }
     const { retention, assignments } = this.#stored?.data ?? { retention: "0s", assignments: "" }
     if (retention !== data.retention || assignments !== data.assignments) {
       const result = await this.#store.apply(data, this.#stored?.resourceVersion)

@@ -23,7 +23,7 @@ import {
   type PendingServiceStatusWrite,
   getIngressIps,
   isServiceStatusWritePending,
-  isServiceOlderThanPendingStatusWrite,
+  isCachedServiceVersionStale,
   buildDesiredServiceStatus,
   applyPendingServiceStatusWrite,
 } from "../../decisions/allocation/pending-write.ts"
@@ -302,7 +302,7 @@ function applyVerdict(
     service,
     effective,
     decision,
-    isServiceOlderThanPendingStatusWrite(pendingWrite, service),
+    isCachedServiceVersionStale(pendingWrite, service),
   )
   if (desired !== undefined) context.send(writer, { kind: "desire", service, desired })
   else if (pendingWrite !== undefined) context.send(writer, { kind: "settled", key })

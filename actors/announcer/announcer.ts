@@ -14,7 +14,7 @@ import {
   storeConfigurationWithoutActivating,
 } from "./configuration.ts"
 import { computeNodeDrainStatus } from "./drain-status.ts"
-import { listServicesBlockingNodeDrain, unblockNodeDrainForService, recordAddressHandOverEnd } from "./drain.ts"
+import { listServicesBlockingNodeDrain, removeServiceFromNodeDrainWaitList, recordAddressHandOverEnd } from "./drain.ts"
 import {
   queueAllAnnouncementDecisions,
   storeAnnouncementDecision,
@@ -22,7 +22,7 @@ import {
   decideWhetherToAnnounceQueuedServices,
   rebuildSpeakerClusterView,
   storeServiceAndQueueReconcile,
-  onServiceAnnouncementActorStarted,
+  recordActorStartAndDetectCrashLoop,
 } from "./evaluate.ts"
 import {
   iterateAnnouncedServices,
@@ -35,15 +35,15 @@ import { recordAddressTakenOverOrGivenUp, applyLayer2StatusReport } from "./laye
 import {
   storeGossipMemberList,
   type GossipMembersForLayer2Election,
-  useLatestGossipMembersForElections,
+  stopWaitingForMissingGossipMembers,
   planGossipSyncOnAddressConflict,
   updateKnownGossipMembers,
 } from "./members.ts"
 import { type AnnouncerActorState, createAnnouncerActorState } from "./state.ts"
 import { collectSpeakerMetrics, buildSpeakerStatus } from "./status.ts"
-import { gossipBatchDelayAfterTakeoverMs } from "./sticky-claims.ts"
+import { ipOwnershipGossipDebounceMs } from "./sticky-claims.ts"
 import {
-  updateIpsToKeepOnThisNode,
+  refreshOwnStickyIpClaims,
   publishLayer2AddressesAndBgpRoutes,
   scheduleLayer2AndBgpUpdate,
   publishNodeDrainState,
@@ -52,15 +52,15 @@ import {
   sendLayer2StateToStatusReporter,
   publishServicesToStatusReporter,
   resendDesiredStateToSubscribers,
-  getStateAffectingAllAnnouncements,
+  getClusterWideAnnouncementInputs,
   resendAllServiceIpsToLayer2Thread,
   sendAnnouncedIpsToSplitBrainDetector,
   initializeStartedWorkerThread,
-  namesOfStateSentToOtherActors,
+  namesOfMapsReplicatedByAnnouncer,
 } from "./publish.ts"
 import type { AnnouncerConfig, AnnouncerMessage } from "./wiring.ts"
 import { updateIpsWithdrawnForSplitBrain, logSplitBrainWithdrawals } from "./witness.ts"
-import { excludeEndpointsUntilStable } from "./stabilizing-endpoints.ts"
+import { delayNewEndpointsForKubeProxySync } from "./stabilizing-endpoints.ts"
 
 /**
  * Decides which Services this node announces, and publishes their addresses and BGP routes.
@@ -111,7 +111,7 @@ function propagateChanges(
   if (hasChanged) {
     rebuildSpeakerClusterView(state, context)
     joinWhenReady(state, context)
-    if (!isSame(getStateAffectingAllAnnouncements(before), getStateAffectingAllAnnouncements(state))) {
+    if (!isSame(getClusterWideAnnouncementInputs(before), getClusterWideAnnouncementInputs(state))) {
       state.pending.isDirty = true
       // A changed `view` needs no update here. It causes Services to be re-evaluated, which then updates layer 2 and BGP.
       if (state.view === before.view) scheduleLayer2AndBgpUpdate(state, context)
@@ -143,7 +143,7 @@ function onEndpoints(
   const before = { counted: cache.endpoints.get(key), stabilizing: cache.stabilizing.get(key) }
   const nowMs = context.environment.clock.monotonicMs()
   const { counted, stabilizing } = mayWait
-    ? excludeEndpointsUntilStable(allEndpoints, before, nowMs)
+    ? delayNewEndpointsForKubeProxySync(allEndpoints, before, nowMs)
     : { counted: allEndpoints, stabilizing: undefined }
   setOrDelete(cache.stabilizing, key, stabilizing)
   if (stabilizing !== undefined)
@@ -193,7 +193,7 @@ function handle(state: AnnouncerActorState, message: AnnouncerMessage, context: 
       return onMembership(state, storeGossipMemberList(membership, message.members, speakerAddresses), context)
     }
     case "settle":
-      return onMembership(state, useLatestGossipMembersForElections(state.members.membership), context)
+      return onMembership(state, stopWaitingForMissingGossipMembers(state.members.membership), context)
     case "joining-due":
       return logJoinBlocker(state, message.lastLogged, context)
     case "layer2-report":
@@ -209,7 +209,7 @@ function handle(state: AnnouncerActorState, message: AnnouncerMessage, context: 
       state.pending.reportDeadlineMs = undefined
       return publishServicesToStatusReporter(state, context)
     case "claims-due":
-      return updateIpsToKeepOnThisNode(state, context)
+      return refreshOwnStickyIpClaims(state, context)
     case "thread-started":
       return initializeStartedWorkerThread(state, message.thread, context)
     case "peers-started":
@@ -217,7 +217,7 @@ function handle(state: AnnouncerActorState, message: AnnouncerMessage, context: 
     case "resync":
       return resendDesiredStateToSubscribers(state, message.topic, "fullUpdate", context)
     case "check-versions":
-      for (const topic of namesOfStateSentToOtherActors)
+      for (const topic of namesOfMapsReplicatedByAnnouncer)
         resendDesiredStateToSubscribers(state, topic, "versionCheck", context)
       return
     case "reports-started":
@@ -233,7 +233,7 @@ function handle(state: AnnouncerActorState, message: AnnouncerMessage, context: 
       if (state.layer2.isWaiting) resendAllServiceIpsToLayer2Thread(state, context)
       return
     case "service-started":
-      if (onServiceAnnouncementActorStarted(state, message.key, context)) scheduleLayer2AndBgpUpdate(state, context)
+      if (recordActorStartAndDetectCrashLoop(state, message.key, context)) scheduleLayer2AndBgpUpdate(state, context)
       return
     case "evaluate-due":
       // Each finished evaluation schedules an update of layer 2 and BGP. If no evaluation starts, schedule that update here.
@@ -241,7 +241,7 @@ function handle(state: AnnouncerActorState, message: AnnouncerMessage, context: 
       return
     case "decided":
       storeAnnouncementDecision(state, message, context)
-      unblockNodeDrainForService(drain, message)
+      removeServiceFromNodeDrainWaitList(drain, message)
       return scheduleLayer2AndBgpUpdate(state, context)
     case "flush":
       publishLayer2AddressesAndBgpRoutes(state, context)
@@ -411,7 +411,7 @@ function onLayer2Report(
 ): void {
   const known = state.layer2.report
   state.layer2 = applyLayer2StatusReport(state.layer2, report, context.environment.clock.monotonicMs())
-  if (!isDeepStrictEqual(known?.liveness, report.liveness)) updateIpsToKeepOnThisNode(state, context)
+  if (!isDeepStrictEqual(known?.liveness, report.liveness)) refreshOwnStickyIpClaims(state, context)
   sendAnnouncedIpsToSplitBrainDetector(state, context)
 }
 
@@ -428,7 +428,7 @@ function onLayer2Event(
   recordAddressTakenOverOrGivenUp(layer2, message, nowMs)
   const { kind } = message.event
   if (kind === "taken-over" || kind === "yielded") {
-    context.timers.set("claims", gossipBatchDelayAfterTakeoverMs, { kind: "claims-due" })
+    context.timers.set("claims", ipOwnershipGossipDebounceMs, { kind: "claims-due" })
   }
   if (config.gossip === undefined) return
   const { next, syncWith } = planGossipSyncOnAddressConflict(members, message, nowMs)

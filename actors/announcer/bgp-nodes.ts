@@ -1,7 +1,7 @@
 import type { ServiceEndpoints, ParsedNode, ParsedService } from "../../config/objects.ts"
 import { hasNoSelectorsOrMatchesAny } from "../../config/selector.ts"
 import type { BGPAdvertisement } from "../../config/snapshot.ts"
-import type { SpeakerClusterView } from "../../decisions/announcement/cluster-view.ts"
+import type { ClusterStateSeenBySpeaker } from "../../decisions/announcement/cluster-view.ts"
 import {
   hasLocalTrafficPolicy,
   isEndpointReady,
@@ -21,7 +21,7 @@ export type AdvertisingNodeCounter = (
  * Creates a function that counts the nodes that advertise a Service by BGP. All speakers apply the same rules, so the count can
  * be computed locally.
  */
-export function createAdvertisingNodeCounter({ snapshot, ...view }: SpeakerClusterView): AdvertisingNodeCounter {
+export function createAdvertisingNodeCounter({ snapshot, ...view }: ClusterStateSeenBySpeaker): AdvertisingNodeCounter {
   const { nodes, speakers } = view
   const eligible = [...nodes.values()].filter(
     ({ name }) =>

@@ -1,11 +1,11 @@
 import { isDeepStrictEqual } from "node:util"
 import { SecondaryIndex, setOrDelete } from "../../common/collections.ts"
-import type { SharedAddressElectionInput } from "../../decisions/announcement/candidates.ts"
+import type { ServiceGroupSharingLayer2Ip } from "../../decisions/announcement/candidates.ts"
 import type { Ip } from "../../protocols/ip.ts"
 import type { ServiceEndpoints, ParsedNode, ParsedService, ServiceKey } from "../../config/objects.ts"
 import type { ActorRef } from "../../supervision/reference.ts"
 import type { KubernetesWatchMessage } from "../api.ts"
-import type { SpeakerClusterView } from "../../decisions/announcement/cluster-view.ts"
+import type { ClusterStateSeenBySpeaker } from "../../decisions/announcement/cluster-view.ts"
 import { matchesLoadBalancerClass } from "../../decisions/announcement/service.ts"
 import type { ActiveBgpAndLayer2Announcement } from "../../decisions/announcement/transition.ts"
 import type {
@@ -13,7 +13,7 @@ import type {
   AnnouncementDecisionRequest,
   LocalServiceAnnouncementState,
 } from "./service.ts"
-import type { NewEndpointsAwaitingStabilization } from "./stabilizing-endpoints.ts"
+import type { NewEndpointsAwaitingKubeProxySync } from "./stabilizing-endpoints.ts"
 
 /** The announcer actor's cache of Services, endpoints and Nodes, with this node's announcement decision for each Service. */
 export interface CacheOfServicesAndNodes {
@@ -26,7 +26,7 @@ export interface CacheOfServicesAndNodes {
   /** The endpoints of each Service that announcement decisions are currently based on. Mutated in place. */
   readonly endpoints: Map<ServiceKey, ServiceEndpoints>
   /** The Services whose new endpoints are kept out of layer 2 elections until a hold-down time ends. Mutated in place. */
-  readonly stabilizing: Map<ServiceKey, NewEndpointsAwaitingStabilization>
+  readonly stabilizing: Map<ServiceKey, NewEndpointsAwaitingKubeProxySync>
   /** The Services whose endpoints have arrived since the watch started. On `synced`, the cache drops all other endpoints. */
   readonly listedEndpoints: Set<ServiceKey>
   readonly nodes: ReadonlyMap<string, ParsedNode>
@@ -52,7 +52,7 @@ export interface CachedServiceAndAnnounceDecision {
   requested: AnnouncementDecisionInput | undefined
   /** The valid addresses in the Service's status. */
   ips: readonly Ip[]
-  shared: SharedAddressElectionInput | undefined
+  shared: ServiceGroupSharingLayer2Ip | undefined
 }
 
 export const createSpeakerServiceAndNodeCache = (): CacheOfServicesAndNodes => ({
@@ -130,7 +130,7 @@ export const buildAnnouncementDecisionInput = (
   { endpoints }: CacheOfServicesAndNodes,
   key: ServiceKey,
   { service, shared }: CachedServiceAndAnnounceDecision,
-  view: SpeakerClusterView,
+  view: ClusterStateSeenBySpeaker,
 ): AnnouncementDecisionInput => ({
   service,
   endpoints: endpoints.get(key),

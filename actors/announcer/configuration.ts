@@ -4,7 +4,7 @@ import { compileConfiguration } from "../../config/compile.ts"
 import { type BgpMode, findBgpModeWarnings } from "../../config/modes.ts"
 import type { MetallbConfigResources, ServiceKey } from "../../config/objects.ts"
 import type { ValidationError } from "../../config/validation-error.ts"
-import type { ConfigurationSnapshot } from "../../config/snapshot.ts"
+import type { ValidatedLoadBalancerConfig } from "../../config/snapshot.ts"
 import { type WorkQueueMetricsRecorder, createWorkQueueMetricsRecorder } from "../../common/work-meter.ts"
 import type { Log } from "../../supervision/actor.ts"
 import type { ServiceAnnouncements } from "./cache.ts"
@@ -17,7 +17,7 @@ export interface SpeakerConfigurationState {
   /** The names of all BGPPeers in the newest resources, valid or not. */
   readonly peerNames: ReadonlySet<string>
   /** The active configuration. */
-  readonly snapshot: ConfigurationSnapshot | undefined
+  readonly snapshot: ValidatedLoadBalancerConfig | undefined
   /** True if the newest custom resources were rejected. */
   readonly isStale: boolean
   readonly errors: readonly string[]
@@ -46,7 +46,7 @@ export const createSpeakerConfigurationState = (getNowMs: () => number): Speaker
 /** The result of trying to replace this speaker's active configuration with the newest custom resources. */
 export type ConfigurationActivationResult =
   /** The configuration is accepted. `notes` describes settings that have no effect. */
-  | { readonly kind: "accepted"; readonly snapshot: ConfigurationSnapshot; readonly notes: readonly string[] }
+  | { readonly kind: "accepted"; readonly snapshot: ValidatedLoadBalancerConfig; readonly notes: readonly string[] }
   | { readonly kind: "unchanged"; readonly notes: readonly string[] }
   | { readonly kind: "invalid"; readonly errors: readonly ValidationError[] }
   /**
@@ -59,7 +59,7 @@ export type ConfigurationActivationResult =
 function decideConfiguration(
   resources: MetallbConfigResources,
   { nodeName, mode = "native" }: { readonly nodeName: string; readonly mode?: BgpMode },
-  active: ConfigurationSnapshot | undefined,
+  active: ValidatedLoadBalancerConfig | undefined,
   announcements: ServiceAnnouncements,
 ): ConfigurationActivationResult {
   const compiled = compileConfiguration(resources, { nodeName, mode })

@@ -4,9 +4,12 @@ import type { ActiveBgpAndLayer2Announcement } from "../../decisions/announcemen
 import type { Ip } from "../../protocols/ip.ts"
 import type { BgpPeeringStatus } from "../peers/messages.ts"
 import { decideBgpAnnouncement } from "../../decisions/announcement/bgp.ts"
-import type { SpeakerClusterView } from "../../decisions/announcement/cluster-view.ts"
+import type { ClusterStateSeenBySpeaker } from "../../decisions/announcement/cluster-view.ts"
 import { isExcludedOnlyByDrain, findLayer2Leader } from "../../decisions/announcement/layer2.ts"
-import { wouldMetallbStillElectNode, findNodeIneligibleReason } from "../../decisions/announcement/node-eligibility.ts"
+import {
+  isNodeExclusionIgnoredByMetallb,
+  findNodeIneligibleReason,
+} from "../../decisions/announcement/node-eligibility.ts"
 import { decideServiceAnnouncement, type AnnouncementDecision } from "../../decisions/announcement/service.ts"
 import type { NodeDrainProgressForService, NodeDrainStatus } from "./drain-messages.ts"
 import { findDrainedNodes, isHandingOverAddress } from "./drain.ts"
@@ -47,8 +50,8 @@ export function computeNodeDrainStatus(
 function listDrainedServices(
   state: AnnouncerActorState,
   record: CachedServiceAndAnnounceDecision,
-  view: SpeakerClusterView,
-  drainedView: SpeakerClusterView,
+  view: ClusterStateSeenBySpeaker,
+  drainedView: ClusterStateSeenBySpeaker,
   nowMs: number,
 ): NodeDrainProgressForService[] {
   const { decided, service, shared } = record
@@ -79,7 +82,7 @@ interface CurrentDecision {
 function buildLayer2Status(
   { service, announcement, now }: CurrentDecision,
   afterDrain: Considered,
-  view: SpeakerClusterView,
+  view: ClusterStateSeenBySpeaker,
   wasOwn: (ip: Ip) => boolean,
   isHandedOver: (ip: string) => boolean,
 ): NodeDrainProgressForService | undefined {
@@ -108,11 +111,11 @@ function buildLayer2Status(
 function buildBgpStatus(
   { endpoints }: CacheOfServicesAndNodes,
   { service, announcement, now }: CurrentDecision,
-  view: SpeakerClusterView,
+  view: ClusterStateSeenBySpeaker,
 ): NodeDrainProgressForService | undefined {
   const isAnnouncedLocally = announcement?.bgp !== undefined
   const isWithdrawnByDrain = now.bgp.reasons.some(
-    (reason) => reason.rule === "node-ineligible" && wouldMetallbStillElectNode(reason.reason),
+    (reason) => reason.rule === "node-ineligible" && isNodeExclusionIgnoredByMetallb(reason.reason),
   )
   if (!isAnnouncedLocally && !isWithdrawnByDrain) return undefined
   const pool = findPoolForServiceAddresses(now.ips, view.snapshot, service.labels)

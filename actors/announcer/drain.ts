@@ -1,12 +1,12 @@
-import { minGossipFormatForNodeDrain } from "../../cluster/node-meta.ts"
+import { minGossipVersionSupportingNodeDrain } from "../../cluster/node-meta.ts"
 import type { ServiceKey } from "../../config/objects.ts"
 import { omitUndefined } from "../../common/omit-undefined.ts"
 import type { ActorRef } from "../../supervision/reference.ts"
 import type { ArpNdpResponderEntry, ServiceIpOwnershipEventMessage } from "../layer2/messages.ts"
-import type { SpeakerClusterView } from "../../decisions/announcement/cluster-view.ts"
-import type { ShutdownHandOverPlan } from "./drain-messages.ts"
+import type { ClusterStateSeenBySpeaker } from "../../decisions/announcement/cluster-view.ts"
+import type { SpeakerShutdownIpHandOverSummary } from "./drain-messages.ts"
 import type { CachedServicesByKey } from "./cache.ts"
-import type { Layer2AddressTableState } from "./layer2-table.ts"
+import type { ArpNdpResponderTableAndStatus } from "./layer2-table.ts"
 import { type KnownGossipMembers, isLiveGossipMember } from "./members.ts"
 import type { AnnouncementDecisionResult } from "./service.ts"
 
@@ -27,8 +27,8 @@ export interface NodeDrainState {
   readonly isLeaving: boolean
   /** The Services to re-evaluate before this node publishes a new drain state. Undefined if no state change is pending. */
   readonly waitingFor: Set<ServiceKey> | undefined
-  /** The recipient of the `ShutdownHandOverPlan`. Set only during a shutdown. */
-  readonly replyTo: ActorRef<ShutdownHandOverPlan> | undefined
+  /** The recipient of the `SpeakerShutdownIpHandOverSummary`. Set only during a shutdown. */
+  readonly replyTo: ActorRef<SpeakerShutdownIpHandOverSummary> | undefined
   /** When this node began to hand each address over to another node. An entry is removed when the hand-over ends or times out. */
   readonly handingOver: Map<string, number>
   /** The number of address hand-overs that the new leader confirmed, and the number that timed out. */
@@ -60,7 +60,7 @@ export const listServicesBlockingNodeDrain = (
  * Records that a Service has been re-evaluated, so that this node's drain or shutdown no longer waits for it. Does nothing if the
  * drain or shutdown state has changed since the evaluation started.
  */
-export function unblockNodeDrainForService(drain: NodeDrainState, decision: AnnouncementDecisionResult): void {
+export function removeServiceFromNodeDrainWaitList(drain: NodeDrainState, decision: AnnouncementDecisionResult): void {
   const { waitingFor, isLeaving, isDrained } = drain
   const { view } = decision.input
   const reflectsDrain =
@@ -71,8 +71,8 @@ export function unblockNodeDrainForService(drain: NodeDrainState, decision: Anno
 /** Summarizes which Services other nodes take over at shutdown. */
 export function planShutdownHandOver(
   records: CachedServicesByKey,
-  { table }: Layer2AddressTableState,
-): ShutdownHandOverPlan {
+  { table }: ArpNdpResponderTableAndStatus,
+): SpeakerShutdownIpHandOverSummary {
   let handOverCount = 0
   const withoutSuccessor: ServiceKey[] = []
   for (const [key, { decided }] of records) {
@@ -115,7 +115,7 @@ export function recordAddressHandOverEnd(
 /** Returns true while this node still answers for an address whose leader is another node. */
 export const isHandingOverAddress = (
   { handingOver }: NodeDrainState,
-  { report }: Layer2AddressTableState,
+  { report }: ArpNdpResponderTableAndStatus,
   ip: string,
   nowMs: number,
 ): boolean =>
@@ -127,13 +127,13 @@ export function findDrainedNodes(
   { isDrained }: NodeDrainState,
   { byName }: KnownGossipMembers,
   nodeName: string,
-): Pick<SpeakerClusterView, "drained" | "withoutDrainSupport"> {
+): Pick<ClusterStateSeenBySpeaker, "drained" | "withoutDrainSupport"> {
   const drained = new Set<string>(isDrained ? [nodeName] : [])
   const withoutDrainSupport = new Set<string>()
   for (const { name, nodeMeta } of byName.values().filter(isLiveGossipMember)) {
     if (name === nodeName) continue
     if (nodeMeta?.drained === true) drained.add(name)
-    if (nodeMeta === undefined || nodeMeta.version < minGossipFormatForNodeDrain) withoutDrainSupport.add(name)
+    if (nodeMeta === undefined || nodeMeta.version < minGossipVersionSupportingNodeDrain) withoutDrainSupport.add(name)
   }
   return omitUndefined({
     drained: drained.size > 0 ? drained : undefined,

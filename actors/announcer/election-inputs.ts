@@ -1,25 +1,25 @@
 import { isDeepStrictEqual } from "node:util"
-import { minGossipFormatForElectionPolicies, type GossipNodeMeta } from "../../cluster/node-meta.ts"
+import { minGossipVersionForL2ElectionPolicy, type GossipNodeMeta } from "../../cluster/node-meta.ts"
 import type { ServiceEndpoints, ParsedService } from "../../config/objects.ts"
-import type { ConfigurationSnapshot } from "../../config/snapshot.ts"
+import type { ValidatedLoadBalancerConfig } from "../../config/snapshot.ts"
 import {
   selectL2AdvertisementsForService,
   listNodesInLayer2Election,
   buildLayer2LeaderElectionInputs,
-  type SharedAddressElectionInput,
+  type ServiceGroupSharingLayer2Ip,
   computeNodePreferenceScore,
   findReasonNodeCannotBeLayer2Leader,
   findReasonMetallbWouldNotElectNode,
 } from "../../decisions/announcement/candidates.ts"
-import type { SpeakerClusterView } from "../../decisions/announcement/cluster-view.ts"
+import type { ClusterStateSeenBySpeaker } from "../../decisions/announcement/cluster-view.ts"
 import {
-  type Layer2ElectionPolicyInputs,
-  buildLayer2ElectionPolicyInputs,
+  type GossipDataForLayer2Election,
+  buildGossipDataForLayer2Election,
 } from "../../decisions/announcement/policies.ts"
 import { findLayer2AddressesAndPool } from "../../decisions/announcement/service.ts"
 import {
-  emptyDistributionOfIpsOverNodes,
-  type EvenDistributionOfIpsOverNodes,
+  emptyIpToNodeAssignment,
+  type BalancedIpToNodeAssignment,
   type AddressWithEligibleNodes,
   spreadAddressesOverNodes,
 } from "../../decisions/announcement/spread.ts"
@@ -28,14 +28,14 @@ import { type KnownGossipMembers, decideFastFailoverState, isLiveGossipMember } 
 import type { AnnouncerConfig } from "./wiring.ts"
 
 /** The last input and result of the election policy `spread`, which distributes addresses evenly over the nodes. */
-export interface EvenIpDistributionCache {
+export interface BalancedIpToNodeAssignmentCache {
   readonly entries: readonly AddressWithEligibleNodes[]
-  readonly spread: EvenDistributionOfIpsOverNodes
+  readonly spread: BalancedIpToNodeAssignment
 }
 
-export const emptyEvenIpDistributionCache: EvenIpDistributionCache = {
+export const emptyBalancedIpToNodeAssignmentCache: BalancedIpToNodeAssignmentCache = {
   entries: [],
-  spread: emptyDistributionOfIpsOverNodes,
+  spread: emptyIpToNodeAssignment,
 }
 
 /**
@@ -43,12 +43,12 @@ export const emptyEvenIpDistributionCache: EvenIpDistributionCache = {
  * sets a policy. Policies apply only if all live speakers support them, because speakers would otherwise elect different
  * leaders.
  */
-export function collectLayer2ElectionPolicyInputs(
+export function collectGossipDataForLayer2Election(
   config: AnnouncerConfig,
-  snapshot: ConfigurationSnapshot,
+  snapshot: ValidatedLoadBalancerConfig,
   members: KnownGossipMembers,
-  ipDistribution: EvenIpDistributionCache,
-): Layer2ElectionPolicyInputs | undefined {
+  ipDistribution: BalancedIpToNodeAssignmentCache,
+): GossipDataForLayer2Election | undefined {
   if (!usesPolicy(snapshot, () => true)) return undefined
   const metas = new Map<string, GossipNodeMeta>()
   for (const member of members.byName.values()) {
@@ -56,18 +56,18 @@ export function collectLayer2ElectionPolicyInputs(
     if (nodeMeta !== undefined) metas.set(name, nodeMeta)
     if (
       !isLiveGossipMember(member) ||
-      (nodeMeta !== undefined && nodeMeta.version >= minGossipFormatForElectionPolicies)
+      (nodeMeta !== undefined && nodeMeta.version >= minGossipVersionForL2ElectionPolicy)
     )
       continue
     if (nodeMeta === undefined) return { kind: "off", reason: `node ${name} does not run a Troupe speaker` }
     return { kind: "off", reason: `the speaker on node ${name} is too old to support layer 2 election policies` }
   }
   const liveness = decideFastFailoverState(config, members)
-  if (liveness === "on") return buildLayer2ElectionPolicyInputs(metas, ipDistribution.spread)
+  if (liveness === "on") return buildGossipDataForLayer2Election(metas, ipDistribution.spread)
   return { kind: "off", reason: `fast failover is off (${liveness?.off ?? "not configured"})` }
 }
 
-const usesPolicy = ({ pools }: ConfigurationSnapshot, matches: (policy: string) => boolean): boolean =>
+const usesPolicy = ({ pools }: ValidatedLoadBalancerConfig, matches: (policy: string) => boolean): boolean =>
   pools
     .values()
     .some(({ l2Advertisements }) => l2Advertisements.some(({ election }) => election?.some(matches) === true))
@@ -77,10 +77,10 @@ const usesPolicy = ({ pools }: ConfigurationSnapshot, matches: (policy: string) 
  * new assignment equals the previous one, the previous object is reused.
  */
 export function rebalanceServiceIpsAcrossNodes(
-  before: EvenIpDistributionCache,
+  before: BalancedIpToNodeAssignmentCache,
   cache: CacheOfServicesAndNodes,
-  view: SpeakerClusterView,
-): EvenIpDistributionCache {
+  view: ClusterStateSeenBySpeaker,
+): BalancedIpToNodeAssignmentCache {
   if (view.election?.kind !== "on") return before
   const entries = usesPolicy(view.snapshot, (policy) => policy === "spread") ? listSpreadEntries(cache, view) : []
   if (isDeepStrictEqual(entries, before.entries)) return before
@@ -94,7 +94,7 @@ export function rebalanceServiceIpsAcrossNodes(
  */
 function listSpreadEntries(
   { records, endpoints }: CacheOfServicesAndNodes,
-  view: SpeakerClusterView,
+  view: ClusterStateSeenBySpeaker,
 ): readonly AddressWithEligibleNodes[] {
   const byIp = new Map<string, AddressWithEligibleNodes>()
   for (const [key, { service, shared }] of [...records].sort(([a], [b]) => (a < b ? -1 : 1))) {
@@ -108,8 +108,8 @@ function listSpreadEntries(
 function buildSpreadEntry(
   service: ParsedService,
   endpoints: ServiceEndpoints | undefined,
-  view: SpeakerClusterView,
-  shared: SharedAddressElectionInput | undefined,
+  view: ClusterStateSeenBySpeaker,
+  shared: ServiceGroupSharingLayer2Ip | undefined,
 ): AddressWithEligibleNodes | undefined {
   const { speakers } = view
   const found = findLayer2AddressesAndPool(service, view)

@@ -4,24 +4,24 @@ import { parseServiceStatusAddresses } from "../../decisions/allocation/request.
 import type { GossipMember } from "../../cluster/messages.ts"
 import type { ParsedService, ServiceKey } from "../../config/objects.ts"
 import { hasNoSelectorsOrMatchesAny } from "../../config/selector.ts"
-import type { ConfigurationSnapshot } from "../../config/snapshot.ts"
+import type { ValidatedLoadBalancerConfig } from "../../config/snapshot.ts"
 import { drainSetToArray } from "../../common/collections.ts"
 import { omitUndefined } from "../../common/omit-undefined.ts"
 import type { ActorContext } from "../../supervision/actor.ts"
-import type { SpeakerClusterView } from "../../decisions/announcement/cluster-view.ts"
+import type { ClusterStateSeenBySpeaker } from "../../decisions/announcement/cluster-view.ts"
 import { hasDrainingTaint } from "../../decisions/announcement/node-eligibility.ts"
-import type { Layer2ElectionPolicyInputs } from "../../decisions/announcement/policies.ts"
+import type { GossipDataForLayer2Election } from "../../decisions/announcement/policies.ts"
 import {
   findServicesSharingAddresses,
-  buildSharedAddressElectionInput,
+  buildServiceGroupSharingLayer2Ip,
 } from "../../decisions/announcement/shared-address.ts"
 import {
-  findAnnouncementInputChanges,
+  findChangesAffectingAnnouncements,
   isServiceAffectedByClusterChange,
 } from "../../decisions/announcement/view-change.ts"
 import type { Ip } from "../../protocols/ip.ts"
 import { findDrainedNodes } from "./drain.ts"
-import { collectLayer2ElectionPolicyInputs, rebalanceServiceIpsAcrossNodes } from "./election-inputs.ts"
+import { collectGossipDataForLayer2Election, rebalanceServiceIpsAcrossNodes } from "./election-inputs.ts"
 import {
   buildAnnouncementDecisionInput,
   isManagedService,
@@ -34,7 +34,7 @@ import type { AnnouncerActorState } from "./state.ts"
 import type { AnnouncerMessage } from "./wiring.ts"
 
 /** Collects the nodes, speakers and configuration that announcement decisions use. Undefined without a valid configuration. */
-function buildView(state: AnnouncerActorState): SpeakerClusterView | undefined {
+function buildView(state: AnnouncerActorState): ClusterStateSeenBySpeaker | undefined {
   const { config, configuration, cache, members, layer2, drain, spreadPolicy } = state
   const { snapshot } = configuration
   if (snapshot === undefined) return undefined
@@ -57,7 +57,7 @@ function buildView(state: AnnouncerActorState): SpeakerClusterView | undefined {
     loadBalancerClass: config.loadBalancerClass,
     ignoreExcludeLoadBalancer: config.ignoreExcludeLoadBalancer ?? false,
     hasFailoverRanks: isLivenessOn || undefined,
-    election: collectLayer2ElectionPolicyInputs(config, snapshot, members, spreadPolicy),
+    election: collectGossipDataForLayer2Election(config, snapshot, members, spreadPolicy),
     downLinks: isLivenessOn ? collectDownLinksByNode(members) : undefined,
     drained,
     withoutDrainSupport: isRelevant ? withoutDrainSupport : undefined,
@@ -66,15 +66,15 @@ function buildView(state: AnnouncerActorState): SpeakerClusterView | undefined {
 }
 
 function findNamedPorts(
-  snapshot: ConfigurationSnapshot,
-  masters: SpeakerClusterView["masters"],
-): SpeakerClusterView["masters"] {
+  snapshot: ValidatedLoadBalancerConfig,
+  masters: ClusterStateSeenBySpeaker["masters"],
+): ClusterStateSeenBySpeaker["masters"] {
   if (masters === undefined) return undefined
   const names = listNamedInterfaces(snapshot).intersection(masters)
   return names.size === 0 ? undefined : new Map(masters.entries().filter(([name]) => names.has(name)))
 }
 
-const listNamedInterfaces = ({ pools }: ConfigurationSnapshot): ReadonlySet<string> =>
+const listNamedInterfaces = ({ pools }: ValidatedLoadBalancerConfig): ReadonlySet<string> =>
   new Set(
     pools
       .values()
@@ -112,9 +112,13 @@ export function rebuildSpeakerClusterView(state: AnnouncerActorState, context: A
   if (scheduleEvaluation(state, context)) queueAffected(state, before, view)
 }
 
-function queueAffected(state: AnnouncerActorState, before: SpeakerClusterView, view: SpeakerClusterView): void {
+function queueAffected(
+  state: AnnouncerActorState,
+  before: ClusterStateSeenBySpeaker,
+  view: ClusterStateSeenBySpeaker,
+): void {
   const { cache, pending } = state
-  const change = findAnnouncementInputChanges(before, view)
+  const change = findChangesAffectingAnnouncements(before, view)
   if (change === "all") return queueAll(state)
   // A Service's status report counts the nodes that advertise it by BGP. That count depends on the BGPPeers' node selectors, so
   // refresh the reports even if this node's announcements stay the same.
@@ -137,8 +141,8 @@ function queueAffected(state: AnnouncerActorState, before: SpeakerClusterView, v
 }
 
 function logElection(
-  before: Layer2ElectionPolicyInputs | undefined,
-  now: Layer2ElectionPolicyInputs | undefined,
+  before: GossipDataForLayer2Election | undefined,
+  now: GossipDataForLayer2Election | undefined,
   { log }: ActorContext<AnnouncerMessage>,
 ): void {
   if (now === undefined || (before?.kind === now.kind && (now.kind === "on" || isDeepStrictEqual(before, now)))) return
@@ -230,7 +234,7 @@ function renewSharing(state: AnnouncerActorState): void {
         ? []
         : [{ key, record, service: record.service, endpoints: cache.endpoints.get(key) }]
     })
-    const shared = buildSharedAddressElectionInput(group, view)
+    const shared = buildServiceGroupSharingLayer2Ip(group, view)
     for (const { key, record } of group) {
       if (!isDeepStrictEqual(record.shared, shared)) queue(state, key)
       record.shared = shared
@@ -302,7 +306,7 @@ const maxBlockingStarts = 3
  * Handles the start or restart of a Service's actor, which decides whether to announce that Service. Returns true if the actor
  * has now crashed too often. The announcer then proceeds without this Service.
  */
-export function onServiceAnnouncementActorStarted(
+export function recordActorStartAndDetectCrashLoop(
   state: AnnouncerActorState,
   key: ServiceKey,
   context: ActorContext<AnnouncerMessage>,

@@ -2,7 +2,7 @@ import type { RemoteSpeakerGossipMember as WireMember } from "../../cluster/live
 import type { GossipMember } from "../../cluster/messages.ts"
 import { type Ip, parseIp } from "../../protocols/ip.ts"
 import { omitUndefined } from "../../common/omit-undefined.ts"
-import type { SpeakerClusterView } from "../../decisions/announcement/cluster-view.ts"
+import type { ClusterStateSeenBySpeaker } from "../../decisions/announcement/cluster-view.ts"
 import { mergeAdvertisementInterfaces } from "../../decisions/announcement/interfaces.ts"
 import type { ReplicatedMapSource } from "../../supervision/desired-state.ts"
 import { mergeLayer2StatusReports } from "../layer2/counts.ts"
@@ -17,7 +17,7 @@ import { type KnownGossipMembers, decideFastFailoverState, classifyMemberAsAlive
 import type { AnnouncerConfig } from "./wiring.ts"
 
 /** The table of addresses that the layer 2 thread should answer for, and the thread's latest report. */
-export interface Layer2AddressTableState {
+export interface ArpNdpResponderTableAndStatus {
   /**
    * The addresses for which the layer 2 thread should answer ARP and NDP. After the announcer actor restarts, this is the table
    * from before the restart, until the actor publishes a new one.
@@ -38,9 +38,9 @@ export interface Layer2AddressTableState {
   readonly yielded: Map<Ip, number>
 }
 
-export const createLayer2AddressTableState = (
-  responderEntriesByIp: Layer2AddressTableState["table"],
-): Layer2AddressTableState => ({
+export const createArpNdpResponderTableAndStatus = (
+  responderEntriesByIp: ArpNdpResponderTableAndStatus["table"],
+): ArpNdpResponderTableAndStatus => ({
   table: responderEntriesByIp,
   isWaiting: false,
   report: undefined,
@@ -62,10 +62,10 @@ const isRecent = (atMs: number | undefined, nowMs: number): boolean =>
  * `reportWithinMs` ago.
  */
 export function applyLayer2StatusReport(
-  layer2: Layer2AddressTableState,
+  layer2: ArpNdpResponderTableAndStatus,
   report: Layer2StatusReport,
   nowMs: number,
-): Layer2AddressTableState {
+): ArpNdpResponderTableAndStatus {
   const keepRecent = (times: ReadonlyMap<Ip, number>) => new Map([...times].filter(([, atMs]) => isRecent(atMs, nowMs)))
   return {
     ...layer2,
@@ -80,7 +80,7 @@ export function applyLayer2StatusReport(
  * report can take up to one second to show the same change.
  */
 export function recordAddressTakenOverOrGivenUp(
-  { taken, yielded }: Layer2AddressTableState,
+  { taken, yielded }: ArpNdpResponderTableAndStatus,
   { event }: ServiceIpOwnershipEventMessage,
   nowMs: number,
 ): void {
@@ -96,7 +96,7 @@ export function recordAddressTakenOverOrGivenUp(
  * Returns two predicates. `isJustTaken` is true for an address that this node has just taken over from a failed node. `isYielded`
  * is true for one that it stopped announcing because another device answers for it.
  */
-export function createIpOwnershipChangeLookup(layer2: Layer2AddressTableState, nowMs: number) {
+export function createIpTakenOverOrGivenUpPredicates(layer2: ArpNdpResponderTableAndStatus, nowMs: number) {
   const { report, taken, yielded } = layer2
   const reported = new Set<string>(report?.liveness?.yielded)
   return {
@@ -169,7 +169,7 @@ export function buildArpNdpResponderEntry(
 export function buildSettingsForAllLayer2Interfaces(
   config: AnnouncerConfig,
   membersByName: KnownGossipMembers["byName"],
-  { snapshot }: SpeakerClusterView,
+  { snapshot }: ClusterStateSeenBySpeaker,
 ): SettingsForAllLayer2Interfaces {
   const { nodeName: self, livenessConfig, gossip } = config
   if (livenessConfig === undefined) return {}
@@ -190,7 +190,7 @@ export function buildSettingsForAllLayer2Interfaces(
 }
 
 /** Returns the addresses that this node took over from failed nodes. */
-export const listAddressesTakenFromFailedNodes = ({ taken, report }: Layer2AddressTableState): ReadonlySet<Ip> =>
+export const listAddressesTakenFromFailedNodes = ({ taken, report }: ArpNdpResponderTableAndStatus): ReadonlySet<Ip> =>
   new Set([...taken.keys(), ...(report?.liveness?.taken ?? []).flatMap((text) => parseIp(text) ?? [])])
 
 function toLivenessMember(member: GossipMember): WireMember[] {

@@ -62,11 +62,11 @@ export function storeGossipMemberList(
 ): GossipMembersForLayer2Election {
   const next = { ...current, received: latestMembers }
   if (!current.isSettled && !listsAllSpeakers(latestMembers, current.speakers, expectedSpeakerPodIps)) return next
-  return useLatestGossipMembersForElections(next)
+  return stopWaitingForMissingGossipMembers(next)
 }
 
 /** Makes layer 2 leader elections use the latest gossip member list, even if some speakers are still missing from it. */
-export function useLatestGossipMembersForElections(
+export function stopWaitingForMissingGossipMembers(
   membership: GossipMembersForLayer2Election,
 ): GossipMembersForLayer2Election {
   const { speakers, received } = membership

@@ -1,6 +1,6 @@
 import type { GossipMember, GossipMemberList } from "../../cluster/messages.ts"
 import type { SplitBrainDetectorStatusReport } from "../../cluster/witness/messages.ts"
-import type { ConfigurationSnapshot } from "../../config/snapshot.ts"
+import type { ValidatedLoadBalancerConfig } from "../../config/snapshot.ts"
 import type { WorkQueueCounts } from "../../common/work-meter.ts"
 import type { ServiceKey } from "../../config/objects.ts"
 import type { Ip } from "../../protocols/ip.ts"
@@ -9,7 +9,7 @@ import type { ActorRef } from "../../supervision/reference.ts"
 import type { KubernetesWatchMessage } from "../api.ts"
 import type { BgpPeeringStatus } from "../peers/messages.ts"
 import type { ServiceDiagnosisDetails } from "./service-details.ts"
-import type { NodeDrainStatus, ShutdownHandOverPlan } from "./drain-messages.ts"
+import type { NodeDrainStatus, SpeakerShutdownIpHandOverSummary } from "./drain-messages.ts"
 import type {
   ArpNdpResponderEntry,
   ServiceIpOwnershipEventMessage,
@@ -18,7 +18,7 @@ import type {
   Layer2FailureDetectionStatus,
 } from "../layer2/messages.ts"
 import type { ReactionToSplitBrain } from "./yield-to-witness.ts"
-import type { ServiceAnnouncementVerdict } from "../../decisions/announcement/service.ts"
+import type { AnnouncementDecisionWithReasons } from "../../decisions/announcement/service.ts"
 import type { ReasonNodeCannotAnnounce } from "../../decisions/announcement/node-eligibility.ts"
 import type { AnnouncementProtocol } from "../../decisions/announcement/transition.ts"
 import type { WithdrawalReason } from "../../decisions/announcement/withdrawal.ts"
@@ -37,7 +37,7 @@ export type AnnouncerCommand =
   /** The BGP peer manager (`peers`) or the status reporter (`reports`) has started or restarted, and needs its full state. */
   | { readonly kind: "peers-started" | "reports-started" }
   /** Gives a restarted announcer actor the last valid configuration, to use if the latest configuration is invalid. */
-  | { readonly kind: "last-valid"; readonly snapshot: ConfigurationSnapshot }
+  | { readonly kind: "last-valid"; readonly snapshot: ValidatedLoadBalancerConfig }
   /**
    * Gives a restarted announcer its previous layer 2 address table. If the layer 2 thread restarts too, the announcer sends it
    * this table until a new one is computed.
@@ -53,7 +53,7 @@ export type AnnouncerCommand =
   /** Requests this node's drain status. `bgp` is the state of the BGP sessions, which is needed to compute that status. */
   | { readonly kind: "drain-status"; readonly replyTo: ActorRef<NodeDrainStatus>; readonly bgp: BgpPeeringStatus }
   /** Moves all layer 2 addresses to other nodes before a shutdown. BGP sessions are closed separately. */
-  | { readonly kind: "leave"; readonly replyTo: ActorRef<ShutdownHandOverPlan> }
+  | { readonly kind: "leave"; readonly replyTo: ActorRef<SpeakerShutdownIpHandOverSummary> }
   | {
       readonly kind: "get-service-details"
       readonly key: ServiceKey
@@ -170,7 +170,7 @@ export interface ServiceAnnouncementStatus {
     readonly leader?: string
   }
   /** The announcement decision and its reasons in structured form. */
-  readonly verdict: ServiceAnnouncementVerdict
+  readonly verdict: AnnouncementDecisionWithReasons
 }
 
 interface ProtocolStatus {

@@ -3,7 +3,7 @@ import { type WorkQueueMetricsRecorder, createWorkQueueMetricsRecorder } from ".
 import type { Ip } from "../../protocols/ip.ts"
 
 /** The announcer's pending work: Services to re-evaluate, and addresses and prefixes to publish. Mutated in place. */
-export interface AnnouncementReconcileQueues {
+export interface ServiceAnnouncementWorkQueues {
   /** The Services for which the announcer must re-evaluate whether this node announces them. */
   readonly due: Set<ServiceKey>
   /** True while an `evaluate-due` message, which triggers the evaluation of the queued Services, is waiting in the mailbox. */
@@ -31,7 +31,7 @@ export interface AnnouncementReconcileQueues {
   readonly deciding: WorkQueueMetricsRecorder
 }
 
-export const createAnnouncementReconcileQueues = (getNowMs: () => number): AnnouncementReconcileQueues => ({
+export const createServiceAnnouncementWorkQueues = (getNowMs: () => number): ServiceAnnouncementWorkQueues => ({
   due: new Set(),
   isEvaluating: false,
   sharing: new Set(),

@@ -2,7 +2,7 @@ import { isDeepStrictEqual } from "node:util"
 import { omitUndefined } from "../../common/omit-undefined.ts"
 import type { ActorContext } from "../../supervision/actor.ts"
 import { drainSetToArray } from "../../common/collections.ts"
-import type { SpeakerClusterView } from "../../decisions/announcement/cluster-view.ts"
+import type { ClusterStateSeenBySpeaker } from "../../decisions/announcement/cluster-view.ts"
 import type { Layer2AddressTableUpdate } from "../layer2/messages.ts"
 import type { AdvertisedRoutesForPrefix } from "../session/messages.ts"
 import {
@@ -17,10 +17,10 @@ import {
   listAddressesTakenFromFailedNodes,
 } from "./layer2-table.ts"
 import { markGossipMemberListIncomplete } from "./members.ts"
-import type { AnnouncementReconcileQueues } from "./pending.ts"
-import { listAnnounceableServices, collectNetworkHealthObservations } from "./report.ts"
+import type { ServiceAnnouncementWorkQueues } from "./pending.ts"
+import { listAnnounceableServices, collectLayer2HealthSnapshot } from "./report.ts"
 import type { AnnouncerActorState } from "./state.ts"
-import { computeIpsToKeepOnThisNode, buildOwnGossipMetadata } from "./sticky-claims.ts"
+import { computeOwnStickyIpClaims, buildOwnGossipMetadata } from "./sticky-claims.ts"
 import type { AnnouncerConfig, AnnouncerMessage } from "./wiring.ts"
 import { buildMessageForSplitBrainDetector } from "./witness.ts"
 
@@ -45,14 +45,14 @@ export function publishLayer2AddressesAndBgpRoutes(
   publishTable(state, view, context)
   publishRoutes(state, view, context)
   pending.isDirty = !state.layer2.table.isPublished || !state.routes.isPublished
-  updateIpsToKeepOnThisNode(state, context)
+  refreshOwnStickyIpClaims(state, context)
   sendAnnouncedIpsToSplitBrainDetector(state, context)
   scheduleReports(pending, context)
 }
 
 /** Schedules sending the changed Services to the `reports` actor. Each call postpones the sending, but not past a deadline. */
 function scheduleReports(
-  pending: AnnouncementReconcileQueues,
+  pending: ServiceAnnouncementWorkQueues,
   { timers, environment }: ActorContext<AnnouncerMessage>,
 ): void {
   const nowMs = environment.clock.monotonicMs()
@@ -68,7 +68,7 @@ const reportAtLatestMs = 2_000
  * Returns the cluster-wide state that determines this node's layer 2 addresses and BGP routes. When any part of it changes, the
  * addresses and routes are published to the other actors again.
  */
-export const getStateAffectingAllAnnouncements = (state: AnnouncerActorState) => ({
+export const getClusterWideAnnouncementInputs = (state: AnnouncerActorState) => ({
   view: state.view,
   byName: state.members.byName,
   yieldedToWitness: state.splitBrain.yielded,
@@ -77,7 +77,7 @@ export const getStateAffectingAllAnnouncements = (state: AnnouncerActorState) =>
 
 function publishTable(
   state: AnnouncerActorState,
-  view: SpeakerClusterView,
+  view: ClusterStateSeenBySpeaker,
   context: ActorContext<AnnouncerMessage>,
 ): void {
   const { config, cache, layer2, pending, drain, splitBrain, members } = state
@@ -118,7 +118,7 @@ function sendTable(
 
 function publishRoutes(
   state: AnnouncerActorState,
-  view: SpeakerClusterView,
+  view: ClusterStateSeenBySpeaker,
   context: ActorContext<AnnouncerMessage>,
 ): void {
   const { config, configuration, cache, routes, pending } = state
@@ -147,7 +147,7 @@ function collectRoutes(
 }
 
 /** The names of the data sets that the announcer publishes: the layer 2 address table, the BGP routes and the Service list. */
-export const namesOfStateSentToOtherActors = ["layer2-addresses", "bgp-routes", "service-statuses"] as const
+export const namesOfMapsReplicatedByAnnouncer = ["layer2-addresses", "bgp-routes", "service-statuses"] as const
 
 /**
  * Resends the layer 2 address table, the BGP routes or the Service list, as `mapName` selects. With `versionCheck`, sends only
@@ -171,7 +171,7 @@ export function resendDesiredStateToSubscribers(
 }
 
 /** Recomputes which addresses this node asks to keep in future layer 2 elections, and schedules the next recomputation. */
-export function updateIpsToKeepOnThisNode(state: AnnouncerActorState, context: ActorContext<AnnouncerMessage>): void {
+export function refreshOwnStickyIpClaims(state: AnnouncerActorState, context: ActorContext<AnnouncerMessage>): void {
   const { config, cache, members, layer2, splitBrain, sticky, pending } = state
   // After a restart, change nothing until all Services have been evaluated. Before that, this node does not know which addresses
   // it announces.
@@ -179,7 +179,7 @@ export function updateIpsToKeepOnThisNode(state: AnnouncerActorState, context: A
   const nowMs = context.environment.clock.monotonicMs()
   const records: CacheOfServicesAndNodes["records"] = state.view?.election?.kind === "on" ? cache.records : new Map()
   const held = { nodeName: config.nodeName, records, members, layer2, yieldedToWitness: splitBrain.yielded }
-  const claiming = computeIpsToKeepOnThisNode(sticky.claiming, held, nowMs)
+  const claiming = computeOwnStickyIpClaims(sticky.claiming, held, nowMs)
   state.sticky = { ...sticky, claiming }
   if (claiming.dueMs === Number.POSITIVE_INFINITY) context.timers.cancel("claims")
   else context.timers.set("claims", Math.max(1, claiming.dueMs - nowMs), { kind: "claims-due" })
@@ -224,7 +224,7 @@ export function sendLayer2StateToStatusReporter(
   state: AnnouncerActorState,
   context: ActorContext<AnnouncerMessage>,
 ): void {
-  const next = collectNetworkHealthObservations(state.members, state.layer2, state.splitBrain, state.view)
+  const next = collectLayer2HealthSnapshot(state.members, state.layer2, state.splitBrain, state.view)
   if (isDeepStrictEqual(next, state.networkState)) return
   state.networkState = next
   context.send(state.config.reports, next)

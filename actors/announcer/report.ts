@@ -1,14 +1,14 @@
 import { omitUndefined } from "../../common/omit-undefined.ts"
 import type { ServiceKey } from "../../config/objects.ts"
-import type { AnnounceableService, NetworkHealthObservations } from "../reports/messages.ts"
+import type { AnnounceableService, SpeakerLayer2HealthSnapshot } from "../reports/messages.ts"
 import { createAdvertisingNodeCounter, type AdvertisingNodeCounter } from "./bgp-nodes.ts"
-import type { SpeakerClusterView } from "../../decisions/announcement/cluster-view.ts"
+import type { ClusterStateSeenBySpeaker } from "../../decisions/announcement/cluster-view.ts"
 import {
   describeNodeIneligibleReason,
   findNodeIneligibleReason,
 } from "../../decisions/announcement/node-eligibility.ts"
 import type { CacheOfServicesAndNodes } from "./cache.ts"
-import type { Layer2AddressTableState } from "./layer2-table.ts"
+import type { ArpNdpResponderTableAndStatus } from "./layer2-table.ts"
 import type { KnownGossipMembers } from "./members.ts"
 import type { SplitBrainTrackingState } from "./witness.ts"
 
@@ -19,7 +19,7 @@ import type { SplitBrainTrackingState } from "./witness.ts"
 export function* listAnnounceableServices(
   keys: readonly ServiceKey[],
   { records, endpoints }: CacheOfServicesAndNodes,
-  view: SpeakerClusterView,
+  view: ClusterStateSeenBySpeaker,
 ): Iterable<readonly [ServiceKey, AnnounceableService | undefined]> {
   let countNodes: AdvertisingNodeCounter | undefined
   for (const key of keys) {
@@ -42,12 +42,12 @@ export function* listAnnounceableServices(
 }
 
 /** Collects the live gossip members, the ARP and NDP state and any split-brain conflicts, for the speaker's problem detection. */
-export function collectNetworkHealthObservations(
+export function collectLayer2HealthSnapshot(
   members: KnownGossipMembers,
-  layer2: Layer2AddressTableState,
+  layer2: ArpNdpResponderTableAndStatus,
   splitBrain: SplitBrainTrackingState,
-  view: SpeakerClusterView | undefined,
-): NetworkHealthObservations {
+  view: ClusterStateSeenBySpeaker | undefined,
+): SpeakerLayer2HealthSnapshot {
   const { byName } = members
   const { report } = layer2
   const ineligibleReason = view && findNodeIneligibleReason(view, view.nodeName)

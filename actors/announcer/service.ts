@@ -7,10 +7,13 @@ import type { ActorRef } from "../../supervision/reference.ts"
 import { findAnnouncementWarnings } from "./warnings.ts"
 import { findNodeToHandAddressTo, findLayer2Leader } from "../../decisions/announcement/layer2.ts"
 import {
-  describeLayer2ElectionPolicyReason,
-  isLayer2ElectionPolicyReason,
+  describePolicyEffectOnLayer2Election,
+  isReasonAboutLeaderElectionPolicy,
 } from "../../decisions/announcement/policies.ts"
-import { decideServiceAnnouncement, type ServiceAnnouncementVerdict } from "../../decisions/announcement/service.ts"
+import {
+  decideServiceAnnouncement,
+  type AnnouncementDecisionWithReasons,
+} from "../../decisions/announcement/service.ts"
 import {
   type Layer2ElectionInput,
   type TopLayer2ElectionCandidates,
@@ -43,7 +46,7 @@ export interface AnnouncementDecisionResult {
   readonly kind: "decided"
   readonly key: ServiceKey
   readonly outcome: LocalServiceAnnouncementState
-  readonly verdict: ServiceAnnouncementVerdict
+  readonly verdict: AnnouncementDecisionWithReasons
   readonly input: AnnouncementDecisionInput
 }
 
@@ -119,7 +122,7 @@ export const serviceAnnouncementActor: Actor<ServiceConfig, ServiceState, Announ
 }
 
 function buildOutcome(
-  { decision }: ServiceAnnouncementVerdict,
+  { decision }: AnnouncementDecisionWithReasons,
   announcement: ActiveBgpAndLayer2Announcement | undefined,
   shortlist: TopLayer2ElectionCandidates | undefined,
   { service, endpoints, view, shared }: AnnouncementDecisionInput,
@@ -148,10 +151,10 @@ function buildOutcome(
 }
 
 /** Returns log texts that explain how election policies, such as `sticky`, affected the choice of the announcing node. */
-const describePolicyReasons = ({ decision }: ServiceAnnouncementVerdict): readonly string[] =>
+const describePolicyReasons = ({ decision }: AnnouncementDecisionWithReasons): readonly string[] =>
   decision.kind === "considered"
     ? decision.layer2.reasons.flatMap((reason) =>
-        isLayer2ElectionPolicyReason(reason) ? [describeLayer2ElectionPolicyReason(reason)] : [],
+        isReasonAboutLeaderElectionPolicy(reason) ? [describePolicyEffectOnLayer2Election(reason)] : [],
       )
     : []
 

@@ -15,7 +15,7 @@ const delayMs = 3_000
 const shortDelayMs = 1_000
 
 /** Tracks a Service's new endpoints, which layer 2 elections ignore until a hold-down time has passed. */
-export interface NewEndpointsAwaitingStabilization {
+export interface NewEndpointsAwaitingKubeProxySync {
   readonly all: ServiceEndpoints
   /**
    * When each node got its first endpoint for the Service, on the monotonic clock. Layer 2 elections ignore new endpoints for a
@@ -30,14 +30,14 @@ export interface NewEndpointsAwaitingStabilization {
  * Keeps a Service's new endpoints out of layer 2 elections for a hold-down time. Returns the endpoints that elections may use
  * (`counted`) and, if any endpoint is still held down, the hold-down state (`stabilizing`).
  */
-export function excludeEndpointsUntilStable(
+export function delayNewEndpointsForKubeProxySync(
   allEndpoints: ServiceEndpoints,
   previousResult: {
     readonly counted: ServiceEndpoints | undefined
-    readonly stabilizing: NewEndpointsAwaitingStabilization | undefined
+    readonly stabilizing: NewEndpointsAwaitingKubeProxySync | undefined
   },
   nowMs: number,
-): { readonly counted: ServiceEndpoints; readonly stabilizing?: NewEndpointsAwaitingStabilization } {
+): { readonly counted: ServiceEndpoints; readonly stabilizing?: NewEndpointsAwaitingKubeProxySync } {
   const known = listEndpointNodes(listServingEndpoints(previousResult.counted))
   const established = listServingEndpoints(allEndpoints).filter(({ nodeName = "" }) => known.has(nodeName))
   if (established.length === 0) return { counted: allEndpoints }

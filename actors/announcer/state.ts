@@ -2,17 +2,21 @@ import type { ServiceKey } from "../../config/objects.ts"
 import type { ActorContext } from "../../supervision/actor.ts"
 import { ReplicatedMapSource } from "../../supervision/desired-state.ts"
 import type { BgpPeerSelectionInputs } from "../peers/messages.ts"
-import type { AnnounceableService, NetworkHealthObservations, NodeWideAnnouncementState } from "../reports/messages.ts"
+import type {
+  AnnounceableService,
+  SpeakerLayer2HealthSnapshot,
+  NodeWideAnnouncementState,
+} from "../reports/messages.ts"
 import type { AdvertisedRoutesForPrefix } from "../session/messages.ts"
 import { type SpeakerConfigurationState, createSpeakerConfigurationState } from "./configuration.ts"
-import type { SpeakerClusterView } from "../../decisions/announcement/cluster-view.ts"
+import type { ClusterStateSeenBySpeaker } from "../../decisions/announcement/cluster-view.ts"
 import { type NodeDrainState, createNodeDrainState } from "./drain.ts"
-import { emptyEvenIpDistributionCache, type EvenIpDistributionCache } from "./election-inputs.ts"
+import { emptyBalancedIpToNodeAssignmentCache, type BalancedIpToNodeAssignmentCache } from "./election-inputs.ts"
 import { type CacheOfServicesAndNodes, createSpeakerServiceAndNodeCache } from "./cache.ts"
-import { type Layer2AddressTableState, createLayer2AddressTableState } from "./layer2-table.ts"
+import { type ArpNdpResponderTableAndStatus, createArpNdpResponderTableAndStatus } from "./layer2-table.ts"
 import { type KnownGossipMembers, initialKnownGossipMembers } from "./members.ts"
-import { createAnnouncementReconcileQueues, type AnnouncementReconcileQueues } from "./pending.ts"
-import { initialStateForKeepingIpsOnThisNode, type StateForKeepingIpsOnThisNode } from "./sticky-claims.ts"
+import { createServiceAnnouncementWorkQueues, type ServiceAnnouncementWorkQueues } from "./pending.ts"
+import { initialStickyLeaderElectionState, type StickyLeaderElectionState } from "./sticky-claims.ts"
 import type { AnnouncerConfig, AnnouncerMessage } from "./wiring.ts"
 import { initialSplitBrainTrackingState, type SplitBrainTrackingState } from "./witness.ts"
 
@@ -25,20 +29,20 @@ export interface AnnouncerActorState {
   cache: CacheOfServicesAndNodes
   configuration: SpeakerConfigurationState
   members: KnownGossipMembers
-  layer2: Layer2AddressTableState
-  sticky: StateForKeepingIpsOnThisNode
+  layer2: ArpNdpResponderTableAndStatus
+  sticky: StickyLeaderElectionState
   splitBrain: SplitBrainTrackingState
   drain: NodeDrainState
   /** The snapshot of nodes, speakers and configuration for evaluating Services. Undefined without a valid configuration. */
-  view: SpeakerClusterView | undefined
-  spreadPolicy: EvenIpDistributionCache
-  readonly pending: AnnouncementReconcileQueues
+  view: ClusterStateSeenBySpeaker | undefined
+  spreadPolicy: BalancedIpToNodeAssignmentCache
+  readonly pending: ServiceAnnouncementWorkQueues
   /** The routes to advertise, by prefix. Changes are sent to the `peers` actor, which manages the BGP peers. */
   readonly routes: ReplicatedMapSource<BgpPeerSelectionInputs, string, AdvertisedRoutesForPrefix>
   /** The Services and their announcements, as sent to the actor that writes status objects and Events. */
   readonly services: ReplicatedMapSource<NodeWideAnnouncementState, ServiceKey, AnnounceableService>
   /** The network health data that was last sent to the status reporter actor. */
-  networkState: NetworkHealthObservations | undefined
+  networkState: SpeakerLayer2HealthSnapshot | undefined
 }
 
 export function createAnnouncerActorState(
@@ -51,13 +55,13 @@ export function createAnnouncerActorState(
     cache: createSpeakerServiceAndNodeCache(),
     configuration: createSpeakerConfigurationState(getNowMs),
     members: initialKnownGossipMembers,
-    layer2: createLayer2AddressTableState(new ReplicatedMapSource(self, "layer2-addresses")),
-    sticky: initialStateForKeepingIpsOnThisNode,
+    layer2: createArpNdpResponderTableAndStatus(new ReplicatedMapSource(self, "layer2-addresses")),
+    sticky: initialStickyLeaderElectionState,
     splitBrain: initialSplitBrainTrackingState,
     drain: createNodeDrainState(),
     view: undefined,
-    spreadPolicy: emptyEvenIpDistributionCache,
-    pending: createAnnouncementReconcileQueues(getNowMs),
+    spreadPolicy: emptyBalancedIpToNodeAssignmentCache,
+    pending: createServiceAnnouncementWorkQueues(getNowMs),
     routes: new ReplicatedMapSource(self, "bgp-routes"),
     services: new ReplicatedMapSource(self, "service-statuses"),
     networkState: undefined,

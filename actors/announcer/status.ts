@@ -11,7 +11,7 @@ import {
 import {
   decideServiceAnnouncement,
   describeBgpAndLayer2DecisionReason,
-  type ServiceAnnouncementVerdict,
+  type AnnouncementDecisionWithReasons,
 } from "../../decisions/announcement/service.ts"
 import {
   type ActiveBgpAndLayer2Announcement,
@@ -142,7 +142,7 @@ function buildGossipStatus({ config, members }: AnnouncerActorState): SpeakerSta
 function buildServiceStatus(
   key: ServiceKey,
   announcement: ActiveBgpAndLayer2Announcement | undefined,
-  verdict: ServiceAnnouncementVerdict,
+  verdict: AnnouncementDecisionWithReasons,
 ): ServiceAnnouncementStatus {
   const { decision, reasons } = verdict
   const common = { key, reasons: reasons.map(describeBgpAndLayer2DecisionReason), verdict }

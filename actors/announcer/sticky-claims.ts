@@ -5,12 +5,12 @@ import {
   type GossipNodeMeta,
 } from "../../cluster/node-meta.ts"
 import { omitUndefined } from "../../common/omit-undefined.ts"
-import type { SpeakerClusterView } from "../../decisions/announcement/cluster-view.ts"
+import type { ClusterStateSeenBySpeaker } from "../../decisions/announcement/cluster-view.ts"
 import { selectDownLinksAffectingLayer2 } from "../../decisions/announcement/down-links.ts"
 import type { Ip } from "../../protocols/ip.ts"
 import type { Layer2StatusReport } from "../layer2/messages.ts"
 import type { CachedServicesByKey } from "./cache.ts"
-import { createIpOwnershipChangeLookup, type Layer2AddressTableState } from "./layer2-table.ts"
+import { createIpTakenOverOrGivenUpPredicates, type ArpNdpResponderTableAndStatus } from "./layer2-table.ts"
 import type { KnownGossipMembers } from "./members.ts"
 import type { AnnouncerConfig } from "./wiring.ts"
 
@@ -18,22 +18,22 @@ import type { AnnouncerConfig } from "./wiring.ts"
  * The state of the election policy `sticky`, which keeps an address on the node that answers for it. Each node publishes a
  * claim for such addresses in its gossip metadata, and the newest claim wins. `nodeMeta` is the metadata last sent.
  */
-export interface StateForKeepingIpsOnThisNode {
+export interface StickyLeaderElectionState {
   /**
    * The addresses that this node asks to keep in future layer 2 elections. Undefined until addresses are first sent to the layer
    * 2 thread.
    */
-  readonly claiming: IpsToKeepOnThisNode | undefined
+  readonly claiming: OwnStickyIpClaims | undefined
   readonly nodeMeta: GossipNodeMeta | undefined
 }
 
-export const initialStateForKeepingIpsOnThisNode: StateForKeepingIpsOnThisNode = {
+export const initialStickyLeaderElectionState: StickyLeaderElectionState = {
   claiming: undefined,
   nodeMeta: undefined,
 }
 
 /** An address that this node announces, and may keep even if a higher-ranked node returns (the election policy `sticky`). */
-export interface AnnouncedIpToKeepOnThisNode {
+export interface IpWithStickyLayer2Leader {
   /** True if this node would win the election for the address if all nodes were alive and the policy `sticky` were off. */
   readonly isDefaultLeader: boolean
   /** True if this node just took the address over from a failed node. It then need not wait `claimAfterMs` to ask to keep it. */
@@ -41,7 +41,7 @@ export interface AnnouncedIpToKeepOnThisNode {
 }
 
 /** The addresses that this node asks to keep in future layer 2 elections. Each such request is called a claim. */
-export interface IpsToKeepOnThisNode {
+export interface OwnStickyIpClaims {
   /** One request per address that this node wants to keep, most important first. Gossip sends only as many as fit. */
   readonly claims: readonly NodeClaimToKeepAnnouncingIp[]
   /** For each address, the time since which this node has announced it without interruption. */
@@ -62,12 +62,12 @@ const maxEpoch = 65_535
  * claim gets a higher sequence number (epoch) than all known claims to the address. So when a network partition ends, the node
  * that took the address over keeps it.
  */
-export function selectIpsToKeepOnThisNode(
-  before: Pick<IpsToKeepOnThisNode, "claims" | "sinceMs">,
-  announcedAddresses: ReadonlyMap<Ip, AnnouncedIpToKeepOnThisNode>,
+export function claimStickyIpsToPreventFailback(
+  before: Pick<OwnStickyIpClaims, "claims" | "sinceMs">,
+  announcedAddresses: ReadonlyMap<Ip, IpWithStickyLayer2Leader>,
   getNewestClaimOfOtherNodes: (address: number) => number | undefined,
   nowMs: number,
-): IpsToKeepOnThisNode {
+): OwnStickyIpClaims {
   const claimed = new Map(before.claims.map(({ address, epoch }) => [address, epoch]))
   const sinceMs = new Map<Ip, number>()
   const claims = new Map<number, { readonly epoch: number; readonly isDefaultLeader: boolean }>()
@@ -102,14 +102,14 @@ export function selectIpsToKeepOnThisNode(
  * After taking over an address, a node waits this long before it asks to keep the address in future elections. The delay batches
  * many addresses into one gossip update.
  */
-export const gossipBatchDelayAfterTakeoverMs = 10
+export const ipOwnershipGossipDebounceMs = 10
 
 /** The inputs for computing which addresses this node asks to keep in future layer 2 elections. */
-export interface InputForKeepingIpsOnThisNode {
+export interface StickyLeaderElectionInput {
   readonly nodeName: string
   readonly records: CachedServicesByKey
   readonly members: Pick<KnownGossipMembers, "byName" | "membership">
-  readonly layer2: Layer2AddressTableState
+  readonly layer2: ArpNdpResponderTableAndStatus
   /** The addresses that this node withdrew to end a split brain. */
   readonly yieldedToWitness: ReadonlySet<string>
 }
@@ -118,11 +118,11 @@ export interface InputForKeepingIpsOnThisNode {
  * Computes which addresses this node asks to keep in future layer 2 elections (the election policy `sticky`). The result affects
  * elections only after gossip has published it, even on this node, because all speakers must elect the same node.
  */
-export function computeIpsToKeepOnThisNode(
-  before: IpsToKeepOnThisNode | undefined,
-  input: InputForKeepingIpsOnThisNode,
+export function computeOwnStickyIpClaims(
+  before: OwnStickyIpClaims | undefined,
+  input: StickyLeaderElectionInput,
   nowMs: number,
-): IpsToKeepOnThisNode {
+): OwnStickyIpClaims {
   const { nodeName, members } = input
   const epochs = new Map<number, number>()
   for (const { name, nodeMeta } of members.byName.values()) {
@@ -133,14 +133,14 @@ export function computeIpsToKeepOnThisNode(
   const claims = getOwnClaims(before, nodeName, members) ?? []
   const sinceMs = before?.sinceMs ?? new Map<Ip, number>()
   const held = findHeldAddresses(input, nowMs)
-  return selectIpsToKeepOnThisNode({ claims, sinceMs }, held, (address) => epochs.get(address), nowMs)
+  return claimStickyIpsToPreventFailback({ claims, sinceMs }, held, (address) => epochs.get(address), nowMs)
 }
 
 /** Returns the addresses that this node asks to keep. After a restart, recovers them from this node's old gossip metadata. */
 const getOwnClaims = (
-  claiming: IpsToKeepOnThisNode | undefined,
+  claiming: OwnStickyIpClaims | undefined,
   nodeName: string,
-  { byName, membership }: InputForKeepingIpsOnThisNode["members"],
+  { byName, membership }: StickyLeaderElectionInput["members"],
 ): GossipNodeMeta["claims"] =>
   claiming?.claims ??
   byName.get(nodeName)?.nodeMeta?.claims ??
@@ -148,12 +148,12 @@ const getOwnClaims = (
 
 /** Returns the announced addresses that this node may ask to keep. Returns none if the node has no usable interface. */
 function findHeldAddresses(
-  { records, layer2, yieldedToWitness }: InputForKeepingIpsOnThisNode,
+  { records, layer2, yieldedToWitness }: StickyLeaderElectionInput,
   nowMs: number,
-): ReadonlyMap<Ip, AnnouncedIpToKeepOnThisNode> {
-  const held = new Map<Ip, AnnouncedIpToKeepOnThisNode>()
+): ReadonlyMap<Ip, IpWithStickyLayer2Leader> {
+  const held = new Map<Ip, IpWithStickyLayer2Leader>()
   if (layer2.report?.macs?.length === 0) return held
-  const { isJustTaken, isYielded } = createIpOwnershipChangeLookup(layer2, nowMs)
+  const { isJustTaken, isYielded } = createIpTakenOverOrGivenUpPredicates(layer2, nowMs)
   for (const { decided } of records.values()) {
     const { failoverRank, announcement } = decided ?? {}
     const [ip] = failoverRank?.ips ?? []
@@ -169,12 +169,12 @@ function findHeldAddresses(
 
 /** Builds this node's gossip metadata. Returns undefined if it publishes none, or if the inputs are not known yet. */
 export function buildOwnGossipMetadata(
-  stickyPolicy: StateForKeepingIpsOnThisNode,
+  stickyPolicy: StickyLeaderElectionState,
   config: Pick<AnnouncerConfig, "nodeName" | "gossip" | "livenessConfig">,
-  members: InputForKeepingIpsOnThisNode["members"],
+  members: StickyLeaderElectionInput["members"],
   report: Layer2StatusReport | undefined,
   isDrained: boolean,
-  view: SpeakerClusterView | undefined,
+  view: ClusterStateSeenBySpeaker | undefined,
 ): GossipNodeMeta | undefined {
   const { claiming } = stickyPolicy
   if (config.gossip === undefined || config.livenessConfig === undefined || report?.macs === undefined) return undefined

@@ -2,11 +2,11 @@ import { describeBgpAnnouncementReason } from "../../decisions/announcement/bgp.
 import { describeLayer2AnnouncementReason } from "../../decisions/announcement/layer2-reasons.ts"
 import {
   describeBgpAndLayer2DecisionReason,
-  type ServiceAnnouncementVerdict,
+  type AnnouncementDecisionWithReasons,
 } from "../../decisions/announcement/service.ts"
 import {
   describeNodeIneligibleReason,
-  wouldMetallbStillElectNode,
+  isNodeExclusionIgnoredByMetallb,
   type ReasonNodeCannotAnnounce,
 } from "../../decisions/announcement/node-eligibility.ts"
 
@@ -21,7 +21,7 @@ export interface AnnouncementWarningLogLine {
 export function findAnnouncementWarnings({
   decision,
   reasons,
-}: ServiceAnnouncementVerdict): readonly AnnouncementWarningLogLine[] {
+}: AnnouncementDecisionWithReasons): readonly AnnouncementWarningLogLine[] {
   const warnings: AnnouncementWarningLogLine[] = []
   const addWarning = (
     level: AnnouncementWarningLogLine["level"],
@@ -41,7 +41,7 @@ export function findAnnouncementWarnings({
   for (const reason of decision.bgp.reasons) {
     if (reason.rule === "conflicting-local-pref") {
       addWarning("error", describeBgpAnnouncementReason(reason), { event: "skipping should announce bgp" })
-    } else if (reason.rule === "node-ineligible" && !wouldMetallbStillElectNode(reason.reason)) {
+    } else if (reason.rule === "node-ineligible" && !isNodeExclusionIgnoredByMetallb(reason.reason)) {
       // Warn only about reasons that also stop MetalLB from announcing. A drain is intentional and needs no warning.
       const message = `this node may not announce Services because ${describeNodeIneligibleReason(reason.reason)}`
       addWarning("warn", message, {

@@ -1,7 +1,7 @@
 import type { GossipCommand } from "../../cluster/messages.ts"
 import type { KubernetesWatchAndWriteApi } from "../../config/cluster-api.ts"
 import type { ServiceKey } from "../../config/objects.ts"
-import type { ConfigurationSnapshot } from "../../config/snapshot.ts"
+import type { ValidatedLoadBalancerConfig } from "../../config/snapshot.ts"
 import type { ReplicatedMapResyncRequest } from "../../supervision/desired-state.ts"
 import type { ActorRef } from "../../supervision/reference.ts"
 import type { EventHistoryActorCommand } from "../history/messages.ts"
@@ -25,7 +25,7 @@ export interface AnnouncerConfig {
   readonly history?: ActorRef<EventHistoryActorCommand>
   /** The actor that keeps the accepted configuration and the layer 2 election results while the announcer actor restarts. */
   readonly stateHolder: ActorRef<
-    { readonly kind: "accepted"; readonly snapshot: ConfigurationSnapshot } | Layer2AddressTableUpdate
+    { readonly kind: "accepted"; readonly snapshot: ValidatedLoadBalancerConfig } | Layer2AddressTableUpdate
   >
   /** The BGP backend. Absent for native BGP. */
   readonly mode?: "frr" | "frr-k8s"

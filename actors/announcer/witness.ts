@@ -6,7 +6,7 @@ import {
   type ReactionToSplitBrain,
   splitBrainAddressWithdrawalDelayMs,
 } from "./yield-to-witness.ts"
-import type { Layer2AddressTableState } from "./layer2-table.ts"
+import type { ArpNdpResponderTableAndStatus } from "./layer2-table.ts"
 
 /**
  * The last messages exchanged with the witness, the external store that detects split brains. Also holds the addresses that this
@@ -98,7 +98,7 @@ export function logSplitBrainWithdrawals(
  */
 export function buildMessageForSplitBrainDetector(
   splitBrain: SplitBrainTrackingState,
-  { table, report }: Layer2AddressTableState,
+  { table, report }: ArpNdpResponderTableAndStatus,
 ): SplitBrainDetectorCommand | undefined {
   if (!table.isPublished) return undefined
   const macs = report?.macs ?? []

@@ -11,7 +11,7 @@ import {
   type BfdRemoteStateReport,
 } from "./messages.ts"
 
-export interface BfdSessionReportInput {
+export interface BfdSessionStateAndCounters {
   readonly desired: DesiredBfdSession
   readonly session?: BfdSession
   readonly sinceMs: number
@@ -28,7 +28,7 @@ export function buildBfdSessionReport({
   lastDown,
   counters,
   error,
-}: BfdSessionReportInput): BfdSessionReport {
+}: BfdSessionStateAndCounters): BfdSessionReport {
   const { profile: _, ...id } = desired
   const common = { ...id, key: toBfdSessionKey(desired), sinceMs, counters, lastDown }
   if (session === undefined) {

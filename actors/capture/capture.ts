@@ -40,7 +40,7 @@ export const packetCaptureSupervisorActor: Actor<
 }
 
 /** The configuration of the thread that captures packets. */
-export type FrameCaptureConfig = Pick<PacketCaptureFilter, "gossip">
+export type CaptureWorkerThreadConfig = Pick<PacketCaptureFilter, "gossip">
 
 interface Capture {
   readonly sockets: readonly PacketSocket[]
@@ -52,7 +52,7 @@ interface Capture {
 }
 
 interface CaptureThreadBuffers {
-  readonly config: FrameCaptureConfig
+  readonly config: CaptureWorkerThreadConfig
   readonly captures: Map<string, Capture>
 }
 
@@ -66,7 +66,7 @@ const pollTimeoutMs = 10_000
 type CaptureThreadMessage = CapturedFramesRequest | { readonly kind: "expire" }
 
 /** Buffers captured frames until they are polled. Runs in its own thread, so that a flood delays no other actor. */
-export const frameCaptureActor: Actor<FrameCaptureConfig, CaptureThreadBuffers, CaptureThreadMessage> = {
+export const frameCaptureActor: Actor<CaptureWorkerThreadConfig, CaptureThreadBuffers, CaptureThreadMessage> = {
   kind: "captured-frames",
   start(config, context) {
     context.timers.every("gone", pollTimeoutMs / 2, { kind: "expire" })
@@ -107,7 +107,7 @@ function flush(capture: Capture, nowMs: number): CapturedFrames {
 
 function startCapture(
   address: string,
-  { gossip }: FrameCaptureConfig,
+  { gossip }: CaptureWorkerThreadConfig,
   { environment }: ActorContext<CaptureThreadMessage>,
 ): Capture {
   const { clock, packets } = environment

@@ -7,7 +7,7 @@ import {
 import { findNodeToHandAddressTo } from "../../decisions/announcement/layer2.ts"
 import {
   describeBgpAndLayer2DecisionReason,
-  type ServiceAnnouncementVerdict,
+  type AnnouncementDecisionWithReasons,
 } from "../../decisions/announcement/service.ts"
 import { type AnnouncementProtocol, listAnnouncedAddresses } from "../../decisions/announcement/transition.ts"
 import type { EventHistoryEntry } from "./entry.ts"
@@ -53,7 +53,7 @@ export function buildAnnouncementHistoryEntry(
 
 /** Returns one line that explains why a node does or does not announce a Service with `protocol`. */
 export function describeAnnouncementReasons(
-  { decision, reasons: serviceReasons }: ServiceAnnouncementVerdict,
+  { decision, reasons: serviceReasons }: AnnouncementDecisionWithReasons,
   protocol: AnnouncementProtocol,
 ): string {
   if (decision.kind !== "considered") return serviceReasons.map(describeBgpAndLayer2DecisionReason).join("; ")

@@ -1,11 +1,12 @@
 import type { EventHistoryEntry } from "./entry.ts"
-import type { EventHistoryEntryWithSource } from "./merge.ts"
+import type { HistoryEntryWithReportingDaemon } from "./merge.ts"
 
 /** Returns the display name of an entry's source: the node name, or `controller`. */
-export const formatHistoryEntrySource = ({
+export const formatDaemonNameOfHistoryEntry = ({
   component,
   by,
-}: Pick<EventHistoryEntryWithSource, "component" | "by">): string => (component === "controller" ? "controller" : by)
+}: Pick<HistoryEntryWithReportingDaemon, "component" | "by">): string =>
+  component === "controller" ? "controller" : by
 
 /** Describes a history entry, as in "node-1 shuts down". `daemonName` names the node or controller that recorded it. */
 export function describeEventHistoryEntry(entry: EventHistoryEntry, daemonName: string): string {

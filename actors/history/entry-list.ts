@@ -5,7 +5,7 @@ import {
   createHistoryTruncationMarker,
   type ClusterObjectSnapshot,
   isClusterObjectSnapshot,
-  isSerializedClusterObjectSnapshot,
+  isClusterObjectSnapshotJsonLine,
 } from "./snapshots.ts"
 import type { EventHistoryMetrics, EventHistoryResultPage, EventHistoryPageQuery } from "./messages.ts"
 
@@ -91,7 +91,7 @@ export class EventHistoryBuffer {
       instanceId === this.#instanceId || after === undefined ? sinceMs : Math.max(sinceMs, Number(atMs))
     const isWanted = (line: string, at: number): boolean =>
       at > laterThanMs &&
-      (isSerializedClusterObjectSnapshot(line)
+      (isClusterObjectSnapshotJsonLine(line)
         ? includesSnapshots
         : subjects.length === 0 || lineMentionsAny(line, subjects))
     const olderActive = [...this.#active.values()]
@@ -116,7 +116,7 @@ export class EventHistoryBuffer {
    */
   listActiveLines(): readonly string[] {
     const lines = [...this.#active.values()].toSorted((a, b) => a.position - b.position).map(({ line }) => line)
-    return lines.filter((line) => !isSerializedClusterObjectSnapshot(line))
+    return lines.filter((line) => !isClusterObjectSnapshotJsonLine(line))
   }
 
   get counts(): Omit<EventHistoryMetrics, "lost"> {
@@ -130,7 +130,7 @@ export class EventHistoryBuffer {
   #drop(count: number): void {
     for (const line of this.#lines.splice(0, count)) {
       this.#characters -= line.length
-      if (isSerializedClusterObjectSnapshot(line)) this.#snapshotCount--
+      if (isClusterObjectSnapshotJsonLine(line)) this.#snapshotCount--
     }
     this.#atMs.splice(0, count)
     this.#dropped += count

@@ -1,5 +1,5 @@
 import type { ServiceKey } from "../../config/objects.ts"
-import type { EventHistoryEntryWithSource } from "./merge.ts"
+import type { HistoryEntryWithReportingDaemon } from "./merge.ts"
 
 /** The announcements and BGP sessions at one point in time. */
 export interface AnnouncementsAtPointInTime {
@@ -19,7 +19,7 @@ interface AnnouncedAddress {
 
 /** Reconstructs the announcements and BGP sessions at `atMs` (Unix milliseconds) from history entries, sorted oldest first. */
 export function reconstructStateFromHistory(
-  entries: readonly EventHistoryEntryWithSource[],
+  entries: readonly HistoryEntryWithReportingDaemon[],
   atMs: number,
 ): AnnouncementsAtPointInTime {
   const addresses = new Map<string, AnnouncedAddress>()

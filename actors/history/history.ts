@@ -3,7 +3,7 @@ import type { ValidatedAddressPool } from "../../config/snapshot.ts"
 import type { Actor, ActorContext } from "../../supervision/actor.ts"
 import type { ActorRef } from "../../supervision/reference.ts"
 import { createActorRef } from "../../supervision/system.ts"
-import type { SpeakerClusterView } from "../../decisions/announcement/cluster-view.ts"
+import type { ClusterStateSeenBySpeaker } from "../../decisions/announcement/cluster-view.ts"
 import type { BfdSessionReport } from "../bfd/messages.ts"
 import type { BgpSessionReport } from "../session/messages.ts"
 import { buildAllocationHistoryEntry } from "./addresses.ts"
@@ -11,8 +11,8 @@ import { buildAnnouncementHistoryEntries } from "./announcements.ts"
 import type { EventHistoryEntry } from "./entry.ts"
 import { EventHistoryBuffer, maxAverageEventHistoryEntryChars } from "./entry-list.ts"
 import {
-  serializeIpAllocationInputs,
-  serializeAnnouncementInputsForReplay,
+  snapshotIpAllocationDecisionInputs,
+  snapshotAnnouncementDecisionInputs,
   type ClusterObjectSnapshot,
   createDeletedObjectSnapshot,
 } from "./snapshots.ts"
@@ -76,7 +76,7 @@ interface EntriesState {
   readonly sessions: readonly BgpSessionReport[]
   readonly paths: readonly BfdSessionReport[]
   /** The cluster state that was last written to the history. It is kept so that only changes are written. */
-  readonly view?: SpeakerClusterView
+  readonly view?: ClusterStateSeenBySpeaker
   /** The address pools that were last written to the history. */
   readonly pools?: ReadonlyMap<string, ValidatedAddressPool>
   /** The length of the current history file. */
@@ -108,7 +108,7 @@ const entriesActor: Actor<EventHistoryConfig, EntriesState, Message> = {
         return write(state, [message.entry], context)
       case "addresses-decided": {
         const { atMs, service, inputs } = message
-        const snapshots = serializeIpAllocationInputs(atMs, service, inputs, state.pools)
+        const snapshots = snapshotIpAllocationDecisionInputs(atMs, service, inputs, state.pools)
         return write({ ...state, pools: inputs.pools }, [...snapshots, buildAllocationHistoryEntry(message)], context)
       }
       case "service-deleted": {
@@ -124,7 +124,7 @@ const entriesActor: Actor<EventHistoryConfig, EntriesState, Message> = {
       }
       case "announcement-changed": {
         const { atMs, service, inputs } = message
-        const snapshots = serializeAnnouncementInputsForReplay(atMs, service, inputs, state.view)
+        const snapshots = snapshotAnnouncementDecisionInputs(atMs, service, inputs, state.view)
         return write(
           { ...state, view: inputs.view },
           [...snapshots, ...buildAnnouncementHistoryEntries(message)],

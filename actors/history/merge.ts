@@ -2,7 +2,7 @@ import type { EventHistoryEntry } from "./entry.ts"
 import type { EventHistoryHttpResponse } from "./messages.ts"
 
 /** A history entry with its source. `by` is the speaker's node or the controller's Pod. */
-export type EventHistoryEntryWithSource = EventHistoryEntry &
+export type HistoryEntryWithReportingDaemon = EventHistoryEntry &
   Pick<EventHistoryHttpResponse, "component"> & { readonly by: string }
 
 /** One daemon's history, with the request times that are needed to estimate its clock offset. */
@@ -19,12 +19,12 @@ export interface EventHistoryWithFetchTimestamps {
  */
 export function mergeHistories(
   histories: readonly EventHistoryWithFetchTimestamps[],
-): readonly EventHistoryEntryWithSource[] {
+): readonly HistoryEntryWithReportingDaemon[] {
   const entries = histories.flatMap(({ history, ...timing }) => {
     const aheadMs = estimateClockOffsetMs(history.nowMs, timing)
     const { component, name: by } = history
     return history.entries.map(
-      (entry): EventHistoryEntryWithSource => ({ ...entry, atMs: entry.atMs - aheadMs, component, by }),
+      (entry): HistoryEntryWithReportingDaemon => ({ ...entry, atMs: entry.atMs - aheadMs, component, by }),
     )
   })
   return sortCausesFirst(entries.toSorted((a, b) => a.atMs - b.atMs))
@@ -46,7 +46,9 @@ const maxSkewMs = 100
  * Reorders history entries so that causes come first: the new node starts announcing an address, and then the old node stops.
  * Clock skew between the nodes can reverse the two entries.
  */
-function sortCausesFirst(entries: readonly EventHistoryEntryWithSource[]): readonly EventHistoryEntryWithSource[] {
+function sortCausesFirst(
+  entries: readonly HistoryEntryWithReportingDaemon[],
+): readonly HistoryEntryWithReportingDaemon[] {
   const ordered = [...entries]
   for (let i = 0; i < ordered.length; i++) {
     const effect = ordered[i]
@@ -63,8 +65,8 @@ function sortCausesFirst(entries: readonly EventHistoryEntryWithSource[]): reado
 }
 
 const isClaim = (
-  entry: EventHistoryEntryWithSource | undefined,
-  { to, ips }: Extract<EventHistoryEntryWithSource, { readonly type: "handed-back" | "handed-over" }>,
+  entry: HistoryEntryWithReportingDaemon | undefined,
+  { to, ips }: Extract<HistoryEntryWithReportingDaemon, { readonly type: "handed-back" | "handed-over" }>,
 ) =>
   entry !== undefined &&
   entry.by === to &&

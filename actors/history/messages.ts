@@ -4,7 +4,7 @@ import type { ValidatedAddressPool } from "../../config/snapshot.ts"
 import type { ActorRef } from "../../supervision/reference.ts"
 import type { AllocationRequest, PoolAllocationResponse } from "../../decisions/allocation/allocation-table.ts"
 import type { AllocationDecision } from "../../decisions/allocation/outcome.ts"
-import type { ServiceAnnouncementVerdict } from "../../decisions/announcement/service.ts"
+import type { AnnouncementDecisionWithReasons } from "../../decisions/announcement/service.ts"
 import type { ActiveBgpAndLayer2Announcement } from "../../decisions/announcement/transition.ts"
 import type { Layer2ElectionInput } from "../../decisions/announcement/shortlist.ts"
 import type { BfdStatusReport } from "../bfd/messages.ts"
@@ -75,7 +75,7 @@ export interface AnnouncementChangedMessage {
   readonly service: ServiceKey
   readonly before: ActiveBgpAndLayer2Announcement | undefined
   readonly after: ActiveBgpAndLayer2Announcement | undefined
-  readonly verdict: ServiceAnnouncementVerdict
+  readonly verdict: AnnouncementDecisionWithReasons
   readonly inputs: Layer2ElectionInput
 }
 

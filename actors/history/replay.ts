@@ -8,8 +8,8 @@ import type { AllocationRequest } from "../../decisions/allocation/allocation-ta
 import { reconcileServiceAddressAllocation } from "../../decisions/allocation/decide.ts"
 import { getIngressIps } from "../../decisions/allocation/pending-write.ts"
 import type { AllocationDecisionWithReasons } from "../../decisions/allocation/outcome.ts"
-import type { SpeakerClusterView } from "../../decisions/announcement/cluster-view.ts"
-import type { Layer2ElectionPolicyInputs } from "../../decisions/announcement/policies.ts"
+import type { ClusterStateSeenBySpeaker } from "../../decisions/announcement/cluster-view.ts"
+import type { GossipDataForLayer2Election } from "../../decisions/announcement/policies.ts"
 import { decideServiceAnnouncement } from "../../decisions/announcement/service.ts"
 import type { Layer2ElectionInput } from "../../decisions/announcement/shortlist.ts"
 import {
@@ -20,7 +20,11 @@ import {
 import { buildAllocationHistoryEntry } from "./addresses.ts"
 import { buildAnnouncementHistoryEntry, describeAnnouncementReasons } from "./announcements.ts"
 import type { EventHistoryEntry } from "./entry.ts"
-import type { ClusterObjectSnapshot, ServiceSnapshotInEventHistory, SpeakerClusterViewSnapshot } from "./snapshots.ts"
+import type {
+  ClusterObjectSnapshot,
+  ServiceSnapshotInEventHistory,
+  ClusterViewWithoutNodesAndPools,
+} from "./snapshots.ts"
 import { decodeMapsAndSetsFromJson, encodeMapsAndSetsForJson } from "./json-value.ts"
 import type { AllocationRequestAndPoolResponse } from "./messages.ts"
 
@@ -151,7 +155,7 @@ function runWithRecordedResponses(
 class SnapshotStore {
   readonly #bySubject = new Map<string, unknown>()
   #isComplete = false
-  #view: SpeakerClusterView | undefined
+  #view: ClusterStateSeenBySpeaker | undefined
   nodeName: string | undefined
 
   add({ subject, value }: ClusterObjectSnapshot): void {
@@ -190,7 +194,7 @@ class SnapshotStore {
     const ip = shared?.ips[0] ?? parseIp(service.ingress[0]?.ip ?? "")
     const { election } = view
     if (election?.kind !== "on" || ip === undefined) return { service, endpoints, shared, view }
-    const own: Layer2ElectionPolicyInputs = {
+    const own: GossipDataForLayer2Election = {
       ...election,
       claims: new Map(claims && [[hashIpAddress(ip), claims]]),
       spread: { ...election.spread, orders: new Map(order && [[ip, order]]) },
@@ -198,8 +202,8 @@ class SnapshotStore {
     return { service, endpoints, shared, view: { ...view, election: own } }
   }
 
-  get #speaker(): SpeakerClusterViewSnapshot | undefined {
-    return this.#bySubject.get("speaker") as SpeakerClusterViewSnapshot | undefined
+  get #speaker(): ClusterViewWithoutNodesAndPools | undefined {
+    return this.#bySubject.get("speaker") as ClusterViewWithoutNodesAndPools | undefined
   }
 
   *#list<T>(kind: "node" | "pool"): Iterable<[string, T]> {

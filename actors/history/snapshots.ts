@@ -4,11 +4,11 @@ import type { ServiceEndpoints, ParsedNode, ParsedService, ServiceKey } from "..
 import type { ValidatedAddressPool } from "../../config/snapshot.ts"
 import { omitUndefined } from "../../common/omit-undefined.ts"
 import { parseIp } from "../../protocols/ip.ts"
-import type { SharedAddressElectionInput } from "../../decisions/announcement/candidates.ts"
-import type { SpeakerClusterView } from "../../decisions/announcement/cluster-view.ts"
+import type { ServiceGroupSharingLayer2Ip } from "../../decisions/announcement/candidates.ts"
+import type { ClusterStateSeenBySpeaker } from "../../decisions/announcement/cluster-view.ts"
 import { isEndpointReadyOrServing, isEndpointReady } from "../../decisions/announcement/endpoints.ts"
-import type { Layer2ElectionPolicyInputs } from "../../decisions/announcement/policies.ts"
-import { emptyDistributionOfIpsOverNodes } from "../../decisions/announcement/spread.ts"
+import type { GossipDataForLayer2Election } from "../../decisions/announcement/policies.ts"
+import { emptyIpToNodeAssignment } from "../../decisions/announcement/spread.ts"
 import type { Layer2ElectionInput } from "../../decisions/announcement/shortlist.ts"
 import { encodeMapsAndSetsForJson } from "./json-value.ts"
 import type { AllocationInputs, AllocationRequestAndPoolResponse } from "./messages.ts"
@@ -39,7 +39,7 @@ export const createHistoryTruncationMarker = (atMs: number): ClusterObjectSnapsh
 })
 
 /** Returns true if a JSON line is a `ClusterObjectSnapshot`. String values cannot match, because their quotes are escaped. */
-export const isSerializedClusterObjectSnapshot = (line: string): boolean => line.includes('"type":"fact"')
+export const isClusterObjectSnapshotJsonLine = (line: string): boolean => line.includes('"type":"fact"')
 
 /** Returns true if parsed JSON from a file or another daemon has the form of a `ClusterObjectSnapshot`. */
 export const isClusterObjectSnapshot = (value: unknown): value is ClusterObjectSnapshot =>
@@ -53,13 +53,13 @@ export const isClusterObjectSnapshot = (value: unknown): value is ClusterObjectS
   Number.isFinite(value.atMs)
 
 /** A speaker's view of the cluster, as the event history stores it. Nodes and pools have their own history records. */
-export type SpeakerClusterViewSnapshot = Omit<SpeakerClusterView, "nodes" | "snapshot" | "hasFailoverRanks">
+export type ClusterViewWithoutNodesAndPools = Omit<ClusterStateSeenBySpeaker, "nodes" | "snapshot" | "hasFailoverRanks">
 
 /** The data that `troupe history replay` needs to recompute one Service's address allocation or announcement. */
 export interface ServiceSnapshotInEventHistory {
   readonly service: ParsedService
   readonly endpoints?: ServiceEndpoints
-  readonly shared?: SharedAddressElectionInput
+  readonly shared?: ServiceGroupSharingLayer2Ip
   /** The nodes that ask to keep announcing the Service's first address (election policy `sticky`). The highest number wins. */
   readonly claims?: ReadonlyMap<string, number>
   /** The nodes that the election policy `spread` prefers for the Service's first IP address, best first. */
@@ -79,17 +79,17 @@ const maxExchanges = 50
  * Yields history records with the inputs of a Service's announcement decision. The parts of the cluster state that have not
  * changed since `lastRecordedView` are not recorded again.
  */
-export function* serializeAnnouncementInputsForReplay(
+export function* snapshotAnnouncementDecisionInputs(
   atMs: number,
   key: ServiceKey,
   electionInput: Layer2ElectionInput,
-  lastRecordedView: SpeakerClusterView | undefined,
+  lastRecordedView: ClusterStateSeenBySpeaker | undefined,
 ): Iterable<ClusterObjectSnapshot> {
   const { service, endpoints, view, shared } = electionInput
   if (lastRecordedView === undefined) yield createDeletedObjectSnapshot(atMs, "everything")
   if (view !== lastRecordedView) {
     const { nodes, snapshot, hasFailoverRanks: _, election, ...others } = view
-    const speaker = omitUndefined<SpeakerClusterViewSnapshot>({
+    const speaker = omitUndefined<ClusterViewWithoutNodesAndPools>({
       ...others,
       election: election && withoutAddresses(election),
     })
@@ -111,7 +111,7 @@ export function* serializeAnnouncementInputsForReplay(
 }
 
 /** Yields snapshots of the Service and the pools for `troupe history replay`. Skips the pools that have not changed. */
-export function* serializeIpAllocationInputs(
+export function* snapshotIpAllocationDecisionInputs(
   atMs: number,
   key: ServiceKey,
   allocationInputs: AllocationInputs,
@@ -156,8 +156,8 @@ function* recordChanges<T>(
 }
 
 /** Returns `election` without the per-address data (`claims` and `spread`). Each Service's snapshot stores that data instead. */
-const withoutAddresses = (election: Layer2ElectionPolicyInputs): Layer2ElectionPolicyInputs =>
-  election.kind === "off" ? election : { ...election, claims: new Map(), spread: emptyDistributionOfIpsOverNodes }
+const withoutAddresses = (election: GossipDataForLayer2Election): GossipDataForLayer2Election =>
+  election.kind === "off" ? election : { ...election, claims: new Map(), spread: emptyIpToNodeAssignment }
 
 /**
  * Removes all labels except `node.kubernetes.io/*` before a node is written to the history. The other labels matter only to node

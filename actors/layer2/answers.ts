@@ -1,4 +1,4 @@
-import type { AddressesTakenOverOrGivenUp } from "../../cluster/liveness/state.ts"
+import type { IpsFailedOverToOrFromThisNode } from "../../cluster/liveness/state.ts"
 import type { Ip } from "../../protocols/ip.ts"
 import type { ArpNdpResponderEntry } from "./messages.ts"
 
@@ -28,10 +28,10 @@ export function checkIfAnnouncedOnInterface(
  * Returns whether this node announces an address on this interface (`here`), on others (`elsewhere`), or not at all. Failure
  * detection can override the result of the layer 2 election, as after a takeover from a failed node.
  */
-export function applyFailoverToElectionResult(
+export function overrideElectionResultWithFailover(
   electionResult: AnnouncedOnThisOrOtherInterface,
   ip: Ip,
-  failoverOverrides: AddressesTakenOverOrGivenUp,
+  failoverOverrides: IpsFailedOverToOrFromThisNode,
 ): AnnouncedOnThisOrOtherInterface {
   const { taken, yielded, handingOver } = failoverOverrides
   if (yielded.has(ip)) return undefined
@@ -41,9 +41,9 @@ export function applyFailoverToElectionResult(
 const none: ReadonlySet<Ip> = new Set()
 
 /** Returns the addresses whose failover state differs between `before` and `after`, such as a newly taken-over address. */
-export const diffAddressesTakenOverOrGivenUp = (
-  before: AddressesTakenOverOrGivenUp,
-  after: AddressesTakenOverOrGivenUp,
+export const listIpsWithChangedFailoverState = (
+  before: IpsFailedOverToOrFromThisNode,
+  after: IpsFailedOverToOrFromThisNode,
 ): readonly Ip[] =>
   (["taken", "unannounced", "yielded", "handingOver"] as const).flatMap((kind) => [
     ...(before[kind] ?? none).symmetricDifference(after[kind] ?? none),

@@ -16,7 +16,7 @@ export interface ArpNdpFrameCounts {
   readonly gratuitousSent: ReadonlyMap<Ip, number>
   readonly dropped: ReadonlyMap<string, number>
   /** The probes that other speakers sent for `troupe diagnose`, by address and sender, newest last. */
-  readonly inquiries: ReadonlyMap<string, ReceivedDiagnosticProbeCounts>
+  readonly inquiries: ReadonlyMap<string, ArpNdpProbeCountsFromOneSpeaker>
   readonly requesters: ArpNdpRequestersByAddress
 }
 export type ArpNdpCounterName = "requestsReceived" | "responsesSent" | "gratuitousSent"
@@ -25,7 +25,7 @@ export type ArpNdpCounterName = "requestsReceived" | "responsesSent" | "gratuito
  * Counts the ARP or NDP probes that one speaker sent to this node for `troupe diagnose`. Unlike an ordinary request, an ARP probe
  * has no sender IP address (RFC 5227 §2.1.1), and an NDP probe has a nonce (RFC 3971 §5.3.2).
  */
-export interface ReceivedDiagnosticProbeCounts {
+export interface ArpNdpProbeCountsFromOneSpeaker {
   readonly ip: Ip
   readonly mac: string
   readonly interface: string
@@ -56,7 +56,7 @@ export class ArpNdpFrameCounter {
   }
 
   /** Counts an ARP or NDP probe that another speaker sent for `troupe diagnose`. */
-  addProbe(request: ReceivedDiagnosticProbeCounts): void {
+  addProbe(request: ArpNdpProbeCountsFromOneSpeaker): void {
     const { inquiries } = this.#counts
     if (inquiries.size === 0) this.#onFirstCount(true)
     countProbes(inquiries, request)
@@ -194,7 +194,7 @@ function createCounts() {
     responsesSent: createCounter(),
     gratuitousSent: createCounter(),
     dropped: new Map<string, number>(),
-    inquiries: new Map<string, ReceivedDiagnosticProbeCounts>(),
+    inquiries: new Map<string, ArpNdpProbeCountsFromOneSpeaker>(),
     requesters: new Map<Ip, ArpNdpRequester[]>(),
   }
 }
@@ -203,7 +203,10 @@ function createCounts() {
  * Adds to the number of ARP and NDP probes received from one sender. Because a host can use any number of source MACs, the map
  * has a size limit, at which the least recently updated entry is evicted.
  */
-function countProbes(counts: Map<string, ReceivedDiagnosticProbeCounts>, added: ReceivedDiagnosticProbeCounts): void {
+function countProbes(
+  counts: Map<string, ArpNdpProbeCountsFromOneSpeaker>,
+  added: ArpNdpProbeCountsFromOneSpeaker,
+): void {
   const key = `${added.ip} ${added.mac} ${added.interface}`
   const { byBroadcast = 0, unicastToThisNode = 0, answered = 0 } = counts.get(key) ?? {}
   counts.delete(key)

@@ -14,7 +14,7 @@ export interface AddressHandOverToOtherNodes {
 const maxWaiters = 16
 
 /** Registers the actor `replyTo` to be notified when this node has handed its addresses to other nodes on all given interfaces. */
-export const addActorAwaitingAddressHandOver = (
+export const subscribeToIpHandOverCompletion = (
   handOver: AddressHandOverToOtherNodes | undefined,
   replyTo: ActorRef<AddressHandOverReply>,
   pendingInterfaceNames: Iterable<string>,
@@ -37,7 +37,7 @@ export const markAddressHandOverDoneOnInterface = (
  * Notifies `handOver.waiters` if all interfaces have handed their addresses over to other nodes. Returns the new state: undefined
  * if the hand-over is complete, otherwise `handOver` unchanged.
  */
-export function notifyWaitersIfAddressesHandedOver(
+export function notifySubscribersIfIpHandOverDone(
   handOver: AddressHandOverToOtherNodes | undefined,
   context: ActorContext<never>,
 ): AddressHandOverToOtherNodes | undefined {

@@ -1,5 +1,5 @@
 import type { NetworkInterface } from "../../common/host-network.ts"
-import type { AddressesTakenOverOrGivenUp, ThisNodesRankToAnnounceAddress } from "../../cluster/liveness/state.ts"
+import type { IpsFailedOverToOrFromThisNode, LocalNodeRankInLayer2Election } from "../../cluster/liveness/state.ts"
 import { setOrDelete } from "../../common/collections.ts"
 import { omitUndefined } from "../../common/omit-undefined.ts"
 import { formatMac, areBytesEqual } from "../../protocols/ethernet/mac.ts"
@@ -9,9 +9,9 @@ import type { ActorRef } from "../../supervision/reference.ts"
 import {
   type AnnouncedOnThisOrOtherInterface,
   checkIfAnnouncedOnInterface,
-  diffAddressesTakenOverOrGivenUp,
+  listIpsWithChangedFailoverState,
   includesInterface,
-  applyFailoverToElectionResult,
+  overrideElectionResultWithFailover,
 } from "./answers.ts"
 import {
   queueGratuitousAnnouncements,
@@ -26,19 +26,19 @@ import type { ArpNdpResponderEntry, Layer2FailureDetectionConfig } from "./messa
 import { InboundArpNdpActivityTracker } from "./link-activity.ts"
 import type { StateSharedByLayer2Interfaces } from "./node-resources.ts"
 import { type ArpOrNdp, ArpNdpResponder } from "./responder.ts"
-import { getThisNodesRankToAnnounceAddress } from "./ranked-address.ts"
+import { getLocalNodeRankInLayer2Election } from "./ranked-address.ts"
 import {
   nodeFailureDetectorActor,
   type NodeFailureDetectorMessage,
-  type FailureDetectorToRootActorMessage,
-  type FailureDetectorToInterfaceMessage,
+  type NodeFailureDetectorNotification,
+  type FailoverCommandForArpNdpResponder,
 } from "./watch.ts"
-import { noAddressesTakenOverOrGivenUp } from "./overrides.ts"
+import { emptyAddressFailoverState } from "./overrides.ts"
 
 export interface Layer2InterfaceActorConfig {
   readonly settings: InterfaceArpNdpSettings
   readonly resources: StateSharedByLayer2Interfaces
-  readonly parent: ActorRef<MessageFromLayer2InterfaceActor | FailureDetectorToRootActorMessage>
+  readonly parent: ActorRef<MessageFromLayer2InterfaceActor | NodeFailureDetectorNotification>
   /** The layer 2 election results by address. All interface actors share this map, and get a `desired` message on changes. */
   readonly table: ReadonlyMap<Ip, ArpNdpResponderEntry>
   readonly isOwnMac: (mac: string) => boolean
@@ -77,7 +77,7 @@ interface InterfaceDesiredState {
 }
 export type Layer2InterfaceActorMessage =
   | InterfaceDesiredState
-  | FailureDetectorToInterfaceMessage
+  | FailoverCommandForArpNdpResponder
   | { readonly kind: "failure-detector-started" }
   | { readonly kind: "failure-detector-timed-out" }
   | { readonly kind: "send-due-announcements" }
@@ -106,7 +106,7 @@ export interface Layer2InterfaceActorState {
   readonly isWatchStarted: boolean
   readonly watch: ActorRef<NodeFailureDetectorMessage> | undefined
   readonly generation: number
-  readonly overrides: AddressesTakenOverOrGivenUp
+  readonly overrides: IpsFailedOverToOrFromThisNode
   readonly responders: Readonly<Partial<Record<ArpOrNdp, ArpNdpResponder>>>
   /** The addresses that this interface announces. An address is listed only while its ARP or NDP socket is open. */
   readonly announced: Set<Ip>
@@ -149,7 +149,7 @@ export const layer2InterfaceActor: Actor<
     isWatchStarted: false,
     watch: undefined,
     generation: 0,
-    overrides: noAddressesTakenOverOrGivenUp,
+    overrides: emptyAddressFailoverState,
     responders: {},
     announced: new Set(),
     bursts: new Map(),
@@ -210,7 +210,7 @@ function applyDesired(
     else waiting.set(ip, answer)
     if (
       livenessConfig !== undefined &&
-      getThisNodesRankToAnnounceAddress(message, livenessConfig, ip, address) !== undefined
+      getLocalNodeRankInLayer2Election(message, livenessConfig, ip, address) !== undefined
     )
       watched.add(ip)
     else watched.delete(ip)
@@ -229,7 +229,7 @@ function applyDesired(
   }
   if (!isWatching) {
     if (state.watch !== undefined) context.stop(state.watch)
-    const overrides = message.watch === "frozen" ? state.overrides : noAddressesTakenOverOrGivenUp
+    const overrides = message.watch === "frozen" ? state.overrides : emptyAddressFailoverState
     return commit({ ...state, watch: undefined, isWatchStarted: false }, overrides, context)
   }
   const next = { ...state, watch: state.watch ?? spawnWatch(state, context), generation: state.generation + 1 }
@@ -249,7 +249,7 @@ const toSelectionKey = ({ arp, ndp, watch }: InterfaceDesiredState): string =>
 /** Applies the pending election results (`state.waiting`), so that the interface starts or stops answering for addresses. */
 function commit(
   state: Layer2InterfaceActorState,
-  overrides: AddressesTakenOverOrGivenUp,
+  overrides: IpsFailedOverToOrFromThisNode,
   context: Self,
 ): Layer2InterfaceActorState {
   context.timers.cancel("failure-detector-timed-out")
@@ -276,7 +276,7 @@ function updateWatch(state: Layer2InterfaceActorState, changed: readonly Ip[] | 
   const { link, arp, ndp, watch: livenessConfig } = desired
   const { self, members, liveness, conflictPolicy } = livenessConfig
   const addresses = [...(changed ?? watched)].flatMap(
-    (ip) => getThisNodesRankToAnnounceAddress(desired, livenessConfig, ip, config.table.get(ip)) ?? [],
+    (ip) => getLocalNodeRankInLayer2Election(desired, livenessConfig, ip, config.table.get(ip)) ?? [],
   )
   const mac = formatMac(link.mac)
   context.send(
@@ -300,8 +300,8 @@ function updateWatch(state: Layer2InterfaceActorState, changed: readonly Ip[] | 
  */
 function getInheritedOverrides(
   { overrides, announced }: Layer2InterfaceActorState,
-  addresses: readonly ThisNodesRankToAnnounceAddress[],
-): AddressesTakenOverOrGivenUp {
+  addresses: readonly LocalNodeRankInLayer2Election[],
+): IpsFailedOverToOrFromThisNode {
   const others = addresses.filter(({ ip, role }) => role !== "own" && announced.has(ip) && !overrides.taken.has(ip))
   if (others.length === 0) return overrides
   return {
@@ -312,7 +312,7 @@ function getInheritedOverrides(
 
 function onOverrides(
   state: Layer2InterfaceActorState,
-  { generation, overrides }: Extract<FailureDetectorToInterfaceMessage, { kind: "overrides" }>,
+  { generation, overrides }: Extract<FailoverCommandForArpNdpResponder, { kind: "overrides" }>,
   context: Self,
 ): Layer2InterfaceActorState {
   if (state.watch === undefined) return state
@@ -343,7 +343,7 @@ const tryAnnounce = ({ responders }: Layer2InterfaceActorState, ip: Ip): boolean
  */
 function reconcile(
   state: Layer2InterfaceActorState,
-  overrides: AddressesTakenOverOrGivenUp,
+  overrides: IpsFailedOverToOrFromThisNode,
   changed: Iterable<Ip>,
   context: Self,
 ): Layer2InterfaceActorState {
@@ -352,14 +352,14 @@ function reconcile(
   const arp = ensureResponder("arp", state, desired, context)
   const ndp = ensureResponder("ndp", state, desired, context)
   const responders: Layer2InterfaceActorState["responders"] = omitUndefined({ arp, ndp })
-  const effective = { get: (ip: Ip) => applyFailoverToElectionResult(answers.get(ip), ip, overrides) }
+  const effective = { get: (ip: Ip) => overrideElectionResultWithFailover(answers.get(ip), ip, overrides) }
   for (const responder of Object.values(responders)) responder.answers = effective
   const hasSameSockets = arp === state.responders.arp && ndp === state.responders.ndp
   const all = hasSameSockets
     ? []
-    : [...answers.keys(), ...diffAddressesTakenOverOrGivenUp(noAddressesTakenOverOrGivenUp, overrides)]
+    : [...answers.keys(), ...listIpsWithChangedFailoverState(emptyAddressFailoverState, overrides)]
   const [ended, started] = [new Set<Ip>(), new Set<Ip>()]
-  for (const ip of new Set([...changed, ...diffAddressesTakenOverOrGivenUp(state.overrides, overrides), ...all])) {
+  for (const ip of new Set([...changed, ...listIpsWithChangedFailoverState(state.overrides, overrides), ...all])) {
     const protocol = getProtocol(ip)
     const isAnswered = responders[protocol] !== undefined && effective.get(ip) === "here"
     if (protocol === "ndp") ndp?.setListening(ip, isAnswered)

@@ -12,8 +12,8 @@ import type { ActorRef } from "../../supervision/reference.ts"
 import { listArpNdpRequesters } from "./requesters.ts"
 import { emptyArpNdpFrameCounts, NodeWideArpNdpFrameCounter } from "./counts.ts"
 import {
-  notifyWaitersIfAddressesHandedOver,
-  addActorAwaitingAddressHandOver,
+  notifySubscribersIfIpHandOverDone,
+  subscribeToIpHandOverCompletion,
   markAddressHandOverDoneOnInterface,
 } from "./handing-over.ts"
 import {
@@ -41,7 +41,7 @@ import {
 } from "./selection.ts"
 import { listArpNdpCountersByAddress } from "./request-counts.ts"
 import type { ArpNdpInterface, Layer2ThreadState } from "./state.ts"
-import type { FailureDetectorToRootActorMessage } from "./watch.ts"
+import type { NodeFailureDetectorNotification } from "./watch.ts"
 import { sumHeartbeatAndTakeoverCounters } from "./overrides.ts"
 
 /** Configuration of the layer 2 thread. It must survive structured cloning. */
@@ -64,7 +64,7 @@ export interface Layer2Config {
 export type Layer2ActorMessage =
   | Layer2Command
   | MessageFromLayer2InterfaceActor
-  | FailureDetectorToRootActorMessage
+  | NodeFailureDetectorNotification
   | GossipEncryptionKeysMessage
   | { readonly kind: "links-changed" }
   | { readonly kind: "scan-interfaces" }
@@ -147,8 +147,8 @@ export const layer2Actor: Actor<Layer2Config, Layer2ThreadState, Layer2ActorMess
       case "await-hand-over": {
         const { answering } = state
         for (const [name, { child }] of answering) context.send(child, { kind: "await-hand-over", name })
-        const handingOver = addActorAwaitingAddressHandOver(state.handingOver, message.replyTo, answering.keys())
-        return { ...state, handingOver: notifyWaitersIfAddressesHandedOver(handingOver, context) }
+        const handingOver = subscribeToIpHandOverCompletion(state.handingOver, message.replyTo, answering.keys())
+        return { ...state, handingOver: notifySubscribersIfIpHandOverDone(handingOver, context) }
       }
       case "get-request-counts": {
         const { addresses, replyTo } = message
@@ -237,7 +237,7 @@ function publishNodes(state: Layer2ThreadState, context: Self): Layer2ThreadStat
 
 const onHandedOver = (state: Layer2ThreadState, name: string, context: Self): Layer2ThreadState => ({
   ...state,
-  handingOver: notifyWaitersIfAddressesHandedOver(markAddressHandOverDoneOnInterface(state.handingOver, name), context),
+  handingOver: notifySubscribersIfIpHandOverDone(markAddressHandOverDoneOnInterface(state.handingOver, name), context),
 })
 
 function watchLinks(context: Self): CancelFunction | undefined {
@@ -337,7 +337,7 @@ function scan(state: Layer2ThreadState, mode: "changes-only" | "resync", context
     answering,
     macs,
     watchReports,
-    handingOver: notifyWaitersIfAddressesHandedOver(interfaceNames, context),
+    handingOver: notifySubscribersIfIpHandOverDone(interfaceNames, context),
   }
   state.ownMacs.clear()
   // Include the MACs of bond members, because a bond in balance-alb mode puts them into ARP replies.

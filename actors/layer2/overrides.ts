@@ -1,8 +1,8 @@
-import type { AddressesTakenOverOrGivenUp, Layer2FailoverCounters } from "../../cluster/liveness/state.ts"
-import { nodeFailureCauses } from "../../protocols/heartbeat/message.ts"
+import type { IpsFailedOverToOrFromThisNode, Layer2FailoverCounters } from "../../cluster/liveness/state.ts"
+import { reasonsToConsiderNodeDown } from "../../protocols/heartbeat/message.ts"
 
 /** The empty failover state: this node has neither taken over nor given up any address. */
-export const noAddressesTakenOverOrGivenUp: AddressesTakenOverOrGivenUp = { taken: new Set(), yielded: new Set() }
+export const emptyAddressFailoverState: IpsFailedOverToOrFromThisNode = { taken: new Set(), yielded: new Set() }
 
 /** Adds two sets of layer 2 failover counters, such as takeovers, address conflicts and heartbeat pings. */
 export function sumHeartbeatAndTakeoverCounters(
@@ -10,7 +10,7 @@ export function sumHeartbeatAndTakeoverCounters(
   { takeovers: added, ...b }: Layer2FailoverCounters,
 ): Layer2FailoverCounters {
   const sum = { ...a, takeovers: { ...a.takeovers } }
-  for (const cause of nodeFailureCauses)
+  for (const cause of reasonsToConsiderNodeDown)
     if (added[cause] !== undefined) sum.takeovers[cause] = (a.takeovers[cause] ?? 0) + added[cause]
   for (const name of Object.keys(b) as (keyof typeof b)[]) sum[name] += b[name]
   return sum

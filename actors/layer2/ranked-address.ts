@@ -1,5 +1,5 @@
 import type { NetworkInterface } from "../../common/host-network.ts"
-import type { ThisNodesRankToAnnounceAddress } from "../../cluster/liveness/state.ts"
+import type { LocalNodeRankInLayer2Election } from "../../cluster/liveness/state.ts"
 import { omitUndefined } from "../../common/omit-undefined.ts"
 import { getIpFamily, type Ip } from "../../protocols/ip.ts"
 import { includesInterface } from "./answers.ts"
@@ -9,12 +9,12 @@ import type { ArpNdpResponderEntry, Layer2FailureDetectionConfig } from "./messa
  * Returns this node's role in an address's layer 2 election, such as elected or standby, and the nodes that rank higher. Returns
  * undefined if the failure detection on `link` should ignore the address.
  */
-export function getThisNodesRankToAnnounceAddress(
+export function getLocalNodeRankInLayer2Election(
   { link, arp, ndp }: { readonly link: NetworkInterface; readonly arp: boolean; readonly ndp: boolean },
   failureDetection: Layer2FailureDetectionConfig,
   ip: Ip,
   address: ArpNdpResponderEntry | undefined,
-): ThisNodesRankToAnnounceAddress | undefined {
+): LocalNodeRankInLayer2Election | undefined {
   if (address === undefined || !includesInterface(address.interfaces, link.name)) return undefined
   if (!(getIpFamily(ip) === "ipv4" ? arp : ndp)) return undefined
   const { role, ahead = [], aheadWithStaleGossip, interfacesOf } = address

@@ -3,7 +3,7 @@ import type { CancelFunction, NetworkInterface } from "../../common/host-network
 import type { ArpNdpReachabilityResult } from "../../cluster/liveness/reachability.ts"
 import { type Layer2HeartbeatStatus, SpeakerLivenessMonitor } from "../../cluster/liveness/segment.ts"
 import type {
-  AddressesTakenOverOrGivenUp,
+  IpsFailedOverToOrFromThisNode,
   ReceivedArpNdpReplyOrAnnouncement,
   SpeakerLivenessMonitorConfig,
   ServiceIpOwnershipEvent,
@@ -24,8 +24,8 @@ import type { StateSharedByLayer2Interfaces } from "./node-resources.ts"
 import { NodeFailureDetectionSockets } from "./watch-sockets.ts"
 
 export interface NodeFailureDetectorConfig {
-  readonly parent: ActorRef<FailureDetectorToInterfaceMessage>
-  readonly reporter: ActorRef<FailureDetectorToRootActorMessage>
+  readonly parent: ActorRef<FailoverCommandForArpNdpResponder>
+  readonly reporter: ActorRef<NodeFailureDetectorNotification>
   readonly activity: InboundArpNdpActivityTracker
   readonly resources: StateSharedByLayer2Interfaces
   /** Returns true for the MAC of any interface of this node. */
@@ -33,18 +33,18 @@ export interface NodeFailureDetectorConfig {
 }
 
 /** Messages from a failure detection actor to the root actor of the layer 2 thread. */
-export type FailureDetectorToRootActorMessage =
+export type NodeFailureDetectorNotification =
   | ServiceIpOwnershipEventMessage
   | NodeFailureDetectorReport
   | NodeHeartbeatStatusOnInterface
 
 /** Messages from a failure detection actor to its interface actor. */
-export type FailureDetectorToInterfaceMessage =
+export type FailoverCommandForArpNdpResponder =
   /**
    * Reports the addresses for which this node overrides the layer 2 election, by taking them over or giving them up. Sent when
    * they change, and to acknowledge each desired state update. `generation` is the sequence number of the latest update.
    */
-  | { readonly kind: "overrides"; readonly generation: number; readonly overrides: AddressesTakenOverOrGivenUp }
+  | { readonly kind: "overrides"; readonly generation: number; readonly overrides: IpsFailedOverToOrFromThisNode }
   | { readonly kind: "announce"; readonly ips: readonly Ip[]; readonly mode: "burst" | "once" }
 
 /** The counters and the state of failure detection on one interface. */
@@ -53,7 +53,7 @@ export interface NodeFailureDetectorReport {
   readonly name: string
   /** The numbers of address takeovers, conflicts, heartbeat pings and similar events since the previous report. */
   readonly counts: Layer2FailoverCounters
-  readonly overrides: AddressesTakenOverOrGivenUp
+  readonly overrides: IpsFailedOverToOrFromThisNode
   readonly reachability: ArpNdpReachabilityResult
   readonly heartbeats: Layer2HeartbeatStatus
   /** The number of invalid frames since the previous report, by reason. */
@@ -81,7 +81,7 @@ interface LivenessDesiredState {
   /** The addresses to remove. Present only in an incremental update, where `desired.addresses` lists only changed addresses. */
   readonly removed?: readonly Ip[]
   /** The failover state that a newly started failure detection actor inherits, such as addresses taken over from failed nodes. */
-  readonly adopt: AddressesTakenOverOrGivenUp
+  readonly adopt: IpsFailedOverToOrFromThisNode
 }
 
 export type NodeFailureDetectorMessage =

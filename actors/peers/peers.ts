@@ -37,7 +37,7 @@ import type {
   BgpPeeringStatus,
 } from "./messages.ts"
 import { selectDesiredBgpPeers, type BgpPasswordSecretReader } from "./sessions.ts"
-import { listWhichSessionsAreUp, type BgpSessionStatesByPeer, buildBgpSessionStates } from "./session-states.ts"
+import { listBgpAndBfdStatusPerPeer, type BgpSessionStatesByPeer, buildBgpSessionStates } from "./session-states.ts"
 
 export interface BgpPeerManagerConfig {
   readonly nodeName: string
@@ -284,7 +284,7 @@ function scheduleWrite(state: PeersState, context: ActorContext<Message>): Peers
   const { written, writeInMs } = state
   if (states === undefined || isDeepStrictEqual(states, written)) return state
   const inMs =
-    written !== undefined && isDeepStrictEqual(listWhichSessionsAreUp(states), listWhichSessionsAreUp(written))
+    written !== undefined && isDeepStrictEqual(listBgpAndBfdStatusPerPeer(states), listBgpAndBfdStatusPerPeer(written))
       ? longWriteDelayMs
       : shortWriteDelayMs
   if (writeInMs !== undefined && writeInMs <= inMs) return state

@@ -57,7 +57,7 @@ export function buildBgpSessionStates(
  * Summarizes each peer as its name, whether its BGP session is Established, and its BFD status. Callers compare two summaries to
  * detect that a session went up or down.
  */
-export const listWhichSessionsAreUp = (
+export const listBgpAndBfdStatusPerPeer = (
   sessions: BgpSessionStatesByPeer,
 ): readonly (readonly [peerName: string, isEstablished: boolean, bfdStatus: BgpSessionStatus["bfdStatus"]])[] =>
   [...sessions].map(([name, { bgpStatus, bfdStatus }]) => [name, bgpStatus === "Established", bfdStatus])

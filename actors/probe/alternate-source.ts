@@ -1,11 +1,7 @@
 import { formatMac, areBytesEqual } from "../../protocols/ethernet/mac.ts"
 import { type Ip, parseIp, isIpv6LinkLocal } from "../../protocols/ip.ts"
 import { deriveLinkLocalAddress } from "../../protocols/ndp/link-local.ts"
-import {
-  type InterfaceWithAnnounceEligibility,
-  type DiagnosticProbeContext,
-  maxNeighborEntriesToRead,
-} from "./context.ts"
+import { type InterfaceWithArpNdpCapability, type DiagnosticProbeContext, maxNeighborEntriesToRead } from "./context.ts"
 import { findOwnAddressInSameSubnet, resolveMac } from "./resolver.ts"
 import type { NextHopToBgpPeer } from "./router-path.ts"
 
@@ -44,7 +40,7 @@ export async function findAlternateSourceIpForBgpProbe(
 }
 
 const findSecondAddress = (
-  link: InterfaceWithAnnounceEligibility,
+  link: InterfaceWithArpNdpCapability,
   source: Ip,
   peer: Ip,
   services: readonly string[],

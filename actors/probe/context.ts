@@ -18,11 +18,11 @@ export interface DiagnosticProbeContext {
   readonly host: HostNetworkConfigReader
   readonly budget: ArpNdpProbeRateLimiter
   readonly subject: ServiceDiagnosticProbeTargets
-  readonly links: readonly InterfaceWithAnnounceEligibility[]
+  readonly links: readonly InterfaceWithArpNdpCapability[]
 }
 
 /** An interface of this node, and whether its speaker can announce there. */
-export interface InterfaceWithAnnounceEligibility extends NetworkInterface {
+export interface InterfaceWithArpNdpCapability extends NetworkInterface {
   readonly canAnnounce: boolean
   /** Why the speaker cannot answer ARP or NDP on this interface, if anything prevents it. Only one reason is given. */
   readonly restriction?: NodeInterfaceStateAndSettings["restriction"]
@@ -35,7 +35,7 @@ export const maxNeighborEntriesToRead = 20_000
 export function markInterfacesThatCanAnnounce(
   interfaces: readonly NetworkInterface[],
   exclude: InterfaceNamePattern | undefined,
-): readonly InterfaceWithAnnounceEligibility[] {
+): readonly InterfaceWithArpNdpCapability[] {
   return interfaces.map((link) => {
     const { decision, reasons } = decideInterfaceArpNdpSupport(link, exclude)
     return { ...link, canAnnounce: decision.arp || decision.ndp, restriction: reasons[0]?.rule }

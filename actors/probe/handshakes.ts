@@ -6,7 +6,7 @@ import { type PortProbeResponse, decodeTcpOrIcmpProbeResponse, type TcpFlow } fr
 import { buildUdpFrameWithoutPayload, type TcpSegment, buildTcpFrame } from "../../protocols/tcp/packet.ts"
 import type { ActorEnvironment } from "../../supervision/environment.ts"
 import {
-  type InterfaceWithAnnounceEligibility,
+  type InterfaceWithArpNdpCapability,
   type DiagnosticProbeContext,
   convertErrnoToProbeFailure,
   toProbeSuccess,
@@ -51,13 +51,13 @@ interface Waiting {
  * on this node would intercept packets to a Service address.
  */
 export class TcpUdpPortProber {
-  readonly #link: InterfaceWithAnnounceEligibility
+  readonly #link: InterfaceWithArpNdpCapability
   readonly #environment: ActorEnvironment
   readonly #socket: PacketSocket
   readonly #waiting: Set<Waiting>
 
   constructor(
-    link: InterfaceWithAnnounceEligibility,
+    link: InterfaceWithArpNdpCapability,
     environment: ActorEnvironment,
     socket: PacketSocket,
     waiting: Set<Waiting>,
@@ -126,7 +126,7 @@ export class TcpUdpPortProber {
 
 /** Opens a packet socket on one interface to probe TCP and UDP ports with raw frames. The caller must close the prober. */
 export function openTcpUdpPortProber(
-  link: InterfaceWithAnnounceEligibility,
+  link: InterfaceWithArpNdpCapability,
   family: "ipv4" | "ipv6",
   environment: ActorEnvironment,
 ): Result<TcpUdpPortProber, NetworkError> {
@@ -156,8 +156,8 @@ export function openTcpUdpPortProber(
  * Probes every port of the Service with packets to the MAC address `mac`. If there is no source IP address, nothing is sent, and
  * each port gets the outcome `no-source`.
  */
-export async function probeServicePortsAtMac(
-  link: InterfaceWithAnnounceEligibility,
+export async function probeServicePortsViaMac(
+  link: InterfaceWithArpNdpCapability,
   frameAddresses: Pick<TcpUdpPortProbeTarget, "destination" | "mac"> & { readonly source: Ip | undefined },
   { environment, subject }: DiagnosticProbeContext,
 ): Promise<DiagnosticProbeResult<readonly Omit<PortProbeResult, "mac">[]>> {

@@ -6,7 +6,7 @@ import type {
 import { omitUndefined } from "../../common/omit-undefined.ts"
 
 /** Adds the node name to each ARP or NDP reply. `findNode` returns undefined for a MAC outside the cluster. */
-export function addNodeNamesToReplies(
+export function addNodeNamesToArpNdpReplies(
   probeResults: NodeDiagnosticProbeResults["answers"],
   findNode: (mac: string) => string | undefined,
 ): NodeDiagnosticProbeResults["answers"] {

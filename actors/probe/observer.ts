@@ -18,7 +18,7 @@ import { probeServiceEndpointsByTcp } from "./probes/endpoints.ts"
 import { probeInterfacesAndNeighbors } from "./probes/interfaces.ts"
 import { probeServicePortsViaBgpPeers } from "./probes/routers.ts"
 import { probeBgpSessions } from "./probes/sessions.ts"
-import { probeServicePortsAtResolvedMacs, probeServicePortsViaBgpNextHop } from "./probes/ingress.ts"
+import { probeServicePortsAsLayer2Client, probeServicePortsViaBgpNextHop } from "./probes/ingress.ts"
 import { probeReversePathFilter } from "./probes/return-path.ts"
 import { ArpNdpProbeRateLimiter } from "./request-budget.ts"
 
@@ -42,7 +42,7 @@ const probesByName: {
 } = {
   interfaces: probeInterfacesAndNeighbors,
   answerers: probeAddressResolution,
-  ingress: probeServicePortsAtResolvedMacs,
+  ingress: probeServicePortsAsLayer2Client,
   nextHop: probeServicePortsViaBgpNextHop,
   routers: probeServicePortsViaBgpPeers,
   sessions: probeBgpSessions,

@@ -19,7 +19,7 @@ import type {
   RunDiagnosticProbesCommand,
   DiagnosticProbeThreadReply,
 } from "./messages.ts"
-import { addNodeNamesToReplies } from "./names.ts"
+import { addNodeNamesToArpNdpReplies } from "./names.ts"
 import { buildServiceProbeTargets } from "./subject.ts"
 
 /** The settings of the actor that runs the probes of `troupe diagnose`, including the other actors that it queries. */
@@ -124,7 +124,7 @@ async function runProbes(
   const nodes = new Map(
     [...details.members.values()].flatMap(({ name, nodeMeta }) => nodeMeta?.macs.map((mac) => [mac, name]) ?? []),
   )
-  return addNodeNamesToReplies(answers, (mac) => nodes.get(mac))
+  return addNodeNamesToArpNdpReplies(answers, (mac) => nodes.get(mac))
 }
 
 async function observe(

@@ -5,7 +5,7 @@ import { getIpFamily, type Ip, ipFromBytes, parseIp } from "../../protocols/ip.t
 import { decodeNdpIpMacBinding, buildNeighborSolicitationFrame } from "../../protocols/ndp/claim.ts"
 import { parsePrefix, prefixContains } from "../../protocols/prefix.ts"
 import type { ActorEnvironment } from "../../supervision/environment.ts"
-import { type InterfaceWithAnnounceEligibility, type DiagnosticProbeContext, sleepOnActorClock } from "./context.ts"
+import { type InterfaceWithArpNdpCapability, type DiagnosticProbeContext, sleepOnActorClock } from "./context.ts"
 import type { Result } from "../../common/result.ts"
 
 export interface ArpOrNdpReply {
@@ -26,14 +26,14 @@ const unspecified = "0.0.0.0" as Ip
 
 /** Sends ARP or NDP requests on one link and collects the replies. The caller must close it. */
 export class NeighborResolver {
-  readonly #link: InterfaceWithAnnounceEligibility
+  readonly #link: InterfaceWithArpNdpCapability
   readonly #environment: ActorEnvironment
   readonly #budget: DiagnosticProbeContext["budget"]
   readonly #socket: PacketSocket
   readonly replies: ArpOrNdpReply[]
 
   constructor(
-    link: InterfaceWithAnnounceEligibility,
+    link: InterfaceWithArpNdpCapability,
     { environment, budget }: DiagnosticProbeContext,
     socket: PacketSocket,
     replies: ArpOrNdpReply[],
@@ -80,7 +80,7 @@ export class NeighborResolver {
 
 /** Opens a packet socket for ARP or NDP on one link. The caller must close the resolver. */
 export function openNeighborResolver(
-  link: InterfaceWithAnnounceEligibility,
+  link: InterfaceWithArpNdpCapability,
   family: "ipv4" | "ipv6",
   context: DiagnosticProbeContext,
 ): Result<NeighborResolver, NetworkError> {
@@ -118,7 +118,7 @@ const resolveTimeoutMs = 200
  * @throws {Error} if no request can be sent.
  */
 export async function resolveMac(
-  link: InterfaceWithAnnounceEligibility,
+  link: InterfaceWithArpNdpCapability,
   target: Ip,
   context: DiagnosticProbeContext,
 ): Promise<string | undefined> {
@@ -147,7 +147,7 @@ const maxReplies = 1_000
 
 /** Returns the link's address in the subnet of `target`, if it has one. */
 export const findOwnAddressInSameSubnet = (
-  { addresses }: Pick<InterfaceWithAnnounceEligibility, "addresses">,
+  { addresses }: Pick<InterfaceWithArpNdpCapability, "addresses">,
   target: Ip,
 ): Ip | undefined =>
   addresses

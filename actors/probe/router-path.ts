@@ -5,7 +5,7 @@ import { type IpFamily, getIpFamily, type Ip, parseIp, isIpv6LinkLocal } from ".
 import type { BgpSessionReport } from "../session/messages.ts"
 import {
   toProbeFailure,
-  type InterfaceWithAnnounceEligibility,
+  type InterfaceWithArpNdpCapability,
   type DiagnosticProbeContext,
   convertErrnoToProbeFailure,
   toProbeSuccess,
@@ -15,7 +15,7 @@ import { findOwnAddressInSameSubnet, resolveMac } from "./resolver.ts"
 
 /** The egress interface and next hop towards a BGP peer. */
 export interface NextHopToBgpPeer {
-  readonly link: InterfaceWithAnnounceEligibility
+  readonly link: InterfaceWithArpNdpCapability
   readonly peer: Ip
   /** The next hop toward the peer. Absent if the peer is directly connected. */
   readonly gateway?: Ip
@@ -60,7 +60,7 @@ export async function resolveNextHopMac(
 
 /** Selects a source address: one in the subnet of `target`, or else any that is not link-local. */
 export const selectSourceAddress = (
-  link: InterfaceWithAnnounceEligibility,
+  link: InterfaceWithArpNdpCapability,
   family: IpFamily,
   target: Ip,
 ): Ip | undefined =>

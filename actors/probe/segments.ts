@@ -1,6 +1,6 @@
 import type { NetworkInterface } from "../../common/host-network.ts"
 import { type IpFamily, getIpFamily, type Ip, parseIp, isIpv6LinkLocal } from "../../protocols/ip.ts"
-import type { InterfaceWithAnnounceEligibility } from "./context.ts"
+import type { InterfaceWithArpNdpCapability } from "./context.ts"
 import type { AnnouncingNode } from "./messages.ts"
 import { findOwnAddressInSameSubnet } from "./resolver.ts"
 
@@ -14,9 +14,9 @@ const maxLinks = 4
  */
 export function selectDiagnosticProbeInterfaces(
   address: Ip,
-  links: readonly InterfaceWithAnnounceEligibility[],
+  links: readonly InterfaceWithArpNdpCapability[],
   leader: AnnouncingNode | undefined,
-): readonly InterfaceWithAnnounceEligibility[] {
+): readonly InterfaceWithArpNdpCapability[] {
   const family = getIpFamily(address)
   const eligible = links.filter(
     (link) => link.canAnnounce && (family === "ipv4" || link.addresses.some((own) => own.address.includes(":"))),

@@ -1,4 +1,4 @@
-import type { ReturnRouteToClientPrefix } from "../../diagnosis/observations.ts"
+import type { ReplyRouteForClientSubnet } from "../../diagnosis/observations.ts"
 import { type Ip, ipFromNumber } from "../../protocols/ip.ts"
 import { getPrefixBounds } from "../../protocols/ip-range.ts"
 import { parsePrefix, type Prefix, prefixContains } from "../../protocols/prefix.ts"
@@ -10,7 +10,7 @@ const martians = ["0.0.0.0/8", "127.0.0.0/8", "224.0.0.0/3"].flatMap((text) => p
  * Picks an example address in `prefix`. It avoids `excludedAddresses` and the more specific prefixes in `competingRoutes`.
  * Returns undefined if there is none.
  */
-export function pickAddressInPrefix(
+export function pickExampleClientIpInPrefix(
   prefix: Prefix,
   competingRoutes: readonly Prefix[],
   excludedAddresses: ReadonlySet<string> = new Set(),
@@ -35,8 +35,8 @@ export function pickAddressInPrefix(
  * result and return path.
  */
 export function removeRedundantReturnRoutes(
-  routes: readonly ReturnRouteToClientPrefix[],
-): readonly ReturnRouteToClientPrefix[] {
+  routes: readonly ReplyRouteForClientSubnet[],
+): readonly ReplyRouteForClientSubnet[] {
   const parsed = routes.flatMap((source) => {
     const prefix = parsePrefix(source.prefix)
     return prefix === undefined ? [] : [{ source, prefix }]
@@ -54,5 +54,5 @@ export function removeRedundantReturnRoutes(
  * Returns true if two source prefixes have the same `rp_filter` result and return interface. If `rp_filter` drops them, their
  * gateways must match too. Accepted prefixes may differ in gateway, so that the report need not list every node's Pod subnet.
  */
-const hasSameResult = (a: ReturnRouteToClientPrefix, b: ReturnRouteToClientPrefix): boolean =>
+const hasSameResult = (a: ReplyRouteForClientSubnet, b: ReplyRouteForClientSubnet): boolean =>
   a.accepted === b.accepted && a.returnInterface === b.returnInterface && (a.accepted || a.gateway === b.gateway)

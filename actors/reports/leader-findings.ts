@@ -8,7 +8,7 @@ import {
   type ServiceFailureSummary,
 } from "../../diagnosis/summary-line.ts"
 import { serviceReachableCondition } from "../../decisions/service-conditions.ts"
-import type { AnnounceableService, NetworkHealthObservations } from "./messages.ts"
+import type { AnnounceableService, SpeakerLayer2HealthSnapshot } from "./messages.ts"
 
 /** This node's ARP and NDP counters for each Service, sampled when the Service was first reported unreachable. */
 export type BaselineArpNdpCountersByService = ReadonlyMap<ServiceKey, CounterSample>
@@ -36,7 +36,7 @@ export const isServiceUnreachableFromOtherNodes = (service: AnnounceableService 
 export function diagnoseUnreachableServices(
   previousBaselines: BaselineArpNdpCountersByService,
   unreachable: ReadonlyMap<ServiceKey, AnnounceableService>,
-  { counters }: Pick<NetworkHealthObservations, "counters">,
+  { counters }: Pick<SpeakerLayer2HealthSnapshot, "counters">,
   self: string,
   nowMs: number,
 ): { readonly baselines: BaselineArpNdpCountersByService; readonly findings: readonly DetectedServiceProblem[] } {

@@ -10,7 +10,7 @@ export type SpeakerStatusReporterCommand =
   | DesiredBgpPeersUpdate
   /** The state of this node's BGP sessions. */
   | { readonly kind: "sessions"; readonly sessions: readonly BgpSessionReport[] }
-  | NetworkHealthObservations
+  | SpeakerLayer2HealthSnapshot
   /** An event from the layer 2 thread, such as an address conflict or an address that moved between nodes. */
   | ServiceIpOwnershipEventMessage
 
@@ -46,7 +46,7 @@ export interface AnnounceableService extends Pick<ParsedService, "uid" | "condit
 }
 
 /** This node's view of the other speakers, ARP and NDP traffic, and address conflicts. It is used to detect Service problems. */
-export interface NetworkHealthObservations {
+export interface SpeakerLayer2HealthSnapshot {
   readonly kind: "network-state"
   /** The members that are not dead in gossip. */
   readonly liveMembers: ReadonlySet<string>

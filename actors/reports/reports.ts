@@ -20,7 +20,7 @@ import {
   type LastWrittenServiceProblemsReport,
   reportServiceProblemsIfDue,
 } from "./findings.ts"
-import type { AnnounceableService, NetworkHealthObservations, SpeakerStatusReporterCommand } from "./messages.ts"
+import type { AnnounceableService, SpeakerLayer2HealthSnapshot, SpeakerStatusReporterCommand } from "./messages.ts"
 import { AnnouncementStatusTracker } from "./service-statuses.ts"
 import {
   initialBgpOutageTrackingState,
@@ -44,7 +44,7 @@ interface ReportsState {
   readonly statuses: AnnouncementStatusTracker
   /** The deadline for writing the ServiceL2Status and ServiceBGPStatus objects. Undefined if nothing has changed. */
   readonly writeByMs: number | undefined
-  readonly networkState: NetworkHealthObservations
+  readonly networkState: SpeakerLayer2HealthSnapshot
   readonly sessions: BgpSessionOutages
   /** A problem report for each Service that had no established BGP session at the last check (`sessionsCheckedMs`). */
   readonly withoutSession: readonly DetectedServiceProblem[]
@@ -61,7 +61,7 @@ interface ReportsState {
   readonly isCheckScheduled: boolean
 }
 
-const initialNetworkState: NetworkHealthObservations = {
+const initialNetworkState: SpeakerLayer2HealthSnapshot = {
   kind: "network-state",
   liveMembers: new Set(),
   yielded: [],
@@ -192,7 +192,7 @@ function onLayer2Event(
 
 function onNetworkState(
   state: ReportsState,
-  networkState: NetworkHealthObservations,
+  networkState: SpeakerLayer2HealthSnapshot,
   context: ActorContext<Message>,
 ): ReportsState {
   const { config } = state

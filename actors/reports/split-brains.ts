@@ -2,7 +2,7 @@ import type { DetectedServiceProblem } from "../../config/cluster-api.ts"
 import type { ServiceKey } from "../../config/objects.ts"
 import type { ServiceIpOwnershipEventMessage } from "../layer2/messages.ts"
 import { serviceSplitBrainCondition } from "../../decisions/service-conditions.ts"
-import type { AnnounceableService, NetworkHealthObservations } from "./messages.ts"
+import type { AnnounceableService, SpeakerLayer2HealthSnapshot } from "./messages.ts"
 import {
   describeSplitBrainDetectedInRedis,
   describeSplitBrainFromGossipPartition,
@@ -23,7 +23,7 @@ const getSplitKey = ({ reason, ip, node }: Pick<SplitBrainRecord, "reason" | "ip
 export function recordSplitBrain(
   splitBrains: DetectedSplitBrains,
   { event, interface: name, mac: ownMac }: ServiceIpOwnershipEventMessage,
-  { liveMembers }: NetworkHealthObservations,
+  { liveMembers }: SpeakerLayer2HealthSnapshot,
   self: string,
   nowMs: number,
 ): DetectedSplitBrains {
@@ -52,7 +52,7 @@ function addSplits(known: DetectedSplitBrains, more: readonly SplitBrainRecord[]
 /** Refreshes the timestamp of each ongoing split brain, and removes those without recent evidence. */
 export function refreshDetectedSplitBrains(
   before: DetectedSplitBrains,
-  evidence: NetworkHealthObservations,
+  evidence: SpeakerLayer2HealthSnapshot,
   ownNodeName: string,
   nowMs: number,
 ): DetectedSplitBrains {
@@ -85,7 +85,7 @@ export function refreshDetectedSplitBrains(
 export function listSplitBrainServiceProblems(
   splitBrains: DetectedSplitBrains,
   services: ReadonlyMap<ServiceKey, AnnounceableService>,
-  networkState: NetworkHealthObservations,
+  networkState: SpeakerLayer2HealthSnapshot,
 ): readonly DetectedServiceProblem[] {
   const yielded = new Set(networkState.yielded)
   if (splitBrains.size === 0 && yielded.size === 0) return []

@@ -6,7 +6,7 @@ import {
   type BgpFsmEvent,
   buildBgpTimerRestartEffects,
   type BgpSession,
-  bgpStableSessionUptimeMs,
+  bgpUptimeToResetBackoffMs,
 } from "../../protocols/bgp/session.ts"
 import { type BgpConnection, adoptInboundBgpConnection } from "./connection.ts"
 import type { InboundBgpConnection } from "./incoming.ts"
@@ -74,7 +74,7 @@ const hasRestarted = (
   { negotiated }: BgpSession,
   { environment }: BgpPeerActorContext,
 ): boolean =>
-  negotiated?.gracefulRestart !== undefined && environment.clock.wallMs() - sinceMs >= bgpStableSessionUptimeMs
+  negotiated?.gracefulRestart !== undefined && environment.clock.wallMs() - sinceMs >= bgpUptimeToResetBackoffMs
 
 function adopt(
   state: BgpPeerActorState,

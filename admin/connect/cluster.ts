@@ -9,7 +9,7 @@ import {
   listRunningTestLabs,
 } from "./local-labs.ts"
 import type { ApiServerClient } from "../../kubernetes/client/cluster.ts"
-import { findDefaultKubeconfig } from "../../kubernetes/client/default-config.ts"
+import { findKubeconfigOrInClusterConfig } from "../../kubernetes/client/default-config.ts"
 import { UserError } from "../../common/user-error.ts"
 
 /** The flags that select a cluster. */
@@ -49,7 +49,7 @@ export async function selectCluster({
     const others = running.length === 0 ? "No test lab is running." : `Available: ${running.join(", ")}.`
     throw new UserError(`--lab ${lab}: lab not found. ${others}`)
   }
-  const defaultFiles = kubeconfig === undefined ? findDefaultKubeconfig() : [kubeconfig]
+  const defaultFiles = kubeconfig === undefined ? findKubeconfigOrInClusterConfig() : [kubeconfig]
   if (defaultFiles === undefined && context === undefined) {
     const running = listRunningTestLabs()
     if (running.length > 1)

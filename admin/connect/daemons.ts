@@ -3,7 +3,7 @@ import type { ApiServerClient } from "../../kubernetes/client/cluster.ts"
 import { podCollection } from "../../kubernetes/client/collections.ts"
 import { requestSpeakerDebugToken } from "../../kubernetes/client/debug-token.ts"
 import { readServiceAccountToken } from "../../kubernetes/client/service-account.ts"
-import { findDefaultKubeconfig } from "../../kubernetes/client/default-config.ts"
+import { findKubeconfigOrInClusterConfig } from "../../kubernetes/client/default-config.ts"
 import { getTestLabDebugSocketPath, getTestLabDirectory, formatTestLabDisplayName } from "./local-labs.ts"
 import { type ControllerOrSpeakerPod, selectControllerAndSpeakerPods } from "./pods.ts"
 import { UserError } from "../../common/user-error.ts"
@@ -79,7 +79,7 @@ function isLocalSpeaker(
   { kubeconfig, context, lab }: DaemonSelectionOptions,
   selection: SelectedKubernetesCluster,
 ): boolean {
-  const defaultFiles = findDefaultKubeconfig()
+  const defaultFiles = findKubeconfigOrInClusterConfig()
   const isNamed = [kubeconfig, context, lab, selection.kubeconfig, selection.lab].some((option) => option !== undefined)
   return !isNamed && (defaultFiles === undefined || defaultFiles === "in-cluster")
 }

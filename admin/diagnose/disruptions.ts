@@ -1,6 +1,6 @@
 import type { EventHistoryEntry } from "../../actors/history/entry.ts"
 import type { EventHistoryHttpResponse } from "../../actors/history/messages.ts"
-import type { ServiceDisruption } from "../../diagnosis/input.ts"
+import type { PastServiceInterruptionEvent } from "../../diagnosis/input.ts"
 
 /**
  * Finds past disruptions in the daemons' histories. The result is keyed by `namespace/name` for a Service, by IP address, or by
@@ -8,8 +8,8 @@ import type { ServiceDisruption } from "../../diagnosis/input.ts"
  */
 export function findDisruptionsInHistories(
   histories: readonly Pick<EventHistoryHttpResponse, "name" | "nowMs" | "entries">[],
-): ReadonlyMap<string, readonly ServiceDisruption[]> {
-  const index = new Map<string, ServiceDisruption[]>()
+): ReadonlyMap<string, readonly PastServiceInterruptionEvent[]> {
+  const index = new Map<string, PastServiceInterruptionEvent[]>()
   for (const { name, nowMs, entries } of histories)
     for (const entry of entries)
       for (const [key, disruption] of classify(entry, name)) {
@@ -22,7 +22,7 @@ export function findDisruptionsInHistories(
 function classify(
   entry: EventHistoryEntry,
   node: string,
-): readonly (readonly [string, Omit<ServiceDisruption, "agoMs">])[] {
+): readonly (readonly [string, Omit<PastServiceInterruptionEvent, "agoMs">])[] {
   const reason = entry.reason ?? ""
   if ("overwrittenBy" in entry)
     return [[entry.service, { kind: "overwritten", by: entry.overwrittenBy ?? "", reason: "" }]]

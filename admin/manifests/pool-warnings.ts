@@ -1,7 +1,7 @@
 import type { MetallbConfigResources } from "../../config/objects.ts"
 import { parseIpAddressPools } from "../../config/pools.ts"
 import { isIpv4EndingIn0Or255 } from "../../decisions/allocation/capacity.ts"
-import { findNodeAndPeerAddressesInUse } from "../../decisions/allocation/addresses-in-use.ts"
+import { findIpsTakenByNodesAndBgpPeers } from "../../decisions/allocation/addresses-in-use.ts"
 import { getIpFamily, type Ip, ipToNumber } from "../../protocols/ip.ts"
 import { type Prefix, prefixContains } from "../../protocols/prefix.ts"
 import { apiGroup } from "../../common/api-group.ts"
@@ -12,7 +12,7 @@ const contains = (prefixes: readonly Prefix[], ip: Ip) => prefixes.some((prefix)
 
 /** Warns if a pool contains the address of a node or BGP peer, or if its `troupe.dev/exclude` lists addresses outside it. */
 export function* findAddressPoolWarnings(resources: MetallbConfigResources) {
-  const uses = [...findNodeAndPeerAddressesInUse(resources)]
+  const uses = [...findIpsTakenByNodesAndBgpPeers(resources)]
   for (const { name, blocks, excluded = [], avoidBuggyIPs } of parseIpAddressPools(
     resources.pools,
     resources.namespaces,

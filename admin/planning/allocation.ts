@@ -4,7 +4,7 @@ import { needsAllocationReconcile } from "../../actors/allocator/allocator.ts"
 import { readAddressAssignment } from "../../actors/allocator/service.ts"
 import { parseDurationMs } from "../../common/duration.ts"
 import { decodeDetectedAddressConflicts, addressConflictProbeConfigMapName } from "../../config/address-probes.ts"
-import { parseRetainedIpsByService, retainedServiceIpsConfigMapName } from "../../config/address-records.ts"
+import { parseIpReservationsByService, serviceIpReservationsConfigMapName } from "../../config/address-records.ts"
 import { compileConfiguration, omitSpeakerOnlyConfiguration } from "../../config/compile.ts"
 import type { MetallbConfigResources, ParsedService, ServiceKey } from "../../config/objects.ts"
 import type { ValidationError } from "../../config/validation-error.ts"
@@ -14,7 +14,7 @@ import { groupAddressesByPermittedPool } from "../../decisions/allocation/assign
 import { decideAllocation, hasReleasedAddressOrPort } from "../../decisions/allocation/decide.ts"
 import { buildDesiredServiceStatus, applyPendingServiceStatusWrite } from "../../decisions/allocation/pending-write.ts"
 import {
-  findNodeAndPeerAddressesInUse,
+  findIpsTakenByNodesAndBgpPeers,
   findServiceAddressesNotFromPools,
 } from "../../decisions/allocation/addresses-in-use.ts"
 import type { AllocationDecisionWithReasons } from "../../decisions/allocation/outcome.ts"
@@ -66,11 +66,11 @@ export class AllocationSimulator {
       asStringMap(objects?.get(toKubernetesObjectKey({ kind: "ConfigMap", namespace, name }))?.["data"])
     // This ConfigMap remembers each Service's addresses. `troupe addresses import` may leave `retention` unset, so assume 168h.
     const { assignments = "", retention = assignments === "" ? "0" : "168h" } = readConfigMap(
-      retainedServiceIpsConfigMapName,
+      serviceIpReservationsConfigMapName,
     )
     this.#options = options
     this.#reservations = new AddressReservationTracker(parseDurationMs(retention) ?? 0)
-    this.#reservations.retention.merge(new Map(), parseRetainedIpsByService(assignments).records, nowMs)
+    this.#reservations.retention.merge(new Map(), parseIpReservationsByService(assignments).records, nowMs)
     for (const [address, mac] of decodeDetectedAddressConflicts(readConfigMap(addressConflictProbeConfigMapName)))
       this.#reservations.setProbeStatus(address, { kind: "conflict", mac })
     this.#queue = new ServiceReconcileQueue(this.#reservations.retention)
@@ -84,7 +84,7 @@ export class AllocationSimulator {
 
   /** Applies a configuration. If the pools are invalid, returns their errors and keeps the previous pools. */
   configure(configuration: MetallbConfigResources): readonly ValidationError[] {
-    this.#reservations.setKnownUses("configuration", findNodeAndPeerAddressesInUse(configuration))
+    this.#reservations.setKnownUses("configuration", findIpsTakenByNodesAndBgpPeers(configuration))
     const compiled = compileConfiguration(omitSpeakerOnlyConfiguration(configuration), {
       namespace: this.#options.namespace,
     })

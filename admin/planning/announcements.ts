@@ -1,9 +1,12 @@
-import type { SpeakerClusterView } from "../../decisions/announcement/cluster-view.ts"
-import { decideServiceAnnouncement, type ServiceAnnouncementVerdict } from "../../decisions/announcement/service.ts"
+import type { ClusterStateSeenBySpeaker } from "../../decisions/announcement/cluster-view.ts"
+import {
+  decideServiceAnnouncement,
+  type AnnouncementDecisionWithReasons,
+} from "../../decisions/announcement/service.ts"
 import {
   type ServiceWithEndpoints,
   findServicesSharingAddresses,
-  buildSharedAddressElectionInput,
+  buildServiceGroupSharingLayer2Ip,
 } from "../../decisions/announcement/shared-address.ts"
 import { SecondaryIndex } from "../../common/collections.ts"
 import { type Ip, parseIp } from "../../protocols/ip.ts"
@@ -11,7 +14,7 @@ import { compileConfiguration } from "../../config/compile.ts"
 import type { MetallbConfigResources, ServiceEndpoints, ParsedNode, ParsedService } from "../../config/objects.ts"
 import type { ValidationError } from "../../config/validation-error.ts"
 import { hasNoSelectorsOrMatchesAny } from "../../config/selector.ts"
-import type { ConfigurationSnapshot } from "../../config/snapshot.ts"
+import type { ValidatedLoadBalancerConfig } from "../../config/snapshot.ts"
 import type { NodesAnnouncingService } from "../../diagnosis/input.ts"
 import { omitUndefined } from "../../common/omit-undefined.ts"
 import type { ParsedClusterObjects } from "../manifests/parse-objects.ts"
@@ -20,14 +23,14 @@ import { listElectionCandidates } from "../../diagnosis/steps/unannounced/reason
 
 /** The configuration that is presumably active on each node's speaker. It is used to predict announcements. */
 export interface ActiveSpeakerConfiguration extends Pick<ParsedClusterObjects, "ignoresExcludeLabel"> {
-  readonly snapshots: ReadonlyMap<string, ConfigurationSnapshot>
+  readonly snapshots: ReadonlyMap<string, ValidatedLoadBalancerConfig>
   /** Returns the other Services that share an IP address, and therefore a layer 2 election, with this Service. */
   readonly listSharers: (service: ParsedService) => readonly ServiceWithEndpoints[]
   /**
    * The cluster-wide configuration, with the BGPPeers and BGPAdvertisements of all nodes. If the resources are invalid, this is
    * the previous configuration. Without a previous one, only the valid resources are used. Absent if no configuration is valid.
    */
-  readonly clusterWide?: ConfigurationSnapshot
+  readonly clusterWide?: ValidatedLoadBalancerConfig
   /** The validation errors in the current MetalLB resources. Node selectors do not limit which resources are checked. */
   readonly errors: readonly ValidationError[]
   /** The invalid objects that were left out of the compiled configuration, as `Kind name`. Absent if there are none. */
@@ -43,7 +46,7 @@ export function compileSpeakerConfiguration(
   namespace: string,
   before?: ActiveSpeakerConfiguration,
 ): ActiveSpeakerConfiguration {
-  const snapshots = new Map<string, ConfigurationSnapshot>()
+  const snapshots = new Map<string, ValidatedLoadBalancerConfig>()
   const { peers, bgpAdvertisements } = parsedObjects.configuration
   const variesByNode = [...peers, ...bgpAdvertisements].some(({ spec }) => (spec.nodeSelectors ?? []).length > 0)
   const everywhere = compileConfiguration(parsedObjects.configuration, { namespace })
@@ -132,17 +135,17 @@ export function predictServiceAnnouncingNodes(
   speakerContext: AnnouncingNodePredictionInputs,
   electsOnEveryNode = false,
 ): NodesAnnouncingService {
-  const verdicts = new Map<string, ServiceAnnouncementVerdict>()
+  const verdicts = new Map<string, AnnouncementDecisionWithReasons>()
   const bgp: NodesAnnouncingService["bgp"][number][] = []
   let leader: string | undefined
   let layer2: NodesAnnouncingService["layer2"]
   const speakers = listSpeakerNodes(speakerContext, snapshots)
   const group = [{ service, endpoints }, ...listSharers(service)]
-  const decide = (on: SpeakerClusterView) =>
+  const decide = (on: ClusterStateSeenBySpeaker) =>
     decideServiceAnnouncement(service, endpoints, on, {
-      shared: on.speakers === "unknown" ? undefined : buildSharedAddressElectionInput(group, on),
+      shared: on.speakers === "unknown" ? undefined : buildServiceGroupSharingLayer2Ip(group, on),
     })
-  const decideOn = (nodeName: string, snapshot: ConfigurationSnapshot, shouldElect: boolean) =>
+  const decideOn = (nodeName: string, snapshot: ValidatedLoadBalancerConfig, shouldElect: boolean) =>
     speakerContext.live?.getVerdict(nodeName, service.key) ??
     decide(buildClusterView(nodeName, snapshot, speakerContext, shouldElect, ignoresExcludeLabel))
   for (const node of speakers) {
@@ -185,11 +188,11 @@ function listSpeakerNodes(
 
 function buildClusterView(
   nodeName: string,
-  snapshot: ConfigurationSnapshot,
+  snapshot: ValidatedLoadBalancerConfig,
   speakerContext: AnnouncingNodePredictionInputs,
   shouldElect: boolean,
   ignoreExcludeLoadBalancer: boolean,
-): SpeakerClusterView {
+): ClusterStateSeenBySpeaker {
   const { nodes, loadBalancerClass, live } = speakerContext
   const speakers = live?.speakers ?? speakerContext.speakers
   return omitUndefined({
@@ -203,7 +206,7 @@ function buildClusterView(
 }
 
 /** Returns the names of the BGPPeers that select the node. */
-const listNodePeers = (snapshot: ConfigurationSnapshot, node: ParsedNode | undefined): readonly string[] =>
+const listNodePeers = (snapshot: ValidatedLoadBalancerConfig, node: ParsedNode | undefined): readonly string[] =>
   snapshot.peers
     .filter(({ nodeSelectors }) => hasNoSelectorsOrMatchesAny(nodeSelectors, node?.labels ?? {}))
     .map(({ name }) => name)

@@ -16,7 +16,7 @@ import { describeBgpAnnouncementReason } from "../../decisions/announcement/bgp.
 import { describeLayer2AnnouncementReason } from "../../decisions/announcement/layer2-reasons.ts"
 import {
   describeBgpAndLayer2DecisionReason,
-  type ServiceAnnouncementVerdict,
+  type AnnouncementDecisionWithReasons,
 } from "../../decisions/announcement/service.ts"
 import type { ParsedService, ServiceKey } from "../../config/objects.ts"
 import type { ValidationError } from "../../config/validation-error.ts"
@@ -322,7 +322,7 @@ const describeDownSession = ({ peer, state, lastError }: SpeakerReportedBgpSessi
 
 /** Explains why a node does or does not announce a Service by layer 2. Omits the details of the election. */
 function describeLayer2Reasons(
-  verdict: ServiceAnnouncementVerdict,
+  verdict: AnnouncementDecisionWithReasons,
   isLeader: boolean,
   leader: string | undefined,
 ): readonly string[] {
@@ -333,7 +333,7 @@ function describeLayer2Reasons(
   return isLeader || own.length > 0 ? own.map(describeLayer2AnnouncementReason) : [`${leader ?? "no node"} is elected`]
 }
 
-function describeBgpReasons(verdict: ServiceAnnouncementVerdict, peers: number): readonly string[] {
+function describeBgpReasons(verdict: AnnouncementDecisionWithReasons, peers: number): readonly string[] {
   if (verdict.decision.kind !== "considered") return verdict.reasons.map(describeBgpAndLayer2DecisionReason)
   const { decision, reasons } = verdict.decision.bgp
   if (decision.kind === "withhold") return reasons.map(describeBgpAnnouncementReason)

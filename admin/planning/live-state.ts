@@ -1,5 +1,5 @@
 import type { SpeakerStatus } from "../../actors/announcer/messages.ts"
-import type { ServiceAnnouncementVerdict } from "../../decisions/announcement/service.ts"
+import type { AnnouncementDecisionWithReasons } from "../../decisions/announcement/service.ts"
 import type { ServiceKey } from "../../config/objects.ts"
 
 /** The live state, as reported by the speakers. It takes precedence over predictions from the API objects. */
@@ -8,7 +8,7 @@ export interface AnnouncementsReportedBySpeakers {
    * Returns whether a node's speaker announces a Service, and why. Returns undefined if the speaker was not queried or does not
    * know the Service.
    */
-  readonly getVerdict: (node: string, service: ServiceKey) => ServiceAnnouncementVerdict | undefined
+  readonly getVerdict: (node: string, service: ServiceKey) => AnnouncementDecisionWithReasons | undefined
   /** Returns the names of the node's BGPPeers. */
   readonly getPeers: (node: string) => readonly string[] | undefined
   /** The nodes whose speakers are alive according to the gossip protocol (memberlist). Undefined if gossip is disabled. */

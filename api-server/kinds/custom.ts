@@ -1,5 +1,5 @@
 import { omitUndefined } from "../../common/omit-undefined.ts"
-import type { ServedCrdVersion, ServedCrd, OpenApiSchema } from "../definition.ts"
+import type { EmbeddedApiServerCrdVersion, EmbeddedApiServerCrd, OpenApiSchema } from "../definition.ts"
 import type { KubeObject } from "../object.ts"
 import { objectMetaSchema } from "../schema/shape.ts"
 import type { ServedResourceKind, ApiServerCreateAndUpdateHooks } from "./kind.ts"
@@ -13,7 +13,7 @@ const text: OpenApiSchema = { type: "string" }
 
 /** Returns one `ServedResourceKind` for each served version of a CRD. Objects are stored in the storage version. */
 export function createKindsFromCrd(
-  definition: ServedCrd,
+  definition: EmbeddedApiServerCrd,
   convert: ApiVersionConverter | undefined,
 ): ServedResourceKind[] {
   const { versions } = definition.spec
@@ -24,8 +24,8 @@ export function createKindsFromCrd(
 }
 
 function createCustomKind(
-  definition: ServedCrd,
-  version: ServedCrdVersion,
+  definition: EmbeddedApiServerCrd,
+  version: EmbeddedApiServerCrdVersion,
   storage: string,
   convert: ApiVersionConverter | undefined,
 ): ServedResourceKind {

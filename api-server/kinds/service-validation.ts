@@ -1,6 +1,6 @@
 import { parseIp } from "../../protocols/ip.ts"
 import { parsePrefix } from "../../protocols/prefix.ts"
-import { validateMetadataLabelValue, validateQualifiedName } from "../metadata.ts"
+import { validateMetadataLabelValue, validateKubernetesQualifiedName } from "../metadata.ts"
 import { validateObjectName } from "../names.ts"
 import {
   getValueAt,
@@ -182,7 +182,7 @@ function checkLoadBalancer(service: KubeObject, type: string, out: ApiErrorStatu
   if (wanted !== undefined && type !== "LoadBalancer") {
     out.push(forbiddenFieldError("spec.loadBalancerClass", "may only be used when `type` is 'LoadBalancer'"))
   }
-  const wrong = wanted === undefined ? undefined : validateQualifiedName(formatJsonValue(wanted))
+  const wrong = wanted === undefined ? undefined : validateKubernetesQualifiedName(formatJsonValue(wanted))
   if (wrong !== undefined) out.push(invalidValueFieldError("spec.loadBalancerClass", wanted, wrong))
   if (getValueAt(service, "spec", "allocateLoadBalancerNodePorts") !== undefined && type !== "LoadBalancer") {
     const text = "may only be used when `type` is 'LoadBalancer'"
@@ -194,7 +194,7 @@ function checkSelector(service: KubeObject, out: ApiErrorStatusCause[]): void {
   const selector = getValueAt(service, "spec", "selector")
   for (const [key, value] of Object.entries(isObject(selector) ? selector : {})) {
     const errors = [
-      [key, validateQualifiedName(key)],
+      [key, validateKubernetesQualifiedName(key)],
       [value, validateMetadataLabelValue(formatJsonValue(value))],
     ] as const
     for (const [text, error] of errors)

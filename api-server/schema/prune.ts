@@ -52,14 +52,14 @@ export function applySchemaDefaults(schema: OpenApiSchema | undefined, value: un
 }
 
 /** Drops nulls and zero values, as Go's `omitempty` does. Nullable fields are pointers in Go and keep their zero values. */
-export function dropZeroValues(schema: OpenApiSchema | undefined, value: unknown): unknown {
-  if (Array.isArray(value)) return value.map((item: unknown) => dropZeroValues(schema?.items, item))
+export function omitEmptyJsonFields(schema: OpenApiSchema | undefined, value: unknown): unknown {
+  if (Array.isArray(value)) return value.map((item: unknown) => omitEmptyJsonFields(schema?.items, item))
   if (!isObject(value)) return value
   const result: JsonObject = {}
   for (const [key, item] of Object.entries(value)) {
     const below = getFieldSchema(schema, key)
     const isDeclared = schema?.properties !== undefined && Object.hasOwn(schema.properties, key)
-    const left = dropZeroValues(below, item)
+    const left = omitEmptyJsonFields(below, item)
     if (left === null || left === undefined) continue
     if (isDeclared && below?.nullable !== true && isZero(left)) continue
     setOwnProperty(result, key, left)

@@ -2,7 +2,7 @@
 import { execFileSync } from "node:child_process"
 import { dirname, join } from "node:path"
 import { findApiServerBinaries, startKubeApiServer } from "../../dev-cluster/programs/api-server.ts"
-import type { ApiRequest } from "../../kubernetes/client/cluster.ts"
+import type { KubernetesApiRequest } from "../../kubernetes/client/cluster.ts"
 import { loadApiServerClient } from "../../kubernetes/client/load.ts"
 import { customResourceDefinitions } from "../../kubernetes/resources/definitions.ts"
 import { getApiCollectionPath, type KubernetesManifestJson } from "../../lab/kube.ts"
@@ -39,7 +39,7 @@ export async function startBenchCluster() {
   if (!loaded.ok) throw new Error(loaded.error)
   const client = loaded.value
   // The server refuses requests while a CRD is not established, and when it is overloaded.
-  const request = async (details: Omit<ApiRequest, "resource">): Promise<void> => {
+  const request = async (details: Omit<KubernetesApiRequest, "resource">): Promise<void> => {
     let problem = ""
     const attempt = async () => {
       const answer = await client.request({ ...details, resource: "bench" })

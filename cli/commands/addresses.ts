@@ -4,7 +4,7 @@ import { readManifestFileContents } from "../../admin/manifests/sources.ts"
 import { exitCode } from "../../common/exit-code.ts"
 import { print } from "../../common/output.ts"
 import { UserError } from "../../common/user-error.ts"
-import { formatRetainedIpsByService, parseRetainedIpsByService } from "../../config/address-records.ts"
+import { formatIpReservationsByService, parseIpReservationsByService } from "../../config/address-records.ts"
 
 interface AddressesOptions extends ClusterSelectionOptions {
   readonly troupeNamespace: string
@@ -18,7 +18,7 @@ export async function runExportServiceIpsCommand(options: AddressesOptions): Pro
   const records = await withClusterClient(options, (cluster) =>
     backUpServiceIpAssignments(cluster, options.troupeNamespace),
   )
-  print(`# SERVICE ADDRESSES [RELEASED]\n${formatRetainedIpsByService(records)}`.trimEnd())
+  print(`# SERVICE ADDRESSES [RELEASED]\n${formatIpReservationsByService(records)}`.trimEnd())
   return exitCode.ok
 }
 
@@ -31,7 +31,7 @@ export async function runImportServiceIpsCommand(
 ): Promise<number> {
   const [source] = await readManifestFileContents([options.filename], false)
   const { name, text } = source ?? { name: options.filename, text: "" }
-  const { records, invalidLines } = parseRetainedIpsByService(text)
+  const { records, invalidLines } = parseIpReservationsByService(text)
   if (invalidLines.length > 0)
     throw new UserError(
       `${name}:${invalidLines[0]}: Expected NAMESPACE/NAME ADDRESS[,ADDRESS] [TIME]. Nothing was imported.`,

@@ -1,5 +1,5 @@
 import { apiGroup } from "../../common/api-group.ts"
-import type { ApiRequest, ApiServerClient } from "../../kubernetes/client/cluster.ts"
+import type { KubernetesApiRequest, ApiServerClient } from "../../kubernetes/client/cluster.ts"
 import {
   type ApiResourceCollection,
   nodeCollection,
@@ -24,7 +24,7 @@ export interface CleanupAfterUninstallOptions extends ClusterSelectionOptions {
 /** An object, condition or taint that Troupe left in the cluster, with the API request that removes it. */
 interface Leftover {
   readonly subject: string
-  readonly removal: ApiRequest
+  readonly removal: KubernetesApiRequest
 }
 
 const isOwn = (name: unknown): boolean => asString(name).startsWith(`${apiGroup}/`)

@@ -14,10 +14,14 @@ import { selectCluster } from "../../admin/connect/cluster.ts"
 import { type ServiceFilterOptions, selectServices, getServiceKey } from "../../admin/connect/select-services.ts"
 import { type ControllerOrSpeakerProcess, withSelectedDaemons } from "../../admin/connect/daemons.ts"
 import type { CliOutputFormat } from "../connect-options.ts"
-import { type ObjectsListedFromLiveCluster, readObjectsFromClusterOrFiles, type ClusterOrFilesOptions } from "./plan.ts"
+import {
+  type ObjectsListedFromLiveCluster,
+  readObjectsFromClusterOrFiles,
+  type LiveClusterOrStateDumpCliOptions,
+} from "./plan.ts"
 import { isStructuredOutput, printJsonOrYaml } from "../output.ts"
 
-export interface ExplainCommandOptions extends ClusterOrFilesOptions, ServiceFilterOptions {
+export interface ExplainCommandOptions extends LiveClusterOrStateDumpCliOptions, ServiceFilterOptions {
   readonly troupeNamespace: string
   readonly lbClass?: string
   readonly socket?: readonly string[]

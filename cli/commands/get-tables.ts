@@ -1,5 +1,5 @@
 import type { CliResourceType } from "../../admin/connect/target.ts"
-import type { BgpSessionViewModel, ClusterViewModel } from "../../ui/model/view-model.ts"
+import type { BgpSessionViewModel, ClusterDashboardViewModel } from "../../ui/model/view-model.ts"
 import { formatServiceAge, formatAnnouncingNodes, getServiceStatus } from "../../ui/terminal/service-text.ts"
 
 /** Values by column title. Undefined is printed as `<unknown>`, an empty string as `<none>`. */
@@ -12,7 +12,7 @@ interface Row {
   readonly wide: Cells
 }
 
-type Listing = (model: ClusterViewModel, couldRead: (...kinds: readonly string[]) => boolean) => readonly Row[]
+type Listing = (model: ClusterDashboardViewModel, couldRead: (...kinds: readonly string[]) => boolean) => readonly Row[]
 
 const listServices: Listing = (model, couldRead) =>
   model.services.map((service) => {

@@ -1,4 +1,4 @@
-import { mergeHistories, type EventHistoryEntryWithSource } from "../../actors/history/merge.ts"
+import { mergeHistories, type HistoryEntryWithReportingDaemon } from "../../actors/history/merge.ts"
 import { reconstructStateFromHistory } from "../../actors/history/historical-state.ts"
 import { parseIp } from "../../protocols/ip.ts"
 import { UserError } from "../../common/user-error.ts"
@@ -82,7 +82,7 @@ async function resolveSubjects(
 }
 
 interface QueryResult extends EventHistoryFetchResults {
-  readonly entries: readonly EventHistoryEntryWithSource[]
+  readonly entries: readonly HistoryEntryWithReportingDaemon[]
   /** The names that the user filtered the history by. For a Service, its IP addresses are included too. */
   readonly subjects: readonly string[]
 }
@@ -103,7 +103,7 @@ async function queryHistories(
 }
 
 function printHistoricalState(
-  entries: readonly EventHistoryEntryWithSource[],
+  entries: readonly HistoryEntryWithReportingDaemon[],
   atMs: number,
   responses: EventHistoryFetchResults["responses"],
   output: CliOutputFormat,

@@ -19,11 +19,11 @@ import { defaultInstallNamespace, findInstallNamespace } from "../../admin/conne
 import { type JsonObject, getObjectAt } from "../../kubernetes/client/json.ts"
 
 /** Options that say where to read objects from: a cluster, or the files given with `--state`. */
-export interface ClusterOrFilesOptions extends ClusterSelectionOptions {
+export interface LiveClusterOrStateDumpCliOptions extends ClusterSelectionOptions {
   readonly state?: readonly string[]
 }
 
-export interface PlanConfigChangeOptions extends ClusterOrFilesOptions {
+export interface PlanConfigChangeOptions extends LiveClusterOrStateDumpCliOptions {
   /** The namespace for Services whose manifest names none. */
   readonly namespace?: string
   readonly troupeNamespace?: string
@@ -90,7 +90,7 @@ const toCurrentObjects = (objects: readonly JsonObject[], installNamespace: stri
 
 /** Reads the current Kubernetes objects from the cluster, or from the files given with --state. */
 export async function readObjectsFromClusterOrFiles(
-  options: ClusterOrFilesOptions,
+  options: LiveClusterOrStateDumpCliOptions,
   installNamespace: string,
   extraCollections: readonly ApiResourceCollection[] = [],
 ): Promise<ObjectsListedFromLiveCluster> {

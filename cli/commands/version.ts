@@ -11,7 +11,7 @@ import {
 } from "../../admin/connect/daemons.ts"
 import type { CliOutputFormat } from "../connect-options.ts"
 import { formatTable } from "../../admin/table.ts"
-import { findDefaultKubeconfig } from "../../kubernetes/client/default-config.ts"
+import { findKubeconfigOrInClusterConfig } from "../../kubernetes/client/default-config.ts"
 import { isStructuredOutput, printJsonOrYaml } from "../output.ts"
 
 export interface VersionCommandOptions extends DaemonSelectionOptions {
@@ -47,7 +47,7 @@ export async function runVersionCommand(options: VersionCommandOptions): Promise
 
 /** Returns false if there is no cluster, lab or daemon to query. */
 async function hasTarget(options: VersionCommandOptions): Promise<boolean> {
-  if (options.socket !== undefined || options.address !== undefined || findDefaultKubeconfig() !== undefined)
+  if (options.socket !== undefined || options.address !== undefined || findKubeconfigOrInClusterConfig() !== undefined)
     return true
   const { lab, kubeconfig, context } = await selectCluster(options)
   return (lab ?? kubeconfig ?? context) !== undefined

@@ -1,17 +1,17 @@
-import type { EventHistoryEntryWithSource } from "../../actors/history/merge.ts"
+import type { HistoryEntryWithReportingDaemon } from "../../actors/history/merge.ts"
 import type { AnnouncementsAtPointInTime } from "../../actors/history/historical-state.ts"
-import { describeEventHistoryEntry, formatHistoryEntrySource } from "../../actors/history/describe.ts"
+import { describeEventHistoryEntry, formatDaemonNameOfHistoryEntry } from "../../actors/history/describe.ts"
 import { formatTable } from "../../admin/table.ts"
 import { formatLocalTime } from "./time.ts"
 
 /** Formats history entries as a table of local time, daemon and description. */
-export function formatHistoryEntries(entries: readonly EventHistoryEntryWithSource[]): string {
+export function formatHistoryEntries(entries: readonly HistoryEntryWithReportingDaemon[]): string {
   // Each description starts with the daemon's name. Pad the names, so that they form a column.
-  const nameWidth = entries.reduce((widest, entry) => Math.max(widest, formatHistoryEntrySource(entry).length), 0)
+  const nameWidth = entries.reduce((widest, entry) => Math.max(widest, formatDaemonNameOfHistoryEntry(entry).length), 0)
   return formatTable(
     entries.map((entry) => [
       formatLocalTime(entry.atMs),
-      describeEventHistoryEntry(entry, formatHistoryEntrySource(entry).padEnd(nameWidth + 1)),
+      describeEventHistoryEntry(entry, formatDaemonNameOfHistoryEntry(entry).padEnd(nameWidth + 1)),
     ]),
   )
 }

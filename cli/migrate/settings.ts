@@ -19,14 +19,17 @@ export type DaemonFlagsAndEnv = ReadonlyMap<string, string>
 const flags = { controller: controllerFlags, speaker: speakerFlags }
 
 /** Returns Troupe's flag definition for a `--flag` or its environment variable, or undefined if there is none. */
-export const findDaemonFlag = (component: MetallbComponent, flagOrEnvVarName: string): CommandLineFlag | undefined =>
+export const findControllerOrSpeakerFlag = (
+  component: MetallbComponent,
+  flagOrEnvVarName: string,
+): CommandLineFlag | undefined =>
   flags[component].find(({ name, alias, env }) => [`--${name}`, `--${alias}`, env].includes(flagOrEnvVarName))
 
 /** Reads the settings from a container's `command`, `args` and `env`. */
 export function readDaemonSettings(component: MetallbComponent, container: JsonObject): DaemonFlagsAndEnv {
   const settings = new Map<string, string>()
   function set(setting: string, value: string): void {
-    const flag = findDaemonFlag(component, setting)
+    const flag = findControllerOrSpeakerFlag(component, setting)
     settings.set(flag === undefined ? setting : `--${flag.name}`, value)
   }
   for (const { name, value, valueFrom } of asArray(container["env"]).filter(isObject))
@@ -140,4 +143,4 @@ export const getDaemonSettingOrDefault = (
   component: MetallbComponent,
   settings: DaemonFlagsAndEnv,
   setting: string,
-): string | undefined => settings.get(setting) ?? findDaemonFlag(component, setting)?.default
+): string | undefined => settings.get(setting) ?? findControllerOrSpeakerFlag(component, setting)?.default

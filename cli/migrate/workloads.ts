@@ -11,7 +11,7 @@ import {
 import type { HelmRelease } from "./release.ts"
 import {
   getDaemonSettingOrDefault,
-  findDaemonFlag,
+  findControllerOrSpeakerFlag,
   predictDaemonSettingsAfterMigration,
   readDaemonSettings,
   type DaemonFlagsAndEnv,
@@ -100,7 +100,7 @@ export function* checkDaemonSettingChanges(
         : isFlag
           ? `It becomes ${next}.`
           : "Its value changes."
-    if (isFlag && findDaemonFlag(component, setting) === undefined)
+    if (isFlag && findControllerOrSpeakerFlag(component, setting) === undefined)
       yield createMigrationFinding("lost", subject, "Troupe has no such flag.")
     else if (next === value) unchanged++
     else if (harmlessSettings.test(setting)) yield createMigrationFinding("different", subject, change)

@@ -1,7 +1,7 @@
 import type { Ip } from "../../protocols/ip.ts"
 import type { HeartbeatFailureDetector } from "./detector.ts"
 import type { Layer2AddressOwnershipTracker } from "./ownership.ts"
-import { addressDefendIntervalMs, toleratedSpeakerProcessStallMs } from "./settings.ts"
+import { addressDefendIntervalMs, maxSpeakerStallWithoutFailoverMs } from "./settings.ts"
 import type { ReceivedArpNdpReplyOrAnnouncement, SpeakerLivenessMonitorContext } from "./state.ts"
 
 /** An address conflict: another host has recently claimed one of this node's addresses in an ARP or NDP packet. */
@@ -122,7 +122,7 @@ export class AddressConflictHandler {
     if (
       isReplaced &&
       !peer.isFiltered &&
-      this.#context.host.nowMs() - peer.lastSeenMs > toleratedSpeakerProcessStallMs
+      this.#context.host.nowMs() - peer.lastSeenMs > maxSpeakerStallWithoutFailoverMs
     ) {
       peer.isFiltered = true
       // This node now ignores the peer's missing heartbeats, so use TCP probes to notice another failure.

@@ -14,7 +14,7 @@ import {
   minMissedHeartbeatsToDeclareNodeDown,
   minHeartbeatAckTimeoutMs,
   numberOfPeersMonitoringEachNode,
-  toleratedSpeakerProcessStallMs,
+  maxSpeakerStallWithoutFailoverMs,
 } from "./settings.ts"
 import type { RemoteSpeakerGossipMember, SpeakerLivenessMonitorContext } from "./state.ts"
 
@@ -431,7 +431,7 @@ export class HeartbeatFailureDetector {
     if (cause !== undefined && !this.#isRelevant(peer) && nowMs - peer.queriedMs > maxAgeMs)
       return this.#endSuspicion(peer)
     const isRetry = suspicion.pings < minMissedHeartbeatsToDeclareNodeDown
-    const isRecent = evidence.silentMs < computeHeartbeatFailureTimeoutMs(evidence) + toleratedSpeakerProcessStallMs
+    const isRecent = evidence.silentMs < computeHeartbeatFailureTimeoutMs(evidence) + maxSpeakerStallWithoutFailoverMs
     suspicion.dueMs =
       nowMs + (isRecent ? computeHeartbeatPingRetryIntervalMs(evidence.timeoutMs) : layer2HeartbeatIntervalMs)
     const monitor = suspicion.monitors?.[(this.#options.session + suspicion.pings) % suspicion.monitors.length]
@@ -459,13 +459,13 @@ export class HeartbeatFailureDetector {
     const member = members.get(peer.name)
     if (member?.state !== "alive") return `memberlist gossip also considers ${peer.name} down`
     const isOnlyPeer = this.#ring.length === 1 && this.#ring[0] === peer && peer.ackedMs > -Infinity
-    if (cause !== "process-dead" && !(isOnlyPeer && silentMs >= toleratedSpeakerProcessStallMs)) return undefined
+    if (cause !== "process-dead" && !(isOnlyPeer && silentMs >= maxSpeakerStallWithoutFailoverMs)) return undefined
     // Test this node's own link before declaring another speaker down. A node that receives no packets must not take over.
     if (linkTestMs !== undefined && host.receivedMs() >= linkTestMs)
       return "this node still receives ARP or NDP packets, so its own network link works"
     if (
       linkTestMs === undefined ||
-      host.nowMs() - linkTestMs >= Math.max(toleratedSpeakerProcessStallMs, timeoutMs, silentMs / 8)
+      host.nowMs() - linkTestMs >= Math.max(maxSpeakerStallWithoutFailoverMs, timeoutMs, silentMs / 8)
     ) {
       suspicion.hasLinkTestFailed = linkTestMs !== undefined
       suspicion.linkTestMs = host.nowMs()

@@ -11,13 +11,13 @@ import type { FailureOfOtherSpeaker, RemoteSpeakerLivenessState } from "./peer.t
 import {
   addressDefendIntervalMs,
   gossipConvergenceMs,
-  addressHandOverTimeoutMs,
+  layer2HandOverTimeoutByNodeRoleMs,
   minMissedHeartbeatsToDeclareNodeDown,
 } from "./settings.ts"
 import type {
-  AddressesTakenOverOrGivenUp,
+  IpsFailedOverToOrFromThisNode,
   SpeakerLivenessMonitorContext,
-  ThisNodesRankToAnnounceAddress,
+  LocalNodeRankInLayer2Election,
 } from "./state.ts"
 
 /** This node's state for one address. There is no entry while this node only waits to take over if another node fails. */
@@ -68,7 +68,7 @@ const isActive = (entry: Entry | undefined): entry is Active => entry?.state ===
  * peers have failed.
  */
 export class Layer2AddressOwnershipTracker {
-  readonly table = new Map<Ip, ThisNodesRankToAnnounceAddress>()
+  readonly table = new Map<Ip, LocalNodeRankInLayer2Election>()
   /** The open questions for each peer, by peer name. Heartbeat pings ask the peer whether it answers for these addresses. */
   readonly queries = new Map<string, Set<Ip>>()
   /** The time of the next scheduled action: ending an address hand-over, or repeating a gratuitous announcement. */
@@ -93,7 +93,7 @@ export class Layer2AddressOwnershipTracker {
     this.#detector = detector
   }
 
-  get answering(): AddressesTakenOverOrGivenUp {
+  get answering(): IpsFailedOverToOrFromThisNode {
     const { taken, unannounced, yielded, handingOver } = this.#deviations
     return omitUndefined({
       taken: new Set(taken),
@@ -136,7 +136,7 @@ export class Layer2AddressOwnershipTracker {
    * Stores this node's role and rank in the layer 2 election for an address. Set `wasAnswered` if the interface already answered
    * ARP or NDP for the address before this tracker was created. The tracker then treats this node as the current owner.
    */
-  upsert(watched: ThisNodesRankToAnnounceAddress, wasAnswered: boolean): void {
+  upsert(watched: LocalNodeRankInLayer2Election, wasAnswered: boolean): void {
     if (wasAnswered && !this.table.has(watched.ip)) this.#set(watched.ip, { state: "own", announcedMs: -Infinity })
     this.table.set(watched.ip, watched)
   }
@@ -311,7 +311,7 @@ export class Layer2AddressOwnershipTracker {
         // answering heartbeats, so that they declare this node down and take over.
         const isOrphaned = entry.successor === undefined && this.table.get(ip)?.role === "handing-over"
         if (isOrphaned && this.#entries.size === 0)
-          this.#detector.mutedUntilMs = nowMs + addressHandOverTimeoutMs.standby
+          this.#detector.mutedUntilMs = nowMs + layer2HandOverTimeoutByNodeRoleMs.standby
         if (entry.returnsTo !== undefined) this.#reportYield(ip, entry.returnsTo, entry.successor?.mac ?? "")
         else host.report({ kind: "handed-over", ip, afterMs: nowMs - entry.sinceMs, ...entry.successor })
       }
@@ -337,7 +337,7 @@ export class Layer2AddressOwnershipTracker {
    * Returns the cause if the heartbeat detector has declared the node `name` down. Ignores that verdict if the network filters
    * the node's heartbeats, or if the node is not expected on this segment.
    */
-  #getFailure(name: string, { ip, elsewhere }: ThisNodesRankToAnnounceAddress): FailureOfOtherSpeaker | undefined {
+  #getFailure(name: string, { ip, elsewhere }: LocalNodeRankInLayer2Election): FailureOfOtherSpeaker | undefined {
     const { peers } = this.#detector
     if (peers.size === 0) return undefined
     const peer = peers.get(name)
@@ -352,7 +352,7 @@ export class Layer2AddressOwnershipTracker {
   }
 
   #acquire(
-    watched: ThisNodesRankToAnnounceAddress,
+    watched: LocalNodeRankInLayer2Election,
     entry: Entry | undefined,
     state: Active["state"],
     replaced?: FailureOfOtherSpeaker & { from: string },
@@ -377,7 +377,7 @@ export class Layer2AddressOwnershipTracker {
    * node is dead according to gossip but still answers heartbeats.
    */
   #succeed(
-    { ip, role, ahead }: ThisNodesRankToAnnounceAddress,
+    { ip, role, ahead }: LocalNodeRankInLayer2Election,
     from: string | undefined,
     failure: FailureOfOtherSpeaker | undefined,
     firstIndex = ahead.indexOf(from ?? "") + 1,
@@ -420,7 +420,7 @@ export class Layer2AddressOwnershipTracker {
       entry.state === "handing-over"
         ? entry
         : { state: "handing-over", sinceMs: this.#context.host.nowMs(), endMs: Infinity, returnsTo }
-    next.endMs = Math.min(next.endMs, next.sinceMs + addressHandOverTimeoutMs[role])
+    next.endMs = Math.min(next.endMs, next.sinceMs + layer2HandOverTimeoutByNodeRoleMs[role])
     this.dueMs = Math.min(this.dueMs, next.endMs)
     this.#set(ip, next)
     if (to !== undefined) this.query(to, ip)
@@ -465,7 +465,7 @@ export class Layer2AddressOwnershipTracker {
   }
 
   #rank(
-    { role, ahead, aheadWithStaleGossip }: ThisNodesRankToAnnounceAddress,
+    { role, ahead, aheadWithStaleGossip }: LocalNodeRankInLayer2Election,
     peer: string,
   ): "outranked-by-peer" | "may-outrank-peer" | "outranks-peer" {
     if (ahead.includes(peer)) return "outranked-by-peer"
@@ -482,7 +482,7 @@ export class Layer2AddressOwnershipTracker {
     this.#context.host.report({ kind: "yielded", ip, to, mac })
   }
 
-  #reportSplit({ ip, role }: ThisNodesRankToAnnounceAddress, entry: Entry & { state: "yielded" }, mac: string): void {
+  #reportSplit({ ip, role }: LocalNodeRankInLayer2Election, entry: Entry & { state: "yielded" }, mac: string): void {
     const { host, counts } = this.#context
     if (entry.isReported === true || host.nowMs() - entry.sinceMs < 1.5 * gossipConvergenceMs) return
     entry.isReported = true

@@ -10,7 +10,7 @@ import { Layer2AddressOwnershipTracker } from "./ownership.ts"
 import { ArpNdpReachabilityChecker, type ArpNdpReachabilityResult } from "./reachability.ts"
 import { layer2HeartbeatIntervalMs } from "./settings.ts"
 import {
-  type AddressesTakenOverOrGivenUp,
+  type IpsFailedOverToOrFromThisNode,
   type ReceivedArpNdpReplyOrAnnouncement,
   type SpeakerLivenessMonitorConfig,
   type Layer2FailoverCounters,
@@ -54,7 +54,7 @@ export class SpeakerLivenessMonitor {
   }
 
   /** A copy of this node's deviations from the election result: the addresses that it has taken over or given up. */
-  get answering(): AddressesTakenOverOrGivenUp {
+  get answering(): IpsFailedOverToOrFromThisNode {
     return this.#ownership.answering
   }
 
@@ -83,7 +83,7 @@ export class SpeakerLivenessMonitor {
   update(
     desired: SpeakerLivenessMonitorConfig,
     removed?: readonly Ip[],
-    inherited?: AddressesTakenOverOrGivenUp,
+    inherited?: IpsFailedOverToOrFromThisNode,
   ): void {
     const { self, mac, liveness, conflictPolicy, members, addresses } = desired
     const { config, members: before } = this.#context

@@ -13,7 +13,7 @@ export const minMissedHeartbeatsToDeclareNodeDown = 6
  * Added to the heartbeat failure timeout, so that a speaker process can stall for 300 ms without causing a failover.
  * Not added if a TCP probe shows that the speaker has crashed or that its node is unreachable.
  */
-export const toleratedSpeakerProcessStallMs = 310
+export const maxSpeakerStallWithoutFailoverMs = 310
 /** Extends the heartbeat timeout for a node from which no heartbeat has ever arrived on this layer 2 segment. */
 export const extraTimeoutForFirstHeartbeatMs = 600
 /** If a timer is late by more than this, the speaker assumes that its own process was paused. */
@@ -22,7 +22,7 @@ export const processPauseDetectionThresholdMs = 100
  * The longest time that this node keeps answering ARP and NDP for an address while it waits for the newly elected node.
  * The key is this node's new role. A `standby` waits longer, to allow for an elected speaker that is still starting.
  */
-export const addressHandOverTimeoutMs = { standby: 10_000, "handing-over": 2000 } as const
+export const layer2HandOverTimeoutByNodeRoleMs = { standby: 10_000, "handing-over": 2000 } as const
 /**
  * The longest time to hold back gratuitous ARP and NDP after another speaker fails. That speaker's node may still forward
  * traffic, and moving its clients would break their connections. Normally, gossip declares the speaker dead before this limit.

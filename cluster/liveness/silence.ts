@@ -3,7 +3,7 @@ import {
   layer2HeartbeatIntervalMs,
   minMissedHeartbeatsToDeclareNodeDown,
   minHeartbeatAckTimeoutMs,
-  toleratedSpeakerProcessStallMs,
+  maxSpeakerStallWithoutFailoverMs,
   extraTimeoutForFirstHeartbeatMs,
 } from "./settings.ts"
 
@@ -30,7 +30,7 @@ export function computeHeartbeatFailureTimeoutMs(silentPeer: MissedHeartbeatEvid
   const retriesMs =
     2 * timeoutMs + (minMissedHeartbeatsToDeclareNodeDown - 2) * computeHeartbeatPingRetryIntervalMs(timeoutMs)
   if (!wasSeen) return retriesMs + extraTimeoutForFirstHeartbeatMs
-  return port === "no-answer" ? retriesMs : retriesMs + toleratedSpeakerProcessStallMs
+  return port === "no-answer" ? retriesMs : retriesMs + maxSpeakerStallWithoutFailoverMs
 }
 
 /** Returns why the peer has failed, as seen from this node, or undefined if it is too early to say. */

@@ -11,7 +11,7 @@ export interface SpeakerLivenessMonitorConfig {
    * it answers for.
    */
   readonly members: readonly RemoteSpeakerGossipMember[]
-  readonly addresses: readonly ThisNodesRankToAnnounceAddress[]
+  readonly addresses: readonly LocalNodeRankInLayer2Election[]
   /**
    * Enables failure detection by heartbeats. If false, only gossip detects failed speakers. Address hand-overs and conflict
    * detection still work.
@@ -37,7 +37,7 @@ export interface RemoteSpeakerGossipMember {
 }
 
 /** This node's position in the layer 2 election for one address. */
-export interface ThisNodesRankToAnnounceAddress {
+export interface LocalNodeRankInLayer2Election {
   readonly ip: Ip
   /**
    * - `own`: this node is elected to announce the address.
@@ -111,7 +111,7 @@ export interface NodeNamesByHeartbeatState {
  * The exceptions to the election result on this node, such as addresses that it has taken over from a failed node. All sets are
  * empty in normal operation.
  */
-export interface AddressesTakenOverOrGivenUp {
+export interface IpsFailedOverToOrFromThisNode {
   /** The addresses that this node has taken over, because all higher-ranked nodes are down on this segment. */
   readonly taken: ReadonlySet<Ip>
   /**

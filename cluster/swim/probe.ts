@@ -15,7 +15,7 @@ import {
   type GossipIpAndPort,
   getNodeGossipEndpoint,
   isAliveOrSuspect,
-  gossipTableSizeLimits,
+  gossipMemberAndPendingRequestLimits,
   type GossipMemberRecord,
 } from "./state.ts"
 import {
@@ -198,7 +198,7 @@ export function onGossipIndirectPingRequest(
       "bad-address",
       `${from.address} sent an indirect gossip ping with an invalid target address`,
     )
-  if (draft.relays.size >= gossipTableSizeLimits.relays)
+  if (draft.relays.size >= gossipMemberAndPendingRequestLimits.relays)
     return rejectGossipMessage(context, "relays-full", from.address)
   const { probeTimeoutMs } = draft.settings
   const seqNo = takeNextPingSequenceNumber(context)

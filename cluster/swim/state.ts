@@ -221,7 +221,7 @@ export type GossipProtocolEffect =
   /** The leave message was sent. `isComplete` is false if the timeout expired before its last retransmission. */
   | { readonly kind: "left"; readonly isComplete: boolean }
 
-export const gossipTableSizeLimits = {
+export const gossipMemberAndPendingRequestLimits = {
   nodes: maxGossipMembers,
   /**
    * The allowance for unexpected members. The member list is limited to twice the number of configured peers, plus this number.

@@ -12,7 +12,7 @@ import {
   getNodeGossipEndpoint,
   isAliveOrSuspect,
   type GossipJoinAttemptsInProgress,
-  gossipTableSizeLimits,
+  gossipMemberAndPendingRequestLimits,
   type GossipMemberRecord,
 } from "./state.ts"
 import {
@@ -167,7 +167,7 @@ function checkGossipVersions(
 export function setExpectedGossipPeers(context: GossipStateMachineContext, peers: readonly GossipIpAndPort[]): void {
   const { draft } = context
   const known = new Set(draft.peers.map(toEndpointKey))
-  draft.peers = peers.slice(0, gossipTableSizeLimits.peers)
+  draft.peers = peers.slice(0, gossipMemberAndPendingRequestLimits.peers)
   draft.failedRounds = 0
   if (!draft.round) return joinMissingGossipPeers(context)
   // Gossip join attempts are in progress. Add the new peers to this round, because the next round may be a minute away.
@@ -202,7 +202,7 @@ function advanceRound(context: GossipStateMachineContext, round: GossipJoinAttem
   const { draft, random } = context
   const stillMissing = new Set(listMissingPeers(context).map(toEndpointKey))
   let { waiting, active, joined } = round
-  while (active < gossipTableSizeLimits.concurrentJoins) {
+  while (active < gossipMemberAndPendingRequestLimits.concurrentJoins) {
     const [peer, ...rest] = waiting
     if (!peer) break
     waiting = rest

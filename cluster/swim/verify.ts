@@ -3,7 +3,7 @@ import type { GossipIndirectPing, GossipPing } from "../../protocols/memberlist/
 import {
   type GossipProtocolEvent,
   getNodeGossipEndpoint,
-  gossipTableSizeLimits,
+  gossipMemberAndPendingRequestLimits,
   type GossipMemberRecord,
 } from "./state.ts"
 import {
@@ -30,7 +30,7 @@ export function startOnDemandGossipMemberPing(
 ): void {
   const { draft } = context
   const target: Target | undefined = draft.nodes.get(name) ?? (at && { addr: ipToBytes(at.address), port: at.port })
-  if (!target || name === draft.name || draft.verifications.size >= gossipTableSizeLimits.verifications)
+  if (!target || name === draft.name || draft.verifications.size >= gossipMemberAndPendingRequestLimits.verifications)
     return void context.effects.push({ kind: "verified", id, outcome: "unknown" })
   const seqNo = takeNextPingSequenceNumber(context)
   draft.verifications.set(seqNo, id)

@@ -1,4 +1,4 @@
-import type { IpOwnersRecordedInRedis, StoredAddressOwnershipClaim } from "./messages.ts"
+import type { IpOwnersRecordedInRedis, NodeClaimOnServiceIpInRedis } from "./messages.ts"
 
 /**
  * How long two nodes must both claim to announce the same address before this counts as a split brain. A brief overlap is normal
@@ -13,12 +13,12 @@ const splitAfterMs = 3000
 export function findOtherNodeClaimingSameAddress({
   own,
   others,
-}: IpOwnersRecordedInRedis): StoredAddressOwnershipClaim | undefined {
+}: IpOwnersRecordedInRedis): NodeClaimOnServiceIpInRedis | undefined {
   const rivals = own === undefined ? others : others.filter((other) => computeOverlapMs(own, other) >= splitAfterMs)
   return [...rivals].sort((a, b) => (isNewerAddressOwnershipClaim(a, b) ? -1 : 1))[0]
 }
 
-const computeOverlapMs = (a: StoredAddressOwnershipClaim, b: StoredAddressOwnershipClaim): number =>
+const computeOverlapMs = (a: NodeClaimOnServiceIpInRedis, b: NodeClaimOnServiceIpInRedis): number =>
   Math.min(a.renewedMs, b.renewedMs) - Math.max(a.sinceMs, b.sinceMs)
 
 /**
@@ -26,6 +26,6 @@ const computeOverlapMs = (a: StoredAddressOwnershipClaim, b: StoredAddressOwners
  * number (`epoch`) wins. The numbers can be equal if the store of claims has lost its data; the lower node name then wins.
  */
 export const isNewerAddressOwnershipClaim = (
-  a: Pick<StoredAddressOwnershipClaim, "epoch" | "node">,
-  b: Pick<StoredAddressOwnershipClaim, "epoch" | "node">,
+  a: Pick<NodeClaimOnServiceIpInRedis, "epoch" | "node">,
+  b: Pick<NodeClaimOnServiceIpInRedis, "epoch" | "node">,
 ): boolean => (a.epoch === b.epoch ? a.node < b.node : a.epoch > b.epoch)

@@ -4,7 +4,7 @@ import type { ActorRef } from "../../supervision/reference.ts"
  * The split-brain witness: an external store, reached over a separate network, in which each node claims the addresses that it
  * announces. A new claim increments the address's epoch counter. Claims expire unless renewed. Times use the store's clock.
  */
-export interface SplitBrainDetectionStore {
+export interface RedisClientForSplitBrainDetection {
   /** The URL of the Redis server for display, without the password. */
   readonly displayUrl: string
   /** Sends the requests to the store that detects split brains. Returns one response each, in order. Rejects on failure. */
@@ -41,13 +41,13 @@ export interface RequestToRecordIpOwnerInRedis {
 /** The nodes that now claim an address, as returned by the external store that detects split brains (the witness). */
 export interface IpOwnersRecordedInRedis {
   /** This node's own record for the address in Redis. Set only if the request's operation was `claim`. */
-  readonly own?: StoredAddressOwnershipClaim
+  readonly own?: NodeClaimOnServiceIpInRedis
   /** The unexpired records of other nodes that announce the address. Redis returns at most 8. */
-  readonly others: readonly StoredAddressOwnershipClaim[]
+  readonly others: readonly NodeClaimOnServiceIpInRedis[]
 }
 
 /** A record in Redis: `node` announces an address. Times are in milliseconds on the Redis server's clock. */
-export interface StoredAddressOwnershipClaim {
+export interface NodeClaimOnServiceIpInRedis {
   readonly node: string
   readonly macs: readonly string[]
   readonly epoch: number

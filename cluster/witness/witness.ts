@@ -10,12 +10,12 @@ import type {
   SplitBrainDetectorCounters,
   RequestToRecordIpOwnerInRedis,
   SplitBrainDetectorStatusReport,
-  SplitBrainDetectionStore,
+  RedisClientForSplitBrainDetection,
 } from "./messages.ts"
 
 export interface SplitBrainDetectorConfig {
   readonly nodeName: string
-  readonly store: SplitBrainDetectionStore
+  readonly store: RedisClientForSplitBrainDetection
 }
 
 /** How often this node renews the records of its announced addresses in the external store that detects split brain. */

@@ -1,4 +1,4 @@
-import { buildFlagsFromDefinitions, type FlagDefinition } from "./parse.ts"
+import { defineCommandLineFlags, type FlagDefinition } from "./parse.ts"
 
 /** MetalLB's flags, with the same names and defaults, so that its manifests can start Troupe's daemons. */
 const shared: readonly FlagDefinition[] = [
@@ -66,7 +66,7 @@ const shared: readonly FlagDefinition[] = [
 ]
 
 /** The flags of `troupe controller`. */
-export const controllerFlags = buildFlagsFromDefinitions([
+export const controllerFlags = defineCommandLineFlags([
   ...shared,
   {
     name: "ml-secret-name",
@@ -142,7 +142,7 @@ export const controllerFlags = buildFlagsFromDefinitions([
 ])
 
 /** The flags of `troupe speaker`. */
-export const speakerFlags = buildFlagsFromDefinitions([
+export const speakerFlags = defineCommandLineFlags([
   ...shared,
   { name: "node-name", env: "METALLB_NODE_NAME", help: "Name of this node. Required." },
   { name: "host", env: "METALLB_HOST", help: "Ignored, as in MetalLB." },

@@ -19,7 +19,7 @@ export type FlagDefinition = Omit<CommandLineFlag, "kind" | "default"> & {
 }
 
 /** Converts flag definitions to flags. Each flag's type is inferred from its default value, which is then stored as text. */
-export const buildFlagsFromDefinitions = (definitions: readonly FlagDefinition[]): readonly CommandLineFlag[] =>
+export const defineCommandLineFlags = (definitions: readonly FlagDefinition[]): readonly CommandLineFlag[] =>
   definitions.map(({ default: value = "", ...flag }) => ({
     ...flag,
     kind: typeof value === "number" ? "number" : typeof value === "boolean" ? "boolean" : "text",

@@ -3,19 +3,19 @@ import { type BgpActorConfig, bgpActor } from "../../actors/session/bgp.ts"
 import { enablePermittedCapabilities } from "../../io/capabilities.ts"
 import { createKernelRoutingApi } from "../../io/routing.ts"
 import { sendIcmpv6ToAllNodes } from "../../io/link-messages.ts"
-import { nativeTcpSocketApi } from "../../io/tcp-socket.ts"
-import { createTcpConnectFunction, createTcpListenWithSocketOptions } from "../../supervision/real-tcp.ts"
+import { syscallBasedTcpSocketFactory } from "../../io/tcp-socket.ts"
+import { createTcpConnectFunction, createTcpListenFunction } from "../../supervision/real-tcp.ts"
 import { createRealActorEnvironment } from "../../supervision/real-environment.ts"
 import { runActorInThisThread } from "../../supervision/thread.ts"
-import { type ConfigForEveryWorkerThread, createThreadLogger } from "./thread.ts"
+import { type BaseWorkerThreadConfig, createThreadLogger } from "./thread.ts"
 
 /** The start-up settings of the BGP thread. */
-export type BgpThreadConfig = BgpActorConfig & ConfigForEveryWorkerThread
+export type BgpThreadConfig = BgpActorConfig & BaseWorkerThreadConfig
 
-const { prepare, prepareListener, ...capabilities } = nativeTcpSocketApi
+const { prepare, prepareListener, ...capabilities } = syscallBasedTcpSocketFactory
 const network = {
   connectTcp: createTcpConnectFunction(prepare),
-  listenTcp: createTcpListenWithSocketOptions(prepareListener),
+  listenTcp: createTcpListenFunction(prepareListener),
   sendToAllNodes: sendIcmpv6ToAllNodes,
   ...capabilities,
 }

@@ -1,7 +1,7 @@
-import { type FrameCaptureConfig, frameCaptureActor } from "../../actors/capture/capture.ts"
+import { type CaptureWorkerThreadConfig, frameCaptureActor } from "../../actors/capture/capture.ts"
 import { type PacketSocketThreadConfig, runActorInPacketSocketThread } from "./packet-thread.ts"
 
 /** The start-up settings of the thread that captures packets for `troupe capture`. */
-export type PacketCaptureThreadConfig = FrameCaptureConfig & PacketSocketThreadConfig
+export type PacketCaptureThreadConfig = CaptureWorkerThreadConfig & PacketSocketThreadConfig
 
 runActorInPacketSocketThread(frameCaptureActor)

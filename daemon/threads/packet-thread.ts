@@ -4,10 +4,10 @@ import { createSocketPollEventLoop, type SocketPollEventLoop } from "../../io/po
 import type { Actor } from "../../supervision/actor.ts"
 import { createRealActorEnvironment, type ActorEnvironmentOverrides } from "../../supervision/real-environment.ts"
 import { runActorInThisThread } from "../../supervision/thread.ts"
-import { type ConfigForEveryWorkerThread, createThreadLogger } from "./thread.ts"
+import { type BaseWorkerThreadConfig, createThreadLogger } from "./thread.ts"
 
 /** The configuration of a thread with packet sockets. */
-export interface PacketSocketThreadConfig extends ConfigForEveryWorkerThread {
+export interface PacketSocketThreadConfig extends BaseWorkerThreadConfig {
   /** The table of the thread's open file descriptors. After a crash, the replacement thread uses it to close them. */
   readonly descriptors: SharedArrayBuffer
 }

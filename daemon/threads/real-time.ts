@@ -1,9 +1,9 @@
 import { ThreadRealTimePriorityManager } from "../../io/priority.ts"
 import type { SocketPollEventLoop } from "../../io/poll-loop.ts"
-import { type ConfigForEveryWorkerThread, createThreadLogger } from "./thread.ts"
+import { type BaseWorkerThreadConfig, createThreadLogger } from "./thread.ts"
 
 /** Configuration of a time-critical thread. */
-export interface RealTimePriorityThreadConfig extends ConfigForEveryWorkerThread {
+export interface RealTimePriorityThreadConfig extends BaseWorkerThreadConfig {
   /** Counts how often the thread has lost its real-time priority. It is created by `allocateCounterOfRealTimePriorityLosses`. */
   readonly stepDowns?: SharedArrayBuffer
 }

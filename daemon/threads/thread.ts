@@ -3,7 +3,7 @@ import type { Log } from "../../supervision/actor.ts"
 import { createJsonLogger, type LogLevel } from "../logging.ts"
 
 /** Configuration that every worker thread gets, because workers do not parse flags. */
-export interface ConfigForEveryWorkerThread {
+export interface BaseWorkerThreadConfig {
   readonly logLevel: LogLevel
 }
 
@@ -14,4 +14,4 @@ export const getThreadModuleUrl = (name: Thread): string =>
   new URL(`./${name}${path.extname(import.meta.url)}`, import.meta.url).href
 
 /** Creates a thread's logger, which writes to the standard output of the process. */
-export const createThreadLogger = ({ logLevel }: ConfigForEveryWorkerThread): Log => createJsonLogger(logLevel)
+export const createThreadLogger = ({ logLevel }: BaseWorkerThreadConfig): Log => createJsonLogger(logLevel)

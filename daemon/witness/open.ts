@@ -1,6 +1,6 @@
 import { readFileSync } from "node:fs"
 import { type ReactionToSplitBrain, validReactionsToSplitBrain } from "../../actors/announcer/yield-to-witness.ts"
-import type { SplitBrainDetectionStore } from "../../cluster/witness/messages.ts"
+import type { RedisClientForSplitBrainDetection } from "../../cluster/witness/messages.ts"
 import { omitUndefined } from "../../common/omit-undefined.ts"
 import { UserError } from "../../common/user-error.ts"
 import type { ParsedCommandLineFlags } from "../flags/parse.ts"
@@ -17,7 +17,7 @@ export const redisPasswordEnvVariable = "TROUPE_WITNESS_PASSWORD"
 export function configureSplitBrainDetection(
   flags: Pick<ParsedCommandLineFlags, "text">,
   env: Readonly<Record<string, string | undefined>>,
-): { readonly store: SplitBrainDetectionStore; readonly onSplit: ReactionToSplitBrain } | undefined {
+): { readonly store: RedisClientForSplitBrainDetection; readonly onSplit: ReactionToSplitBrain } | undefined {
   const text = flags.text("witness")
   const chosen = flags.text("witness-split")
   const onSplit = validReactionsToSplitBrain.find((choice) => choice === chosen)
@@ -48,8 +48,11 @@ export function configureSplitBrainDetection(
  * Returns a client for Redis, where speakers record their addresses to detect split brains. The client connects on first use.
  * After each failure it reconnects and rereads the password and CA files, because they may appear late or change.
  */
-function openLazily(displayUrl: string, open: () => Promise<SplitBrainDetectionStore>): SplitBrainDetectionStore {
-  let opened: Promise<SplitBrainDetectionStore> | undefined
+function openLazily(
+  displayUrl: string,
+  open: () => Promise<RedisClientForSplitBrainDetection>,
+): RedisClientForSplitBrainDetection {
+  let opened: Promise<RedisClientForSplitBrainDetection> | undefined
   const close = () => {
     opened?.then(
       (store) => store.close(),

@@ -2,9 +2,9 @@ import type { Redis, RedisOptions } from "ioredis"
 import type {
   NodeIdentityForSplitBrainDetection,
   IpOwnersRecordedInRedis,
-  StoredAddressOwnershipClaim,
+  NodeClaimOnServiceIpInRedis,
   RequestToRecordIpOwnerInRedis,
-  SplitBrainDetectionStore,
+  RedisClientForSplitBrainDetection,
 } from "../../cluster/witness/messages.ts"
 import { omitUndefined } from "../../common/omit-undefined.ts"
 import { redisAddressClaimLuaScript } from "./script.ts"
@@ -28,7 +28,7 @@ export async function openRedisForSplitBrainDetection({
   displayUrl,
   prefix,
   ...connection
-}: RedisConnectionOptions): Promise<SplitBrainDetectionStore> {
+}: RedisConnectionOptions): Promise<RedisClientForSplitBrainDetection> {
   const { Redis } = await import("ioredis")
   const options = {
     ...connection,
@@ -110,7 +110,7 @@ function parseResponses(reply: unknown, expected: number): readonly IpOwnersReco
   })
 }
 
-function parseClaim(reply: unknown): StoredAddressOwnershipClaim {
+function parseClaim(reply: unknown): NodeClaimOnServiceIpInRedis {
   const [node, epoch, sinceMs, renewedMs, macs] = Array.isArray(reply) ? (reply as unknown[]) : []
   if (typeof node !== "string" || typeof macs !== "string" || ![epoch, sinceMs, renewedMs].every(Number.isSafeInteger))
     throw new Error("malformed claim in Redis")

@@ -2,7 +2,7 @@ import type { ServiceKey } from "../../config/objects.ts"
 import type { Ip } from "../../protocols/ip.ts"
 
 /** The Service that an address is retained for, and when it released the address (Unix milliseconds). */
-export interface FormerOwnerOfRetainedAddress {
+export interface FormerOwnerServiceOfReleasedIp {
   readonly service: ServiceKey
   readonly releasedAtMs: number
 }
@@ -15,7 +15,7 @@ export type AddressConflictProbeResult = { readonly kind: "free" } | { readonly 
  * according to a probe. All fields are absent if nothing is known about the address.
  */
 export interface AddressReservation {
-  readonly retention?: FormerOwnerOfRetainedAddress
+  readonly retention?: FormerOwnerServiceOfReleasedIp
   /** A sentence that says what else uses the IP address, such as "10.0.0.1 is also the address of node n1". */
   readonly knownUse?: string
   readonly probe?: AddressConflictProbeResult

@@ -12,7 +12,7 @@ import {
 } from "./pool-allocator.ts"
 import { groupAddressesByPool } from "./pool-index.ts"
 import type { AddressAllocationError } from "./reasons.ts"
-import { TombstoneMap } from "./tombstone-map.ts"
+import { LazyDeletionMap } from "./tombstone-map.ts"
 
 /** A request to assign or release addresses. The controller sends it to pool actors. A simulation uses `AllocationTable`. */
 export type AllocationRequest = PoolAllocationRequest | { readonly kind: "release"; readonly key: ServiceKey }
@@ -70,7 +70,7 @@ export function mergeNewAddressesIntoAssignment(
 export class AllocationTable {
   #allocators: ReadonlyMap<string, PoolAllocator> = new Map()
   #pools: ReadonlyMap<string, ValidatedAddressPool> = new Map()
-  #assignments = new TombstoneMap<ServiceKey, MultiPoolAddressAssignment>()
+  #assignments = new LazyDeletionMap<ServiceKey, MultiPoolAddressAssignment>()
 
   constructor(pools: ReadonlyMap<string, ValidatedAddressPool>) {
     this.reconfigure(pools)
@@ -133,7 +133,7 @@ export class AllocationTable {
     const before = [...this.#assignments.values()]
     this.#allocators = new Map([...pools].map(([name, pool]) => [name, new PoolAllocator(pool)]))
     this.#pools = new Map(pools)
-    this.#assignments = new TombstoneMap()
+    this.#assignments = new LazyDeletionMap()
     for (const assignment of before)
       if ((groupAddressesByPool(this.#pools, assignment.addresses)?.size ?? 0) <= assignment.byPool.size)
         this.adopt(assignment)

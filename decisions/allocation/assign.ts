@@ -81,7 +81,7 @@ export const listReservedIpsUsableAsLastResort = (
  * one set of candidates, with one address per IP family. Sets are compared by their worst address, and the best set is assigned.
  * Returns undefined if `candidates` is empty.
  */
-export function* assignReservedIpsIfNoneIsFree(
+export function* assignFallbackIpsOnPoolExhaustion(
   context: ServiceAddressAllocationContext,
   candidates: readonly (readonly CandidateAddressForAllocation[])[],
   alreadyAssigned: readonly Ip[] = [],
@@ -119,7 +119,7 @@ export function* assignFromPool(
     const response = yield { kind: "take", pool: only, terms, families, keep: alreadyAssigned }
     if (response.ok) return ok({ addresses: response.value, pool: only })
     return (
-      (yield* assignReservedIpsIfNoneIsFree(
+      (yield* assignFallbackIpsOnPoolExhaustion(
         context,
         listReservedIpsUsableAsLastResort(response.error),
         alreadyAssigned,
@@ -139,7 +139,7 @@ export function* assignFromPool(
     }
     offer.push(...candidates.sort((a, b) => compareIpsByAllocationPreference(terms.key, a, b)).slice(0, 1))
   }
-  const granted = yield* assignReservedIpsIfNoneIsFree(
+  const granted = yield* assignFallbackIpsOnPoolExhaustion(
     context,
     offer.length === families.length ? [offer] : [],
     alreadyAssigned,

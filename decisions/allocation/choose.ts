@@ -6,7 +6,7 @@ import type { CandidateAddressForAllocation } from "./address-candidate.ts"
 import {
   type AddressAllocationCoroutine,
   assignAllGivenAddressesOrNone,
-  assignReservedIpsIfNoneIsFree,
+  assignFallbackIpsOnPoolExhaustion,
   listReservedIpsUsableAsLastResort,
   groupAddressesByPermittedPool,
   type AddressesGrantedToService,
@@ -142,7 +142,7 @@ function* chooseFromPools(
 /**
  * Assigns addresses to a Service that requests no pool. Pools whose `serviceAllocation` selects the Service come before
  * unrestricted pools. In each group, a pool that has all wanted IP families wins, regardless of priority.
- * If no address is free, `assignReservedIpsIfNoneIsFree` picks a last-resort address.
+ * If no address is free, `assignFallbackIpsOnPoolExhaustion` picks a last-resort address.
  */
 function* chooseFromAnyPool(
   context: ServiceAddressAllocationContext,
@@ -176,7 +176,7 @@ function* chooseFromAnyPool(
       }
   const usable = [...offers.values()].filter(({ families }) => acceptable.includes(families))
   const candidates = usable.map(({ addresses }) => addresses)
-  const granted = yield* assignReservedIpsIfNoneIsFree(context, candidates)
+  const granted = yield* assignFallbackIpsOnPoolExhaustion(context, candidates)
   if (granted === undefined) return err({ kind: "none-available" })
   const isPinned = granted.ok && pinned.some(({ name }) => name === granted.value.pool)
   return withMethod(isPinned ? "pinned" : "automatic", granted)

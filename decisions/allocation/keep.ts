@@ -20,7 +20,7 @@ import {
 } from "./request.ts"
 
 /** Whether a Service can keep its current addresses. `settled` means that no further allocation is needed. */
-export type CurrentAddressCheckResult =
+export type KeepOrReallocateIpsDecision =
   /** The Service keeps its address, and may get a second one of the other IP family. */
   | { readonly kind: "holds"; readonly addresses: readonly Ip[]; readonly pool: string }
   /** The Service needs new addresses, because it has none or cannot keep them. */
@@ -30,7 +30,7 @@ export type CurrentAddressCheckResult =
 /** Decides whether the Service keeps the addresses in its status. */
 export function* tryKeepCurrentAddresses(
   context: ServiceAddressAllocationContext,
-): AddressAllocationCoroutine<CurrentAddressCheckResult> {
+): AddressAllocationCoroutine<KeepOrReallocateIpsDecision> {
   const { service, reasons } = context
   const present = getNormalizedLoadBalancerIps(service)
   if (present.length === 0) return { kind: "needs" }
@@ -89,7 +89,7 @@ function* readopt(
   return undefined
 }
 
-const settle = (conclusion: DesiredServiceAddresses): CurrentAddressCheckResult => ({ kind: "settled", conclusion })
+const settle = (conclusion: DesiredServiceAddresses): KeepOrReallocateIpsDecision => ({ kind: "settled", conclusion })
 
 /** Returns the addresses that the Service already has, if they match the IP families that it requests. */
 function matchFamilies(

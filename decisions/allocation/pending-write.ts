@@ -49,7 +49,7 @@ export function applyPendingServiceStatusWrite(
 }
 
 /** Returns true if the Service's `resourceVersion` is known to predate the controller's pending write to its status. */
-export const isServiceOlderThanPendingStatusWrite = (
+export const isCachedServiceVersionStale = (
   pendingWrite: PendingServiceStatusWrite | undefined,
   cachedService: ParsedService,
 ): boolean => pendingWrite?.basedOn.includes(cachedService.resourceVersion) === true

@@ -1,6 +1,6 @@
 import type { ParsedService, ServiceKey } from "../../config/objects.ts"
 import { getValidRequestedAddresses } from "./request.ts"
-import type { TableOfIpsRetainedForServices } from "./retention-table.ts"
+import type { ServiceIpReservationTable } from "./retention-table.ts"
 
 /**
  * A priority queue of Services to reconcile. Services that request a specific address come first, then Services whose previous
@@ -8,9 +8,9 @@ import type { TableOfIpsRetainedForServices } from "./retention-table.ts"
  */
 export class ServiceReconcileQueue {
   readonly #classes = [new Set<ServiceKey>(), new Set<ServiceKey>(), new Set<ServiceKey>()] as const
-  readonly #retention: TableOfIpsRetainedForServices
+  readonly #retention: ServiceIpReservationTable
 
-  constructor(retention: TableOfIpsRetainedForServices) {
+  constructor(retention: ServiceIpReservationTable) {
     this.#retention = retention
   }
 

@@ -5,10 +5,10 @@ import type { ParsedService, ServiceKey } from "../../config/objects.ts"
 import type { ValidatedAddressPool } from "../../config/snapshot.ts"
 import type { Ip } from "../../protocols/ip.ts"
 import type { AddressConflictProbeResult, AddressReservation, ReservationsByAddress } from "./address-candidate.ts"
-import type { AddressesInUse } from "./addresses-in-use.ts"
+import type { ConflictMessageByIp } from "./addresses-in-use.ts"
 import { findPoolContainingAddresses } from "./pool-index.ts"
 import { parseServiceStatusAddresses, getValidRequestedAddresses } from "./request.ts"
-import { TableOfIpsRetainedForServices } from "./retention-table.ts"
+import { ServiceIpReservationTable } from "./retention-table.ts"
 
 type Pools = ReadonlyMap<string, ValidatedAddressPool>
 
@@ -17,7 +17,7 @@ export interface AddressAllocationHints {
   /** The addresses that were last assigned to a Service with this namespace and name, in order of preference. */
   readonly retained?: readonly Ip[]
   /** The Service's previous, current or requested addresses that are also used by something else, such as a node. */
-  readonly knownUses?: AddressesInUse
+  readonly knownUses?: ConflictMessageByIp
   /**
    * Whether to probe a new address for conflicts by ARP or NDP, in pools that enable probes. `timed-out` skips the probe, because
    * no speaker responded in time. Absent in a simulated allocation.
@@ -30,21 +30,21 @@ export interface AddressAllocationHints {
  * example by a node), or got a reply to an ARP or NDP probe. Reservations survive changes to the pools.
  */
 export class AddressReservationTracker {
-  readonly retention: TableOfIpsRetainedForServices
+  readonly retention: ServiceIpReservationTable
   readonly #changed = new Set<Ip>()
-  readonly #usesBySource = new Map<string, AddressesInUse>()
+  readonly #usesBySource = new Map<string, ConflictMessageByIp>()
   readonly #sourcesByAddress = new Map<Ip, Set<string>>()
   readonly #probes = new Map<Ip, AddressConflictProbeResult>()
 
   constructor(retentionMs: number) {
-    this.retention = new TableOfIpsRetainedForServices(retentionMs, (address) => this.#changed.add(address))
+    this.retention = new ServiceIpReservationTable(retentionMs, (address) => this.#changed.add(address))
   }
 
   /**
    * Replaces the list of addresses that `source` uses without an allocation from a pool. `source` is a Service's
    * `namespace/name`, or `configuration` for addresses such as those of nodes and BGP peers.
    */
-  setKnownUses(source: string, uses: AddressesInUse | undefined): void {
+  setKnownUses(source: string, uses: ConflictMessageByIp | undefined): void {
     const previous = this.#usesBySource.get(source)
     if (isDeepStrictEqual(previous, uses)) return
     for (const address of previous?.keys() ?? []) {

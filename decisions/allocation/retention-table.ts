@@ -1,15 +1,15 @@
 import { isDeepStrictEqual } from "node:util"
 import { setOrDelete } from "../../common/collections.ts"
 import {
-  type IpsRetainedForService,
-  type RetainedIpsByService,
-  formatIpsRetainedForService,
-  maxRetainedServiceIpsConfigMapBytes,
+  type ServiceIpReservation,
+  type IpReservationsByService,
+  formatServiceIpReservation,
+  maxIpReservationsConfigMapBytes,
 } from "../../config/address-records.ts"
 import type { ParsedService, ServiceKey } from "../../config/objects.ts"
 import type { ValidatedAddressPool } from "../../config/snapshot.ts"
 import type { Ip } from "../../protocols/ip.ts"
-import type { FormerOwnerOfRetainedAddress } from "./address-candidate.ts"
+import type { FormerOwnerServiceOfReleasedIp } from "./address-candidate.ts"
 import { pickFirstAddressPerIpFamily } from "./families.ts"
 import { findPoolContainingAddresses } from "./pool-index.ts"
 import { getAddressSharingConstraints } from "./request.ts"
@@ -21,14 +21,14 @@ import { getAddressSharingConstraints } from "./request.ts"
 const replacementGraceMs = 60_000
 
 /** Remembers the addresses most recently assigned to each Service, by namespace and name. Times are Unix milliseconds. */
-export class TableOfIpsRetainedForServices {
+export class ServiceIpReservationTable {
   readonly retentionMs: number
   /** Incremented whenever a Service's entry in this table changes. */
   revision = 0
   /** How many entries were dropped from this table to fit the size limit of the ConfigMap that stores the table. */
   evictions = 0
-  readonly #records = new Map<ServiceKey, IpsRetainedForService>()
-  readonly #byAddress = new Map<Ip, readonly FormerOwnerOfRetainedAddress[]>()
+  readonly #records = new Map<ServiceKey, ServiceIpReservation>()
+  readonly #byAddress = new Map<Ip, readonly FormerOwnerServiceOfReleasedIp[]>()
   readonly #replacements = new Map<ServiceKey, { readonly addresses: readonly Ip[]; readonly sinceMs: number }>()
   readonly #onChange: (address: Ip) => void
 
@@ -41,12 +41,12 @@ export class TableOfIpsRetainedForServices {
     this.#onChange = onChange
   }
 
-  get records(): RetainedIpsByService {
+  get records(): IpReservationsByService {
     return this.#records
   }
 
   /** Maps each released address to the Services for which it is retained. The Service that released it last comes first. */
-  get byAddress(): ReadonlyMap<Ip, readonly FormerOwnerOfRetainedAddress[]> {
+  get byAddress(): ReadonlyMap<Ip, readonly FormerOwnerServiceOfReleasedIp[]> {
     return this.#byAddress
   }
 
@@ -83,7 +83,7 @@ export class TableOfIpsRetainedForServices {
    * Updates this table after another controller has changed the saved copy from `base` to `stored`.
    * Skips Services that currently hold addresses. Merged addresses are marked as released until `update` says otherwise.
    */
-  merge(base: RetainedIpsByService, stored: RetainedIpsByService, nowMs: number): void {
+  merge(base: IpReservationsByService, stored: IpReservationsByService, nowMs: number): void {
     for (const key of new Set([...base.keys(), ...stored.keys()])) {
       const [current, record] = [this.#records.get(key), stored.get(key)]
       const isHeld = current !== undefined && current.releasedAtMs === undefined
@@ -102,13 +102,13 @@ export class TableOfIpsRetainedForServices {
       this.#replacements.delete(key)
       this.#set(key, { addresses })
     }
-    const getAgeMs = ({ releasedAtMs }: IpsRetainedForService) =>
+    const getAgeMs = ({ releasedAtMs }: ServiceIpReservation) =>
       releasedAtMs === undefined ? -1 : nowMs - releasedAtMs
     let bytes = 0
     for (const [key, record] of [...this.#records].sort(([, a], [, b]) => getAgeMs(a) - getAgeMs(b))) {
-      bytes += formatIpsRetainedForService(key, record).length
+      bytes += formatServiceIpReservation(key, record).length
       const isExpired = getAgeMs(record) >= this.retentionMs
-      if (!isExpired && bytes <= maxRetainedServiceIpsConfigMapBytes) continue
+      if (!isExpired && bytes <= maxIpReservationsConfigMapBytes) continue
       if (!isExpired) this.evictions++
       this.#set(key, undefined)
     }
@@ -122,7 +122,7 @@ export class TableOfIpsRetainedForServices {
     }
   }
 
-  #set(key: ServiceKey, record: IpsRetainedForService | undefined): void {
+  #set(key: ServiceKey, record: ServiceIpReservation | undefined): void {
     const previous = this.#records.get(key)
     if (this.retentionMs === 0 || isDeepStrictEqual(previous, record)) return
     this.revision++

@@ -3,7 +3,7 @@
  * hash chain, which slows lookups in a large map. This class instead sets a deleted key to undefined, and removes such keys once
  * they make up half of the map.
  */
-export class TombstoneMap<K, V extends object | string | true> {
+export class LazyDeletionMap<K, V extends object | string | true> {
   readonly #slots = new Map<K, V | undefined>()
   #size = 0
 

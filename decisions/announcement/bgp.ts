@@ -6,7 +6,7 @@ import { getIpFamily, type Ip } from "../../protocols/ip.ts"
 import { toEnclosingPrefix } from "../../protocols/prefix.ts"
 import type { AdvertisedRoute } from "./route.ts"
 import type { DecisionWithReasons } from "../verdict.ts"
-import type { SpeakerClusterView } from "./cluster-view.ts"
+import type { ClusterStateSeenBySpeaker } from "./cluster-view.ts"
 import { hasLocalTrafficPolicy, isEndpointReady, listEndpointNodes, listServingEndpoints } from "./endpoints.ts"
 import {
   describeNodeIneligibleReason,
@@ -59,7 +59,7 @@ export function decideBgpAnnouncement(
   ips: readonly Ip[],
   pool: ValidatedAddressPool,
   endpoints: ServiceEndpoints | undefined,
-  view: SpeakerClusterView,
+  view: ClusterStateSeenBySpeaker,
 ): DecisionWithReasons<BgpAnnouncementDecision, BgpAnnouncementReason> {
   const me = view.nodeName
   const covering = pool.bgpAdvertisements.filter(({ nodes }) => nodes.has(me))
@@ -117,7 +117,7 @@ export function decideBgpAnnouncement(
 function findReplacementNode(
   serving: readonly EndpointSliceEntry[],
   advertisements: readonly BGPAdvertisement[],
-  view: SpeakerClusterView,
+  view: ClusterStateSeenBySpeaker,
 ): string | undefined {
   const { nodeName, speakers, nodes, nodesWithoutPeer, mixedRing } = view
   const ready = listEndpointNodes(serving.filter(isEndpointReady))

@@ -2,21 +2,21 @@ import type { ServiceEndpoints, ParsedService, ServiceKey } from "../../config/o
 import { hasNoSelectorsOrMatchesAny } from "../../config/selector.ts"
 import type { L2Advertisement } from "../../config/snapshot.ts"
 import type { Ip } from "../../protocols/ip.ts"
-import type { SpeakerClusterView } from "./cluster-view.ts"
+import type { ClusterStateSeenBySpeaker } from "./cluster-view.ts"
 import { isLinkDownForAddress } from "./down-links.ts"
 import { mergeAdvertisementInterfaces } from "./interfaces.ts"
 import type { NodePreferencesForLayer2Election } from "./election.ts"
 import { countLocalEndpoints, hasLocalTrafficPolicy, type LocalEndpointCounts } from "./endpoints.ts"
 import {
   describeNodeIneligibleReason,
-  wouldMetallbStillElectNode,
+  isNodeExclusionIgnoredByMetallb,
   type ReasonNodeCannotAnnounce,
   findNodeIneligibleReason,
 } from "./node-eligibility.ts"
 import {
   describeNodeSubnetMismatch,
   type ServiceLayer2ElectionPolicies,
-  resolveLayer2ElectionPolicies,
+  mergeL2AdvertisementElectionPolicies,
   type NodeSubnetMismatch,
   findNodeSubnetMismatch,
 } from "./policies.ts"
@@ -48,11 +48,11 @@ export interface Layer2LeaderElectionInputs {
    */
   readonly owner: string | undefined
   readonly policies: ServiceLayer2ElectionPolicies | undefined
-  readonly view: SpeakerClusterView
+  readonly view: ClusterStateSeenBySpeaker
 }
 
 /** The inputs of the single layer 2 election that is held for all Services that share an address. */
-export interface SharedAddressElectionInput {
+export interface ServiceGroupSharingLayer2Ip {
   /** The addresses of all Services that share the address. The election hashes `ips[0]` with each node's name. */
   readonly ips: readonly [Ip, ...Ip[]]
   /** The `namespace/name` of the first few Services that share the address, sorted. They are used only in messages. */
@@ -63,7 +63,7 @@ export interface SharedAddressElectionInput {
 /** Options of a layer 2 election: the other Services that share the address, and a restriction to certain nodes. */
 export interface Layer2ElectionOptions {
   /** Set if the Service shares an address with other Services, so that one node is elected for all of them. */
-  readonly shared?: SharedAddressElectionInput | undefined
+  readonly shared?: ServiceGroupSharingLayer2Ip | undefined
   /** Restricts the election to these nodes. If undefined, the election considers every node and explains its result for each. */
   readonly shortlist?: { readonly nodes: readonly string[] } | undefined
 }
@@ -74,13 +74,13 @@ export function buildLayer2LeaderElectionInputs(
   ips: readonly [Ip, ...Ip[]],
   advertisements: readonly L2Advertisement[],
   endpoints: ServiceEndpoints | undefined,
-  view: SpeakerClusterView,
-  shared?: SharedAddressElectionInput,
+  view: ClusterStateSeenBySpeaker,
+  shared?: ServiceGroupSharingLayer2Ip,
 ): Layer2LeaderElectionInputs {
   const local =
     shared?.local ?? (hasLocalTrafficPolicy(service) ? countLocalEndpoints([{ service, endpoints }]) : undefined)
   const preferred = local === undefined || view.mixedRing === true ? {} : { local }
-  const { policies } = resolveLayer2ElectionPolicies(advertisements, view.election)
+  const { policies } = mergeL2AdvertisementElectionPolicies(advertisements, view.election)
   const all = shared?.ips ?? ips
   const owners = advertisements.flatMap(({ nodeAddresses }) => all.flatMap((ip) => nodeAddresses?.get(ip) ?? []))
   return {
@@ -120,7 +120,7 @@ export const findAdvertisementIncompatibleWithIpSharing = (
  * candidates if `shortlist` provides them.
  */
 export function listNodesInLayer2Election(
-  view: SpeakerClusterView,
+  view: ClusterStateSeenBySpeaker,
   gossipMembers: ReadonlySet<string> | "off",
   { shortlist }: Layer2ElectionOptions = {},
 ): readonly string[] {
@@ -193,7 +193,7 @@ export function findReasonMetallbWouldNotElectNode(
   { advertisements, local, view }: Layer2LeaderElectionInputs,
 ): "not-covered" | "no-local-endpoint" | ReasonNodeCannotAnnounce | undefined {
   const ineligibleReason = findNodeIneligibleReason(view, node)
-  if (ineligibleReason !== undefined && !wouldMetallbStillElectNode(ineligibleReason)) return ineligibleReason
+  if (ineligibleReason !== undefined && !isNodeExclusionIgnoredByMetallb(ineligibleReason)) return ineligibleReason
   if (!advertisements.some(({ nodes }) => nodes.has(node))) return "not-covered"
   return local?.isRequired === true && !local.byNode.has(node) ? "no-local-endpoint" : undefined
 }
@@ -230,7 +230,7 @@ export function describeElectionExclusion(reason: ReasonNodeCannotBeLayer2Leader
 }
 
 /** Drops each L2Advertisement with the election policy `subnet-aware`, unless this node's subnets contain the Service's IPs. */
-export function filterAdvertisementsBySubnet(
+export function dropAdvertisementsOnSubnetMismatch(
   advertisements: readonly L2Advertisement[],
   electionInputs: Layer2LeaderElectionInputs,
 ): readonly L2Advertisement[] {

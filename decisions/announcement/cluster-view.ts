@@ -1,13 +1,13 @@
 import type { DownInterfacesAndUnreachableSubnets } from "../../cluster/node-meta.ts"
 import type { ParsedNode } from "../../config/objects.ts"
-import type { ConfigurationSnapshot } from "../../config/snapshot.ts"
-import type { Layer2ElectionPolicyInputs } from "./policies.ts"
+import type { ValidatedLoadBalancerConfig } from "../../config/snapshot.ts"
+import type { GossipDataForLayer2Election } from "./policies.ts"
 
 /** An immutable snapshot of the cluster state from which this speaker decides which Services to announce. */
-export interface SpeakerClusterView {
+export interface ClusterStateSeenBySpeaker {
   /** The node on which this speaker runs. */
   readonly nodeName: string
-  readonly snapshot: ConfigurationSnapshot
+  readonly snapshot: ValidatedLoadBalancerConfig
   readonly nodes: ReadonlyMap<string, ParsedNode>
   /**
    * The nodes whose speaker is alive or suspect according to gossip. There are two special values:
@@ -38,5 +38,5 @@ export interface SpeakerClusterView {
   /** True if fast failover is on. The speaker then also computes which nodes rank before this node in each election. */
   readonly hasFailoverRanks?: boolean
   /** Inputs for layer 2 election policies. Absent if no L2Advertisement sets a policy, or if no gossip data is available. */
-  readonly election?: Layer2ElectionPolicyInputs
+  readonly election?: GossipDataForLayer2Election
 }

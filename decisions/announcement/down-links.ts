@@ -1,7 +1,7 @@
 import { type DownInterfacesAndUnreachableSubnets, hashInterfaceName } from "../../cluster/node-meta.ts"
 import type { Ip } from "../../protocols/ip.ts"
 import { parsePrefix, prefixContains } from "../../protocols/prefix.ts"
-import type { SpeakerClusterView } from "./cluster-view.ts"
+import type { ClusterStateSeenBySpeaker } from "./cluster-view.ts"
 
 /**
  * Returns the down interfaces that an L2Advertisement lists, and the unreachable subnets that overlap a pool. Returns undefined
@@ -9,7 +9,7 @@ import type { SpeakerClusterView } from "./cluster-view.ts"
  */
 export function selectDownLinksAffectingLayer2(
   down: { readonly interfaces: readonly string[]; readonly subnets: DownInterfacesAndUnreachableSubnets["subnets"] },
-  view: SpeakerClusterView,
+  view: ClusterStateSeenBySpeaker,
 ): DownInterfacesAndUnreachableSubnets | undefined {
   const interfaces = down.interfaces.filter((name) => view.interfaces?.has(name)).map(hashInterfaceName)
   const subnets = down.subnets.filter((subnet) => {

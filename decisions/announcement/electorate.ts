@@ -14,7 +14,7 @@ export interface NodeLayer2ElectionEligibility {
  * MetalLB's speakers ignore drains, so they never take an address over from a drained node that ranks first. Such an address can
  * move only to a speaker that supports drains. If there is none, the drained node keeps the address, provided it still works.
  */
-export function selectElectionCandidates(
+export function selectLayer2LeaderCandidates(
   eligibilities: readonly NodeLayer2ElectionEligibility[],
   nodesUnawareOfDrains: ReadonlySet<string>,
   findLeader: (nodes: readonly string[]) => string | undefined,

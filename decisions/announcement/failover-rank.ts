@@ -9,9 +9,9 @@ import {
   buildLayer2LeaderElectionInputs,
   computeNodePreferenceScore,
   findExclusionReasonIgnoringLiveness,
-  filterAdvertisementsBySubnet,
+  dropAdvertisementsOnSubnetMismatch,
 } from "./candidates.ts"
-import type { SpeakerClusterView } from "./cluster-view.ts"
+import type { ClusterStateSeenBySpeaker } from "./cluster-view.ts"
 import { type NodePreferencesForLayer2Election, rankElectionCandidates } from "./election.ts"
 import { mergeAdvertisementInterfaces } from "./interfaces.ts"
 import { getNodePreferencesForLayer2Election } from "./policies.ts"
@@ -57,7 +57,7 @@ export function computeOwnPositionInFailoverOrder(
   { ips: all, layer2Ips: ips = all, layer2 }: Extract<AnnouncementDecision, { kind: "considered" }>,
   poolAdvertisements: readonly L2Advertisement[],
   endpoints: ServiceEndpoints | undefined,
-  view: SpeakerClusterView,
+  view: ClusterStateSeenBySpeaker,
   scope: Layer2ElectionOptions = {},
 ): OwnPositionInLayer2FailoverOrder | undefined {
   const me = view.nodeName
@@ -79,7 +79,7 @@ export function computeOwnPositionInFailoverOrder(
   const nodes = listNodesInLayer2Election(view, speakers, scope).filter(
     (node) => node === me || view.speakerNodes?.has(node) !== false,
   )
-  const listEligible = (clusterView: SpeakerClusterView): readonly string[] =>
+  const listEligible = (clusterView: ClusterStateSeenBySpeaker): readonly string[] =>
     nodes.filter((node) => findExclusionReasonIgnoringLiveness(node, { ...context, view: clusterView }) === undefined)
   const eligible = listEligible(view)
   const precedence = getNodePreferencesForLayer2Election(election.ip, policies)
@@ -114,7 +114,7 @@ export function computeOwnPositionInFailoverOrder(
   })
   return omitUndefined({
     ips: scope.shared?.ips ?? ips,
-    interfaces: mergeAdvertisementInterfaces(filterAdvertisementsBySubnet(listCovering(me), context)),
+    interfaces: mergeAdvertisementInterfaces(dropAdvertisementsOnSubnetMismatch(listCovering(me), context)),
     ahead,
     isDistant: elected.indexOf(me) > maxStandbyNodesPerAddress || undefined,
     interfacesOf: limited.length > 0 ? Object.fromEntries(limited) : undefined,

@@ -1,7 +1,7 @@
 import type { Ip } from "../../protocols/ip.ts"
 import { describeElectionExclusion, type ReasonNodeCannotBeLayer2Leader } from "./candidates.ts"
 import type { RankedElectionCandidate } from "./election.ts"
-import { describeLayer2ElectionPolicyReason, type EffectOfPolicyOnLayer2Election } from "./policies.ts"
+import { describePolicyEffectOnLayer2Election, type EffectOfPolicyOnLayer2Election } from "./policies.ts"
 
 /** One reason why a node does or does not answer ARP and NDP for a Service. */
 export type Layer2AnnouncementReason =
@@ -60,7 +60,7 @@ export function describeLayer2AnnouncementReason(reason: Layer2AnnouncementReaso
     case "policy-not-shared":
     case "kept":
     case "spread":
-      return describeLayer2ElectionPolicyReason(reason)
+      return describePolicyEffectOnLayer2Election(reason)
   }
 }
 

@@ -11,24 +11,24 @@ import {
   computeNodePreferenceScore,
   findAdvertisementIncompatibleWithIpSharing,
   findReasonNodeCannotBeLayer2Leader,
-  filterAdvertisementsBySubnet,
+  dropAdvertisementsOnSubnetMismatch,
 } from "./candidates.ts"
-import type { SpeakerClusterView } from "./cluster-view.ts"
+import type { ClusterStateSeenBySpeaker } from "./cluster-view.ts"
 import { rankElectionCandidates } from "./election.ts"
-import { selectElectionCandidates, type NodeLayer2ElectionEligibility } from "./electorate.ts"
+import { selectLayer2LeaderCandidates, type NodeLayer2ElectionEligibility } from "./electorate.ts"
 import { hasLocalTrafficPolicy, listEndpointNodes, listServingEndpoints } from "./endpoints.ts"
 import { mergeAdvertisementInterfaces, areAllWantedInterfacesMissing } from "./interfaces.ts"
 import type { Layer2AnnouncementReason } from "./layer2-reasons.ts"
 import {
   canKeepAnsweringArpNdpDuringHandOver,
-  wouldMetallbStillElectNode,
+  isNodeExclusionIgnoredByMetallb,
   type ReasonNodeCannotAnnounce,
   findNodeIneligibleReason,
   withdrawalReasonByIneligibility,
 } from "./node-eligibility.ts"
 import {
-  resolveLayer2ElectionPolicies,
-  explainLeaderChoiceByElectionPolicy,
+  mergeL2AdvertisementElectionPolicies,
+  explainPolicyEffectOnLayer2Leader,
   getNodePreferencesForLayer2Election,
 } from "./policies.ts"
 import type { WithdrawalReason } from "./withdrawal.ts"
@@ -54,7 +54,7 @@ export function decideLayer2Announcement(
   ips: readonly [Ip, ...Ip[]],
   poolAdvertisements: readonly L2Advertisement[],
   endpoints: ServiceEndpoints | undefined,
-  view: SpeakerClusterView,
+  view: ClusterStateSeenBySpeaker,
   scope: Layer2ElectionOptions = {},
 ): DecisionWithReasons<Layer2AnnouncementDecision, Layer2AnnouncementReason> {
   const me = view.nodeName
@@ -79,7 +79,7 @@ export function decideLayer2Announcement(
     return { decision: { kind: "undecided" }, reasons: [{ rule: "members-unknown" }] }
   }
 
-  const { policies, reasons: policyReasons } = resolveLayer2ElectionPolicies(advertisements, view.election)
+  const { policies, reasons: policyReasons } = mergeL2AdvertisementElectionPolicies(advertisements, view.election)
   const { shared } = scope
   const context = buildLayer2LeaderElectionInputs(service, ips, advertisements, endpoints, view, shared)
   const [ip] = context.ips
@@ -93,7 +93,7 @@ export function decideLayer2Announcement(
       reason: findReasonNodeCannotBeLayer2Leader(node, context, speakers),
     }),
   )
-  const { candidates, reasons } = selectElectionCandidates(
+  const { candidates, reasons } = selectLayer2LeaderCandidates(
     checked,
     view.withoutDrainSupport ?? new Set(),
     (nodes) => rank(nodes)[0]?.node,
@@ -103,11 +103,11 @@ export function decideLayer2Announcement(
   if (services !== undefined) reasons.push({ rule: "shared-address", services })
   const own = findNodeIneligibleReason(view, me)
   const withdrawal =
-    own !== undefined && wouldMetallbStillElectNode(own) ? withdrawalReasonByIneligibility[own] : "notOwner"
+    own !== undefined && isNodeExclusionIgnoredByMetallb(own) ? withdrawalReasonByIneligibility[own] : "notOwner"
   if (candidates.length === 0) return withhold(withdrawal, ...reasons, { rule: "no-candidates" })
 
   const ranked = rank(candidates)
-  reasons.push(...explainLeaderChoiceByElectionPolicy(ip, ranked[0], policies), {
+  reasons.push(...explainPolicyEffectOnLayer2Leader(ip, ranked[0], policies), {
     rule: "election",
     ip,
     candidates: ranked,
@@ -124,7 +124,7 @@ export function decideLayer2Announcement(
   }
   if (leader !== me) return withhold(withdrawal, ...reasons)
 
-  const interfaces = mergeAdvertisementInterfaces(filterAdvertisementsBySubnet(covering, context))
+  const interfaces = mergeAdvertisementInterfaces(dropAdvertisementsOnSubnetMismatch(covering, context))
   reasons.push({ rule: "interfaces", interfaces })
   const interfacesMissing = interfaces !== "all" && areAllWantedInterfacesMissing(interfaces, view.interfaces)
   if (interfacesMissing) reasons.push({ rule: "interfaces-missing", interfaces })
@@ -161,7 +161,7 @@ export function isExcludedOnlyByDrain(
       reason.rule === "candidate-excluded" &&
       reason.node === nodeName &&
       isIneligibleReason(reason.reason) &&
-      wouldMetallbStillElectNode(reason.reason),
+      isNodeExclusionIgnoredByMetallb(reason.reason),
   )
 }
 

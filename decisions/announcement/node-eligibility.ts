@@ -1,6 +1,6 @@
 import { apiGroup } from "../../common/api-group.ts"
 import type { ParsedNode } from "../../config/objects.ts"
-import type { SpeakerClusterView } from "./cluster-view.ts"
+import type { ClusterStateSeenBySpeaker } from "./cluster-view.ts"
 import type { WithdrawalReason } from "./withdrawal.ts"
 
 /** Kubernetes' label that excludes a node from load balancers. Its value is ignored, even if it is `false`. */
@@ -20,7 +20,10 @@ export type ReasonNodeCannotAnnounce =
   | "drain-command"
   | "leaving"
 
-type NodesView = Pick<SpeakerClusterView, "nodes" | "nodeName" | "ignoreExcludeLoadBalancer" | "drained" | "leaving">
+type NodesView = Pick<
+  ClusterStateSeenBySpeaker,
+  "nodes" | "nodeName" | "ignoreExcludeLoadBalancer" | "drained" | "leaving"
+>
 
 /** Returns the reason why a node must not announce Services, or undefined. A missing Node object is not a reason. */
 export function findNodeIneligibleReason(view: NodesView, node: string): ReasonNodeCannotAnnounce | undefined {
@@ -47,7 +50,7 @@ export const hasDrainingTaint = (node: ParsedNode): boolean =>
   isTainted(node, outOfServiceTaint) || isTainted(node, drainTaint)
 
 /** Returns true if `reason` excludes a node only in Troupe, so that MetalLB's speakers would still elect the node. */
-export const wouldMetallbStillElectNode = (reason: ReasonNodeCannotAnnounce): boolean =>
+export const isNodeExclusionIgnoredByMetallb = (reason: ReasonNodeCannotAnnounce): boolean =>
   reason !== "network-unavailable" && reason !== "exclude-label"
 
 /** Returns true if a node that is excluded from announcing for `reason` can still answer ARP and NDP until another takes over. */

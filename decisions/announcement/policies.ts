@@ -5,10 +5,10 @@ import type { L2Advertisement } from "../../config/snapshot.ts"
 import type { Ip } from "../../protocols/ip.ts"
 import { parsePrefix, type Prefix, prefixContains } from "../../protocols/prefix.ts"
 import type { NodePreferencesForLayer2Election, RankedElectionCandidate } from "./election.ts"
-import type { EvenDistributionOfIpsOverNodes } from "./spread.ts"
+import type { BalancedIpToNodeAssignment } from "./spread.ts"
 
 /** The data that the election policies `sticky`, `spread` and `subnet-aware` need. All speakers get the same data by gossip. */
-export type Layer2ElectionPolicyInputs =
+export type GossipDataForLayer2Election =
   | {
       readonly kind: "on"
       readonly subnets: ReadonlyMap<string, NodeSubnets>
@@ -17,7 +17,7 @@ export type Layer2ElectionPolicyInputs =
        * have higher sequence numbers. This map holds those numbers, keyed by `hashIpAddress` and then by node.
        */
       readonly claims: ReadonlyMap<number, ReadonlyMap<string, number>>
-      readonly spread: EvenDistributionOfIpsOverNodes
+      readonly spread: BalancedIpToNodeAssignment
     }
   /** The election policies, such as `sticky`, are off. Either a speaker does not support them, or fast failover is off. */
   | { readonly kind: "off"; readonly reason: string }
@@ -52,16 +52,16 @@ export type NodeSubnetMismatch =
 export interface ServiceLayer2ElectionPolicies {
   readonly isSticky: boolean
   readonly isSpread: boolean
-  readonly inputs: Layer2ElectionPolicyInputs & { readonly kind: "on" }
+  readonly inputs: GossipDataForLayer2Election & { readonly kind: "on" }
 }
 
 /**
  * Determines the election policies that apply to a Service. `sticky` and `spread` apply only if all of its L2Advertisements set
  * them. `policies` is undefined if MetalLB's default election applies.
  */
-export function resolveLayer2ElectionPolicies(
+export function mergeL2AdvertisementElectionPolicies(
   advertisements: readonly L2Advertisement[],
-  inputs: Layer2ElectionPolicyInputs | undefined,
+  inputs: GossipDataForLayer2Election | undefined,
 ): {
   readonly policies: ServiceLayer2ElectionPolicies | undefined
   readonly reasons: readonly EffectOfPolicyOnLayer2Election[]
@@ -99,7 +99,7 @@ export function getNodePreferencesForLayer2Election(
 }
 
 /** Explains how the election policy `sticky` or `spread` chose the announcing node. Returns an empty list if neither did. */
-export function explainLeaderChoiceByElectionPolicy(
+export function explainPolicyEffectOnLayer2Leader(
   ip: Ip,
   leader: RankedElectionCandidate | undefined,
   policies: ServiceLayer2ElectionPolicies | undefined,
@@ -132,10 +132,10 @@ export function findNodeSubnetMismatch(
 }
 
 /** Builds the inputs of the election policies from the metadata that all speakers publish by gossip. */
-export function buildLayer2ElectionPolicyInputs(
+export function buildGossipDataForLayer2Election(
   gossipMetadataByNode: ReadonlyMap<string, GossipNodeMeta>,
-  ipPlacement: EvenDistributionOfIpsOverNodes,
-): Layer2ElectionPolicyInputs {
+  ipPlacement: BalancedIpToNodeAssignment,
+): GossipDataForLayer2Election {
   const claims = new Map<number, Map<string, number>>()
   const subnets = new Map<string, NodeSubnets>()
   for (const [node, meta] of gossipMetadataByNode) {
@@ -161,12 +161,12 @@ const rules: readonly string[] = [
   "spread",
 ] satisfies readonly EffectOfPolicyOnLayer2Election["rule"][]
 /** Returns true if `reason` describes how an election policy, such as `sticky` or `spread`, affected a layer 2 election. */
-export const isLayer2ElectionPolicyReason = (reason: {
+export const isReasonAboutLeaderElectionPolicy = (reason: {
   readonly rule: string
 }): reason is EffectOfPolicyOnLayer2Election => rules.includes(reason.rule)
 
 /** Describes how an election policy, such as `sticky` or `spread`, affected an election. */
-export function describeLayer2ElectionPolicyReason(reason: EffectOfPolicyOnLayer2Election): string {
+export function describePolicyEffectOnLayer2Election(reason: EffectOfPolicyOnLayer2Election): string {
   switch (reason.rule) {
     case "policies-off":
       return `the speakers use the default layer 2 election instead of the policy ${reason.policies.join(", ")}, because ${reason.reason}`

@@ -1,5 +1,5 @@
 import { hasNoSelectorsOrMatchesAny } from "../../config/selector.ts"
-import type { ValidatedAddressPool, ConfigurationSnapshot } from "../../config/snapshot.ts"
+import type { ValidatedAddressPool, ValidatedLoadBalancerConfig } from "../../config/snapshot.ts"
 import { getIpFamily, type Ip } from "../../protocols/ip.ts"
 import { prefixContains } from "../../protocols/prefix.ts"
 
@@ -15,7 +15,7 @@ export interface PoolContainingServiceAddresses extends ValidatedAddressPool {
  */
 export function findPoolForServiceAddresses(
   ips: readonly Ip[],
-  { pools }: ConfigurationSnapshot,
+  { pools }: ValidatedLoadBalancerConfig,
   labels: Readonly<Record<string, string>>,
 ): PoolContainingServiceAddresses | undefined {
   const parts = ips.flatMap((ip) => {

@@ -5,7 +5,7 @@ import { type Ip, parseIp } from "../../protocols/ip.ts"
 import type { DecisionWithReasons } from "../verdict.ts"
 import { type BgpAnnouncementDecision, type BgpAnnouncementReason, decideBgpAnnouncement } from "./bgp.ts"
 import type { Layer2ElectionOptions } from "./candidates.ts"
-import type { SpeakerClusterView } from "./cluster-view.ts"
+import type { ClusterStateSeenBySpeaker } from "./cluster-view.ts"
 import type { Layer2AnnouncementReason } from "./layer2-reasons.ts"
 import { decideLayer2Announcement, type Layer2AnnouncementDecision } from "./layer2.ts"
 import type { WithdrawalReason } from "./withdrawal.ts"
@@ -39,15 +39,15 @@ export type BgpAndLayer2DecisionReason =
   | { readonly rule: "pool"; readonly pool: string; readonly ips: readonly Ip[] }
 
 /** Whether and how a node announces a Service, together with the reasons. */
-export type ServiceAnnouncementVerdict = DecisionWithReasons<AnnouncementDecision, BgpAndLayer2DecisionReason>
+export type AnnouncementDecisionWithReasons = DecisionWithReasons<AnnouncementDecision, BgpAndLayer2DecisionReason>
 
 /** Decides whether this node announces a Service by BGP and by layer 2. `service` is undefined if it was deleted. */
 export function decideServiceAnnouncement(
   service: ParsedService | undefined,
   endpoints: ServiceEndpoints | undefined,
-  view: SpeakerClusterView,
+  view: ClusterStateSeenBySpeaker,
   electionOptions: Layer2ElectionOptions = {},
-): ServiceAnnouncementVerdict {
+): AnnouncementDecisionWithReasons {
   if (service === undefined) return stop("serviceDeleted", { rule: "deleted" })
   if (!matchesLoadBalancerClass(service, view.loadBalancerClass)) {
     const classes = { serviceClass: service.loadBalancerClass, ownClass: view.loadBalancerClass }
@@ -88,7 +88,7 @@ export function decideServiceAnnouncement(
 /** Returns a managed Service's pool and the IPs to announce by layer 2. Undefined unless all its IPs are valid and in a pool. */
 export function findLayer2AddressesAndPool(
   service: ParsedService,
-  { snapshot, loadBalancerClass }: SpeakerClusterView,
+  { snapshot, loadBalancerClass }: ClusterStateSeenBySpeaker,
 ): { readonly ips: readonly [Ip, ...Ip[]]; readonly pool: ValidatedAddressPool } | undefined {
   if (service.type !== "LoadBalancer" || !matchesLoadBalancerClass(service, loadBalancerClass)) return undefined
   const [first, ...others] = service.ingress.map(({ ip }) => parseIp(ip))
@@ -101,7 +101,7 @@ export function findLayer2AddressesAndPool(
 export const matchesLoadBalancerClass = (service: ParsedService, ownClass: string | undefined): boolean =>
   service.loadBalancerClass === ownClass
 
-function stop(reason: WithdrawalReason, cause: BgpAndLayer2DecisionReason): ServiceAnnouncementVerdict {
+function stop(reason: WithdrawalReason, cause: BgpAndLayer2DecisionReason): AnnouncementDecisionWithReasons {
   return { decision: { kind: "stopped", reason }, reasons: [cause] }
 }
 

@@ -2,10 +2,10 @@ import type { ServiceEndpoints, ParsedService, ServiceKey } from "../../config/o
 import type { Ip } from "../../protocols/ip.ts"
 import {
   selectL2AdvertisementsForService,
-  type SharedAddressElectionInput,
+  type ServiceGroupSharingLayer2Ip,
   findAdvertisementIncompatibleWithIpSharing,
 } from "./candidates.ts"
-import type { SpeakerClusterView } from "./cluster-view.ts"
+import type { ClusterStateSeenBySpeaker } from "./cluster-view.ts"
 import { countLocalEndpoints, hasLocalTrafficPolicy, listServingEndpoints } from "./endpoints.ts"
 import { findLayer2AddressesAndPool } from "./service.ts"
 
@@ -23,10 +23,10 @@ const maxNamedServices = 5
  *
  * Returns undefined if separate elections would agree anyway, or while any MetalLB speaker is running.
  */
-export function buildSharedAddressElectionInput(
+export function buildServiceGroupSharingLayer2Ip(
   servicesSharingIp: readonly ServiceWithEndpoints[],
-  cluster: SpeakerClusterView,
-): SharedAddressElectionInput | undefined {
+  cluster: ClusterStateSeenBySpeaker,
+): ServiceGroupSharingLayer2Ip | undefined {
   if (servicesSharingIp.length < 2 || cluster.mixedRing === true) return undefined
   const electing = servicesSharingIp.flatMap(({ service, endpoints }) => {
     const found = findLayer2AddressesAndPool(service, cluster)

@@ -5,10 +5,10 @@ import {
   type Layer2LeaderElectionInputs,
   buildLayer2LeaderElectionInputs,
   computeNodePreferenceScore,
-  type SharedAddressElectionInput,
+  type ServiceGroupSharingLayer2Ip,
   findExclusionReasonIgnoringLiveness,
 } from "./candidates.ts"
-import type { SpeakerClusterView } from "./cluster-view.ts"
+import type { ClusterStateSeenBySpeaker } from "./cluster-view.ts"
 import { compareElectionCandidates, type RankedElectionCandidate, toRankedElectionCandidate } from "./election.ts"
 import { getNodePreferencesForLayer2Election } from "./policies.ts"
 import { findLayer2AddressesAndPool } from "./service.ts"
@@ -29,8 +29,8 @@ export interface TopLayer2ElectionCandidates {
 export interface Layer2ElectionInput {
   readonly service: ParsedService | undefined
   readonly endpoints: ServiceEndpoints | undefined
-  readonly view: SpeakerClusterView
-  readonly shared?: SharedAddressElectionInput | undefined
+  readonly view: ClusterStateSeenBySpeaker
+  readonly shared?: ServiceGroupSharingLayer2Ip | undefined
 }
 
 /** Up to this cluster size, a layer 2 election explains its result for every node, not only for the best-ranked ones. */
@@ -81,7 +81,10 @@ export function isTopLayer2ElectionCandidate(
 }
 
 /** Returns true if the node has a speaker, alive or not. Without gossip, every Node counts. */
-export function doesNodeHaveSpeaker(node: string, { speakers, speakerNodes, nodes }: SpeakerClusterView): boolean {
+export function doesNodeHaveSpeaker(
+  node: string,
+  { speakers, speakerNodes, nodes }: ClusterStateSeenBySpeaker,
+): boolean {
   return (speakerNodes ?? nodes).has(node) || (typeof speakers !== "string" && speakers.has(node))
 }
 

@@ -11,7 +11,7 @@ export interface AddressWithEligibleNodes {
 }
 
 /** The assignment of addresses to nodes under the election policy `spread`, which balances the addresses per node. */
-export interface EvenDistributionOfIpsOverNodes {
+export interface BalancedIpToNodeAssignment {
   /** Up to three nodes to announce each address, best first: its usual node, a substitute if one is needed, and a standby. */
   readonly orders: ReadonlyMap<Ip, readonly string[]>
   /** The number of addresses that the election policy `spread` currently assigns to each node. */
@@ -19,7 +19,7 @@ export interface EvenDistributionOfIpsOverNodes {
 }
 
 /** An empty assignment of addresses to nodes. It applies while no address uses the election policy `spread`. */
-export const emptyDistributionOfIpsOverNodes: EvenDistributionOfIpsOverNodes = {
+export const emptyIpToNodeAssignment: BalancedIpToNodeAssignment = {
   orders: new Map(),
   shares: new Map(),
 }
@@ -35,7 +35,7 @@ type Loads = Map<string, number>
  * A failure therefore moves only the failed node's addresses, and they return when it recovers. Among addresses with
  * the same nodes, the counts of two nodes differ by at most one.
  */
-export function spreadAddressesOverNodes(entries: readonly AddressWithEligibleNodes[]): EvenDistributionOfIpsOverNodes {
+export function spreadAddressesOverNodes(entries: readonly AddressWithEligibleNodes[]): BalancedIpToNodeAssignment {
   const places = new Map<Ip, string>()
   layOut(entries, ({ allowed }) => allowed, new Map(), places)
 

@@ -1,8 +1,8 @@
 import { isDeepStrictEqual } from "node:util"
 import { hashIpAddress } from "../../cluster/node-meta.ts"
-import type { ConfigurationSnapshot } from "../../config/snapshot.ts"
+import type { ValidatedLoadBalancerConfig } from "../../config/snapshot.ts"
 import type { Ip } from "../../protocols/ip.ts"
-import type { SpeakerClusterView } from "./cluster-view.ts"
+import type { ClusterStateSeenBySpeaker } from "./cluster-view.ts"
 import { hasLocalTrafficPolicy } from "./endpoints.ts"
 import { findNodeIneligibleReason } from "./node-eligibility.ts"
 import type { NodeSubnets } from "./policies.ts"
@@ -13,8 +13,8 @@ import {
   type TopLayer2ElectionCandidates,
 } from "./shortlist.ts"
 
-/** The changes in the cluster state (`SpeakerClusterView`) that can affect which node announces a Service. */
-export interface AnnouncementInputChanges {
+/** The changes in the cluster state (`ClusterStateSeenBySpeaker`) that can affect which node announces a Service. */
+export interface ClusterChangesAffectingAnnouncements {
   /** The names of the nodes whose state changed, not including this speaker's node. */
   readonly nodes: readonly string[]
   /** The nodes that may rank higher in layer 2 elections than before, for example because their speaker came back. */
@@ -35,12 +35,12 @@ const maxChangedNodes = 64
 /**
  * Compares two snapshots of the cluster state to find out which Services' announcements must be re-evaluated. Returns "all" if
  * any Service may be affected, and undefined if none is, for example after a change to a Node label that no selector uses. A
- * change to a `SpeakerClusterView` field without special handling affects all Services.
+ * change to a `ClusterStateSeenBySpeaker` field without special handling affects all Services.
  */
-export function findAnnouncementInputChanges(
-  before: SpeakerClusterView,
-  after: SpeakerClusterView,
-): AnnouncementInputChanges | "all" | undefined {
+export function findChangesAffectingAnnouncements(
+  before: ClusterStateSeenBySpeaker,
+  after: ClusterStateSeenBySpeaker,
+): ClusterChangesAffectingAnnouncements | "all" | undefined {
   if (!isDeepStrictEqual(getClusterWideInputs(before), getClusterWideInputs(after))) return "all"
   const [readBefore, readAfter] = [createNodeReader(before), createNodeReader(after)]
   const nodes: string[] = []
@@ -65,7 +65,7 @@ export function findAnnouncementInputChanges(
  * change.
  */
 export function isServiceAffectedByClusterChange(
-  change: AnnouncementInputChanges,
+  change: ClusterChangesAffectingAnnouncements,
   previousDecision: ServiceIpsAndTopCandidates,
   input: Layer2ElectionInput,
 ): boolean {
@@ -85,14 +85,14 @@ export function isServiceAffectedByClusterChange(
   return promoted.some((node) => isTopLayer2ElectionCandidate(node, shortlist, input))
 }
 
-const listNodes = ({ nodes, speakers, speakerNodes = new Set() }: SpeakerClusterView): readonly string[] => [
+const listNodes = ({ nodes, speakers, speakerNodes = new Set() }: ClusterStateSeenBySpeaker): readonly string[] => [
   ...nodes.keys(),
   ...speakerNodes,
   ...(typeof speakers === "string" ? [] : speakers),
 ]
 
-/** Returns the cluster-wide part of a `SpeakerClusterView`, without the data about individual nodes and addresses. */
-const getClusterWideInputs = (view: SpeakerClusterView) => ({
+/** Returns the cluster-wide part of a `ClusterStateSeenBySpeaker`, without the data about individual nodes and addresses. */
+const getClusterWideInputs = (view: ClusterStateSeenBySpeaker) => ({
   ...view,
   nodes: undefined,
   drained: view.drained?.has(view.nodeName) === true,
@@ -109,7 +109,7 @@ const getClusterWideInputs = (view: SpeakerClusterView) => ({
 })
 
 /** Returns a function that collects everything about one node that announcement decisions depend on. */
-function createNodeReader(view: SpeakerClusterView) {
+function createNodeReader(view: ClusterStateSeenBySpeaker) {
   const { nodes, speakers, nodesWithoutPeer, election, snapshot } = view
   const { layer2, bgp } = listAdvertisements(snapshot)
   return (node: string) => ({
@@ -130,7 +130,7 @@ const formatSubnets = (subnets: NodeSubnets | undefined): string | undefined =>
   subnets && [subnets.isTruncated, ...subnets.list.map((subnet) => `${subnet.interface}=${subnet.prefix.text}`)].join()
 
 /** Lists each advertisement once, even if it selects many pools. */
-function listAdvertisements({ pools }: ConfigurationSnapshot) {
+function listAdvertisements({ pools }: ValidatedLoadBalancerConfig) {
   const deduplicate = <Named extends { readonly name: string }>(all: Iterable<Named>) => [
     ...new Map(Array.from(all, (advertisement) => [advertisement.name, advertisement])).values(),
   ]
@@ -141,8 +141,8 @@ function listAdvertisements({ pools }: ConfigurationSnapshot) {
 }
 
 function findChangedAddresses(
-  { election: before }: SpeakerClusterView,
-  { election: after }: SpeakerClusterView,
+  { election: before }: ClusterStateSeenBySpeaker,
+  { election: after }: ClusterStateSeenBySpeaker,
 ): ReadonlySet<number> {
   if (before?.kind !== "on" || after?.kind !== "on") return new Set()
   return new Set([

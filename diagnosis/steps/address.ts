@@ -6,7 +6,7 @@ import {
 } from "../../decisions/allocation/reasons.ts"
 import { getRequestedPool } from "../../decisions/allocation/request.ts"
 import { quoteUntrustedText } from "../../common/plain-text.ts"
-import type { FailureCauseExplanation, DiagnosisFinding, ServiceDiagnosticCheck } from "../diagnosis.ts"
+import type { ServiceOutageCauseAndFix, DiagnosisFinding, ServiceDiagnosticCheck } from "../diagnosis.ts"
 import { findCompetingStatusWriter } from "../flapping.ts"
 import { findResourceInWrongNamespace } from "../misplaced.ts"
 import { buildFailedCheck, buildPassedCheck } from "../checks.ts"
@@ -126,7 +126,7 @@ function explainReason(
   input: ServiceDiagnosisInput,
   last: AllocationReason,
   reasons: readonly AllocationReason[],
-): FailureCauseExplanation | undefined {
+): ServiceOutageCauseAndFix | undefined {
   const { installNamespace, service } = input
   switch (last.kind) {
     case "no-pools":
@@ -183,14 +183,14 @@ function explainReason(
   }
 }
 
-const explainInvalidRequest = ({ service }: ServiceDiagnosisInput): FailureCauseExplanation => ({
+const explainInvalidRequest = ({ service }: ServiceDiagnosisInput): ServiceOutageCauseAndFix => ({
   cause: "request-invalid",
   reason: "the IP address or pool that the Service requests is invalid",
   fix: [{ text: "Correct the request", run: `kubectl -n ${service.namespace} edit service ${service.name}` }],
 })
 
 /** Explains why a requested address or pool was refused. */
-function explainRefusal(input: ServiceDiagnosisInput, refusal: AddressAllocationError): FailureCauseExplanation {
+function explainRefusal(input: ServiceDiagnosisInput, refusal: AddressAllocationError): ServiceOutageCauseAndFix {
   const { installNamespace, service } = input
   const edit = `kubectl -n ${service.namespace} edit service ${service.name}`
   switch (refusal.kind) {
@@ -293,7 +293,7 @@ function explainRefusal(input: ServiceDiagnosisInput, refusal: AddressAllocation
 function explainExhaustedPools(
   { installNamespace, pools, service }: ServiceDiagnosisInput,
   refusals: readonly Extract<AddressAllocationError, { kind: "pool-exhausted" }>[],
-): FailureCauseExplanation {
+): ServiceOutageCauseAndFix {
   const lacking = refusals.map(({ pool, wanted }) => {
     const blocks = pools.find(({ name }) => name === pool)?.blocks
     const families = wanted.filter((family) => blocks?.every((block) => block.family !== family))
@@ -321,7 +321,7 @@ function explainExhaustedPools(
 }
 
 /** Explains why no pool assigned an address automatically. */
-function explainNoPool(input: ServiceDiagnosisInput, reasons: readonly AllocationReason[]): FailureCauseExplanation {
+function explainNoPool(input: ServiceDiagnosisInput, reasons: readonly AllocationReason[]): ServiceOutageCauseAndFix {
   const skipped = reasons.filter((reason) => reason.kind === "pool-skipped")
   const full = skipped.flatMap(({ cause }) =>
     cause !== "auto-assign-off" && cause.kind === "pool-exhausted" ? [cause] : [],

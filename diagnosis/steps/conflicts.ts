@@ -1,4 +1,4 @@
-import type { FailureCauseExplanation, DiagnosisFinding } from "../diagnosis.ts"
+import type { ServiceOutageCauseAndFix, DiagnosisFinding } from "../diagnosis.ts"
 import { getNeighborProtocol } from "../summary-line.ts"
 import type { ServiceDiagnosisInput } from "../input.ts"
 import type { ObservedArpNdpReply } from "../observations.ts"
@@ -31,7 +31,7 @@ export function findAddressConflict(
   }
 }
 
-function explainOtherHost(input: ServiceDiagnosisInput, address: string, mac: string): FailureCauseExplanation {
+function explainOtherHost(input: ServiceDiagnosisInput, address: string, mac: string): ServiceOutageCauseAndFix {
   const neighbors = input.speakers.flatMap(
     (node) => getDataCollectedByDiagnosticProbe(input, node, "interfaces")?.neighbors ?? [],
   )
@@ -59,7 +59,7 @@ function explainOtherNode(
   address: string,
   other: string,
   leader: string,
-): FailureCauseExplanation {
+): ServiceOutageCauseAndFix {
   const interfaces = listNodeInterfaces(input, other)
   const isIpv4 = !address.includes(":")
   const answersAll = isIpv4 && interfaces.some(({ arpIgnore, canAnnounce }) => canAnnounce && arpIgnore === 0)

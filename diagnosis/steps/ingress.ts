@@ -1,6 +1,6 @@
 import { icmpErrorTexts } from "../../protocols/tcp/answer.ts"
 import type {
-  FailureCauseExplanation,
+  ServiceOutageCauseAndFix,
   DiagnosisFinding,
   ServiceDiagnosticCheck,
   DiagnosticCheckTarget,
@@ -27,7 +27,7 @@ import {
   isProtocolApplicableToAddress,
 } from "../text.ts"
 import { isDroppedByRpFilter } from "./return-path.ts"
-import { groupPortTestResultsByIpAndRouter } from "./routes.ts"
+import { groupProbeResultsByIpAndBgpPeer } from "./routes.ts"
 
 type Probe = PortProbeResult & { readonly from: string }
 
@@ -108,7 +108,7 @@ export function checkServicePortsReachable(
       }),
     ]
   })
-  const routed = groupPortTestResultsByIpAndRouter(input, plan).flatMap(({ address, peer, probes }) =>
+  const routed = groupProbeResultsByIpAndBgpPeer(input, plan).flatMap(({ address, peer, probes }) =>
     checkPath({ kind: "router", subject: { address }, name: peer, probes }),
   )
   return [...direct, ...routed]
@@ -218,7 +218,7 @@ function findSegmentProblem(
   input: ServiceDiagnosisInput,
   { name: node, probes }: Path,
   probe: Probe,
-): FailureCauseExplanation | undefined {
+): ServiceOutageCauseAndFix | undefined {
   const { address, mac, source = "" } = probe
   const findInterfaceName = (linkMac: string) =>
     listNodeInterfaces(input, node).find((link) => link.mac === linkMac)?.name ?? linkMac

@@ -1,6 +1,6 @@
 import { ipFromNumber } from "../../protocols/ip.ts"
 import { getPrefixBounds } from "../../protocols/ip-range.ts"
-import type { FailureCauseExplanation, DiagnosisFinding } from "../diagnosis.ts"
+import type { ServiceOutageCauseAndFix, DiagnosisFinding } from "../diagnosis.ts"
 import type { ServiceDiagnosisInput } from "../input.ts"
 import type { NodeInterfaceStateAndSettings } from "../observations.ts"
 import { findInterfacesInSubnet, listNodeInterfaces, findAttachedSubnet } from "../subnets.ts"
@@ -21,7 +21,7 @@ function explainBroadcastAddress(
   input: ServiceDiagnosisInput,
   node: string,
   address: string,
-): FailureCauseExplanation | undefined {
+): ServiceOutageCauseAndFix | undefined {
   const subnet = findAttachedSubnet(input, node, address)
   if (subnet?.family !== "ipv4" || subnet.length > 30 || ipFromNumber(getPrefixBounds(subnet).last, "ipv4") !== address)
     return undefined
@@ -41,7 +41,7 @@ function explainUnusableInterface(
   input: ServiceDiagnosisInput,
   node: string,
   address: string,
-): FailureCauseExplanation | undefined {
+): ServiceOutageCauseAndFix | undefined {
   const names = input.announced.layer2?.interfaces ?? "all"
   const canAnswer = ({ canAnnounce, restriction }: NodeInterfaceStateAndSettings) =>
     canAnnounce && restriction !== (address.includes(":") ? "no-link-local" : "no-broadcast")
@@ -103,7 +103,7 @@ export const buildMissingInterfaceFinding = (
   { installNamespace }: ServiceDiagnosisInput,
   node: string,
   names: readonly string[],
-): FailureCauseExplanation => ({
+): ServiceOutageCauseAndFix => ({
   cause: "interface-missing",
   reason: `the elected node ${node} has no usable interface ${formatList(names)}`,
   evidence: ["The interface does not exist, or the speaker's configuration excludes it."],

@@ -5,7 +5,7 @@ import type { ServiceDiagnosisInput } from "../input.ts"
 import type {
   InterfaceWithRoutesBackToClients,
   ObservedRoutesBackToClients,
-  ReturnRouteToClientPrefix,
+  ReplyRouteForClientSubnet,
 } from "../observations.ts"
 import type { DiagnosisProbePlan } from "../plan.ts"
 import {
@@ -78,7 +78,7 @@ function selectIngressLinks(
 const findRoute = (
   { sources }: InterfaceWithRoutesBackToClients,
   client: string,
-): ReturnRouteToClientPrefix | undefined => sources.find(({ prefix }) => findSubnet(client, [prefix]) !== undefined)
+): ReplyRouteForClientSubnet | undefined => sources.find(({ prefix }) => findSubnet(client, [prefix]) !== undefined)
 
 /** Returns true if strict reverse path filtering (`rp_filter`) on the node's interface drops packets from `source`. */
 export const isDroppedByRpFilter = (
@@ -161,7 +161,7 @@ function checkRoutedClients(
 function explainReversePathFilter(
   node: string,
   { interface: name }: InterfaceWithRoutesBackToClients,
-  route: ReturnRouteToClientPrefix,
+  route: ReplyRouteForClientSubnet,
   source: string,
 ): Omit<DiagnosisFinding, "effect"> {
   // Do not suggest replacing the default route, which other traffic needs.

@@ -1,7 +1,7 @@
 import { icmpErrorTexts } from "../../protocols/tcp/answer.ts"
 import type { DiagnosisFinding, ServiceDiagnosticCheck } from "../diagnosis.ts"
 import type { ServiceDiagnosisInput } from "../input.ts"
-import type { ServicePortTestThroughRouter } from "../observations.ts"
+import type { ServicePortProbeResultViaBgpPeer } from "../observations.ts"
 import type { DiagnosisProbePlan } from "../plan.ts"
 import {
   buildFailedCheck,
@@ -19,20 +19,20 @@ import {
 } from "../text.ts"
 
 /** The results of probing the ports of one Service address through one BGP router. */
-export interface ServiceIpTestsThroughRouter {
+export interface ServiceIpProbeResultsViaBgpPeer {
   readonly address: string
   readonly peer: string
-  readonly probes: readonly (ServicePortTestThroughRouter & { readonly from: string })[]
+  readonly probes: readonly (ServicePortProbeResultViaBgpPeer & { readonly from: string })[]
 }
 
 const listRouterProbers = ({ probeNames }: DiagnosisProbePlan): readonly string[] =>
   [...probeNames].flatMap(([node, names]) => (names.includes("routers") ? node : []))
 
 /** Collects the results of the probes that were sent through BGP routers, grouped by Service address and router. */
-export function groupPortTestResultsByIpAndRouter(
+export function groupProbeResultsByIpAndBgpPeer(
   input: ServiceDiagnosisInput,
   plan: DiagnosisProbePlan,
-): readonly ServiceIpTestsThroughRouter[] {
+): readonly ServiceIpProbeResultsViaBgpPeer[] {
   const { sessions = [], announced } = input
   const isDown = (node: string, peer: string) =>
     sessions.some((session) => session.node === node && session.peer === peer && session.state !== "established")
@@ -70,7 +70,7 @@ export function checkRoutesOnRouters(
         !isDiagnosticProbeInapplicable(input, node, "routers"),
     )
     .map((node) => buildUnknownResultForUnfinishedProbe(input, node, "routers", {}))
-  const checks = groupPortTestResultsByIpAndRouter(input, plan).map(({ address, peer, probes }) => {
+  const checks = groupProbeResultsByIpAndBgpPeer(input, plan).map(({ address, peer, probes }) => {
     if (probes.some(({ outcome }) => outcome === "accepted" || outcome === "looped-back"))
       return buildPassedCheck({ address }, `${peer} forwards packets for ${address}`)
     const filtered: readonly string[] = [icmpErrorTexts.portClosed, icmpErrorTexts.prohibited]
@@ -90,7 +90,7 @@ export function checkRoutesOnRouters(
 
 function explainMissingRoute(
   service: string,
-  { address, peer, router, unreachable }: ServicePortTestThroughRouter,
+  { address, peer, router, unreachable }: ServicePortProbeResultViaBgpPeer,
 ): DiagnosisFinding {
   const isCertain = unreachable?.by === router && unreachable.reason === icmpErrorTexts.noRoute
   return {

@@ -3,7 +3,7 @@ import { err, ok, type Result } from "../../common/result.ts"
 import { compileConfiguration } from "../../config/compile.ts"
 import type { MetallbConfigResources } from "../../config/objects.ts"
 import type { ConfigurationKind } from "../../config/validation-error.ts"
-import type { ApiRequest, ApiServerClient } from "./cluster.ts"
+import type { KubernetesApiRequest, ApiServerClient } from "./cluster.ts"
 import { type ApiResourceCollection, secretCollection, withNameFieldSelector } from "./collections.ts"
 import { getMetallbConfigApiCollections } from "./parse/configuration.ts"
 import { parseConfigurationResource } from "./parse/resource.ts"
@@ -220,7 +220,7 @@ export class HelmValuesToResourcesReconciler {
     return ok(rejections)
   }
 
-  #send(verb: ApiRequest["verb"], { collection, name }: Resource, body: JsonObject, signal: AbortSignal) {
+  #send(verb: KubernetesApiRequest["verb"], { collection, name }: Resource, body: JsonObject, signal: AbortSignal) {
     const path = verb === "create" ? collection.path : `${collection.path}/${name}`
     return this.#options.cluster.request({ verb, path, resource: collection.resource, body, signal })
   }

@@ -49,12 +49,12 @@ import {
   createEndpointsChangeFeed,
   createInformerObjectChangeFeed,
   type ClusterChangeFeed,
-  createDebouncedInformerSnapshotFeed,
+  createDebouncedChangeFeed,
 } from "./topics.ts"
 import { subscribeToChangeFeeds } from "./watch.ts"
 import type { KubernetesObjectWriterDependencies } from "./writer.ts"
 
-export interface KubernetesWatchAndWriteApiOptions {
+export interface InstrumentedKubernetesClientOptions {
   /** The namespace in which Troupe is installed. */
   readonly namespace: string
   /** The name of the Pod in which this process runs. It is used in the owner references of objects that this process writes. */
@@ -67,7 +67,7 @@ export interface KubernetesWatchAndWriteApiOptions {
   readonly time?: ApiClientClock
 }
 
-export interface WatchAndWriteApiWithMetrics extends KubernetesWatchAndWriteApi {
+export interface InstrumentedKubernetesClient extends KubernetesWatchAndWriteApi {
   eventCounts(): KubernetesEventCountsByOutcome
   /** Relists all Services. The cache can be stale if a watch connection has died unnoticed. */
   relistServices(): Promise<void>
@@ -101,10 +101,10 @@ interface CachedService extends ServiceWithPublishNotReadyFlag {
  * Creates the `KubernetesWatchAndWriteApi` through which Troupe watches and writes Kubernetes objects. Each collection has a single watch, which
  * runs from its first use until `stop`. A component that restarts and subscribes again gets the cached objects.
  */
-export function createKubernetesWatchAndWriteApi(
+export function createInstrumentedKubernetesClient(
   cluster: ApiServerClient,
-  options: KubernetesWatchAndWriteApiOptions,
-): WatchAndWriteApiWithMetrics {
+  options: InstrumentedKubernetesClientOptions,
+): InstrumentedKubernetesClient {
   const { namespace, podName, readExtras, isSpeaker = false, log, time = systemClock } = options
   const informers: { stop(): Promise<void> }[] = []
   const events = createEventRecorder(cluster, time)
@@ -200,7 +200,7 @@ export function createKubernetesWatchAndWriteApi(
     const resources = getResourceInformers()
     const secrets = hasSecrets ? getSecretInformer() : undefined
     const others = [getNodeInformer(), getNamespaceInformer(), ...(secrets ? [secrets] : [])]
-    return createDebouncedInformerSnapshotFeed(
+    return createDebouncedChangeFeed(
       [...Object.values(resources), ...others],
       () => {
         const service = collectMetallbConfigResources(resources, getNodeInformer(), getNamespaceInformer(), secrets)
@@ -217,7 +217,7 @@ export function createKubernetesWatchAndWriteApi(
     deliver: (on: ClusterWatchHandlers, all: readonly T[]) => void,
   ) => {
     const objects = addInformer(collection, keep)
-    return createDebouncedInformerSnapshotFeed(
+    return createDebouncedChangeFeed(
       [objects],
       () => {
         const all = [...objects.values.values()]

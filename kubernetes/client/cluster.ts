@@ -18,9 +18,9 @@ export interface ApiServerClient {
   /** The namespace of the kubeconfig context, or of this Pod. */
   readonly namespace: string | undefined
   /** Sends a request, and returns the parsed JSON body. */
-  request(request: ApiRequest): Promise<Result<unknown, ApiFailure>>
+  request(request: KubernetesApiRequest): Promise<Result<unknown, ApiFailure>>
   /** Sends a request, and returns the body as a stream that ends when the signal aborts. */
-  open(request: ApiRequest): Promise<Result<Readable, ApiFailure>>
+  open(request: KubernetesApiRequest): Promise<Result<Readable, ApiFailure>>
   /** Opens a port-forward connection to a Pod's loopback address. */
   forward(podPort: PortForwardTarget): Promise<Result<Duplex, ApiFailure>>
   /** Pings the API server, and fails over to a new connection if it is unresponsive. Has no effect over HTTP/1.1. */
@@ -31,7 +31,7 @@ export interface ApiServerClient {
 }
 
 /** A request to the Kubernetes API. */
-export interface ApiRequest {
+export interface KubernetesApiRequest {
   readonly verb: ApiVerb
   readonly path: string
   /** The plural resource name, such as `services` or `services/status`. API requests are counted by this name. */
@@ -56,7 +56,7 @@ export function createApiServerClient(login: ApiServerAccessConfig, time: ApiCli
   const connections = createConnectionPool(time)
   const counters = createApiRequestCounters()
 
-  async function send(request: ApiRequest, signal: AbortSignal): Promise<Result<Readable, ApiFailure>> {
+  async function send(request: KubernetesApiRequest, signal: AbortSignal): Promise<Result<Readable, ApiFailure>> {
     let credentials
     try {
       credentials = await login.loadCredentials()
@@ -81,7 +81,7 @@ export function createApiServerClient(login: ApiServerAccessConfig, time: ApiCli
 
   /** Calls `run`, and aborts it when the request times out or the caller aborts. The error says which of the two happened. */
   async function withTimeout<T>(
-    request: ApiRequest,
+    request: KubernetesApiRequest,
     run: (signal: AbortSignal) => Promise<Result<T, ApiFailure>>,
   ): Promise<Result<T, ApiFailure>> {
     const timeout = new AbortController()
@@ -119,7 +119,7 @@ export function createApiServerClient(login: ApiServerAccessConfig, time: ApiCli
   }
 }
 
-function toHttpRequest(server: string, request: ApiRequest, signal: AbortSignal): HttpRequest {
+function toHttpRequest(server: string, request: KubernetesApiRequest, signal: AbortSignal): HttpRequest {
   const query = new URLSearchParams()
   for (const [name, value] of Object.entries(request.query ?? {}))
     if (value !== undefined) query.set(name, String(value))

@@ -1,7 +1,7 @@
 import { omitUndefined } from "../../common/omit-undefined.ts"
 import { err, ok } from "../../common/result.ts"
 import type { ConfigMapStore, ConfigMapDataWithResourceVersion } from "../../config/config-map-store.ts"
-import type { ApiRequest, ApiServerClient } from "./cluster.ts"
+import type { KubernetesApiRequest, ApiServerClient } from "./cluster.ts"
 import { type ApiResourceCollection, configMapCollection, withNameFieldSelector } from "./collections.ts"
 import { startInformer } from "./informer.ts"
 import { type JsonObject, getObjectAt, asStringMap, getListItems } from "./json.ts"
@@ -36,7 +36,7 @@ export function openConfigMapStore(
   const collection = withNameFieldSelector(configMapCollection(namespace), name)
   const { path, resource, apiVersion, kind, fieldSelector } = collection
 
-  async function write(request: Pick<ApiRequest, "query" | "contentType" | "body">) {
+  async function write(request: Pick<KubernetesApiRequest, "query" | "contentType" | "body">) {
     const response = await cluster.request({ verb: "patch", path: `${path}/${name}`, resource, timeoutMs, ...request })
     if (response.ok) return ok(toStored(response.value).resourceVersion)
     return err(response.error.kind === "refused" && response.error.status === 409 ? "conflict" : response.error.message)

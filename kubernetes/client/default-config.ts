@@ -12,7 +12,7 @@ export const getHomeKubeconfigPath = (): string => path.join(homedir(), ".kube",
  * 2. The string `"in-cluster"`, if this process runs in a Pod.
  * 3. `~/.kube/config`, if it exists.
  */
-export function findDefaultKubeconfig(filesystemRoot = ""): readonly string[] | "in-cluster" | undefined {
+export function findKubeconfigOrInClusterConfig(filesystemRoot = ""): readonly string[] | "in-cluster" | undefined {
   const named = (process.env["KUBECONFIG"] ?? "").split(path.delimiter).filter((file) => file !== "")
   if (named.length > 0) {
     // Missing files are ignored, unless all are missing.

@@ -1,4 +1,4 @@
-import type { ApiRequest, ApiServerClient } from "./cluster.ts"
+import type { KubernetesApiRequest, ApiServerClient } from "./cluster.ts"
 import { type JsonObject, asArray, getObjectAt, asString, getListItems } from "./json.ts"
 import { getUid } from "./metadata.ts"
 import { toReconcileResult, type ReconcileResult } from "./reconciler.ts"
@@ -29,7 +29,7 @@ export async function setEndpointReadiness(
 ): Promise<ReconcileResult> {
   const namespaces = new Set(update.pods.map((pod) => asString(getObjectAt(pod, "metadata")["namespace"])))
   const podUids = new Set(update.pods.map(getUid))
-  const patches: ApiRequest[] = []
+  const patches: KubernetesApiRequest[] = []
   for (const namespace of namespaces) {
     const path = `/apis/discovery.k8s.io/v1/namespaces/${namespace}/${resource}`
     const query = { labelSelector, resourceVersion: 0 }

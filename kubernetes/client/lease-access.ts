@@ -1,5 +1,5 @@
 import { err, ok, type Result } from "../../common/result.ts"
-import type { ApiRequest, ApiServerClient } from "./cluster.ts"
+import type { KubernetesApiRequest, ApiServerClient } from "./cluster.ts"
 
 /** Whether this controller may get, create and update the Lease. `reason` is the API server's message. */
 export type LeasePermissionCheckResult =
@@ -18,7 +18,7 @@ export async function checkLeasePermission(
   const collection = `/apis/coordination.k8s.io/v1/namespaces/${namespace}/leases`
   const body = { apiVersion: "coordination.k8s.io/v1", kind: "Lease", metadata: { name, namespace }, spec: {} }
   const query = { dryRun: "All" }
-  const attempts: readonly Pick<ApiRequest, "verb" | "path" | "query" | "body">[] = [
+  const attempts: readonly Pick<KubernetesApiRequest, "verb" | "path" | "query" | "body">[] = [
     { verb: "get", path: `${collection}/${name}` },
     { verb: "create", path: collection, query, body },
     { verb: "update", path: `${collection}/${name}`, query, body },

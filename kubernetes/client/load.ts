@@ -4,7 +4,7 @@ import type { ApiServerAccessConfig } from "./login.ts"
 import { loadKubeconfigWithStaticCredentials } from "./plain-kubeconfig.ts"
 import { loadInClusterAccessConfig } from "./service-account.ts"
 import { systemClock, type ApiClientClock, waitWithTimeout } from "./time.ts"
-import { getHomeKubeconfigPath, findDefaultKubeconfig, describeKubeconfig } from "./default-config.ts"
+import { getHomeKubeconfigPath, findKubeconfigOrInClusterConfig, describeKubeconfig } from "./default-config.ts"
 import { findProxyInEnvironment } from "./proxy.ts"
 
 export interface ApiServerClientOptions {
@@ -51,7 +51,7 @@ async function findLogin({
   root = "",
 }: ApiServerClientOptions): Promise<Result<FoundLogin, string>> {
   if (kubeconfig !== undefined) return loadFromKubeconfig([kubeconfig], context)
-  const defaultFiles = findDefaultKubeconfig(root)
+  const defaultFiles = findKubeconfigOrInClusterConfig(root)
   if (defaultFiles === "in-cluster") {
     const from = "the Pod's service account"
     if (context !== undefined) return err(`context "${context}" cannot be selected without a kubeconfig`)

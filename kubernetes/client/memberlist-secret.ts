@@ -1,6 +1,6 @@
 import { randomBytes } from "node:crypto"
 import { err, ok, type Result } from "../../common/result.ts"
-import type { ApiRequest, ApiServerClient } from "./cluster.ts"
+import type { KubernetesApiRequest, ApiServerClient } from "./cluster.ts"
 import { secretCollection } from "./collections.ts"
 import type { ApiFailure } from "./failure.ts"
 import { getListItems } from "./json.ts"
@@ -68,7 +68,7 @@ export async function ensureMemberlistSecret(
     return err(`cannot ${verb} the memberlist Secret ${namespace}/${name}: ${error.message}`)
   }
 
-  async function requestWithRetries(request: ApiRequest): Promise<Result<unknown, ApiFailure>> {
+  async function requestWithRetries(request: KubernetesApiRequest): Promise<Result<unknown, ApiFailure>> {
     for (let attempt = 0; ; attempt++) {
       const response = await cluster.request(request)
       if (response.ok || isPermanent(response.error) || attempt === attempts - 1) return response

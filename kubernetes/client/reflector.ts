@@ -1,5 +1,5 @@
 import { omitUndefined } from "../../common/omit-undefined.ts"
-import type { ApiRequest, ApiServerClient } from "./cluster.ts"
+import type { KubernetesApiRequest, ApiServerClient } from "./cluster.ts"
 import type { ApiResourceCollection } from "./collections.ts"
 import { getResourceVersion } from "./metadata.ts"
 import { type ObjectCache, type ObjectCacheEntry, createObjectCache, getObjectCacheKey } from "./object-cache.ts"
@@ -160,7 +160,11 @@ export class Reflector<T> {
     return this.#fail(error.message, error.retryAfterMs)
   }
 
-  #buildRequest(verb: "list" | "watch", query: ApiRequest["query"], signal: AbortSignal): ApiRequest {
+  #buildRequest(
+    verb: "list" | "watch",
+    query: KubernetesApiRequest["query"],
+    signal: AbortSignal,
+  ): KubernetesApiRequest {
     const { path, resource, labelSelector, fieldSelector } = this.#collection
     return { verb, path, resource, query: { labelSelector, fieldSelector, ...query }, signal }
   }

@@ -2,7 +2,7 @@ import type { DesiredL2OrBgpStatusObjects } from "../../config/cluster-api.ts"
 import type { ServiceKey } from "../../config/objects.ts"
 import { omitUndefined } from "../../common/omit-undefined.ts"
 import { ok, type Result } from "../../common/result.ts"
-import type { ApiRequest } from "./cluster.ts"
+import type { KubernetesApiRequest } from "./cluster.ts"
 import { metallbCollection } from "./collections.ts"
 import { type ApiFailure, isNotFound } from "./failure.ts"
 import type { Informer } from "./informer.ts"
@@ -95,7 +95,7 @@ export function createAnnouncementStatusWriter(kind: L2OrBgpStatusKind, context:
     owner: OwnerReference | undefined,
     signal: AbortSignal,
   ): Promise<Result<void, ApiFailure>> {
-    const send = (request: Omit<ApiRequest, "signal">) => cluster.request({ ...request, signal })
+    const send = (request: Omit<KubernetesApiRequest, "signal">) => cluster.request({ ...request, signal })
     for (const object of plan.delete) {
       const removed = await remove(object, send)
       if (!removed.ok) return removed
@@ -141,7 +141,7 @@ export function createAnnouncementStatusWriter(kind: L2OrBgpStatusKind, context:
 
   async function remove(
     { name, uid, service }: ServiceAnnouncementStatusObject,
-    send: (request: Omit<ApiRequest, "signal">) => Promise<Result<unknown, ApiFailure>>,
+    send: (request: Omit<KubernetesApiRequest, "signal">) => Promise<Result<unknown, ApiFailure>>,
   ): Promise<Result<void, ApiFailure>> {
     const body = { apiVersion: "v1", kind: "DeleteOptions", preconditions: { uid } }
     const response = await send({ verb: "delete", path: `${path}/${name}`, resource, body })

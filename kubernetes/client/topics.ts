@@ -126,7 +126,7 @@ const burstMs = 25
  * Creates a feed that sends a full snapshot of the informers' caches after each burst of changes. The feed sends nothing until
  * every informer has listed its collection.
  */
-export function createDebouncedInformerSnapshotFeed(
+export function createDebouncedChangeFeed(
   informers: readonly Informer<unknown>[],
   toNotification: () => PendingWatchNotification,
   time: ApiClientClock,

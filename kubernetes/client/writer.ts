@@ -1,6 +1,6 @@
 import { omitUndefined } from "../../common/omit-undefined.ts"
 import { ok, type Result } from "../../common/result.ts"
-import type { ApiRequest, ApiServerClient } from "./cluster.ts"
+import type { KubernetesApiRequest, ApiServerClient } from "./cluster.ts"
 import type { ApiResourceCollection } from "./collections.ts"
 import { type ApiFailure, isNotFound } from "./failure.ts"
 import type { Informer } from "./informer.ts"
@@ -29,7 +29,7 @@ export const mergePatchContentType = "application/merge-patch+json"
 
 export type ApiObjectResult = Result<JsonObject, ApiFailure>
 /** Sends a request as part of one reconcile, and returns the object in the response. */
-export type ApiRequestSender = (request: Omit<ApiRequest, "signal">) => Promise<ApiObjectResult>
+export type ApiRequestSender = (request: Omit<KubernetesApiRequest, "signal">) => Promise<ApiObjectResult>
 
 /** A Kubernetes object that is owned by the Pod in which this process runs. `spec` is written only when the object is created. */
 interface OwnedObject {

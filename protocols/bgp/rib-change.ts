@@ -14,7 +14,7 @@ interface AddedAndRemovedPrefixes<Group extends PrefixesWithSameAttributes> {
  * BGP path attributes, which `getPathAttributesKey` identifies. Returns undefined if a key repeats within `before` or within `after`, or if
  * a group's prefixes are not sorted.
  */
-export function diffRouteGroups<Group extends PrefixesWithSameAttributes>(
+export function diffPrefixesGroupedByPathAttributes<Group extends PrefixesWithSameAttributes>(
   before: readonly Group[],
   after: readonly Group[],
   getPathAttributesKey: (group: Group) => string,

@@ -5,7 +5,7 @@ import { type PathAttributeEncodingOptions, encodePathAttributes, type PathAttri
 import { type BgpCommunities, parseCommunities } from "./communities.ts"
 import type { MultiprotocolNextHop } from "./mp-nlri.ts"
 import { parseCanonicalIpv4Prefix } from "./nlri.ts"
-import { diffRouteGroups } from "./rib-change.ts"
+import { diffPrefixesGroupedByPathAttributes } from "./rib-change.ts"
 import {
   getMaxPathAttributesLength,
   packPrefixesIntoBgpUpdates,
@@ -117,7 +117,7 @@ function diffFromBaseline(
 ): AdjRibOutDiff | undefined {
   // If the number of prefixes to advertise has more than halved, a full Adj-RIB-Out diff is cheaper than an incremental one.
   if (2 * countPrefixes(groups) < wanted) return undefined
-  const change = diffRouteGroups(before, groups, toAttributeKey)
+  const change = diffPrefixesGroupedByPathAttributes(before, groups, toAttributeKey)
   if (change === undefined) return undefined
   const touched = new Map<string, string>()
   for (const prefix of change.removed) touch(prefix)

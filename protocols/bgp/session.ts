@@ -146,7 +146,7 @@ type Table = { readonly [S in BgpFsmState]: { readonly [K in BgpFsmEvent["kind"]
 /** The timeout for the peer's OPEN. It is much shorter than the four minutes that RFC 4271 suggests. */
 export const openMessageTimeoutMs = 10_000
 /** The reconnect backoff is reset after a session has been established this long. */
-export const bgpStableSessionUptimeMs = 10_000
+export const bgpUptimeToResetBackoffMs = 10_000
 
 /** Creates a session in the Idle state. It stays there until a `start` event. */
 export const createBgpSession = (config: BgpSessionConfig): BgpSession => ({
@@ -311,7 +311,11 @@ const table: Table = {
   },
 }
 
-const backoffResetTimer: BgpFsmEffect = { kind: "set-timer", timer: "backoff-reset", afterMs: bgpStableSessionUptimeMs }
+const backoffResetTimer: BgpFsmEffect = {
+  kind: "set-timer",
+  timer: "backoff-reset",
+  afterMs: bgpUptimeToResetBackoffMs,
+}
 const sendKeepalive: BgpFsmEffect = { kind: "send", message: { kind: "keepalive" } }
 
 const buildStateChange = (from: BgpSession, to: BgpSession, reason?: BgpSessionDownReason): BgpFsmEffect =>

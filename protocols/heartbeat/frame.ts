@@ -6,7 +6,7 @@ import { formatMac } from "../ethernet/mac.ts"
 import { getIpFamily, type Ip, ipFromBytes, ipToBytes } from "../ip.ts"
 import {
   type ServiceIpClaimInHeartbeat,
-  nodeFailureCauses,
+  reasonsToConsiderNodeDown,
   type SpeakerHeartbeatMessage,
   heartbeatKinds,
   serviceIpClaimPrecedencesLowToHigh,
@@ -108,7 +108,7 @@ export function encodeHeartbeats(
       add(fields.address, serviceIpClaimPrecedencesLowToHigh.indexOf(precedence), ipToBytes(ip))
     for (const { name, cause, isConfirmed } of message.suspects) {
       const type = isConfirmed === true ? fields.confirmedSuspect : fields.suspect
-      add(type, cause === undefined ? noCause : nodeFailureCauses.indexOf(cause), name)
+      add(type, cause === undefined ? noCause : reasonsToConsiderNodeDown.indexOf(cause), name)
     }
   }
   body.writeUInt32BE(magic, 0)
@@ -181,7 +181,7 @@ function decodeBody(body: Buffer): Result<readonly SpeakerHeartbeatMessage[], He
     else if (type === fields.suspect || type === fields.confirmedSuspect) {
       const isConfirmed = type === fields.confirmedSuspect || undefined
       message.suspects.push(
-        omitUndefined({ name: body.toString("utf8", start, at), cause: nodeFailureCauses[code], isConfirmed }),
+        omitUndefined({ name: body.toString("utf8", start, at), cause: reasonsToConsiderNodeDown[code], isConfirmed }),
       )
     } else if (type === fields.address) {
       const [ip, precedence] = [ipFromBytes(body.subarray(start, at)), serviceIpClaimPrecedencesLowToHigh[code]]

@@ -3,7 +3,7 @@ import type { Ip } from "../ip.ts"
 /** The kinds of heartbeat messages. Heartbeats encode a kind by its position in this list. */
 export const heartbeatKinds = ["hello", "ping", "ack", "alert"] as const
 /** The causes for which a speaker considers another node down. Heartbeats encode a cause by its position in this list. */
-export const nodeFailureCauses = [
+export const reasonsToConsiderNodeDown = [
   "process-dead",
   "node-gone",
   "heartbeat-timeout",
@@ -20,7 +20,7 @@ export const serviceIpClaimPrecedencesLowToHigh = [
 ] as const
 
 /** The reason why a node is considered down. */
-export type NodeFailureCause = (typeof nodeFailureCauses)[number]
+export type NodeFailureCause = (typeof reasonsToConsiderNodeDown)[number]
 
 /** The maximum number of Service addresses in one heartbeat message. */
 export const maxServiceIpsPerHeartbeat = 32

@@ -21,7 +21,7 @@ import type { Ip } from "../../protocols/ip.ts"
 import { getAddressLengthInBits, parsePrefix, prefixContains } from "../../protocols/prefix.ts"
 import type { Layer2AnnouncingNode } from "./takeovers.ts"
 import type {
-  ClusterViewModel,
+  ClusterDashboardViewModel,
   NodeViewModel,
   PoolViewModel,
   BgpRouterViewModel,
@@ -33,7 +33,7 @@ import { assessClusterHealth } from "./health.ts"
 import { getLoadBalancerIngressIps } from "../../admin/connect/select-services.ts"
 import { memoize } from "../../common/collections.ts"
 
-export interface ClusterViewModelOptions {
+export interface ClusterDashboardViewModelOptions {
   readonly cluster: string
   /** Troupe's namespace. */
   readonly installNamespace: string
@@ -54,8 +54,8 @@ export interface ClusterViewModelOptions {
 /** Builds the view model from the cluster's objects. It reuses the previous view models of unchanged Services and pools. */
 export function buildClusterViewModel(
   objects: KubernetesObjectMap,
-  options: ClusterViewModelOptions,
-): ClusterViewModel {
+  options: ClusterDashboardViewModelOptions,
+): ClusterDashboardViewModel {
   const { cluster, installNamespace, atMs, readErrors = new Map<string, string>(), isInScope } = options
   const kinds = Map.groupBy(objects.values(), ({ kind }) => asString(kind))
   const listKind = (kind: string) => kinds.get(kind) ?? []
@@ -169,7 +169,7 @@ function getReadinessByNode(
 function buildNodeModels(
   { nodes }: ParsedClusterObjects,
   getSpeakerState: (node: string) => NodeViewModel["speaker"],
-  subnets: ClusterViewModelOptions["subnets"],
+  subnets: ClusterDashboardViewModelOptions["subnets"],
 ): readonly NodeViewModel[] {
   const view = { nodes, nodeName: "", ignoreExcludeLoadBalancer: false }
   return [...nodes.values()]

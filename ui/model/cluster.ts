@@ -7,8 +7,8 @@ import { type JsonObject, getObjectAt, asString } from "../../kubernetes/client/
 import { Layer2FailoverTracker } from "./takeovers.ts"
 import { watchClusterObjects } from "./follow.ts"
 import { watchEventHistory, type MergedDaemonEventHistory } from "./history.ts"
-import type { ClusterViewModel } from "./view-model.ts"
-import { buildClusterViewModel, type ClusterViewModelOptions } from "./build-view-model.ts"
+import type { ClusterDashboardViewModel } from "./view-model.ts"
+import { buildClusterViewModel, type ClusterDashboardViewModelOptions } from "./build-view-model.ts"
 import { formatTestLabDisplayName } from "../../admin/connect/local-labs.ts"
 import {
   getLoadBalancerIngressIps,
@@ -33,7 +33,7 @@ export interface WatchedClusterState {
   readonly objects: KubernetesObjectMap
   /** Returns true once the initial list request for every watched resource has succeeded or failed. */
   readonly isComplete: () => boolean
-  readonly model: () => ClusterViewModel
+  readonly model: () => ClusterDashboardViewModel
   readonly past: MergedDaemonEventHistory
   /** Finds the running controllers and speakers of the cluster. */
   readonly daemons: () => Promise<DaemonsTargetedByCliCommand>
@@ -69,7 +69,7 @@ export function watchClusterState(
     objects,
     isComplete,
     model() {
-      const options = omitUndefined<ClusterViewModelOptions>({
+      const options = omitUndefined<ClusterDashboardViewModelOptions>({
         cluster: title,
         installNamespace,
         isLab: place.lab !== undefined,

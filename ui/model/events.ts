@@ -1,5 +1,5 @@
-import type { EventHistoryEntryWithSource } from "../../actors/history/merge.ts"
-import { describeEventHistoryEntry, formatHistoryEntrySource } from "../../actors/history/describe.ts"
+import type { HistoryEntryWithReportingDaemon } from "../../actors/history/merge.ts"
+import { describeEventHistoryEntry, formatDaemonNameOfHistoryEntry } from "../../actors/history/describe.ts"
 import { omitUndefined } from "../../common/omit-undefined.ts"
 import { formatList, pluralize } from "../../diagnosis/text.ts"
 import type { DashboardTimelineEvent } from "./view-model.ts"
@@ -9,14 +9,14 @@ const groupWithinMs = 2_000
 const maxDetails = 50
 
 /** The types of history entries that are shown with the severity `good`. */
-const good = new Set<EventHistoryEntryWithSource["type"]>([
+const good = new Set<HistoryEntryWithReportingDaemon["type"]>([
   "address-assigned",
   "announcement-started",
   "session-up",
   "path-up",
   "configuration-adopted",
 ])
-const bad = new Set<EventHistoryEntryWithSource["type"]>([
+const bad = new Set<HistoryEntryWithReportingDaemon["type"]>([
   "address-refused",
   "conflict",
   "split-brain",
@@ -26,10 +26,12 @@ const bad = new Set<EventHistoryEntryWithSource["type"]>([
   "actor-crashed",
 ])
 
-type Group = [EventHistoryEntryWithSource, ...EventHistoryEntryWithSource[]]
+type Group = [HistoryEntryWithReportingDaemon, ...HistoryEntryWithReportingDaemon[]]
 
 /** Converts history entries to timeline events, oldest first. All entries of one failover become a single event. */
-export function toTimelineEvents(entries: readonly EventHistoryEntryWithSource[]): readonly DashboardTimelineEvent[] {
+export function toTimelineEvents(
+  entries: readonly HistoryEntryWithReportingDaemon[],
+): readonly DashboardTimelineEvent[] {
   const groups: Group[] = []
   const open = new Map<string, Group>()
   for (const entry of entries) {
@@ -65,12 +67,12 @@ function toEvent(group: Group): DashboardTimelineEvent {
   })
 }
 
-const describe = (entry: EventHistoryEntryWithSource): string =>
-  describeEventHistoryEntry(entry, formatHistoryEntrySource(entry))
+const describe = (entry: HistoryEntryWithReportingDaemon): string =>
+  describeEventHistoryEntry(entry, formatDaemonNameOfHistoryEntry(entry))
 
 function describeGroup(group: Group): string {
   const [first] = group
-  const names = [...new Set(group.map(formatHistoryEntrySource))].sort()
+  const names = [...new Set(group.map(formatDaemonNameOfHistoryEntry))].sort()
   const sources =
     names.length < 3 ? formatList(names) : pluralize(names.length, names.includes("controller") ? "daemon" : "node")
   const ips = [...new Set(group.flatMap((entry) => ("ips" in entry ? entry.ips : [])))]
@@ -79,7 +81,7 @@ function describeGroup(group: Group): string {
   const services = keys.length === 1 ? keys.join() : pluralize(keys.length, "Service")
   const protocol = "protocol" in first && first.protocol === "bgp" ? "BGP" : "layer 2"
   const peer = "peer" in first ? first.peer : ""
-  const texts: Partial<Record<EventHistoryEntryWithSource["type"], string>> = {
+  const texts: Partial<Record<HistoryEntryWithReportingDaemon["type"], string>> = {
     "taken-over": `${addresses} failed over from ${"from" in first ? first.from : ""} to ${sources}`,
     "handed-back": `${sources} returned ${addresses}`,
     "handed-over": `${sources} handed over ${addresses}`,

@@ -1,4 +1,4 @@
-import type { EventHistoryEntryWithSource } from "../../actors/history/merge.ts"
+import type { HistoryEntryWithReportingDaemon } from "../../actors/history/merge.ts"
 import { parseAddressRange } from "../../config/pools.ts"
 import { parseIp } from "../../protocols/ip.ts"
 import { prefixContains } from "../../protocols/prefix.ts"
@@ -13,7 +13,7 @@ const minHistoryMs = 86_400_000
  */
 export function estimatePoolExhaustionMs(
   { ranges }: Pick<PoolViewModel, "ranges">,
-  entries: readonly EventHistoryEntryWithSource[],
+  entries: readonly HistoryEntryWithReportingDaemon[],
   nowMs: number,
 ): number | undefined {
   const pastMs = nowMs - (entries[0]?.atMs ?? nowMs)
@@ -27,7 +27,7 @@ export function estimatePoolExhaustionMs(
 }
 
 /** Returns the net growth in used addresses of a pool's range: the number assigned minus the number released. */
-function countGrowth({ text }: AddressRangeViewModel, entries: readonly EventHistoryEntryWithSource[]): number {
+function countGrowth({ text }: AddressRangeViewModel, entries: readonly HistoryEntryWithReportingDaemon[]): number {
   const blocks = parseAddressRange(text)
   if (!blocks.ok) return 0
   let growth = 0

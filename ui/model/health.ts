@@ -1,9 +1,10 @@
 import { omitUndefined } from "../../common/omit-undefined.ts"
 import { type DiagnosticCheckOutcome, summarizeDiagnosticChecks } from "../../diagnosis/summary.ts"
 import { formatList, pluralize } from "../../diagnosis/text.ts"
-import type { ClusterHealth, ClusterHealthSummaryItem, NodeViewModel, ClusterViewModel } from "./view-model.ts"
+import type { ClusterHealth, ClusterHealthSummaryItem, NodeViewModel, ClusterDashboardViewModel } from "./view-model.ts"
 
-export interface ClusterHealthInput extends Pick<ClusterViewModel, "nodes" | "services" | "routers" | "sessions"> {
+export interface ClusterHealthInput
+  extends Pick<ClusterDashboardViewModel, "nodes" | "services" | "routers" | "sessions"> {
   /** True if a controller Pod is ready. Undefined if Pods cannot be read, and in a lab, whose controller has no Pod. */
   readonly hasReadyController: boolean | undefined
   readonly configurationErrors: readonly string[]

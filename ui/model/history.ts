@@ -1,5 +1,5 @@
 import { doesEventMentionAnyName } from "../../actors/history/entry.ts"
-import { mergeHistories, type EventHistoryEntryWithSource } from "../../actors/history/merge.ts"
+import { mergeHistories, type HistoryEntryWithReportingDaemon } from "../../actors/history/merge.ts"
 import { reconstructStateFromHistory } from "../../actors/history/historical-state.ts"
 import { toTimelineEvents } from "./events.ts"
 import {
@@ -11,22 +11,22 @@ import {
 import type { ControllerOrSpeakerProcess, DaemonsTargetedByCliCommand } from "../../admin/connect/daemons.ts"
 import { omitUndefined } from "../../common/omit-undefined.ts"
 import { estimatePoolExhaustionMs } from "./forecast.ts"
-import type { EventTimeline, ClusterViewModel, BgpSessionHistory } from "./view-model.ts"
+import type { EventTimeline, ClusterDashboardViewModel, BgpSessionHistory } from "./view-model.ts"
 import { buildHistoricalClusterViewModel } from "./past-view-model.ts"
 
 /** The event histories of all controllers and speakers, merged and kept up to date. */
 export interface MergedDaemonEventHistory {
   /** Returns the latest `count` entries of the event history, oldest first. */
-  readonly newest: (count: number) => readonly EventHistoryEntryWithSource[]
+  readonly newest: (count: number) => readonly HistoryEntryWithReportingDaemon[]
   /** Returns the events that concern the named address, Service, node or router. If the name is empty, returns all events. */
   readonly getTimeline: (name: string) => EventTimeline
   /** Returns the cluster's view model as it was at `atMs`, a past time in Unix milliseconds. */
-  readonly model: (atMs: number, now: ClusterViewModel) => ClusterViewModel
+  readonly model: (atMs: number, now: ClusterDashboardViewModel) => ClusterDashboardViewModel
   readonly sessions: () => readonly BgpSessionHistory[]
   /** The subnets of each node's interfaces, by node name. */
   readonly subnets: ReadonlyMap<string, readonly string[]>
   /** Returns the estimated milliseconds until a pool has no free address, for each pool whose usage is growing. */
-  readonly fullInMs: (now: ClusterViewModel) => Readonly<Record<string, number>>
+  readonly fullInMs: (now: ClusterDashboardViewModel) => Readonly<Record<string, number>>
   readonly stop: () => void
 }
 
@@ -47,7 +47,7 @@ const discoveryRetryMs = 2_000
 /** Long-polls the histories of all daemons, and calls `onEntries` with each batch of new entries. */
 export function watchEventHistory(
   find: () => Promise<DaemonsTargetedByCliCommand>,
-  onEntries: (pending: readonly EventHistoryEntryWithSource[]) => void,
+  onEntries: (pending: readonly HistoryEntryWithReportingDaemon[]) => void,
 ): MergedDaemonEventHistory {
   const startMs = Date.now()
   const following = new Set<string>()
@@ -56,7 +56,7 @@ export function watchEventHistory(
   const errors = new Map<string, string>()
   const subnets = new Map<string, readonly string[]>()
   let missing: readonly string[] = []
-  let entries: readonly EventHistoryEntryWithSource[] = []
+  let entries: readonly HistoryEntryWithReportingDaemon[] = []
   let pending: EventHistoryFetchedFromDaemon[] = []
   let timer: NodeJS.Timeout | undefined
   /** Stops polling the daemons for their event histories, and aborts pending requests, which would keep the process alive. */
@@ -142,15 +142,15 @@ export function watchEventHistory(
 
 function findEntries(
   name: string,
-  entries: readonly EventHistoryEntryWithSource[],
-): readonly EventHistoryEntryWithSource[] {
+  entries: readonly HistoryEntryWithReportingDaemon[],
+): readonly HistoryEntryWithReportingDaemon[] {
   const names = listEventHistorySearchTerms(name, entries)
   return filterHistoryByService(name, entries).filter(
     (entry) => entry.by === name || doesEventMentionAnyName(entry, names),
   )
 }
 
-function buildSessionHistories(entries: readonly EventHistoryEntryWithSource[]): readonly BgpSessionHistory[] {
+function buildSessionHistories(entries: readonly HistoryEntryWithReportingDaemon[]): readonly BgpSessionHistory[] {
   const sessions = new Map<string, { node: string; router: string; changes: { atMs: number; up: boolean }[] }>()
   for (const { atMs, by: node, ...entry } of entries) {
     if (entry.type === "session-up" || entry.type === "session-down") {

@@ -1,4 +1,4 @@
-import type { EventHistoryEntryWithSource } from "../../actors/history/merge.ts"
+import type { HistoryEntryWithReportingDaemon } from "../../actors/history/merge.ts"
 import { omitUndefined } from "../../common/omit-undefined.ts"
 
 const betweenStatusesMs = 1_000
@@ -26,7 +26,7 @@ export class Layer2FailoverTracker {
     return this.#answering
   }
 
-  record(entries: readonly EventHistoryEntryWithSource[]): void {
+  record(entries: readonly HistoryEntryWithReportingDaemon[]): void {
     for (const entry of entries)
       if (entry.type === "taken-over")
         this.#set(entry.ips, omitUndefined({ node: entry.by, reason: entry.reason || undefined }))

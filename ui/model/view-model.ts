@@ -1,5 +1,5 @@
 /** The cluster state that the web dashboard and `troupe top` show. It is sent to the browser as JSON. */
-export interface ClusterViewModel {
+export interface ClusterDashboardViewModel {
   /** The name to display for the cluster: the kubeconfig context or the lab's name, followed by any Service filters. */
   readonly cluster: string
   /** The time at which the cluster was in this state, in Unix milliseconds. */
@@ -44,7 +44,7 @@ export interface ClusterViewModelUpdate {
   readonly version: string
   /** True if the update contains the whole view model instead of only the changes. */
   readonly isFull: boolean
-  readonly model: Partial<Omit<ClusterViewModel, "services">>
+  readonly model: Partial<Omit<ClusterDashboardViewModel, "services">>
   /** The Services that were added or changed since the previous version. */
   readonly services: readonly ServiceViewModel[]
   /** The `namespace/name` of each Service that was removed since the previous version of the view model. */

@@ -5,7 +5,7 @@ import type {
   ServiceViewModel,
   DisplaySeverity,
   DashboardTimelineEvent,
-  ClusterViewModel,
+  ClusterDashboardViewModel,
 } from "../model/view-model.ts"
 import { formatServiceAge, formatAnnouncingNodes, getServiceStatus } from "./service-text.ts"
 import { matchesTerminalSearchFilter, type TerminalViewState } from "./view-state.ts"
@@ -13,7 +13,7 @@ import { matchesTerminalSearchFilter, type TerminalViewState } from "./view-stat
 /** Everything that the `troupe top` screen can show. The optional fields are set only by `troupe lab`. */
 export interface TerminalDashboardData {
   /** The state of the cluster. Undefined until the cluster has been read. */
-  readonly model: ClusterViewModel | undefined
+  readonly model: ClusterDashboardViewModel | undefined
   /** The recent events, oldest first. */
   readonly events: readonly DashboardTimelineEvent[]
   /** The result of the lab client's last HTTP request to each Service address. */
@@ -71,7 +71,7 @@ function renderBody(content: TerminalDashboardData, state: TerminalViewState, si
   return { lines: [dim(`PROBLEMS${position}`), ...(problems.length === 0 ? ["None found."] : visible)], from }
 }
 
-function renderHeader(model: ClusterViewModel | undefined, width: number): readonly string[] {
+function renderHeader(model: ClusterDashboardViewModel | undefined, width: number): readonly string[] {
   if (model === undefined) return [styleText("bold", "troupe top"), ""]
   const { headline, severity, counts } = model.health
   const titleWidth = Math.max(0, width - headline.length - 2)
@@ -94,7 +94,7 @@ function renderHeader(model: ClusterViewModel | undefined, width: number): reado
  * the end of a message often names the cause.
  */
 function renderProblems(
-  { health, nodes }: ClusterViewModel,
+  { health, nodes }: ClusterDashboardViewModel,
   state: TerminalViewState,
   width: number,
 ): readonly string[] {
@@ -117,7 +117,7 @@ function renderProblems(
 /** Renders the overview. Problems take at most half of the rows, events at least a tenth, and Services the rest. */
 function renderOverview(
   content: TerminalDashboardData,
-  model: ClusterViewModel,
+  model: ClusterDashboardViewModel,
   problems: readonly string[],
   state: TerminalViewState,
   { rows, columns }: TerminalSize,
@@ -159,7 +159,7 @@ function renderEvent({ atMs, severity, text, reason }: DashboardTimelineEvent, w
 /** Renders one row for each address. Services with a problem come first. */
 function renderServiceTable(
   { client }: TerminalDashboardData,
-  { services, atMs }: ClusterViewModel,
+  { services, atMs }: ClusterDashboardViewModel,
   state: TerminalViewState,
   size: TerminalSize,
 ): Frame {

@@ -10,7 +10,7 @@ import { describeBgpSession, listSpeakerBgpSessions } from "../../admin/status/b
 import type { ApiServerClient } from "../../kubernetes/client/cluster.ts"
 import { omitUndefined } from "../../common/omit-undefined.ts"
 import { watchClusterState } from "../model/cluster.ts"
-import type { InjectableFault, ClusterViewModel } from "../model/view-model.ts"
+import type { InjectableFault, ClusterDashboardViewModel } from "../model/view-model.ts"
 import { startDashboardUpdatePublisher } from "./updates.ts"
 import type { DashboardApiHandlers } from "./server.ts"
 import type { ServiceFilterOptions } from "../../admin/connect/select-services.ts"
@@ -53,7 +53,7 @@ export async function startDashboardApi(
     installNamespace,
     loadBalancerClass: lbClass ?? findLoadBalancerClass(objects.values(), installNamespace),
   })
-  const buildModel = (): ClusterViewModel =>
+  const buildModel = (): ClusterDashboardViewModel =>
     experiments === undefined ? followed.model() : { ...followed.model(), experiments: experiments.list() }
   const updates = startDashboardUpdatePublisher(buildModel)
   return {

@@ -14,7 +14,12 @@ import type { ServiceReachabilityDiagnosis } from "../../diagnosis/diagnosis.ts"
 import { getObjectAt, parseJson } from "../../kubernetes/client/json.ts"
 import { rejectUnauthorizedDashboardRequest } from "./guard.ts"
 import { loadDashboardAssets } from "./page-files.ts"
-import type { InjectableFault, EventTimeline, ClusterViewModel, BgpSessionHistory } from "../model/view-model.ts"
+import type {
+  InjectableFault,
+  EventTimeline,
+  ClusterDashboardViewModel,
+  BgpSessionHistory,
+} from "../model/view-model.ts"
 
 /** The functions that answer the requests of the dashboard's HTTP API. */
 export interface DashboardApiHandlers {
@@ -27,7 +32,7 @@ export interface DashboardApiHandlers {
   /** Returns the timeline of past events for the named address, Service, node or router. An empty name selects all events. */
   readonly past: (subject: string) => EventTimeline
   /** Returns the cluster's view model as it was at `atMs`, a past time in Unix milliseconds. */
-  readonly modelAt: (atMs: number) => ClusterViewModel
+  readonly modelAt: (atMs: number) => ClusterDashboardViewModel
   /** Returns the state changes of all BGP sessions. */
   readonly sessionHistories: () => readonly BgpSessionHistory[]
   /** Returns the details that a node's speaker reports about its BGP session with a router, as text. */

@@ -1,5 +1,5 @@
 import { isDeepStrictEqual } from "node:util"
-import type { ClusterViewModel, ServiceViewModel, ClusterViewModelUpdate } from "../model/view-model.ts"
+import type { ClusterDashboardViewModel, ServiceViewModel, ClusterViewModelUpdate } from "../model/view-model.ts"
 
 /** Sends each new version of the cluster's view model to the browsers that wait for it by long polling. */
 export interface DashboardUpdatePublisher {
@@ -18,7 +18,7 @@ const debounceMs = 20
 const pollTimeoutMs = 20_000
 
 /** Serves the dashboard's view model to long-polling clients. Calls `build` only after a cluster change has been signaled. */
-export function startDashboardUpdatePublisher(build: () => ClusterViewModel): DashboardUpdatePublisher {
+export function startDashboardUpdatePublisher(build: () => ClusterDashboardViewModel): DashboardUpdatePublisher {
   const waiting = new Set<() => void>()
   let version = 0
   let newest: Snapshot | undefined
@@ -93,11 +93,11 @@ export function startDashboardUpdatePublisher(build: () => ClusterViewModel): Da
 interface Snapshot {
   readonly atMs: number
   readonly services: ReadonlyMap<string, ServiceViewModel>
-  /** The top-level fields of the `ClusterViewModel`, except `atMs` and `services`, by field name. */
+  /** The top-level fields of the `ClusterDashboardViewModel`, except `atMs` and `services`, by field name. */
   readonly parts: ReadonlyMap<string, unknown>
 }
 
-function toSnapshot({ atMs, services, ...rest }: ClusterViewModel): Snapshot {
+function toSnapshot({ atMs, services, ...rest }: ClusterDashboardViewModel): Snapshot {
   return {
     atMs,
     services: new Map(services.map((service) => [service.key, service])),

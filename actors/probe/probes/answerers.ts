@@ -8,7 +8,7 @@ import { formatMac } from "../../../protocols/ethernet/mac.ts"
 import { getIpFamily, type Ip, parseIp } from "../../../protocols/ip.ts"
 import {
   toProbeFailure,
-  type InterfaceWithAnnounceEligibility,
+  type InterfaceWithArpNdpCapability,
   type DiagnosticProbeContext,
   sleepOnActorClock,
   convertErrnoToProbeFailure,
@@ -37,7 +37,7 @@ const results = new WeakMap<
 
 /**
  * Finds the hosts that answer ARP or NDP for the Service's addresses. Sends more than one request per address and interface only
- * if the first gets no timely reply. The result is cached per `DiagnosticProbeContext`, so that `probeServicePortsAtResolvedMacs` reuses it.
+ * if the first gets no timely reply. The result is cached per `DiagnosticProbeContext`, so that `probeServicePortsAsLayer2Client` reuses it.
  */
 export function probeAddressResolution(
   context: DiagnosticProbeContext,
@@ -76,7 +76,7 @@ async function probeAll(
 }
 
 async function probeLink(
-  link: InterfaceWithAnnounceEligibility,
+  link: InterfaceWithArpNdpCapability,
   address: Ip,
   resolver: NeighborResolver,
   { subject: { leader }, environment }: DiagnosticProbeContext,

@@ -1,10 +1,10 @@
 import type { PortProbeResult, DiagnosticProbeResult } from "../../../diagnosis/observations.ts"
 import { formatMac, parseMac } from "../../../protocols/ethernet/mac.ts"
 import { getIpFamily, type Ip, parseIp } from "../../../protocols/ip.ts"
-import { probeServicePortsAtMac } from "../handshakes.ts"
+import { probeServicePortsViaMac } from "../handshakes.ts"
 import {
   toProbeFailure,
-  type InterfaceWithAnnounceEligibility,
+  type InterfaceWithArpNdpCapability,
   type DiagnosticProbeContext,
   toProbeSuccess,
   combineDiagnosticProbeResults,
@@ -17,12 +17,12 @@ const maxMacs = 8
 
 interface NextHop {
   readonly address: Ip
-  readonly link: InterfaceWithAnnounceEligibility
+  readonly link: InterfaceWithArpNdpCapability
   readonly mac: Uint8Array
 }
 
 /** Probes each port of the Service through each MAC that answers ARP or NDP, because a client may cache any of them. */
-export async function probeServicePortsAtResolvedMacs(
+export async function probeServicePortsAsLayer2Client(
   context: DiagnosticProbeContext,
 ): Promise<DiagnosticProbeResult<readonly PortProbeResult[]>> {
   const answerers = await probeAddressResolution(context)
@@ -75,7 +75,7 @@ async function probeThrough(
   const probes = nextHops.map(
     async ({ address, link, mac }): Promise<DiagnosticProbeResult<readonly PortProbeResult[]>> => {
       const source = selectSourceAddress(link, getIpFamily(address), address)
-      const probed = await probeServicePortsAtMacWithRetry(link, { source, destination: address, mac }, context)
+      const probed = await probeServicePortsViaMacWithRetry(link, { source, destination: address, mac }, context)
       if (!("observation" in probed)) return probed
       return toProbeSuccess(probed.observation.map((attempt) => ({ ...attempt, mac: formatMac(mac) })))
     },
@@ -89,15 +89,15 @@ async function probeThrough(
  * The gratuitous ARP tells the remote node this node's MAC, which is needed for the reply. Normal ARP can fail here: the remote
  * node may use the Service address as the ARP sender IP, and Linux drops ARP requests whose sender IP is a local address.
  */
-export const probeServicePortsAtMacWithRetry: typeof probeServicePortsAtMac = async (link, target, context) => {
+export const probeServicePortsViaMacWithRetry: typeof probeServicePortsViaMac = async (link, target, context) => {
   const { source } = target
-  const probed = await probeServicePortsAtMac(link, target, context)
+  const probed = await probeServicePortsViaMac(link, target, context)
   if (!("observation" in probed)) return probed
   const isSilent = probed.observation.some(({ outcome }) => outcome === "silent")
   if (!isSilent || source === undefined || getIpFamily(source) !== "ipv4") return probed
   const opened = openNeighborResolver(link, "ipv4", context)
   if (opened.ok) await opened.value.request(source, undefined, true).finally(() => opened.value.close())
-  const retried = await probeServicePortsAtMac(link, target, context)
+  const retried = await probeServicePortsViaMac(link, target, context)
   if (!("observation" in retried)) return retried
   // Use the retry's result only for ports that gave no response the first time. Keep an ICMP error from the first attempt, as
   // hosts rate-limit these errors and may not send another.

@@ -1,6 +1,6 @@
 import type {
   NodeInterfaceStateAndSettings,
-  ObservedInterfacesAndNeighbors,
+  NodeInterfacesAndArpNdpCache,
   DiagnosticProbeResult,
   ObservedNeighborCacheEntry,
 } from "../../../diagnosis/observations.ts"
@@ -8,7 +8,7 @@ import { formatMac } from "../../../protocols/ethernet/mac.ts"
 import { omitUndefined } from "../../../common/omit-undefined.ts"
 import { parseIp } from "../../../protocols/ip.ts"
 import {
-  type InterfaceWithAnnounceEligibility,
+  type InterfaceWithArpNdpCapability,
   type DiagnosticProbeContext,
   convertErrnoToProbeFailure,
   toProbeSuccess,
@@ -24,7 +24,7 @@ const maxNeighbors = 1_000
 /** Reads the sysctls and the ARP and NDP table entries of the interfaces that may carry the Service's traffic. */
 export function probeInterfacesAndNeighbors(
   context: DiagnosticProbeContext,
-): DiagnosticProbeResult<ObservedInterfacesAndNeighbors> {
+): DiagnosticProbeResult<NodeInterfacesAndArpNdpCache> {
   const { host, links, subject } = context
   const own = new Set(subject.addresses)
   const ips = subject.addresses.flatMap((text) => parseIp(text) ?? [])
@@ -60,7 +60,7 @@ export function probeInterfacesAndNeighbors(
 }
 
 const describeLink = (
-  { name, mac, loopback, up, canAnnounce, addresses }: InterfaceWithAnnounceEligibility,
+  { name, mac, loopback, up, canAnnounce, addresses }: InterfaceWithArpNdpCapability,
   own: ReadonlySet<string>,
 ) => ({
   name,

@@ -2,20 +2,20 @@ import type { HostRoutingTableEntry } from "../../../common/host-network.ts"
 import type {
   InterfaceWithRoutesBackToClients,
   DiagnosticProbeResult,
-  ReturnRouteToClientPrefix,
+  ReplyRouteForClientSubnet,
   ObservedRoutesBackToClients,
 } from "../../../diagnosis/observations.ts"
 import { omitUndefined } from "../../../common/omit-undefined.ts"
 import { parsePrefix } from "../../../protocols/prefix.ts"
 import {
   toProbeFailure,
-  type InterfaceWithAnnounceEligibility,
+  type InterfaceWithArpNdpCapability,
   type DiagnosticProbeContext,
   sleepOnActorClock,
   convertErrnoToProbeFailure,
   toProbeSuccess,
 } from "../context.ts"
-import { removeRedundantReturnRoutes, pickAddressInPrefix } from "../sources.ts"
+import { removeRedundantReturnRoutes, pickExampleClientIpInPrefix } from "../sources.ts"
 
 const maxInterfaces = 8
 /** The maximum number of routes that are read. A node that imports routes by BGP may have 100,000. */
@@ -63,7 +63,7 @@ export async function probeReversePathFilter({
 
 /** Returns true if the speaker can answer ARP or NDP on the interface, or if the interface carries a BGP session. */
 const isIngressLink = (
-  { canAnnounce, addresses }: InterfaceWithAnnounceEligibility,
+  { canAnnounce, addresses }: InterfaceWithArpNdpCapability,
   { sessions }: DiagnosticProbeContext["subject"],
 ): boolean =>
   canAnnounce || sessions.some(({ transport }) => addresses.some(({ address }) => address === transport.local?.address))
@@ -73,13 +73,13 @@ function listSourceRoutes(
   names: ReadonlyMap<number, string>,
   own: ReadonlySet<string>,
   checkReversePath: (from: string) => ReturnType<DiagnosticProbeContext["host"]["accepts"]>,
-): readonly ReturnRouteToClientPrefix[] {
+): readonly ReplyRouteForClientSubnet[] {
   // The kernel lists the routes to a prefix by ascending metric. Reverse them, so that the Map keeps the preferred one.
   const known = new Map(routes.toReversed().map((route) => [route.prefix, route]))
   const defaultRoute = "0.0.0.0/0"
   const prefixes = [...new Set([...known.keys(), defaultRoute])].flatMap((text) => parsePrefix(text) ?? [])
-  const sources = prefixes.flatMap((prefix): ReturnRouteToClientPrefix[] => {
-    const example = pickAddressInPrefix(prefix, prefixes, own)
+  const sources = prefixes.flatMap((prefix): ReplyRouteForClientSubnet[] => {
+    const example = pickExampleClientIpInPrefix(prefix, prefixes, own)
     const accepted = example === undefined ? undefined : checkReversePath(example)
     // Skip this prefix if no sample source address was found in it, or if the reverse path lookup failed.
     if (accepted?.ok !== true) return []

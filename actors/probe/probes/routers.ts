@@ -1,8 +1,8 @@
-import type { DiagnosticProbeResult, ServicePortTestThroughRouter } from "../../../diagnosis/observations.ts"
+import type { DiagnosticProbeResult, ServicePortProbeResultViaBgpPeer } from "../../../diagnosis/observations.ts"
 import { formatMac } from "../../../protocols/ethernet/mac.ts"
 import { getIpFamily, parseIp } from "../../../protocols/ip.ts"
 import type { BgpSessionReport } from "../../session/messages.ts"
-import { probeServicePortsAtMacWithRetry } from "./ingress.ts"
+import { probeServicePortsViaMacWithRetry } from "./ingress.ts"
 import {
   toProbeFailure,
   type DiagnosticProbeContext,
@@ -16,7 +16,7 @@ const maxRouters = 16
 /** Probes each port of the Service through each BGP peer. A router may keep a session up and still reject its routes. */
 export async function probeServicePortsViaBgpPeers(
   context: DiagnosticProbeContext,
-): Promise<DiagnosticProbeResult<readonly ServicePortTestThroughRouter[]>> {
+): Promise<DiagnosticProbeResult<readonly ServicePortProbeResultViaBgpPeer[]>> {
   const sessions = context.subject.sessions.filter(({ state }) => state === "established")
   if (sessions.length === 0) return toProbeFailure("not-applicable", "this node has no established BGP session")
   return combineDiagnosticProbeResults(sessions.slice(0, maxRouters).map((session) => probeRouter(context, session)))
@@ -25,7 +25,7 @@ export async function probeServicePortsViaBgpPeers(
 async function probeRouter(
   context: DiagnosticProbeContext,
   session: BgpSessionReport,
-): Promise<DiagnosticProbeResult<readonly ServicePortTestThroughRouter[]>> {
+): Promise<DiagnosticProbeResult<readonly ServicePortProbeResultViaBgpPeer[]>> {
   const path = findNextHopToBgpPeer(session, context)
   if (!("observation" in path)) return path
   const found = await resolveNextHopMac(path.observation, context)
@@ -34,10 +34,10 @@ async function probeRouter(
   const mac = found.observation
   const running = context.subject.addresses
     .flatMap((text) => parseIp(text) ?? [])
-    .map(async (address): Promise<DiagnosticProbeResult<readonly ServicePortTestThroughRouter[]>> => {
+    .map(async (address): Promise<DiagnosticProbeResult<readonly ServicePortProbeResultViaBgpPeer[]>> => {
       const router = gateway ?? peer
       const source = selectSourceAddress(link, getIpFamily(address), router)
-      const probed = await probeServicePortsAtMacWithRetry(link, { source, destination: address, mac }, context)
+      const probed = await probeServicePortsViaMacWithRetry(link, { source, destination: address, mac }, context)
       if (!("observation" in probed)) return probed
       return toProbeSuccess(
         probed.observation.map((attempt) => ({ ...attempt, peer: session.name, router, mac: formatMac(mac) })),

@@ -12,7 +12,7 @@ import type { BgpSessionReport } from "../../session/messages.ts"
 import { openTcpUdpPortProber, type TcpUdpPortProbeTarget } from "../handshakes.ts"
 import {
   toProbeFailure,
-  type InterfaceWithAnnounceEligibility,
+  type InterfaceWithArpNdpCapability,
   type DiagnosticProbeContext,
   convertErrnoToProbeFailure,
   toProbeSuccess,
@@ -95,7 +95,7 @@ async function probePeer(
 }
 
 async function tryHandshake(
-  link: InterfaceWithAnnounceEligibility,
+  link: InterfaceWithArpNdpCapability,
   target: TcpUdpPortProbeTarget,
   environment: ActorEnvironment,
 ): Promise<DiagnosticProbeResult<ConnectionProbeResult>> {

@@ -1,7 +1,7 @@
 import { type BgpAnnouncementReason, describeBgpAnnouncementReason } from "../../../decisions/announcement/bgp.ts"
 import type { ReasonNodeCannotBeLayer2Leader } from "../../../decisions/announcement/candidates.ts"
-import type { ServiceAnnouncementVerdict } from "../../../decisions/announcement/service.ts"
-import type { FailureCauseExplanation, DiagnosisFinding } from "../../diagnosis.ts"
+import type { AnnouncementDecisionWithReasons } from "../../../decisions/announcement/service.ts"
+import type { ServiceOutageCauseAndFix, DiagnosisFinding } from "../../diagnosis.ts"
 import type { ServiceDiagnosisInput } from "../../input.ts"
 import { findResourceInWrongNamespace } from "../../misplaced.ts"
 import { formatList } from "../../text.ts"
@@ -11,7 +11,7 @@ import { listBgpAnnouncementReasons } from "./reasons.ts"
 /** Explains why no node announces the Service by BGP. Returns undefined if the nodes' announcement verdicts give no reason. */
 export function explainNoBgpAnnouncement(
   input: ServiceDiagnosisInput,
-  verdicts: readonly ServiceAnnouncementVerdict[],
+  verdicts: readonly AnnouncementDecisionWithReasons[],
 ): Omit<DiagnosisFinding, "effect"> | undefined {
   const { installNamespace, pool, announced } = input
   const reasons = verdicts.flatMap(listBgpAnnouncementReasons)
@@ -48,7 +48,7 @@ export function explainNoBgpAnnouncement(
   return ineligible.size > 0 ? explainIneligibleNodes(input, ineligible, "bgpadvertisements") : undefined
 }
 
-function explainMissingPeer(input: ServiceDiagnosisInput): FailureCauseExplanation {
+function explainMissingPeer(input: ServiceDiagnosisInput): ServiceOutageCauseAndFix {
   const { pool, peers, installNamespace } = input
   const [dangling] = (pool?.bgpAdvertisements ?? []).flatMap(({ name, peers: named }) =>
     named.filter((peer) => !peers.includes(peer)).map((peer) => ({ name, peer })),

@@ -1,7 +1,7 @@
 import { listServingEndpoints } from "../../../decisions/announcement/endpoints.ts"
 import {
   describeBgpAndLayer2DecisionReason,
-  type ServiceAnnouncementVerdict,
+  type AnnouncementDecisionWithReasons,
 } from "../../../decisions/announcement/service.ts"
 import type { DiagnosisFinding } from "../../diagnosis.ts"
 import type { ServiceDiagnosisInput } from "../../input.ts"
@@ -74,7 +74,7 @@ const explainInvalidConfiguration = ({
 
 function explainForeignAddress(
   input: ServiceDiagnosisInput,
-  stopped: ServiceAnnouncementVerdict,
+  stopped: AnnouncementDecisionWithReasons,
 ): Omit<DiagnosisFinding, "effect"> {
   if (input.configurationErrors.length > 0) return explainInvalidConfiguration(input)
   return {

@@ -2,7 +2,7 @@ import {
   describeLayer2AnnouncementReason,
   type Layer2AnnouncementReason,
 } from "../../../decisions/announcement/layer2-reasons.ts"
-import type { ServiceAnnouncementVerdict } from "../../../decisions/announcement/service.ts"
+import type { AnnouncementDecisionWithReasons } from "../../../decisions/announcement/service.ts"
 import type { DiagnosisFinding } from "../../diagnosis.ts"
 import type { ServiceDiagnosisInput } from "../../input.ts"
 import { formatList } from "../../text.ts"
@@ -30,7 +30,7 @@ export function explainNodeLacksAdvertisedInterface(
 /** Explains why no node announces the Service by layer 2. Returns undefined if the nodes' `verdicts` show no cause. */
 export function explainNoLayer2Announcement(
   input: ServiceDiagnosisInput,
-  verdicts: readonly ServiceAnnouncementVerdict[],
+  verdicts: readonly AnnouncementDecisionWithReasons[],
 ): Omit<DiagnosisFinding, "effect"> | undefined {
   const { installNamespace, pool } = input
   const reasons = verdicts.flatMap(listLayer2AnnouncementReasons)

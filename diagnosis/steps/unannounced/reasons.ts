@@ -1,13 +1,13 @@
 import type { BgpAnnouncementReason } from "../../../decisions/announcement/bgp.ts"
 import type { Layer2AnnouncementReason } from "../../../decisions/announcement/layer2-reasons.ts"
-import type { ServiceAnnouncementVerdict } from "../../../decisions/announcement/service.ts"
+import type { AnnouncementDecisionWithReasons } from "../../../decisions/announcement/service.ts"
 
 /**
  * Returns the reasons why a node does or does not announce a Service by layer 2. The list is empty if the Service cannot be
  * announced at all, for example because it has no address.
  */
 export const listLayer2AnnouncementReasons = (
-  verdict: ServiceAnnouncementVerdict | undefined,
+  verdict: AnnouncementDecisionWithReasons | undefined,
 ): readonly Layer2AnnouncementReason[] =>
   verdict?.decision.kind === "considered" ? verdict.decision.layer2.reasons : []
 /**
@@ -15,11 +15,11 @@ export const listLayer2AnnouncementReasons = (
  * at all, for example because it has no address.
  */
 export const listBgpAnnouncementReasons = (
-  verdict: ServiceAnnouncementVerdict | undefined,
+  verdict: AnnouncementDecisionWithReasons | undefined,
 ): readonly BgpAnnouncementReason[] => (verdict?.decision.kind === "considered" ? verdict.decision.bgp.reasons : [])
 
 /** Returns the nodes that can announce the Service by layer 2. The elected node comes first, then the standbys in order. */
-export const listElectionCandidates = (verdict: ServiceAnnouncementVerdict | undefined): readonly string[] =>
+export const listElectionCandidates = (verdict: AnnouncementDecisionWithReasons | undefined): readonly string[] =>
   listLayer2AnnouncementReasons(verdict).flatMap((reason) =>
     reason.rule === "election" ? reason.candidates.map(({ node }) => node) : [],
   )

@@ -1,7 +1,7 @@
 // The leader is killed three times while a client sends an ARP request every 10 ms.
 import { setTimeout } from "node:timers/promises"
 import type { ExecutionContext } from "ava"
-import type { EventHistoryEntryWithSource } from "../../../actors/history/merge.ts"
+import type { HistoryEntryWithReportingDaemon } from "../../../actors/history/merge.ts"
 import { reconstructStateFromHistory } from "../../../actors/history/historical-state.ts"
 import { debugStatus } from "../../support/lab/speaker-status.ts"
 import { monotonicMs, type Prober, probe } from "../../support/lab/arp-watch.ts"
@@ -57,9 +57,9 @@ async function waitForSteadyState(lab: TestLab): Promise<void> {
   await setTimeout(1500)
 }
 
-async function history(lab: TestLab, ip: string): Promise<readonly EventHistoryEntryWithSource[]> {
+async function history(lab: TestLab, ip: string): Promise<readonly HistoryEntryWithReportingDaemon[]> {
   const { out } = await troupe(["history", ip, "--lab", lab.layout.name, "-o", "json"]).ended
-  return JSON.parse(out) as EventHistoryEntryWithSource[]
+  return JSON.parse(out) as HistoryEntryWithReportingDaemon[]
 }
 
 /**
@@ -70,7 +70,7 @@ function agrees(
   t: ExecutionContext,
   client: Prober,
   ip: string,
-  entries: readonly EventHistoryEntryWithSource[],
+  entries: readonly HistoryEntryWithReportingDaemon[],
 ): void {
   const wallMs = Date.now() - monotonicMs()
   const answers = (atMs: number) => reconstructStateFromHistory(entries, atMs).addresses.get(ip)?.layer2

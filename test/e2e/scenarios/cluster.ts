@@ -3,7 +3,7 @@ import { mkdtempSync, readFileSync, rmSync, writeFileSync } from "node:fs"
 import { tmpdir } from "node:os"
 import path from "node:path"
 import { fileURLToPath } from "node:url"
-import type { ApiRequest, ApiServerClient } from "../../../kubernetes/client/cluster.ts"
+import type { KubernetesApiRequest, ApiServerClient } from "../../../kubernetes/client/cluster.ts"
 import { type JsonObject, asArray, getObjectAt, asString } from "../../../kubernetes/client/json.ts"
 import { loadApiServerClient } from "../../../kubernetes/client/load.ts"
 import { type ProgramRunResult, runProgram } from "../../../lab/run.ts"
@@ -108,7 +108,7 @@ export class ScenarioCluster {
     throw new Error(`${at}: ${answer.error.message}`)
   }
 
-  readonly request = async (request: ApiRequest): Promise<unknown> => {
+  readonly request = async (request: KubernetesApiRequest): Promise<unknown> => {
     const answer = await this.#cluster.request(request)
     if (!answer.ok) throw new Error(`${request.verb} ${request.path}: ${answer.error.message}`)
     return answer.value

@@ -1,6 +1,6 @@
 import { serviceSplitBrainCondition } from "../../../decisions/service-conditions.ts"
 import type { DetectedServiceProblem } from "../../../config/cluster-api.ts"
-import { createKubernetesWatchAndWriteApi } from "../../../kubernetes/client/cluster-api.ts"
+import { createInstrumentedKubernetesClient } from "../../../kubernetes/client/cluster-api.ts"
 import { isObject, asArray, getObjectAt, asString } from "../../../kubernetes/client/json.ts"
 import { loadApiServerClient } from "../../../kubernetes/client/load.ts"
 import { pollUntil } from "../../../lab/wait.ts"
@@ -20,7 +20,7 @@ export const conditionScenarios: readonly Scenario[] = [
       const connection = await loadApiServerClient({ kubeconfig: await cluster.kubeconfigOf("speaker") })
       if (!connection.ok) throw new Error(connection.error)
       const log = memoryLog()
-      const api = createKubernetesWatchAndWriteApi(connection.value, { namespace: installNamespace, log })
+      const api = createInstrumentedKubernetesClient(connection.value, { namespace: installNamespace, log })
       t.teardown(async () => {
         await api.stop()
         await connection.value.close()

@@ -7,7 +7,7 @@ import {
 import type { BfdStatesByBgpPeer } from "../../../actors/session/messages.ts"
 import type { BfdThreadConfig } from "../../../daemon/threads/bfd.ts"
 import { getThreadModuleUrl } from "../../../daemon/threads/thread.ts"
-import { createFileDescriptorTable } from "../../../io/descriptors.ts"
+import { allocateWorkerFdTrackingBuffer } from "../../../io/descriptors.ts"
 import type { Actor, Log } from "../../../supervision/actor.ts"
 import { createRealActorEnvironment } from "../../../supervision/real-environment.ts"
 import type { ActorRef } from "../../../supervision/reference.ts"
@@ -35,7 +35,7 @@ export function watch(all: readonly Watched[], onPaths: (paths: BfdStatesByBgpPe
   const silent = (): void => {}
   const log: Log = { debug: silent, info: silent, warn: silent, error: silent }
   const system = startActorSystem({ name: "bfd", environment: createRealActorEnvironment(), log })
-  const config: BfdThreadConfig = { logLevel: "error", descriptors: createFileDescriptorTable() }
+  const config: BfdThreadConfig = { logLevel: "error", descriptors: allocateWorkerFdTrackingBuffer() }
   // Long intervals tolerate a busy machine. The test checks interoperability, not speed.
   const profile = { transmitInterval: 300, receiveInterval: 300, detectMultiplier: 5 }
   let sessions: BfdStatusReport["sessions"] = []

@@ -1,10 +1,10 @@
-import type { SpeakerClusterView } from "../../../decisions/announcement/cluster-view.ts"
+import type { ClusterStateSeenBySpeaker } from "../../../decisions/announcement/cluster-view.ts"
 import type { ServiceEndpoints, ParsedNode, ParsedService } from "../../../config/objects.ts"
 import type {
   BGPAdvertisement,
   L2Advertisement,
   ValidatedAddressPool,
-  ConfigurationSnapshot,
+  ValidatedLoadBalancerConfig,
 } from "../../../config/snapshot.ts"
 import { type Ip, parseIp } from "../../../protocols/ip.ts"
 import { parsePrefix } from "../../../protocols/prefix.ts"
@@ -86,12 +86,12 @@ export const pool = (over: Partial<ValidatedAddressPool> = {}, ...cidrs: readonl
   ...over,
 })
 
-export const snapshot = (...pools: readonly ValidatedAddressPool[]): ConfigurationSnapshot => ({
+export const snapshot = (...pools: readonly ValidatedAddressPool[]): ValidatedLoadBalancerConfig => ({
   pools: new Map(pools.map((pool) => [pool.name, pool])),
   peers: [],
 })
 
-export const view = (over: Partial<SpeakerClusterView> = {}): SpeakerClusterView => ({
+export const view = (over: Partial<ClusterStateSeenBySpeaker> = {}): ClusterStateSeenBySpeaker => ({
   nodeName: "charlie",
   snapshot: snapshot(pool({ l2Advertisements: [l2()], bgpAdvertisements: [bgp()] })),
   nodes: new Map(everyNode.map((name) => [name, node(name)])),

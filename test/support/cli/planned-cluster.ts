@@ -1,7 +1,7 @@
 import { controllerActor } from "../../../actors/controller.ts"
 import type { AllocatorMessage, AllocatorMetrics, LatestServiceAllocation } from "../../../actors/allocator/messages.ts"
 import { createKubernetesObjectMap, type KubernetesObjectMap } from "../../../admin/manifests/objects.ts"
-import { createKubernetesWatchAndWriteApi } from "../../../kubernetes/client/cluster-api.ts"
+import { createInstrumentedKubernetesClient } from "../../../kubernetes/client/cluster-api.ts"
 import { type JsonObject, getObjectAt, asString } from "../../../kubernetes/client/json.ts"
 import { type EmbeddedApiServer, startEmbeddedApiServer } from "../../../api-server/index.ts"
 import { convertersByCrdName } from "../../../kubernetes/resources/convert.ts"
@@ -58,7 +58,7 @@ export async function plannedCluster(): Promise<PlannedCluster> {
   const time = accelerated(20)
   const cluster = await connectTo(server, { time })
   const log = recordingLog()
-  const api = createKubernetesWatchAndWriteApi(cluster, { namespace: installNamespace, log, time })
+  const api = createInstrumentedKubernetesClient(cluster, { namespace: installNamespace, log, time })
   const system = startActorSystem({ name: "controller", environment: createRealActorEnvironment(), log })
   const allocator = createActorRef<AllocatorMessage>("/controller/allocator")
   const query = async <R>(make: (replyTo: ActorRef<R>) => AllocatorMessage): Promise<R> => {

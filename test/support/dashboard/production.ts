@@ -1,4 +1,4 @@
-import type { EventHistoryEntryWithSource } from "../../../actors/history/merge.ts"
+import type { HistoryEntryWithReportingDaemon } from "../../../actors/history/merge.ts"
 import { createKubernetesObjectMap } from "../../../admin/manifests/objects.ts"
 import type { JsonObject } from "../../../kubernetes/client/json.ts"
 import { buildClusterViewModel } from "../../../ui/model/build-view-model.ts"
@@ -131,9 +131,9 @@ export const productionModel = (objects: Iterable<JsonObject> = productionObject
   })
 
 /** The history of its faults: three sessions are lost, and later nine addresses fail over. */
-export const productionHistory: readonly EventHistoryEntryWithSource[] = [
+export const productionHistory: readonly HistoryEntryWithReportingDaemon[] = [
   ...nodes.slice(9).map(
-    (by, i): EventHistoryEntryWithSource => ({
+    (by, i): HistoryEntryWithReportingDaemon => ({
       atMs: Date.now() - 500_000 + i,
       component: "speaker",
       by,
@@ -144,7 +144,7 @@ export const productionHistory: readonly EventHistoryEntryWithSource[] = [
     }),
   ),
   ...liveNodes.slice(2).map(
-    (by, i): EventHistoryEntryWithSource => ({
+    (by, i): HistoryEntryWithReportingDaemon => ({
       atMs: Date.now() - 90_000 + i,
       component: "speaker",
       by,

@@ -2,11 +2,11 @@
 // and heartbeats are not encoded. `cluster.ts` runs whole speakers instead, at many times the cost.
 import { SpeakerLivenessMonitor } from "../../../cluster/liveness/segment.ts"
 import type {
-  AddressesTakenOverOrGivenUp,
+  IpsFailedOverToOrFromThisNode,
   ServiceIpOwnershipEvent,
   RemoteSpeakerGossipMember,
   SpeakerLivenessMonitorEnvironment,
-  ThisNodesRankToAnnounceAddress,
+  LocalNodeRankInLayer2Election,
 } from "../../../cluster/liveness/state.ts"
 import type { SpeakerHeartbeatMessage } from "../../../protocols/heartbeat/message.ts"
 import type { Ip } from "../../../protocols/ip.ts"
@@ -174,7 +174,7 @@ export class ModelNode implements SpeakerLivenessMonitorEnvironment {
   readonly dead = new Set<number>()
   readonly #model: Model
   #own = new Set<Ip>()
-  #answering: AddressesTakenOverOrGivenUp = { taken: new Set(), yielded: new Set() }
+  #answering: IpsFailedOverToOrFromThisNode = { taken: new Set(), yielded: new Set() }
   /** The running burst of each announced address. */
   readonly #bursts = new Map<Ip, object>()
   #backlog: ((segment: SpeakerLivenessMonitor, node: ModelNode) => void)[] | undefined
@@ -230,7 +230,7 @@ export class ModelNode implements SpeakerLivenessMonitorEnvironment {
   elect(): void {
     const { options, members: all } = this.#model
     const { rankings, nodes, liveness = true, conflictPolicy = "defend" } = options
-    const addresses: ThisNodesRankToAnnounceAddress[] = []
+    const addresses: LocalNodeRankInLayer2Election[] = []
     for (const [ip, ranking] of rankings) {
       if (!ranking.includes(this.index)) continue
       const ahead = ranking.slice(0, ranking.indexOf(this.index))

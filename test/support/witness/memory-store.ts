@@ -1,13 +1,13 @@
 import type {
   IpOwnersRecordedInRedis,
-  StoredAddressOwnershipClaim,
-  SplitBrainDetectionStore,
+  NodeClaimOnServiceIpInRedis,
+  RedisClientForSplitBrainDetection,
 } from "../../../cluster/witness/messages.ts"
 
 /** Implements the rules of the Redis script in memory, on the test's clock. `store.test.ts` runs the same tests on both. */
 export class MemoryWitness {
   readonly #nowMs: () => number
-  readonly #claims = new Map<string, Map<string, StoredAddressOwnershipClaim>>()
+  readonly #claims = new Map<string, Map<string, NodeClaimOnServiceIpInRedis>>()
   readonly #epochs = new Map<string, number>()
   /** The behavior of an exchange. By default it is answered at once. */
   mode: "answers" | "refuses" | "hangs" = "answers"
@@ -26,7 +26,7 @@ export class MemoryWitness {
     return [...(this.#claims.get(ip)?.keys() ?? [])].sort()
   }
 
-  store(): SplitBrainDetectionStore {
+  store(): RedisClientForSplitBrainDetection {
     return {
       displayUrl: "memory",
       close: () => undefined,
@@ -36,7 +36,7 @@ export class MemoryWitness {
         if (this.mode === "hangs") return new Promise(() => undefined)
         return requests.map(({ ip, operation }): IpOwnersRecordedInRedis => {
           const nowMs = this.#nowMs()
-          const claims = this.#claims.get(ip) ?? new Map<string, StoredAddressOwnershipClaim>()
+          const claims = this.#claims.get(ip) ?? new Map<string, NodeClaimOnServiceIpInRedis>()
           this.#claims.set(ip, claims)
           for (const [name, { renewedMs }] of claims) if (renewedMs + ttlMs < nowMs) claims.delete(name)
           const others = [...claims.values()].filter((claim) => claim.node !== node)

@@ -1,7 +1,7 @@
 import {
   type EmbeddedApiServer,
   type EmbeddedApiServerOptions,
-  type ServedCrd,
+  type EmbeddedApiServerCrd,
   startEmbeddedApiServer,
 } from "../../../api-server/index.ts"
 
@@ -214,7 +214,7 @@ export function configMap(name: string, data: Json = {}, metadata: Json = {}): J
 }
 
 /** Builds a CRD with one version and the given schema for `spec`. */
-export function definition(plural: string, kind: string, spec: Json, more: Json = {}): ServedCrd {
+export function definition(plural: string, kind: string, spec: Json, more: Json = {}): EmbeddedApiServerCrd {
   return {
     spec: {
       group: "example.org",

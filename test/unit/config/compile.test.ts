@@ -1,7 +1,7 @@
 import test from "ava"
 import { compileConfiguration, type CompileConfigurationOptions } from "../../../config/compile.ts"
 import type { MetallbConfigResources } from "../../../config/objects.ts"
-import type { ConfigurationSnapshot } from "../../../config/snapshot.ts"
+import type { ValidatedLoadBalancerConfig } from "../../../config/snapshot.ts"
 import { bgpNamed, communityNamed, l2Named, node, nothing, peerNamed, poolNamed } from "../../support/configuration.ts"
 
 const errorsOf = (facts: Partial<MetallbConfigResources>, options: CompileConfigurationOptions = {}): string[] => {
@@ -11,7 +11,7 @@ const errorsOf = (facts: Partial<MetallbConfigResources>, options: CompileConfig
 const compiled = (
   facts: Partial<MetallbConfigResources>,
   options: CompileConfigurationOptions = {},
-): ConfigurationSnapshot => {
+): ValidatedLoadBalancerConfig => {
   const result = compileConfiguration({ ...nothing, ...facts }, options)
   if (!result.ok) throw new Error(result.error.map(({ text }) => text).join("; "))
   return result.value

@@ -1,5 +1,5 @@
 import test from "ava"
-import type { EventHistoryEntryWithSource } from "../../../actors/history/merge.ts"
+import type { HistoryEntryWithReportingDaemon } from "../../../actors/history/merge.ts"
 import { estimatePoolExhaustionMs } from "../../../ui/model/forecast.ts"
 
 const dayMs = 86_400_000
@@ -8,7 +8,7 @@ const entry = (
   days: number,
   what: "address-assigned" | "address-released",
   ip: string,
-): EventHistoryEntryWithSource => ({
+): HistoryEntryWithReportingDaemon => ({
   atMs: days * dayMs,
   type: what,
   service: `default/of-${ip}`,

@@ -1,6 +1,6 @@
 import { stripVTControlCharacters } from "node:util"
 import test from "ava"
-import type { ClusterViewModel, ServiceViewModel } from "../../../ui/model/view-model.ts"
+import type { ClusterDashboardViewModel, ServiceViewModel } from "../../../ui/model/view-model.ts"
 import {
   initialTerminalViewState,
   type TerminalViewState,
@@ -21,8 +21,8 @@ const service = (name: string, over: Partial<ServiceViewModel> = {}): ServiceVie
 })
 function model(
   services: readonly ServiceViewModel[],
-  over: Partial<ClusterViewModel> & { readErrors?: string[] } = {},
-): ClusterViewModel {
+  over: Partial<ClusterDashboardViewModel> & { readErrors?: string[] } = {},
+): ClusterDashboardViewModel {
   const nodes = ["node-1", "node-2", "node-3"].map((name) => ({ name, addresses: [], speaker: "ready" as const }))
   const parts = { cluster: "production", atMs: 0, nodes, services, pools: [], routers: [], sessions: [], ...over }
   return {

@@ -1,7 +1,7 @@
 import { html } from "htm/preact"
 import { useEffect } from "preact/hooks"
-import type { ClusterViewModel } from "../../model/view-model.ts"
-import { ServiceDetailsPanel, useServiceExplanation } from "./details.ts"
+import type { ClusterDashboardViewModel } from "../../model/view-model.ts"
+import { ServiceDetailsPanel, useServiceIpAndAnnouncerExplanation } from "./details.ts"
 import { useLiveDashboardState } from "./follow.ts"
 import { RecentEvents } from "./events.ts"
 import { ClusterMapView } from "./map.ts"
@@ -29,7 +29,7 @@ export function DashboardApp() {
   const { service } = place
   const view = views.find(({ id }) => id === place.view)?.id ?? "map"
   const serviceModel = model?.services.find(({ key }) => key === service)
-  const explanation = useServiceExplanation(serviceModel)
+  const explanation = useServiceIpAndAnnouncerExplanation(serviceModel)
   useKeys(view)
   useEffect(() => {
     document.title = `${model === undefined ? "" : `${model.cluster}: `}${view} · Troupe`
@@ -80,7 +80,7 @@ export function DashboardApp() {
   `
 }
 
-function formatViewCount(view: string, { services, pools, sessions }: ClusterViewModel): string {
+function formatViewCount(view: string, { services, pools, sessions }: ClusterDashboardViewModel): string {
   if (view === "services") return services.length.toLocaleString("en")
   if (view === "pools") return String(pools.length)
   if (view === "sessions") return sessions.length.toLocaleString("en")

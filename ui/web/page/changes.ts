@@ -1,4 +1,4 @@
-import type { DashboardTimelineEvent, ClusterViewModel, ServiceViewModel } from "../../model/view-model.ts"
+import type { DashboardTimelineEvent, ClusterDashboardViewModel, ServiceViewModel } from "../../model/view-model.ts"
 
 /** A change in the cluster that the dashboard detects by comparing two consecutive snapshots of the cluster's state. */
 export interface DetectedClusterChange extends DashboardTimelineEvent {
@@ -38,7 +38,10 @@ export function mergeDetectedClusterChanges(
 }
 
 /** Lists the changes to Services, nodes and BGP sessions between two versions of the dashboard's view model, newest first. */
-export function diffViewModels(before: ClusterViewModel, after: ClusterViewModel): readonly DetectedClusterChange[] {
+export function diffViewModels(
+  before: ClusterDashboardViewModel,
+  after: ClusterDashboardViewModel,
+): readonly DetectedClusterChange[] {
   const { atMs } = after
   const changes: DetectedClusterChange[] = []
   // An unchanged Service is the same object in both view models, so comparing references is enough.
@@ -87,7 +90,7 @@ function* diffService(
     yield { severity: "bad", group: `Services: ${problem}`, text: `${key}: ${problem}` }
 }
 
-function* diffNodes(before: ClusterViewModel, after: ClusterViewModel): Iterable<ChangeText> {
+function* diffNodes(before: ClusterDashboardViewModel, after: ClusterDashboardViewModel): Iterable<ChangeText> {
   const speakers = new Map(before.nodes.map(({ name, speaker }) => [name, speaker]))
   for (const { name, speaker } of after.nodes) {
     const old = speakers.get(name)
@@ -98,7 +101,7 @@ function* diffNodes(before: ClusterViewModel, after: ClusterViewModel): Iterable
   }
 }
 
-function* diffSessions(before: ClusterViewModel, after: ClusterViewModel): Iterable<ChangeText> {
+function* diffSessions(before: ClusterDashboardViewModel, after: ClusterDashboardViewModel): Iterable<ChangeText> {
   const sessions = new Map(before.sessions.map(({ node, router, up }) => [`${node} ${router}`, up]))
   for (const { node, router, up, lastError: reason } of after.sessions) {
     if (sessions.get(`${node} ${router}`) === up) continue

@@ -5,7 +5,7 @@ import { formatShortServiceName } from "./format.ts"
 import { toDashboardHref } from "./route.ts"
 
 /** The Services that the dashboard's cluster map highlights, and how much detail the map shows. */
-export interface ClusterMapDisplayOptions {
+export interface TopologyDiagramDisplayOptions {
   /** The ID of the open dashboard tab, such as `map`. Clicking a Service shows its details without leaving this tab. */
   readonly view: string
   /** The `namespace/name` of the Service whose details are open. */
@@ -18,7 +18,7 @@ export interface ClusterMapDisplayOptions {
 
 interface AddressesProps {
   readonly services: readonly ServiceViewModel[]
-  readonly focus: ClusterMapDisplayOptions
+  readonly focus: TopologyDiagramDisplayOptions
   readonly protocol: "layer 2" | "BGP"
   /** The name of the node that announces the addresses, or of the router that receives them. */
   readonly nodeOrRouterName: string

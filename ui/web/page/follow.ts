@@ -1,10 +1,10 @@
 import { useEffect, useState } from "preact/hooks"
-import type { ClusterViewModel, ClusterViewModelUpdate } from "../../model/view-model.ts"
+import type { ClusterDashboardViewModel, ClusterViewModelUpdate } from "../../model/view-model.ts"
 import { requestDashboardApi, DashboardApiError, describeDashboardApiError } from "./api.ts"
 import { type DetectedClusterChange, diffViewModels, mergeDetectedClusterChanges } from "./changes.ts"
 
 interface DashboardState {
-  readonly model?: ClusterViewModel
+  readonly model?: ClusterDashboardViewModel
   /** The changes in the cluster since the dashboard was opened, newest first. */
   readonly changes: readonly DetectedClusterChange[]
   /** The error message while the dashboard has no connection to its server. */
@@ -56,10 +56,10 @@ async function run(set: (change: (before: DashboardState) => DashboardState) => 
 
 /** Returns the view model with an update applied. The objects of unchanged parts are reused. */
 function applyUpdate(
-  before: ClusterViewModel | undefined,
+  before: ClusterDashboardViewModel | undefined,
   { isFull, model, services, removed }: ClusterViewModelUpdate,
-): ClusterViewModel {
-  if (isFull || before === undefined) return { ...(model as ClusterViewModel), services }
+): ClusterDashboardViewModel {
+  if (isFull || before === undefined) return { ...(model as ClusterDashboardViewModel), services }
   if (services.length + removed.length === 0) return { ...before, ...model }
   const changed = new Map(services.map((service) => [service.key, service]))
   const left = new Set(removed)

@@ -1,14 +1,14 @@
 import { html } from "htm/preact"
-import type { ClusterViewModel, NodeViewModel } from "../../model/view-model.ts"
-import type { ClusterMapDisplayOptions } from "./chip.ts"
+import type { ClusterDashboardViewModel, NodeViewModel } from "../../model/view-model.ts"
+import type { TopologyDiagramDisplayOptions } from "./chip.ts"
 import { FaultInjectionButtons } from "./experiments.ts"
 import { BgpSessionDiagramLines } from "./lines.ts"
 import { useAddressMoveAnimation } from "./moves.ts"
-import { NodeCard, NodeTile } from "./node.ts"
+import { NodeCard, CompactNodeCard } from "./node.ts"
 import { RouterCard } from "./router.ts"
 
-interface MapProps extends Omit<ClusterMapDisplayOptions, "isCompact"> {
-  readonly model: ClusterViewModel
+interface MapProps extends Omit<TopologyDiagramDisplayOptions, "isCompact"> {
+  readonly model: ClusterDashboardViewModel
   /** The nodes that can announce the selected Service by layer 2, in failover order. The announcing node comes first. */
   readonly order?: readonly string[]
   /** Receives the result of injecting or repairing a fault. If absent, the fault injection buttons are hidden. */
@@ -27,7 +27,7 @@ const maxDetailed = { nodes: 4, services: 12 }
 export function ClusterMapView({ model, order = [], report, view, selected, highlighted }: MapProps) {
   const { nodes, services, routers, sessions, experiments = [] } = model
   const isCompact = nodes.length > maxDetailed.nodes || services.length > maxDetailed.services
-  const focus: ClusterMapDisplayOptions = {
+  const focus: TopologyDiagramDisplayOptions = {
     view,
     isCompact,
     ...(selected && { selected }),
@@ -49,7 +49,7 @@ export function ClusterMapView({ model, order = [], report, view, selected, high
       sessions: sessions.filter((item) => item.node === name),
       failoverPosition: order.indexOf(name),
     }
-    if (areMany) return html`<${NodeTile} key=${name} ...${props} />`
+    if (areMany) return html`<${CompactNodeCard} key=${name} ...${props} />`
     const breakable = report === undefined ? [] : experiments.filter((item) => item.node === name)
     return html`
       <${NodeCard} key=${name} ...${props} focus=${focus}>

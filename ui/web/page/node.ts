@@ -1,7 +1,7 @@
 import { html } from "htm/preact"
 import type { ComponentChildren } from "preact"
 import type { NodeViewModel, ServiceViewModel, BgpSessionViewModel } from "../../model/view-model.ts"
-import { ServiceAddressList, type ClusterMapDisplayOptions } from "./chip.ts"
+import { ServiceAddressList, type TopologyDiagramDisplayOptions } from "./chip.ts"
 import { toDashboardHref } from "./route.ts"
 import { formatCount } from "./format.ts"
 
@@ -26,7 +26,7 @@ function describeNodeState({ speaker, problem }: NodeViewModel): { readonly seve
 }
 
 interface NodeCardProps extends NodeProps {
-  readonly focus: ClusterMapDisplayOptions
+  readonly focus: TopologyDiagramDisplayOptions
   readonly children?: ComponentChildren
 }
 
@@ -54,7 +54,7 @@ export function NodeCard(props: NodeCardProps) {
 }
 
 /** Shows a node as a small tile, for large clusters. */
-export function NodeTile(props: NodeProps) {
+export function CompactNodeCard(props: NodeProps) {
   const { node, layer2Services, sessions, failoverPosition } = props
   const state = describeNodeState(node)
   const down = sessions.filter(({ up }) => !up).length

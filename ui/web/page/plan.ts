@@ -2,7 +2,7 @@ import { html } from "htm/preact"
 import { useState } from "preact/hooks"
 import type { ManifestFileError } from "../../../admin/manifests/parse.ts"
 import type { ManifestChangePlan, PredictedServiceChange } from "../../../admin/planning/plan.ts"
-import type { ClusterViewModel } from "../../model/view-model.ts"
+import type { ClusterDashboardViewModel } from "../../model/view-model.ts"
 import { requestDashboardApi, describeDashboardApiError } from "./api.ts"
 import { ClusterMapView } from "./map.ts"
 import { formatCount } from "./format.ts"
@@ -10,7 +10,7 @@ import { formatCount } from "./format.ts"
 type Answer = ManifestChangePlan | { readonly errors: readonly ManifestFileError[] }
 
 /** Previews the effect of applying manifests. */
-export function ManifestPreviewView({ model }: { readonly model: ClusterViewModel }) {
+export function ManifestPreviewView({ model }: { readonly model: ClusterDashboardViewModel }) {
   const [text, setText] = useState("")
   const [answer, setAnswer] = useState<Answer | string | undefined>(undefined)
   const [isDragOver, setDragOver] = useState(false)
@@ -102,7 +102,10 @@ function Planned({ answer }: { readonly answer: Answer }) {
 }
 
 /** Returns the view model as it would be after the previewed manifests are applied. */
-function applyPlan(model: ClusterViewModel, { services: changes }: ManifestChangePlan): ClusterViewModel {
+function applyPlan(
+  model: ClusterDashboardViewModel,
+  { services: changes }: ManifestChangePlan,
+): ClusterDashboardViewModel {
   const services = new Map(model.services.map((item) => [item.key, item]))
   for (const { service: key, addresses, pool, announcements } of changes) {
     const { layer2, bgp } = announcements

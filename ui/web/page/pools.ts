@@ -1,12 +1,12 @@
 import { html } from "htm/preact"
-import type { ClusterViewModel, PoolViewModel, AddressRangeViewModel } from "../../model/view-model.ts"
+import type { ClusterDashboardViewModel, PoolViewModel, AddressRangeViewModel } from "../../model/view-model.ts"
 
 import { useApiRequest } from "./use-request.ts"
 import { toDashboardHref } from "./route.ts"
 import { formatTimeSpan, formatShortServiceName } from "./format.ts"
 
 /** Shows the usage and the assigned addresses of each pool. */
-export function PoolsView({ model }: { readonly model: ClusterViewModel }) {
+export function PoolsView({ model }: { readonly model: ClusterDashboardViewModel }) {
   const { pools, services } = model
   const { answer: full } = useApiRequest<Readonly<Record<string, number>>>("full-in-ms")
   const owners = new Map<string, readonly string[]>()

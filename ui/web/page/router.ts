@@ -1,6 +1,6 @@
 import { html } from "htm/preact"
 import type { BgpRouterViewModel, ServiceViewModel, BgpSessionViewModel } from "../../model/view-model.ts"
-import { ServiceAddressList, type ClusterMapDisplayOptions } from "./chip.ts"
+import { ServiceAddressList, type TopologyDiagramDisplayOptions } from "./chip.ts"
 import { formatCount } from "./format.ts"
 
 interface RouterProps {
@@ -8,7 +8,7 @@ interface RouterProps {
   /** The sessions of all routers. */
   readonly sessions: readonly BgpSessionViewModel[]
   readonly services: readonly ServiceViewModel[]
-  readonly focus: ClusterMapDisplayOptions
+  readonly focus: TopologyDiagramDisplayOptions
 }
 
 /** Shows a BGP router and the Service addresses that nodes announce to it. */

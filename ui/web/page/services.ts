@@ -1,11 +1,11 @@
 import { html } from "htm/preact"
 import { useEffect, useLayoutEffect, useRef, useState } from "preact/hooks"
-import type { ClusterViewModel, ServiceViewModel } from "../../model/view-model.ts"
+import type { ClusterDashboardViewModel, ServiceViewModel } from "../../model/view-model.ts"
 import { toDashboardHref } from "./route.ts"
 import { formatCount, formatTimeSpan } from "./format.ts"
 
 interface ServicesProps {
-  readonly model: ClusterViewModel
+  readonly model: ClusterDashboardViewModel
   readonly selected?: string
   readonly search?: string
 }

@@ -1,6 +1,6 @@
 import { html } from "htm/preact"
 import { useEffect, useState } from "preact/hooks"
-import type { ClusterViewModel, BgpSessionViewModel, BgpSessionHistory } from "../../model/view-model.ts"
+import type { ClusterDashboardViewModel, BgpSessionViewModel, BgpSessionHistory } from "../../model/view-model.ts"
 
 import { useApiRequest } from "./use-request.ts"
 import { formatTimeSpan } from "./format.ts"
@@ -8,7 +8,7 @@ import { formatTimeSpan } from "./format.ts"
 const shownMs = 86_400_000
 
 /** Lists BGP and BFD sessions by router. Sessions that are down come first. */
-export function BgpSessionsView({ model: { sessions, routers } }: { readonly model: ClusterViewModel }) {
+export function BgpSessionsView({ model: { sessions, routers } }: { readonly model: ClusterDashboardViewModel }) {
   const nowMs = useNow()
   const { answer: histories } = useApiRequest<readonly BgpSessionHistory[]>("sessions-past", { everyMs: 5_000 })
   if (routers.length === 0) return html`<p class="empty">No BGP peers to show.</p>`

@@ -1,6 +1,6 @@
 import { html } from "htm/preact"
 import { useState } from "preact/hooks"
-import type { DashboardTimelineEvent, EventTimeline, ClusterViewModel } from "../../model/view-model.ts"
+import type { DashboardTimelineEvent, EventTimeline, ClusterDashboardViewModel } from "../../model/view-model.ts"
 
 import { useApiRequest } from "./use-request.ts"
 import { ClusterMapView } from "./map.ts"
@@ -8,7 +8,7 @@ import { formatTimeOfDay, formatDate, formatTimeSpan } from "./format.ts"
 import { TimelineEventItem } from "./events.ts"
 
 interface TimelineProps {
-  readonly model: ClusterViewModel
+  readonly model: ClusterDashboardViewModel
   readonly selected?: string
 }
 
@@ -29,7 +29,7 @@ export function TimelineView({ model, selected }: TimelineProps) {
     everyMs: 2_000,
     ...steady,
   })
-  const { answer: then } = useApiRequest<ClusterViewModel>(
+  const { answer: then } = useApiRequest<ClusterDashboardViewModel>(
     atMs === undefined ? undefined : `model-at?ms=${atMs}`,
     steady,
   )

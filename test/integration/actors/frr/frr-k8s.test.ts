@@ -1,6 +1,6 @@
 import { frrActor } from "../../../../actors/frr/frr.ts"
 import type { BgpCommand } from "../../../../actors/session/messages.ts"
-import { createKubernetesWatchAndWriteApi } from "../../../../kubernetes/client/cluster-api.ts"
+import { createInstrumentedKubernetesClient } from "../../../../kubernetes/client/cluster-api.ts"
 import { loadApiServerClient } from "../../../../kubernetes/client/load.ts"
 import type { Actor } from "../../../../supervision/actor.ts"
 import { memoryLog } from "../../../support/kubernetes/client/fake-api.ts"
@@ -25,7 +25,7 @@ test("real frr-k8s advertises the routes, reports sessions and errors, and is cl
   t.teardown(frrK8s.stop)
   const cluster = await loadApiServerClient({ kubeconfig })
   if (!cluster.ok) return t.fail(cluster.error)
-  const api = createKubernetesWatchAndWriteApi(cluster.value, { namespace, log: memoryLog() })
+  const api = createInstrumentedKubernetesClient(cluster.value, { namespace, log: memoryLog() })
   const host = api.frrK8s({ namespace, nodeName })
   const actor = frrActor as unknown as Actor<unknown, unknown, BgpCommand>
   const speaker = startSpeaker({ backend: { kind: "inline", actor, config: { host } } })

@@ -11,7 +11,7 @@ import { openRedisForSplitBrainDetection } from "../../../../daemon/witness/redi
 import type {
   IpOwnersRecordedInRedis,
   RequestToRecordIpOwnerInRedis,
-  SplitBrainDetectionStore,
+  RedisClientForSplitBrainDetection,
 } from "../../../../cluster/witness/messages.ts"
 import { omitUndefined } from "../../../../common/omit-undefined.ts"
 import { requires } from "../../../support/requires.ts"
@@ -23,7 +23,7 @@ const test = requires("redis-server", "redis-cli", "openssl")
 const web = "192.0.2.10"
 const macs = ["02:00:00:00:00:0a", "02:00:00:00:00:0b"]
 
-const open: (SplitBrainDetectionStore | RedisServer | Server)[] = []
+const open: (RedisClientForSplitBrainDetection | RedisServer | Server)[] = []
 ava.afterEach.always(async () => {
   for (const one of open.splice(0)) {
     if (one instanceof RedisServer) await one.remove()
@@ -60,7 +60,7 @@ const claim = (epoch?: number, ip = web): RequestToRecordIpOwnerInRedis => ({
 })
 const watch: RequestToRecordIpOwnerInRedis = { ip: web, operation: { kind: "watch" } }
 const release: RequestToRecordIpOwnerInRedis = { ip: web, operation: { kind: "release" } }
-const as = (to: SplitBrainDetectionStore, node: string, ttlMs = 60_000) => ({
+const as = (to: RedisClientForSplitBrainDetection, node: string, ttlMs = 60_000) => ({
   exchange: async (...requests: readonly RequestToRecordIpOwnerInRedis[]) =>
     to.exchange({ node, macs, ttlMs }, requests),
   async one(request: RequestToRecordIpOwnerInRedis): Promise<IpOwnersRecordedInRedis> {

@@ -2,23 +2,23 @@
 import test from "ava"
 import { SpeakerLivenessMonitor } from "../../../../cluster/liveness/segment.ts"
 import type {
-  AddressesTakenOverOrGivenUp,
+  IpsFailedOverToOrFromThisNode,
   SpeakerLivenessMonitorConfig,
-  ThisNodesRankToAnnounceAddress,
+  LocalNodeRankInLayer2Election,
 } from "../../../../cluster/liveness/state.ts"
 import { RecordingHost } from "../../../support/liveness/recording-host.ts"
 import { ip } from "../../../support/arp/frames.ts"
 
 const vip = ip("192.0.2.200")
 const mac = { us: "02:00:00:00:00:02", next: "02:00:00:00:00:01", foreign: "02:00:00:00:00:ee" }
-const own: ThisNodesRankToAnnounceAddress = { ip: vip, role: "own", ahead: [] }
-const handingOver: ThisNodesRankToAnnounceAddress = { ip: vip, role: "handing-over", ahead: [] }
-const standby: ThisNodesRankToAnnounceAddress = { ip: vip, role: "standby", ahead: ["next"] }
+const own: LocalNodeRankInLayer2Election = { ip: vip, role: "own", ahead: [] }
+const handingOver: LocalNodeRankInLayer2Election = { ip: vip, role: "handing-over", ahead: [] }
+const standby: LocalNodeRankInLayer2Election = { ip: vip, role: "standby", ahead: ["next"] }
 
 function setUp(liveness = true) {
   const host = new RecordingHost()
   const segment = new SpeakerLivenessMonitor(host, { session: 1, clockOffsetMs: 0 })
-  const desired = (...addresses: readonly ThisNodesRankToAnnounceAddress[]): SpeakerLivenessMonitorConfig => ({
+  const desired = (...addresses: readonly LocalNodeRankInLayer2Election[]): SpeakerLivenessMonitorConfig => ({
     self: "us",
     mac: mac.us,
     members: [{ name: "next", address: ip("10.0.0.1"), port: 7946, macs: [mac.next], state: "alive" }],
@@ -27,8 +27,8 @@ function setUp(liveness = true) {
     conflictPolicy: "defend",
   })
   return {
-    publish: (...addresses: readonly ThisNodesRankToAnnounceAddress[]) => segment.update(desired(...addresses)),
-    adopt: (adopt: AddressesTakenOverOrGivenUp, ...addresses: readonly ThisNodesRankToAnnounceAddress[]) =>
+    publish: (...addresses: readonly LocalNodeRankInLayer2Election[]) => segment.update(desired(...addresses)),
+    adopt: (adopt: IpsFailedOverToOrFromThisNode, ...addresses: readonly LocalNodeRankInLayer2Election[]) =>
       segment.update(desired(...addresses), undefined, adopt),
     claim: (by: string) => segment.onClaim({ ip: vip, mac: by, gratuitous: true }),
     pass: (ms: number) => host.run(segment, ms),

@@ -3,8 +3,8 @@ import { writeFileSync } from "node:fs"
 import path from "node:path"
 import type { ApiServerClient } from "../../../../kubernetes/client/cluster.ts"
 import {
-  type WatchAndWriteApiWithMetrics,
-  createKubernetesWatchAndWriteApi,
+  type InstrumentedKubernetesClient,
+  createInstrumentedKubernetesClient,
 } from "../../../../kubernetes/client/cluster-api.ts"
 import { loadApiServerClient } from "../../../../kubernetes/client/load.ts"
 import { type EmbeddedApiServer, type KubeObject, startEmbeddedApiServer } from "../../../../api-server/index.ts"
@@ -35,10 +35,13 @@ export async function embeddedCluster(t: ExecutionContext) {
   const log = memoryLog()
   const time = accelerated(20)
 
-  async function client(podName?: string): Promise<{ cluster: ApiServerClient; api: WatchAndWriteApiWithMetrics }> {
+  async function client(podName?: string): Promise<{ cluster: ApiServerClient; api: InstrumentedKubernetesClient }> {
     const cluster = await loadApiServerClient({ kubeconfig: file, time })
     if (!cluster.ok) throw new Error(cluster.error)
-    const api = createKubernetesWatchAndWriteApi(cluster.value, omitUndefined({ namespace: ours, log, time, podName }))
+    const api = createInstrumentedKubernetesClient(
+      cluster.value,
+      omitUndefined({ namespace: ours, log, time, podName }),
+    )
     closing.push(async () => {
       await api.stop()
       await cluster.value.close()

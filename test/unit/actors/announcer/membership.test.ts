@@ -3,7 +3,7 @@ import {
   storeGossipMemberList,
   type GossipMembersForLayer2Election,
   initialGossipMembersForElection,
-  useLatestGossipMembersForElections,
+  stopWaitingForMissingGossipMembers,
   markGossipMemberListIncomplete,
 } from "../../../../actors/announcer/members.ts"
 import type { GossipMember } from "../../../../cluster/messages.ts"
@@ -33,7 +33,7 @@ test("alive and suspect members count, dead and departed ones do not", (t) => {
 test("an incomplete member list is accepted only after the start-up wait", (t) => {
   const alone = storeGossipMemberList(initialGossipMembersForElection, ring({ a: "alive" }), pods)
   t.is(inForce(alone), "unknown")
-  t.is(inForce(useLatestGossipMembersForElections(alone)), "a")
+  t.is(inForce(stopWaitingForMissingGossipMembers(alone)), "a")
   t.is(inForce(storeGossipMemberList(alone, ring({ a: "alive", b: "alive", c: "alive" }), pods)), "abc")
 })
 
@@ -63,6 +63,6 @@ test("restarted gossip must list all previous speakers, alive or dead", (t) => {
 })
 
 test("the start-up wait does not end without a member list", (t) => {
-  t.is(inForce(useLatestGossipMembersForElections(initialGossipMembersForElection)), "unknown")
-  t.false(useLatestGossipMembersForElections(initialGossipMembersForElection).isSettled)
+  t.is(inForce(stopWaitingForMissingGossipMembers(initialGossipMembersForElection)), "unknown")
+  t.false(stopWaitingForMissingGossipMembers(initialGossipMembersForElection).isSettled)
 })

@@ -1,14 +1,10 @@
 import test from "ava"
-import type { InterfaceWithAnnounceEligibility } from "../../../../actors/probe/context.ts"
+import type { InterfaceWithArpNdpCapability } from "../../../../actors/probe/context.ts"
 import type { AnnouncingNode } from "../../../../actors/probe/messages.ts"
 import { selectDiagnosticProbeInterfaces } from "../../../../actors/probe/segments.ts"
 import { ip } from "../../../support/announcer/objects.ts"
 
-const link = (
-  name: string,
-  canAnnounce: boolean,
-  ...addresses: readonly string[]
-): InterfaceWithAnnounceEligibility => ({
+const link = (name: string, canAnnounce: boolean, ...addresses: readonly string[]): InterfaceWithArpNdpCapability => ({
   name,
   index: 1,
   mac: new Uint8Array(6),

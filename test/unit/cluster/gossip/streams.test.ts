@@ -3,7 +3,7 @@ import { randomBytes } from "node:crypto"
 import { inboundGossipStreamLimits } from "../../../../cluster/stream-eviction.ts"
 import { KnownGossipMemberAddresses } from "../../../../cluster/known-ring.ts"
 import type { GossipProtocolState } from "../../../../cluster/swim/state.ts"
-import { GossipKeyPerPeerTracker } from "../../../../cluster/peer-keys.ts"
+import { GossipEncryptionKeysByPeer } from "../../../../cluster/peer-keys.ts"
 import { GossipTcpConnectionManager } from "../../../../cluster/streams.ts"
 import type { GossipTcpMessage } from "../../../../protocols/memberlist/message.ts"
 import { encodeStream } from "../../../support/memberlist/stream.ts"
@@ -25,7 +25,7 @@ function server({ nodes, encrypted }: { nodes: number; encrypted: boolean }) {
     security: { keys: encrypted ? [key] : [], label },
     shouldCompress: false,
     sourceAddress: undefined,
-    peerKeys: new GossipKeyPerPeerTracker([]),
+    peerKeys: new GossipEncryptionKeysByPeer([]),
     createEncryption: () => undefined,
     inboundTimeoutMs: 10_000,
     ring,

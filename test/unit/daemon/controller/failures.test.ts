@@ -4,7 +4,7 @@ import path from "node:path"
 import test, { type ExecutionContext } from "ava"
 import type { AllocatorMessage, AllocatorMetrics } from "../../../../actors/allocator/messages.ts"
 import { controllerActor } from "../../../../actors/controller.ts"
-import { createKubernetesWatchAndWriteApi } from "../../../../kubernetes/client/cluster-api.ts"
+import { createInstrumentedKubernetesClient } from "../../../../kubernetes/client/cluster-api.ts"
 import { loadApiServerClient } from "../../../../kubernetes/client/load.ts"
 import { systemClock, type ApiClientClock } from "../../../../kubernetes/client/time.ts"
 import { startEmbeddedApiServer } from "../../../../api-server/index.ts"
@@ -33,7 +33,7 @@ async function start(t: ExecutionContext, time: ApiClientClock = systemClock) {
   const cluster = await loadApiServerClient({ kubeconfig, time })
   if (!cluster.ok) throw new Error(cluster.error)
   const log = recordingLog()
-  const api = createKubernetesWatchAndWriteApi(cluster.value, { namespace, log, time })
+  const api = createInstrumentedKubernetesClient(cluster.value, { namespace, log, time })
   const system = startActorSystem({ name: "test", environment: createRealActorEnvironment(), log })
   system.spawn({ id: "controller", actor: controllerActor, config: { api, namespace } })
   // Every address that each Service has had, by uid. An unchanged address appears once.

@@ -4,7 +4,7 @@ import {
   decideBgpAnnouncement,
   describeBgpAnnouncementReason,
 } from "../../../../decisions/announcement/bgp.ts"
-import type { SpeakerClusterView } from "../../../../decisions/announcement/cluster-view.ts"
+import type { ClusterStateSeenBySpeaker } from "../../../../decisions/announcement/cluster-view.ts"
 import { groupPeerRoutesByPathAttributes } from "../../../../actors/session/route-groups.ts"
 import type { ServiceEndpoints, ParsedService } from "../../../../config/objects.ts"
 import type { BGPAdvertisement } from "../../../../config/snapshot.ts"
@@ -16,7 +16,7 @@ interface Case {
   readonly advertisements?: readonly BGPAdvertisement[]
   readonly blocks?: readonly string[]
   readonly endpoints?: ServiceEndpoints
-  readonly around?: Partial<SpeakerClusterView>
+  readonly around?: Partial<ClusterStateSeenBySpeaker>
 }
 
 function decide(input: Case) {

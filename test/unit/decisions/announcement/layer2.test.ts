@@ -1,6 +1,6 @@
 import test from "ava"
 import fc from "fast-check"
-import type { SpeakerClusterView } from "../../../../decisions/announcement/cluster-view.ts"
+import type { ClusterStateSeenBySpeaker } from "../../../../decisions/announcement/cluster-view.ts"
 import {
   describeLayer2AnnouncementReason,
   type Layer2AnnouncementReason,
@@ -14,7 +14,7 @@ interface Case {
   readonly service?: Partial<ParsedService>
   readonly advertisements?: readonly L2Advertisement[]
   readonly endpoints?: ServiceEndpoints
-  readonly around?: Partial<SpeakerClusterView>
+  readonly around?: Partial<ClusterStateSeenBySpeaker>
 }
 
 /** 192.0.2.10 is led by charlie, then bravo, then alpha. This node is charlie unless the case says otherwise. */

@@ -8,14 +8,11 @@ import {
 } from "../../../../decisions/announcement/layer2-reasons.ts"
 import { decideServiceAnnouncement } from "../../../../decisions/announcement/service.ts"
 import {
-  type Layer2ElectionPolicyInputs,
-  buildLayer2ElectionPolicyInputs,
+  type GossipDataForLayer2Election,
+  buildGossipDataForLayer2Election,
 } from "../../../../decisions/announcement/policies.ts"
-import {
-  emptyDistributionOfIpsOverNodes,
-  type EvenDistributionOfIpsOverNodes,
-} from "../../../../decisions/announcement/spread.ts"
-import type { SpeakerClusterView } from "../../../../decisions/announcement/cluster-view.ts"
+import { emptyIpToNodeAssignment, type BalancedIpToNodeAssignment } from "../../../../decisions/announcement/spread.ts"
+import type { ClusterStateSeenBySpeaker } from "../../../../decisions/announcement/cluster-view.ts"
 import { hashIpAddress, hashInterfaceName, type GossipNodeMeta } from "../../../../cluster/node-meta.ts"
 import type { Layer2ElectionPolicy } from "../../../../config/election-policy.ts"
 import type { L2Advertisement } from "../../../../config/snapshot.ts"
@@ -30,9 +27,9 @@ const web6 = ip("2001:db8::5")
 type AdvertisedMeta = Partial<Pick<GossipNodeMeta, "subnets" | "claims">>
 const on = (
   metas: Readonly<Record<string, AdvertisedMeta>>,
-  spread: EvenDistributionOfIpsOverNodes = emptyDistributionOfIpsOverNodes,
-): Layer2ElectionPolicyInputs =>
-  buildLayer2ElectionPolicyInputs(
+  spread: BalancedIpToNodeAssignment = emptyIpToNodeAssignment,
+): GossipDataForLayer2Election =>
+  buildGossipDataForLayer2Election(
     new Map(
       ["alpha", "bravo", "charlie"].map(
         (name) => [name, { version: 2, macs: [], claims: [], ...metas[name] }] as const,
@@ -46,7 +43,7 @@ const subnets = (...of: readonly (readonly [string, string])[]): AdvertisedMeta 
 const claims = (epoch: number, address = web): AdvertisedMeta => ({
   claims: [{ address: hashIpAddress(address), epoch }],
 })
-const spread = (...order: readonly string[]): EvenDistributionOfIpsOverNodes => ({
+const spread = (...order: readonly string[]): BalancedIpToNodeAssignment => ({
   orders: new Map([[web, order]]),
   shares: new Map([[order[0] ?? "", 3]]),
 })
@@ -54,8 +51,8 @@ const withPolicies = (...election: readonly Layer2ElectionPolicy[]) => l2({ elec
 
 interface Case {
   readonly advertisements?: readonly L2Advertisement[]
-  readonly facts?: Layer2ElectionPolicyInputs
-  readonly around?: Partial<SpeakerClusterView>
+  readonly facts?: GossipDataForLayer2Election
+  readonly around?: Partial<ClusterStateSeenBySpeaker>
   readonly ips?: readonly [Ip, ...Ip[]]
 }
 
@@ -240,10 +237,10 @@ test("the reasons of a decision record the effect of each policy", (t) => {
 })
 
 function standing(
-  election: Layer2ElectionPolicyInputs,
+  election: GossipDataForLayer2Election,
   speakers: readonly string[],
   nodeName: string,
-  around: Partial<SpeakerClusterView> = {},
+  around: Partial<ClusterStateSeenBySpeaker> = {},
   policy: Layer2ElectionPolicy = "sticky",
 ) {
   const facts = service()

@@ -1,6 +1,6 @@
 import test from "ava"
 import { compileConfiguration } from "../../../../config/compile.ts"
-import type { ValidatedAddressPool, ConfigurationSnapshot } from "../../../../config/snapshot.ts"
+import type { ValidatedAddressPool, ValidatedLoadBalancerConfig } from "../../../../config/snapshot.ts"
 import { decideServiceAnnouncement } from "../../../../decisions/announcement/service.ts"
 import { bgp, endpoints, ip, l2, node, pool, service, snapshot, view } from "../../../support/announcer/objects.ts"
 import { l2Named, nothing, poolNamed } from "../../../support/configuration.ts"
@@ -12,13 +12,13 @@ const pair = ["192.0.2.10", "2001:db8::5"]
 const twoPools = (four: Partial<ValidatedAddressPool>, six: Partial<ValidatedAddressPool>) =>
   snapshot(pool({ name: "four", ...four }, "192.0.2.0/24"), pool({ name: "six", ...six }, "2001:db8::/64"))
 
-function decideOn(nodeName: string, configuration: ConfigurationSnapshot, addresses = pair) {
+function decideOn(nodeName: string, configuration: ValidatedLoadBalancerConfig, addresses = pair) {
   const facts = service({ ingress: addresses.map((address) => ({ ip: address })) })
   const { decision } = decideServiceAnnouncement(facts, endpoints("alpha"), view({ nodeName, snapshot: configuration }))
   if (decision.kind !== "considered") throw new Error(decision.kind)
   return decision
 }
-const announcers = (configuration: ConfigurationSnapshot, addresses = pair) =>
+const announcers = (configuration: ValidatedLoadBalancerConfig, addresses = pair) =>
   names.filter((name) => decideOn(name, configuration, addresses).layer2.decision.kind === "announce")
 
 test("addresses from two pools each follow the BGPAdvertisements of their own pool", (t) => {

@@ -1,5 +1,5 @@
 import test from "ava"
-import type { SpeakerClusterView } from "../../../../decisions/announcement/cluster-view.ts"
+import type { ClusterStateSeenBySpeaker } from "../../../../decisions/announcement/cluster-view.ts"
 import {
   decideServiceAnnouncement,
   describeBgpAndLayer2DecisionReason,
@@ -18,7 +18,7 @@ const spread = {
 const table: readonly (readonly [
   string,
   Partial<ParsedService> | undefined,
-  Partial<SpeakerClusterView>,
+  Partial<ClusterStateSeenBySpeaker>,
   object,
   BgpAndLayer2DecisionReason["rule"],
 ])[] = [

@@ -1,7 +1,7 @@
 import test, { type ExecutionContext } from "ava"
 import type { KubernetesResourcesToWatch } from "../../../../config/cluster-api.ts"
 import type { MetallbConfigResources } from "../../../../config/objects.ts"
-import { createKubernetesWatchAndWriteApi } from "../../../../kubernetes/client/cluster-api.ts"
+import { createInstrumentedKubernetesClient } from "../../../../kubernetes/client/cluster-api.ts"
 import {
   connectTo,
   type FakeApi,
@@ -38,7 +38,7 @@ async function start(t: ExecutionContext, prepare: (api: FakeApi) => void = () =
   const time = accelerated(20)
   const cluster = await connectTo(fake, { time })
   const log = memoryLog()
-  const api = createKubernetesWatchAndWriteApi(cluster, { namespace: "metallb-system", log, time })
+  const api = createInstrumentedKubernetesClient(cluster, { namespace: "metallb-system", log, time })
   t.teardown(async () => {
     await api.stop()
     await until(() => fake.watches() === 0, "no watch open after stop")

@@ -3,7 +3,7 @@ import { writeFileSync } from "node:fs"
 import path from "node:path"
 import type { KubernetesResourcesToWatch } from "../../../../config/cluster-api.ts"
 import type { MetallbConfigResources, ParsedService } from "../../../../config/objects.ts"
-import { createKubernetesWatchAndWriteApi } from "../../../../kubernetes/client/cluster-api.ts"
+import { createInstrumentedKubernetesClient } from "../../../../kubernetes/client/cluster-api.ts"
 import { getObjectAt, asString } from "../../../../kubernetes/client/json.ts"
 import { loadApiServerClient } from "../../../../kubernetes/client/load.ts"
 import { type EmbeddedApiServerOptions, startEmbeddedApiServer } from "../../../../api-server/index.ts"
@@ -32,7 +32,7 @@ async function start(t: ExecutionContext, more: Partial<EmbeddedApiServerOptions
   const cluster = await loadApiServerClient({ kubeconfig: file, time })
   if (!cluster.ok) throw new Error(cluster.error)
   const log = memoryLog()
-  const api = createKubernetesWatchAndWriteApi(cluster.value, { namespace: "metallb-system", log, time })
+  const api = createInstrumentedKubernetesClient(cluster.value, { namespace: "metallb-system", log, time })
   t.teardown(async () => {
     await api.stop()
     await until(() => server.counts().watches === 0, "no watch open after stop")

@@ -1,4 +1,4 @@
-import type { ApiRequest, ApiServerClient } from "../../../../kubernetes/client/cluster.ts"
+import type { KubernetesApiRequest, ApiServerClient } from "../../../../kubernetes/client/cluster.ts"
 import { type ApiFailure, toUnreachableFailure } from "../../../../kubernetes/client/failure.ts"
 import { type JsonObject, getObjectAt, asString } from "../../../../kubernetes/client/json.ts"
 import type { ApiClientClock } from "../../../../kubernetes/client/time.ts"
@@ -59,7 +59,7 @@ export class LeaseSimulation {
   }
 
   /** Handles a request atomically, as the API server would. */
-  serve({ verb, body }: ApiRequest): Result<unknown, ApiFailure> {
+  serve({ verb, body }: KubernetesApiRequest): Result<unknown, ApiFailure> {
     const refused = (status: number, reason: string) =>
       err<ApiFailure>({ kind: "refused", status, reason, message: reason })
     if (verb === "get") return this.lease === undefined ? refused(404, "NotFound") : ok(this.lease)

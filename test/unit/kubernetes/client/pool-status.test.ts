@@ -1,7 +1,7 @@
 import test, { type ExecutionContext } from "ava"
 import fc from "fast-check"
 import type { Socket } from "node:net"
-import { createKubernetesWatchAndWriteApi } from "../../../../kubernetes/client/cluster-api.ts"
+import { createInstrumentedKubernetesClient } from "../../../../kubernetes/client/cluster-api.ts"
 import { stringifyLosslessJson, tryParseLosslessJson } from "../../../../common/exact-json.ts"
 import { getObjectAt } from "../../../../kubernetes/client/json.ts"
 import { customPath, embeddedCluster, ours, send } from "../../../support/kubernetes/client/embedded-cluster.ts"
@@ -29,7 +29,7 @@ async function start(t: ExecutionContext) {
   const time = accelerated(50)
   const cluster = await connectTo(fake, { time })
   const log = memoryLog()
-  const api = createKubernetesWatchAndWriteApi(cluster, { namespace: ours, log, time })
+  const api = createInstrumentedKubernetesClient(cluster, { namespace: ours, log, time })
   t.teardown(async () => {
     await api.stop()
     await cluster.close()

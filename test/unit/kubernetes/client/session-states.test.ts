@@ -6,7 +6,7 @@ import { getObjectAt } from "../../../../kubernetes/client/json.ts"
 import { type EmbeddedApiServer, startEmbeddedApiServer } from "../../../../api-server/index.ts"
 import { customResourceDefinitions } from "../../../../kubernetes/resources/definitions.ts"
 import { loadApiServerClient } from "../../../../kubernetes/client/load.ts"
-import { createKubernetesWatchAndWriteApi } from "../../../../kubernetes/client/cluster-api.ts"
+import { createInstrumentedKubernetesClient } from "../../../../kubernetes/client/cluster-api.ts"
 import { embeddedCluster, ours, send } from "../../../support/kubernetes/client/embedded-cluster.ts"
 import {
   accelerated,
@@ -115,7 +115,7 @@ test("a missing CRD is logged once, and writes start when it is installed", asyn
   const [log, time] = [memoryLog(), accelerated(1000)]
   const cluster = await loadApiServerClient({ kubeconfig: file, time })
   if (!cluster.ok) throw new Error(cluster.error)
-  const api = createKubernetesWatchAndWriteApi(cluster.value, { namespace: ours, log, time })
+  const api = createInstrumentedKubernetesClient(cluster.value, { namespace: ours, log, time })
   t.teardown(async () => {
     await api.stop()
     await cluster.value.close()

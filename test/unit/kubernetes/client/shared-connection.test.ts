@@ -5,7 +5,7 @@ import type { Http2ServerResponse } from "node:http2"
 import net, { type AddressInfo, type Socket } from "node:net"
 import { omitUndefined } from "../../../../common/omit-undefined.ts"
 import type { ApiServerClient } from "../../../../kubernetes/client/cluster.ts"
-import { createKubernetesWatchAndWriteApi } from "../../../../kubernetes/client/cluster-api.ts"
+import { createInstrumentedKubernetesClient } from "../../../../kubernetes/client/cluster-api.ts"
 import { systemClock, type ApiClientClock } from "../../../../kubernetes/client/time.ts"
 import { clock } from "../../../support/kubernetes/client/clock.ts"
 import {
@@ -261,7 +261,7 @@ test("a health check moves the watches off a dead connection, without a reported
   const fake = await fakeApi(pair)
   const gate = await gateBefore(fake)
   const cluster = await connectTo(gate, { ...trusting(pair.cert), time: withoutHedging })
-  const api = createKubernetesWatchAndWriteApi(cluster, { namespace: "metallb-system", log: memoryLog() })
+  const api = createInstrumentedKubernetesClient(cluster, { namespace: "metallb-system", log: memoryLog() })
   const events: unknown[] = []
   api.watch(
     { nodes: true },

@@ -1,5 +1,5 @@
 import test from "ava"
-import { createKubernetesWatchAndWriteApi } from "../../../../kubernetes/client/cluster-api.ts"
+import { createInstrumentedKubernetesClient } from "../../../../kubernetes/client/cluster-api.ts"
 import { endpointSliceCollection, serviceCollection } from "../../../../kubernetes/client/collections.ts"
 import { connectTo, fakeApi, memoryLog, until } from "../../../support/kubernetes/client/fake-api.ts"
 
@@ -9,7 +9,7 @@ test("a speaker gets a Service and its endpoints only once it is a LoadBalancer,
   fake.put(serviceCollection.path, { metadata, spec: { type: "ClusterIP" } })
   fake.put(endpointSliceCollection.path, { metadata, endpoints: [{ addresses: ["10.0.0.1"] }] })
   const cluster = await connectTo(fake)
-  const api = createKubernetesWatchAndWriteApi(cluster, {
+  const api = createInstrumentedKubernetesClient(cluster, {
     namespace: "metallb-system",
     log: memoryLog(),
     isSpeaker: true,

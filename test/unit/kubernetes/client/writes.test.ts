@@ -1,7 +1,7 @@
 import test, { type ExecutionContext } from "ava"
 import type { ServiceStatusUpdateRequest } from "../../../../config/cluster-api.ts"
 import type { ParsedService } from "../../../../config/objects.ts"
-import { createKubernetesWatchAndWriteApi } from "../../../../kubernetes/client/cluster-api.ts"
+import { createInstrumentedKubernetesClient } from "../../../../kubernetes/client/cluster-api.ts"
 import { getObjectAt } from "../../../../kubernetes/client/json.ts"
 import { withServiceStatus } from "../../../../kubernetes/client/status-write.ts"
 import { omitUndefined } from "../../../../common/omit-undefined.ts"
@@ -29,7 +29,7 @@ async function start(t: ExecutionContext, { watching = true } = {}) {
   fake.put(services, web)
   const time = accelerated(20)
   const cluster = await connectTo(fake, { time })
-  const api = createKubernetesWatchAndWriteApi(cluster, { namespace: "metallb-system", log: memoryLog(), time })
+  const api = createInstrumentedKubernetesClient(cluster, { namespace: "metallb-system", log: memoryLog(), time })
   t.teardown(async () => {
     await api.stop()
     await cluster.close()

@@ -9,7 +9,7 @@ import {
   openMessageTimeoutMs,
   type BgpSession,
   type BgpSessionConfig,
-  bgpStableSessionUptimeMs,
+  bgpUptimeToResetBackoffMs,
   type BgpFsmState,
   stepBgpStateMachine,
 } from "../../../../protocols/bgp/session.ts"
@@ -214,7 +214,7 @@ const cells: readonly [state: BgpFsmState, event: BgpFsmEvent, next: BgpFsmState
     "open-confirm",
     { kind: "keepalive" },
     "established",
-    ["hold in 30000", `backoff-reset in ${bgpStableSessionUptimeMs}`, "established"],
+    ["hold in 30000", `backoff-reset in ${bgpUptimeToResetBackoffMs}`, "established"],
   ],
   ["open-confirm", { kind: "keepalive-timer" }, "open-confirm", ["send KEEPALIVE", "keepalive in 10000"]],
   [
@@ -473,7 +473,10 @@ test("RFC 4271 §4.4: with a hold time of 0 there is no KEEPALIVE and no hold ti
   const start = createBgpSession({ ...config, holdSeconds: 0 })
   const [session, effects] = run(upTo["open-confirm"], start)
   t.deepEqual(effects, ["send KEEPALIVE", "cancel-timers", "open-confirm"])
-  t.deepEqual(run([{ kind: "keepalive" }], session)[1], [`backoff-reset in ${bgpStableSessionUptimeMs}`, "established"])
+  t.deepEqual(run([{ kind: "keepalive" }], session)[1], [
+    `backoff-reset in ${bgpUptimeToResetBackoffMs}`,
+    "established",
+  ])
 })
 
 test("the OPEN carries the configured router id, else the local address", (t) => {

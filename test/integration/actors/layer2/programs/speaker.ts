@@ -3,7 +3,7 @@
 import { readdirSync } from "node:fs"
 import { createInterface } from "node:readline"
 import type { Layer2Command, Layer2StatusReport } from "../../../../../actors/layer2/messages.ts"
-import { createFileDescriptorTable } from "../../../../../io/descriptors.ts"
+import { allocateWorkerFdTrackingBuffer } from "../../../../../io/descriptors.ts"
 import type { Actor, ActorContext, ThreadEntryPoint } from "../../../../../supervision/actor.ts"
 import { createRealActorEnvironment } from "../../../../../supervision/real-environment.ts"
 import type { ActorRef } from "../../../../../supervision/reference.ts"
@@ -62,7 +62,11 @@ const speaker: Actor<ThreadEntryPoint<Layer2Command>, SpeakerState, SpeakerMessa
 
 /** The argument has additional thread configuration as JSON. */
 const more = JSON.parse(process.argv[2] ?? "{}") as Partial<ThreadConfig>
-const config: ThreadConfig = { excludeInterfaces: "^(lo|skip.*)$", descriptors: createFileDescriptorTable(), ...more }
+const config: ThreadConfig = {
+  excludeInterfaces: "^(lo|skip.*)$",
+  descriptors: allocateWorkerFdTrackingBuffer(),
+  ...more,
+}
 const entry: ThreadEntryPoint<Layer2Command> = {
   kind: "module",
   url: new URL("./layer2-thread.ts", import.meta.url).href,
