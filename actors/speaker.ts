@@ -90,7 +90,7 @@ export type SpeakerMessage =
   | { readonly kind: "drain-status"; readonly replyTo: ActorRef<NodeDrainStatus> }
   /** Tests from this node whether a Service is reachable, for `troupe diagnose`. */
   | RunDiagnosticProbesCommand
-  /** Shuts gossip, BGP and BFD down gracefully. Stop the actor system after the reply. */
+  /** Shuts gossip, BGP and BFD down gracefully. The sender must stop the actor system after the reply. */
   | { readonly kind: "shutdown"; readonly replyTo: ActorRef<{ readonly kind: "shut-down" }> }
 
 type Message =
@@ -365,7 +365,7 @@ function onThreadDemand(
   context: ActorContext<Message>,
 ): SpeakerState {
   let next = state
-  // An FRR backend runs even without peers, because it must remove those that an earlier speaker process configured.
+  // The FRR backend runs even if no peers are desired. FRR may still have peers from an earlier speaker process to remove.
   const needed = { bgp: hasPeers || state.config.frr !== undefined, bfd: usesBfd }
   for (const thread of ["bgp", "bfd"] as const) {
     const threadState = next.bgpThreads[thread]
@@ -426,7 +426,7 @@ function spawnApi({ config, announcer }: SpeakerState, context: ActorContext<Mes
   })
 }
 
-/** How long a stopping speaker keeps answering ARP and NDP when it cannot detect that other nodes have taken over. */
+/** How long a stopping speaker still answers ARP and NDP after leaving gossip, if it has no plan for moving its addresses. */
 const handOverMs = 250
 /** The time limit for leaving gossip and closing BGP sessions. The Pod's grace period is two seconds. */
 const leaveMs = 1_200

@@ -74,8 +74,8 @@ export async function restoreServiceIpReservationsFromBackup(
 }
 
 function findConflicts(imported: IpReservationsByService, assigned: ReadonlyMap<ServiceKey, readonly Ip[]>) {
-  // Find the assigned addresses that conflict with the import. Skip an assignment that the import also contains: the import may
-  // deliberately share that address between several Services.
+  // Map each assigned address to the Service that holds it. Skip an assignment that `imported` also contains: the imported
+  // backup may deliberately share that address between several Services.
   const holders = new Map<Ip, ServiceKey>()
   for (const [key, addresses] of assigned)
     for (const ip of addresses) if (!imported.get(key)?.addresses.includes(ip)) holders.set(ip, key)

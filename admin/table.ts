@@ -6,7 +6,7 @@ export interface TableColumnLayout {
   readonly minWidth?: number
   /** If true, the column is hidden when the table is too wide. Optional columns are hidden from right to left. */
   readonly isOptional?: boolean
-  /** True if the column's cells are names. When names are shortened to fit, different names remain distinguishable. */
+  /** If true, long cells are shortened near the middle, so that similar names stay distinct. */
   readonly hasNames?: boolean
 }
 

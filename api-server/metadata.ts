@@ -23,7 +23,7 @@ export function decodeMetadata(object: KubeObject): ObjectMetadata {
   const known = Object.entries(raw).filter(([key]) => Object.hasOwn(objectMetaSchema.properties ?? {}, key))
   const metadata = omitEmptyJsonFields(objectMetaSchema, Object.fromEntries(known)) as ObjectMetadata
   const managed = raw["managedFields"]
-  // A client clears `managedFields` by sending `[{}]`, so never treat a non-empty list as an omitted field.
+  // Keep `managedFields` if the client sent any entry, even an empty one. Sending `[{}]` is how a client clears the field.
   if (Array.isArray(managed) && managed.length > 0) metadata.managedFields ??= []
   delete (metadata as Record<string, unknown>)["selfLink"]
   return metadata

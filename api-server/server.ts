@@ -17,7 +17,7 @@ import { ApiError } from "./status.ts"
 import { RevisionedObjectStore } from "./store.ts"
 
 export interface EmbeddedApiServerOptions {
-  /** TCP addresses and Unix sockets. TCP defaults to 127.0.0.1 and a free port. */
+  /** The TCP addresses and Unix sockets that the server listens on. For TCP, the default is 127.0.0.1 and a free port. */
   readonly listen: readonly ListenAddress[]
   /** CustomResourceDefinitions to serve from the start. */
   readonly definitions: readonly EmbeddedApiServerCrd[]

@@ -92,7 +92,7 @@ export function invalidObjectError(
   identifyBy: "kind" | "resource" = "kind",
 ): ApiError {
   const word = identifyBy === "kind" ? kind.kind : kind.resource
-  // Events are served in two API groups. Use the group from the storage key, so that both give the same error message.
+  // Events are served in the core group and in events.k8s.io. This error names the group they are stored under: the core group.
   const group = kind.storageKey.split("/")[0] ?? ""
   const full = group === "" ? word : `${word}.${group}`
   const texts = causes.map((cause) => (cause.field === undefined ? cause.message : `${cause.field}: ${cause.message}`))

@@ -39,7 +39,7 @@ try {
 } catch (error) {
   if (!(error instanceof UserError)) throw error
   printError(`troupe: ${error.message}`)
-  // Print "See 'troupe ... --help'." after a usage error. A message that starts with a flag, such as "--since ...", is one too.
+  // Print "See 'troupe ... --help'." after a usage error. An error whose message starts with a flag counts as a usage error.
   if (running !== undefined && (error instanceof UsageError || error.message.startsWith("-")))
     printError(running.formatHelpHint())
   process.exitCode = exitCode.unknown

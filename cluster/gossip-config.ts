@@ -19,8 +19,8 @@ export interface GossipConfig {
   /** The gossip timing: the name of a memberlist profile, or overrides of the LAN profile. */
   readonly profile: GossipProfileName | Partial<GossipProtocolSettings>
   /**
-   * If true, the gossip actor ignores incoming traffic until it is given the list of nodes to join. Otherwise, other nodes could
-   * elect this speaker to announce an address before it has read the Services from the API server.
+   * If true, incoming gossip is ignored until the gossip actor is told which nodes to join. This hides a starting speaker from
+   * the other nodes. They could otherwise elect the speaker to announce an address before the speaker has loaded the Services.
    */
   readonly isSilentUntilPeers?: boolean
   /** The initial NodeMeta that this node publishes by gossip. If absent, the node publishes none, as in MetalLB. */

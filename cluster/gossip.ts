@@ -51,7 +51,7 @@ interface GossipState {
   /** The gossip encryption settings. `GossipTcpConnectionManager` shares this object, so a key rotation changes it in place. */
   readonly security: Omit<GossipDecryptionOptions, "keys"> & { keys: readonly Uint8Array[] }
   readonly machine: GossipProtocolState
-  /** Whether incoming gossip is handled. If `isSilentUntilPeers` is set, gossip is ignored until the peers to join are known. */
+  /** Incoming gossip is dropped while `isOpen` is false. With `isSilentUntilPeers`, the first `peers` message sets it to true. */
   readonly inbound: { isOpen: boolean }
   readonly udp: BoundUdpSocket
   readonly listener: TcpListener

@@ -49,7 +49,7 @@ export interface GossipMemberPingResult {
   readonly outcome: "alive" | "silent" | "unknown"
 }
 
-/** The gossip secrets during a rotation, byte for byte as in the Secret. Each of them can decrypt incoming messages. */
+/** The gossip secrets in use during a key rotation, as raw bytes. Each of them can decrypt incoming messages. */
 export interface GossipKeyring {
   /**
    * The secrets that may encrypt outgoing gossip messages. The first is the default. Any other secret is used only for messages

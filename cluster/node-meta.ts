@@ -30,7 +30,7 @@ const ipv6From = 64
 
 type Sections = Pick<GossipNodeMeta, "subnets" | "claims" | "drained" | "isLivenessOff" | "downLinks">
 
-/** Encodes the optional sections of gossip NodeMeta. Omits the subnets and `claims` that do not fit into `budgetBytes`. */
+/** Encodes the optional sections of a node's gossip metadata. Omits list entries that do not fit into `budgetBytes`. */
 function encodeNodeMetaSections(
   { subnets, claims, drained, isLivenessOff, downLinks }: Sections,
   budgetBytes: number,
@@ -137,12 +137,12 @@ function decodeSubnets(bytes: Uint8Array): GossipNodeMeta["subnets"] {
   return { list, complete: complete === 1 }
 }
 
-/** Claims are encoded in groups that share an `epoch`. A group's header has two bytes for the epoch and one for the count. */
+/** The header size of a group of encoded addresses: two bytes for their shared `epoch` number, and one for their count. */
 const claimsHeadBytes = 3
 const tagBytes = 3
 const maxGroupSize = 255
 
-/** Encodes the addresses that this node claims under the election policy `sticky`, in at most `budgetBytes` of NodeMeta. */
+/** Encodes the addresses that this node wants to keep even if a higher-ranked node returns. Uses at most `budgetBytes`. */
 function encodeStickyAddressClaims(
   claims: readonly NodeClaimToKeepAnnouncingIp[],
   budgetBytes: number,
@@ -191,7 +191,7 @@ export interface GossipNodeMeta {
   readonly macs: readonly string[]
   /** The subnets of the interfaces that can announce. Absent until they are known. */
   readonly subnets?: NodeInterfaceSubnets
-  /** The addresses that this node asks to keep announcing (election policy `sticky`). If absent, receivers keep the last list. */
+  /** The addresses that the node wants to keep even if a higher-ranked node returns. If absent, its previous list applies. */
   readonly claims?: readonly NodeClaimToKeepAnnouncingIp[]
   /** True if the node is drained: it hands over its addresses and takes none over. */
   readonly drained?: true
@@ -242,7 +242,7 @@ const prefix = [0x54, 0x72] as const
 const headerBytes = 3
 /** The size limit of a node's gossip metadata (the Meta field), as in memberlist. */
 const maxBytes = 512
-/** The maximum number of MACs in gossip NodeMeta, by version. Other speakers learn any further MACs from heartbeats. */
+/** How many of a node's MACs each version of the gossip metadata holds. Other speakers learn the rest from heartbeats. */
 const maxMacs = { 1: 84, 2: 16 } as const
 
 /** Encodes a node's gossip metadata. Omits the subnets and address claims (election policy `sticky`) that do not fit. */

@@ -29,8 +29,8 @@ export class GossipEncryptionKeysByPeer {
    */
   record(address: string, key: Uint8Array): void {
     if (!this.#keys.includes(key)) return
-    // MetalLB v0.16 derives `#keys[1]` from the primary gossip secret. That key becomes the default once a peer uses it.
-    // Keys from other secrets never become the default here, because some nodes may not have those secrets yet.
+    // `#keys[1]` is MetalLB v0.16's key for the primary gossip secret. Once any peer uses it, use it for unknown peers too.
+    // Do not do the same for the keys of other secrets, because some nodes may not have those secrets yet.
     if (key === this.#keys[1]) this.#defaultKey = key
     if (this.#byAddress.get(address) === key) return
     if (this.#byAddress.size >= maxGossipMembers) this.#byAddress.clear()

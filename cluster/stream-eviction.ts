@@ -20,8 +20,8 @@ export interface GossipStreamResourceUsage {
 }
 
 /**
- * Selects the inbound gossip connection to close at a resource limit: the oldest one from the IP address with the highest usage.
- * Connections from non-members are closed before those from gossip members. `streams` must be in arrival order.
+ * Selects the inbound gossip connection to close at a resource limit: the oldest one from the IP address that uses the most of
+ * that resource. Non-members are disconnected before gossip members. `streams` must be in arrival order.
  */
 export function selectGossipStreamToClose<G extends GossipStreamResourceUsage>(
   streams: readonly G[],

@@ -54,7 +54,7 @@ interface Stream {
   /** Undefined until the connection is created. */
   connection: TcpConnection | undefined
   readonly isInbound: boolean
-  /** True once this node has stopped waiting for the peer's gossip message. Any later data is discarded. */
+  /** True once the peer's gossip message has arrived, or the stream has failed. Any later data is discarded. */
   hasReceived: boolean
 }
 

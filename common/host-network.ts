@@ -30,7 +30,7 @@ export interface PacketSocketApi {
   /** Calls `changed` after any change of links or addresses. The caller should then read `interfaces` again. */
   watchInterfaces(changed: () => void): NetworkResult<CancelFunction>
   open(at: PacketFilter, on: PacketSocketHandlers): NetworkResult<PacketSocket>
-  /** Opens a socket for `troupe capture`, which sees received and sent frames. Absent if unsupported. */
+  /** Opens a socket that captures received and sent frames, for `troupe capture`. Undefined if capturing is unsupported. */
   readonly capture?: (at: PacketCaptureFilter, on: PacketSocketHandlers) => NetworkResult<PacketSocket>
 }
 

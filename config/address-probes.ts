@@ -2,7 +2,7 @@ import { type Ip, parseIp } from "../protocols/ip.ts"
 import type { ConfigMapData } from "./config-map-store.ts"
 
 /**
- * The ConfigMap through which the controller has speakers probe an address. Values are words separated by spaces.
+ * The controller uses this ConfigMap to ask speakers to probe an address. Each key holds space-separated fields:
  *
  *     request:   ID ADDRESS NODE…               written by the controller
  *     result-N:  ID free|off-link|failed|MAC    written by the speaker of the Nth node, counted from 0

@@ -8,14 +8,14 @@ import type { ServiceKey } from "./objects.ts"
  */
 export const serviceIpReservationsConfigMapName = "troupe-address-retention"
 
-/** The size limit for the text of all address retention records. A ConfigMap holds at most 1 MiB. */
+/** The size limit for the ConfigMap's list of Services and their addresses. Kubernetes allows at most 1 MiB per ConfigMap. */
 export const maxIpReservationsConfigMapBytes = 900_000
 
 /** A record of the addresses that are assigned to a Service, or were last assigned to it. */
 export interface ServiceIpReservation {
   /**
-   * The Service's addresses, in order of preference. There is normally at most one per IP family. After a pool is deleted, the
-   * old addresses from that pool stay listed for a short time, before their replacements.
+   * The Service's addresses, in order of preference. There is normally at most one per IP family. After a pool is deleted, its
+   * addresses briefly stay in the list, ahead of the new addresses.
    */
   readonly addresses: readonly Ip[]
   /** When the Service released the addresses, in Unix milliseconds. Absent while it holds them. */

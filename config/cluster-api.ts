@@ -13,7 +13,7 @@ import type {
  * repeated, and is called for every difference after a reconnect.
  */
 export interface KubernetesWatchAndWriteApi {
-  /** Calls the handlers until stopped. `synced` is called once, after the initial list. */
+  /** Watches the selected resources, and calls the handlers on each change. `synced` is called once, after the initial list. */
   watch(selection: KubernetesResourcesToWatch, handlers: ClusterWatchHandlers): { stop(): void }
   /** Writes status and annotations in one request, conditional on `resourceVersion`. */
   writeServiceStatus(write: ServiceStatusUpdateRequest): Promise<ServiceStatusWriteResult>
@@ -41,15 +41,15 @@ export interface KubernetesWatchAndWriteApi {
   /** Reports to the controller which nodes do not respond to this speaker. */
   reportSilentNodes(report: UnresponsiveNodesReport): void
   /**
-   * Requests that a node's Pods be marked `not-ready`, which removes them from all Services, or that their readiness be
-   * `restored`. Only the controller calls this method.
+   * Marks a node's Pods as not ready, which removes them from all Services. `restored` undoes that change. Only the controller
+   * calls this method.
    */
   setDesiredPodReadiness(node: string, desired: "not-ready" | "restored"): void
   /** Returns the renew time of a node's Lease, or undefined if it cannot be read. */
   readKubeletRenewTime(node: string): Promise<string | undefined>
   /**
-   * Checks the connection to the API server now, and reconnects if it does not respond. The API server may have run on a
-   * failed node.
+   * Checks the connection to the API server now, and reconnects if there is no response. Call it when a node may have failed,
+   * because the API server may have been running on that node.
    */
   checkConnection(): void
   /** Drops all desired state and cancels pending requests. Called when leadership is lost. */
@@ -91,7 +91,7 @@ export interface ClusterWatchHandlers {
   connection?(isConnected: boolean, reason: string): void
 }
 
-/** A conditional update of a Service's status and annotations. */
+/** An update of a Service's status and annotations. It is applied only if the Service still has this `resourceVersion`. */
 export interface ServiceStatusUpdateRequest {
   readonly key: ServiceKey
   readonly uid: string
@@ -121,7 +121,7 @@ export interface KubernetesServiceEvent {
   readonly message: string
   /** Source component: `metallb-controller` or `metallb-speaker`. */
   readonly component: string
-  /** The Node that gets one summary Event in place of the excess Events if more than 100 similar ones occur at once. */
+  /** Similar Events are limited to a burst of 100. The rest are replaced by one summary Event on this Node. */
   readonly summaryNode?: string
 }
 
@@ -196,7 +196,8 @@ export interface DetectedServiceProblem {
 
 /**
  * The reason codes of problems that a speaker detects for a Service.
- * - `GossipSplit`, `BothAnnounce`: a second node announces the address, according to the network or the external witness store.
+ * - `GossipSplit`: a second node announces the address on the network, because gossip is partitioned.
+ * - `BothAnnounce`: a second node announces the address, according to the Redis server that detects split brains.
  * - `NoReply`: the announcing node does not reply to ARP or NDP requests.
  * - `RequestsLost`, `RepliesLost`, `NotAnswering`: the cause of missing replies, as diagnosed by the announcing node.
  * - `NoSession`: the Service relies on BGP, and no session of this node carries its routes.
@@ -226,7 +227,7 @@ export interface UnresponsiveNodesReport {
   readonly silentForMs: ReadonlyMap<string, number>
   /** The nodes that answered the speaker in the round of probes that this report describes. */
   readonly answered: readonly string[]
-  /** When `silentForMs` was measured, in Unix milliseconds. It is used to bring `silentForMs` up to date at write time. */
+  /** The time at which `silentForMs` was measured, in Unix milliseconds. Used to correct for any delay in sending the report. */
   readonly wallMs: number
 }
 

@@ -34,9 +34,9 @@ export interface CompileConfigurationOptions {
 }
 
 /**
- * Validates the resources, and returns a snapshot or all errors. The first error is the one at which MetalLB stops. The
- * order is: backend restrictions, BFD profiles, peers, communities, pools, L2Advertisements, BGPAdvertisements, each by
- * name. Never throws.
+ * Validates the resources, and returns the validated configuration or all errors. Never throws.
+ * The errors are ordered so that the first is the one that MetalLB would report: backend restrictions, BFD profiles, peers,
+ * communities, pools, L2Advertisements, BGPAdvertisements. Resources of one kind are ordered by name.
  */
 export function compileConfiguration(
   resources: MetallbConfigResources,

@@ -20,6 +20,6 @@ export interface ConfigMapStore {
   apply(data: ConfigMapData, resourceVersion?: string): Promise<Result<string, string>>
   /** Sets these keys in the existing ConfigMap and leaves all others unchanged. */
   patch(data: ConfigMapData): Promise<Result<string, string>>
-  /** Calls `onChange` with the current content and after each change; with undefined after a deletion. */
+  /** Calls `onChange` with the current content, and again after each change. Passes undefined if the ConfigMap is deleted. */
   watch(onChange: (stored: ConfigMapDataWithResourceVersion | undefined) => void): { stop(): Promise<void> }
 }

@@ -5,7 +5,7 @@ import { omitUndefined } from "../common/omit-undefined.ts"
 export interface FrrBackendApi {
   /**
    * Sets FRR's desired configuration, and reverts later changes by others. FRR is left untouched until the first call.
-   * A `configuration` of undefined removes any leftover configuration. Use it if the node has had no BGPPeer since startup.
+   * Pass undefined if the node has had no BGPPeer since startup. That removes any configuration from an earlier run.
    */
   desire(configuration: FrrConfiguration | undefined): void
   /** Calls back with the current status and after each change, until stopped. */

@@ -16,7 +16,7 @@ import type { FrrPeerSettings } from "./snapshot.ts"
 
 type BgpPeerResource = ParsedCustomResource<BGPPeerSpec>
 
-/** A validation rule that compares two BGPPeers, because one FRR instance must be able to run both. */
+/** A validation rule for a pair of BGPPeers. Peers that share one FRR instance must have compatible settings. */
 interface PairRule {
   readonly field: keyof BGPPeerSpec
   /** Returns an error message if the two BGPPeers conflict, or undefined. In the sorted list of peers, `p` comes after `q`. */

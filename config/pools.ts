@@ -152,7 +152,7 @@ function readAllocation(
   const selected = namespaces
     .filter(({ labels }) => matchesAnySelector(namespaceSelectors, labels))
     .map(({ name }) => name)
-  // An empty `serviceAllocation` matches every Service, and takes precedence over pools without one.
+  // An empty `serviceAllocation` matches every Service. Such a pool is still preferred over pools that omit the field.
   const isUnrestricted = named.length + namespaceSelectors.length + serviceSelectors.length === 0
   return {
     priority: spec.priority ?? 0,

@@ -84,8 +84,8 @@ function validateRequirement(key: string, operator: string, values: readonly str
 }
 
 /**
- * Returns MetalLB's error for the first duplicate value, expression or selector, if any. `field` is the list's name in the
- * error.
+ * Checks a list of label selectors for duplicate selectors, expressions or values. Returns MetalLB's error message for the first
+ * duplicate, if any. `field` names the list in that message.
  */
 export function findDuplicateSelector(selectors: readonly LabelSelector[], field: string): string | undefined {
   const sorted = selectors.map(withSortedValues)

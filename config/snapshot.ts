@@ -23,7 +23,7 @@ export interface ValidatedAddressPool {
   readonly excluded?: readonly Prefix[]
   /** Set if a speaker must probe each address before it is assigned, as `troupe.dev/probe-before-assign` requests. */
   readonly probeBeforeAssign?: true
-  /** The `serviceAllocation`. If absent, every Service can use the pool. */
+  /** Restricts which Services can use the pool (`spec.serviceAllocation`). If absent, every Service can use it. */
   readonly allocation?: PoolServiceAllocationPolicy
   /** The L2Advertisements that select the pool, in name order. */
   readonly l2Advertisements: readonly L2Advertisement[]

@@ -16,8 +16,8 @@ const messages = [
 ]
 
 /**
- * Waits for the daemon's exit code.
- * @throws any error with which `daemonExitCode` rejects. Only a UserError is logged first.
+ * Waits for the daemon's exit code. If the daemon fails with a UserError, logs that error.
+ * @throws any error with which `daemonExitCode` rejects, including a UserError.
  */
 export async function awaitDaemonAndLogFatalError(daemonExitCode: Promise<number>): Promise<number> {
   try {

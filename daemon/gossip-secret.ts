@@ -71,9 +71,9 @@ export function loadGossipSecret(
   }
 
   /**
-   * Starts a key rotation whenever the gossip key changes. Polls the mounted key file at first, because the file may come from
-   * another Secret. Once the watched Secret matches the file's key, only the Secret is used. A watch is much faster than
-   * kubelet's updates of the file.
+   * Starts a key rotation whenever the gossip key changes. The key has two sources: a mounted file and a watch on the Secret.
+   * The watch is much faster, but the file may be mounted from a different Secret. The file is therefore polled until both
+   * sources agree. After that, only the watch is used.
    */
   function follow(initial: Uint8Array, onChange: (keyring: GossipKeyring) => void): void {
     if (initial.length === 0 || stopped.signal.aborted) return

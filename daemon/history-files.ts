@@ -57,8 +57,8 @@ export class EventHistoryFileWriter implements EventHistoryFileStore {
   }
 
   /**
-   * Reads the last part of a history file. The read limit is well above the size at which files are rotated, because each file
-   * starts with a snapshot of all Services and can exceed that size.
+   * Reads the end of a history file, up to 8 times the rotation size. A file can exceed the rotation size, because it starts with
+   * a snapshot of all Services.
    */
   async #readTail(file: string): Promise<string> {
     try {

@@ -79,7 +79,7 @@ export function startEventHistory(
         )
   const config = omitUndefined<EventHistoryConfig>({ maxEntries, files })
   system.spawn({ id: "history", actor: eventHistoryActor, config, mailbox: eventHistoryMailboxLimits })
-  // The history actor does not record the process start itself, because it would do so again each time it restarts.
+  // Record the process start here. If the history actor recorded it, each restart of the actor would add a duplicate.
   const started = { atMs: Date.now(), type: "started", version: pkg.version } as const
   system.send(eventHistoryActorRef, { kind: "entry", entry: started })
 
@@ -141,7 +141,7 @@ function listSubnets(): readonly string[] {
 
 /**
  * Parses the URL parameters of a history request, or returns an error. The `subject` parameters filter the history entries.
- * This node's name (`self`) as a subject matches every entry.
+ * If one of them is this node's name (`self`), no subject filter applies.
  */
 function parseQuery(
   query: URLSearchParams,

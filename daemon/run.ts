@@ -91,8 +91,8 @@ function openPorts({ context, system, ...daemon }: DaemonRunOptions): void {
     const { access } = daemon
     const options = { host: "0.0.0.0", port, certDirectory, settings: tls, access, metrics, log }
     const open = () => void ports.keepOpen("metrics", () => startMetricsServer(options))
-    // Generating a self-signed certificate is CPU-intensive. If the Pod has a CPU limit, open the metrics port after startup,
-    // so that it does not delay the first announcements.
+    // Without a certificate directory, the metrics server generates a self-signed certificate, which is CPU-intensive.
+    // Under a CPU limit, that work would delay the first announcements, so postpone it until after startup.
     if (certDirectory === "" && hasCpuLimit()) runAfterStartup(open)
     else open()
   }

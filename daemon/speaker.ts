@@ -250,8 +250,8 @@ export async function runSpeaker(context: DaemonStartupContext): Promise<number>
 const kubeletPort = 10_250
 
 /**
- * Returns the TCP ports that this speaker probes to check that other nodes are alive. Routine probes use the health port, which
- * is closed to other hosts. The probed node's kernel answers with a TCP reset, which proves that the node is up.
+ * Returns the TCP ports for checking that other nodes are alive. The `routine` port need not be open, because a TCP reset also
+ * proves that the node is up. The `others` are also probed when a node seems unresponsive.
  */
 const getProbePorts = (flags: ParsedCommandLineFlags, gossipPort = 7946) => ({
   routine: flags.number("health-probe-port") || 17_472,

@@ -6,12 +6,12 @@ export interface DeadNodeEvidence {
   readonly node: string
   /** The speakers' current reports of responsive and unresponsive nodes, by the name of the reporting node. */
   readonly reports: ReadonlyMap<string, NodeLivenessProbeSummary>
-  /** The speakers whose report of `node` as unresponsive was already old on arrival. Each must confirm with a second report. */
+  /** The speakers that were late to report `node` as unresponsive. Such a report counts only after the speaker repeats it. */
   readonly late: ReadonlySet<string>
   readonly nodes: ReadonlyMap<string, KubernetesNodeStatus>
   /** The nodes that currently count as dead, which may include this one. */
   readonly dead: ReadonlySet<string>
-  /** Whether the node answers a TCP probe from the controller. This guards against stale `reports` after a network partition. */
+  /** Whether the node answers the controller's own TCP probe. An answer overrides the speakers' reports, which may be stale. */
   readonly answersController: "yes" | "no" | "not-known-yet"
   /** True if the node's kubelet has renewed its Lease since the node was first reported as unresponsive. */
   readonly isLeaseRenewed: boolean
@@ -31,7 +31,7 @@ export interface KubernetesNodeStatus {
 export interface LimitsOnDeclaringNodesDead {
   /** How long a node must stay unresponsive before it is declared dead. The time counts from detection by the speakers. */
   readonly afterMs: number
-  /** No further node is declared dead while this many nodes, or a third of all nodes rounded down, are already dead. */
+  /** The maximum number of nodes that may count as dead at once. It is capped at a third of all nodes, rounded down. */
   readonly atOnce: number
 }
 
@@ -90,8 +90,8 @@ export function decideWhetherNodeIsDead(evidence: DeadNodeEvidence): DeadNodeVer
     to: silences.map(({ to }) => to).toSorted(),
     forMs,
   }
-  // Keep the verdict `dead` until the node shows a sign of life, or Kubernetes takes over by marking it as not ready. A lack of
-  // reports about the node is no sign of life, because reports can expire while speakers restart.
+  // A dead node stays dead until it shows a sign of life, or until Kubernetes marks it as not ready.
+  // Missing reports do not revive the node, because reports can expire while speakers restart.
   if (dead.has(node)) return { decision: "dead", reasons: silences.length > 0 ? [silent] : [] }
   if (silences.length === 0) return decideNotDead({ rule: "no-reports" })
   const late = silences.filter(({ to }) => evidence.late.has(to)).map(({ to }) => to)

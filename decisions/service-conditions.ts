@@ -7,13 +7,13 @@ export interface ServiceConditionDefinition {
   readonly type: string
   readonly reasons: readonly ServiceProblemReason[]
   /**
-   * More specific reasons, which count only while speakers also report one of `reasons`. The condition then shows the specific
-   * reason and its message.
+   * More specific reasons that cannot set the Service condition on their own. If one is reported along with one of `reasons`,
+   * the condition shows the more specific reason and its message.
    */
   readonly detailedReasons?: readonly ServiceProblemReason[]
-  /** The status, such as `True`, that the condition has while a speaker reports a problem listed in `reasons`. */
+  /** The Service condition's `status` while the problem exists, such as `True` for SplitBrain. */
   readonly status: ServiceCondition["status"]
-  /** The condition to write once speakers no longer report any of the problems in `reasons`. */
+  /** The Service condition's status, reason and message after the problem has ended. */
   readonly resolved: ServiceCondition
   /** The `reason` of the Event that the controller emits for this condition. Absent if the speakers emit the Event instead. */
   readonly event?: string
@@ -48,8 +48,8 @@ export const serviceReachableCondition: ServiceConditionDefinition = {
 /** A problem with a Service, as reported by one speaker. */
 export interface ServiceProblemReportedBySpeaker extends Pick<DetectedServiceProblem, "reason" | "message" | "nodes"> {
   /**
-   * True if this report was made after the controller started. An older report may come from a node that no longer exists. It can
-   * prevent a Service condition from being resolved, but cannot raise one.
+   * True if the speaker made this report after the controller started. Older reports may come from nodes that no longer exist.
+   * They can therefore keep an existing Service condition active, but cannot activate one.
    */
   readonly isFresh: boolean
 }

@@ -39,8 +39,8 @@ export function toRbacHelmTemplate(yaml: string): string {
 }
 
 /**
- * Generates the Helm template of the RBAC rules for `--dead-node-endpoints=fence`. Helm renders the rules only with that flag,
- * but renders the accompanying ValidatingAdmissionPolicy whenever the cluster supports that kind.
+ * Generates the Helm template of the RBAC rules and the ValidatingAdmissionPolicy for `--dead-node-endpoints=fence`.
+ * The rules are installed only with that flag. The policy is installed on every cluster that supports such policies.
  */
 export function toNodeFencingRbacHelmTemplate(yaml: string): string {
   const texts = parseAllDocuments(yaml).map((document) => {

@@ -94,7 +94,7 @@ export async function startControlPlane(
       `--secure-port=${apiServerPort}`,
       "--authorization-mode=Node,RBAC",
       "--allow-privileged",
-      // Webhooks are called by the address of their Pod: the control-plane host has no kube-proxy.
+      // Make the API server connect to webhook Pods directly, because the control-plane host has no kube-proxy.
       "--enable-aggregator-routing",
       // There is no DNS for the names of nodes: `kubectl logs` and `exec` need their addresses.
       "--kubelet-preferred-address-types=InternalIP",

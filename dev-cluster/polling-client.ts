@@ -94,7 +94,7 @@ function sendRequest(host: string): Promise<Pick<HttpPollResult, "answer" | "err
     const sent = request({ host, port: 80, agent: false, timeout: timeoutMs }, (response) => {
       text(response).then((answer) => resolve({ answer }), failed)
     })
-    // Save the source port early. `localPort` is set only once the socket starts connecting, and is undefined after a failure.
+    // Read the source port just after the socket starts connecting. `localPort` is undefined before that, and after a failure.
     sent.on("socket", (socket) => setImmediate(() => (sourcePort = socket.localPort)))
     sent.on("timeout", () => sent.destroy(new Error(`no answer in ${timeoutMs} ms`)))
     sent.on("error", failed)

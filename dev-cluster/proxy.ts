@@ -3,7 +3,7 @@ import { pipeline } from "node:stream"
 import { fileURLToPath } from "node:url"
 import { forkInNetworkNamespace, killAndWait } from "./process.ts"
 
-/** A TCP proxy from 127.0.0.1 into a network namespace. A child process in the namespace serves the listening socket. */
+/** A TCP proxy that listens on the host's 127.0.0.1. A child process forwards the connections inside a network namespace. */
 export interface TcpProxyIntoNetworkNamespace {
   /** The listening port on 127.0.0.1. */
   readonly port: number

@@ -8,7 +8,7 @@ import type { DevClusterLayout } from "./layout.ts"
 
 export const apiServerPort = 6443
 
-/** The extra programs, with their Debian packages, that a control plane on the nodes (stacked topology) needs. */
+/** Maps programs to their Debian packages. These programs are needed only if the control plane runs on the nodes. */
 export const debianPackagesForHaControlPlane = { conntrack: "conntrack", openssl: "openssl" }
 
 /**

@@ -120,8 +120,8 @@ const hasAllAnswers = (input: ServiceDiagnosisInput, { probeNames }: DiagnosisPr
   )
 
 /**
- * Converts the finding of the first failed check into the cause fields of a diagnosis. `isComplete` is false if a preceding check
- * or a network probe did not finish. The real cause may then have been missed, so the certainty is only `probable`.
+ * Builds the part of a diagnosis that explains the first failed check. `isComplete` is false if an earlier check or a network
+ * probe did not finish. The cause is then marked as `probable`, because the real cause may have been missed.
  */
 function toCauseFields(finding: DiagnosisFinding, isComplete: boolean) {
   const { cause, certainty = "certain", evidence = [], candidates = [], fix, commands = [] } = finding

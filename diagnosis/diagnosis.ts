@@ -7,13 +7,13 @@ export interface ServiceReachabilityDiagnosis {
   readonly state: DiagnosticCheckSummary["state"] | "unmanaged"
   /** A one-line summary of the Service's diagnosis. */
   readonly line: string
-  /** A code for the cause of the Service's failure. `cause`, `reason` and `certainty` are set if `state` is `broken`. */
+  /** A code for the cause of the Service's failure. Set if the Service is `broken`, as are `reason` and `certainty`. */
   readonly cause?: DiagnosisCause
   /** The cause of the failure, as a short phrase. Services with the same `reason` are reported together. */
   readonly reason?: string
   /** How certain the cause is. `probable` means that another cause would give the same observations. */
   readonly certainty?: "certain" | "probable"
-  /** The check results, grouped into steps in the order in which a client's packet depends on them. */
+  /** The check results, grouped into steps that follow a client's packet from address assignment to the return path. */
   readonly steps: readonly DiagnosisStep[]
   readonly checks: readonly (DiagnosticCheckOutcome & DiagnosticCheckTarget & { readonly step: DiagnosisStepName })[]
   /** Further observations that support the diagnosis, as complete sentences. */
@@ -76,7 +76,7 @@ export interface DiagnosisFinding
   readonly measured: string
 }
 
-/** The explanation of why a diagnostic check failed. It omits what was measured and how clients are affected. */
+/** The cause of a failed diagnostic check, with the evidence and the suggested fix. */
 export type ServiceOutageCauseAndFix = Omit<DiagnosisFinding, "effect" | "measured">
 
 /** The cause of a Service's failure, as a stable identifier for scripts and alerts. `docs/diagnose.md` lists all causes. */

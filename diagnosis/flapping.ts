@@ -10,8 +10,8 @@ export const serviceFlapDetectionWindowMs = 5 * 60_000
 /** Number of disruptions that count as flapping. A normal failover or rollout causes one or two. */
 const minRepeats = 3
 /**
- * Returns the extra time for which a Service still counts as flapping after its disruptions seem to have stopped. The time is
- * longer if another controller keeps overwriting the Service's status, because such writes come at irregular intervals.
+ * Returns the grace period before a flapping Service counts as stable again. The period is longer for `overwritten`, because
+ * a competing load balancer controller overwrites the Service's status at irregular intervals.
  */
 const getGraceMs = (kind: PastServiceInterruptionEvent["kind"]): number => (kind === "overwritten" ? 30_000 : 5_000)
 
@@ -106,7 +106,10 @@ export const checkAnnouncementFlapping = (input: ServiceDiagnosisInput): readonl
       ),
     )
 
-/** Returns warnings about recent disruptions that are not failures. Ignores an address that moved to another node only once. */
+/**
+ * Returns warnings about lost BGP sessions, and about other recent disruptions that do not currently count as flapping.
+ * A single move of an address to another node causes no warning.
+ */
 export const listServiceDisruptionWarnings = (input: ServiceDiagnosisInput): readonly string[] =>
   groupIntoSeries(input)
     .filter(({ kind, count, isOngoing }) => kind === "session-lost" || (!isOngoing && (kind !== "moved" || count > 1)))

@@ -1,7 +1,7 @@
 /**
- * The JSON results of `POST /debug/probe?service=default/web&probes=answerers,ingress` on a speaker.
- * The probes of one request run concurrently. A request cannot name an address: the speaker probes only the addresses,
- * endpoints, nodes and peers that it knows.
+ * This file defines the JSON response of a speaker's `POST /debug/probe?service=NAMESPACE/NAME&probes=PROBE,PROBE`.
+ * The requested probes run concurrently. The caller cannot choose arbitrary targets: the speaker probes only the addresses,
+ * endpoints, nodes and peers that it already knows.
  */
 
 /** The results of the diagnostic probes that one speaker ran for one request. */
@@ -20,11 +20,11 @@ export interface NodeDiagnosticProbeResults {
 
 /** Options for the network tests that `troupe diagnose` asks a speaker to run. Nodes are given by name, not by address. */
 export interface DiagnosticProbeRequestOptions {
-  /** The node that answers ARP and NDP. The default is the result of this speaker's election. */
+  /** The node that should answer ARP and NDP. If absent, the probing speaker uses the layer 2 leader that it computed itself. */
   readonly leader?: string
   /** The interfaces on which the `leader` node answers ARP and NDP. The default is all interfaces. */
   readonly interfaces?: readonly string[]
-  /** A node that announces the Service by BGP. The speaker tests the Service's ports on that node, bypassing the router. */
+  /** A node that announces the Service by BGP. The probing speaker sends its port probes straight to that node's MAC address. */
   readonly nextHop?: string
 }
 
@@ -89,7 +89,10 @@ export interface ResultTypeOfEachDiagnosticProbe {
 
 /** A node's network interfaces and neighbor entries, as reported by the `interfaces` probe. */
 export interface NodeInterfacesAndArpNdpCache {
-  /** The interfaces that can answer ARP or NDP, plus those in a Service address's subnet or listed for announcing the Service. */
+  /**
+   * The interfaces that can answer ARP or NDP.
+   * Also includes any interface that is in the subnet of a Service address, or that is named for announcing the Service.
+   */
   readonly interfaces: readonly NodeInterfaceStateAndSettings[]
   /** The ARP and NDP neighbor cache entries of the interfaces in `interfaces`. At most 1,000 are listed. */
   readonly neighbors: readonly ObservedNeighborCacheEntry[]
@@ -139,7 +142,10 @@ export interface NeighborResolutionObservation {
   readonly isInSubnet: boolean
   /** The broadcast ARP or multicast NDP requests for the address, and their replies, including those of ARP proxies. */
   readonly byBroadcast: ArpNdpProbeOutcome
-  /** The result of a unicast ARP or NDP request to the announcing node. Absent if broadcasts worked or no target MAC is known. */
+  /**
+   * The result of a unicast ARP or NDP request to the announcing node.
+   * The request is sent only if `byBroadcast` has no replies and the node's MAC address is known.
+   */
   readonly byUnicast?: ArpNdpProbeOutcome
   /**
    * The result of an ARP or NDP request for the announcing node's own IP address. The request is sent only if requests for the
@@ -169,7 +175,7 @@ export interface ArpNdpCountersForAddress {
   readonly address: string
   readonly requestsReceived: number
   readonly repliesSent: number
-  /** Running totals of the ARP and NDP requests that other speakers sent for `troupe diagnose`, by sender and interface. */
+  /** Counts the ARP and NDP probes (`troupe diagnose`) that this node received from other speakers, by sender and interface. */
   readonly probes: readonly ReceivedNeighborProbeCounters[]
 }
 
@@ -243,13 +249,13 @@ export interface InterfaceWithRoutesBackToClients {
   readonly rpFilter: number
   /** The return route for each IPv4 client prefix. The longest prefix is first, so the first match applies. */
   readonly sources: readonly ReplyRouteForClientSubnet[]
-  /** The number of prefixes that did not fit into `sources`, plus 1 if the node's routing table was too large to read in full. */
+  /** The number of client prefixes left out of the list above. A routing table too large to read in full counts as one more. */
   readonly omittedSources: number
 }
 
 /** A node's route back to the clients in one prefix, and whether their packets pass the node's reverse path filter. */
 export interface ReplyRouteForClientSubnet {
-  /** The destination prefix of one of the node's routes, such as `203.0.113.0/30`, or `0.0.0.0/0` for all other clients. */
+  /** The clients' prefix, taken from the node's routing table. `0.0.0.0/0` covers the clients that match no longer prefix. */
   readonly prefix: string
   /** True if packets from this prefix pass the reverse path filter of the interface. */
   readonly accepted: boolean
@@ -308,8 +314,8 @@ export interface BgpConnectionAttempts {
   /** The result of connecting from the node's address to the peer's BGP port, without TCP MD5 or TCP-AO. */
   readonly unsigned: DiagnosticProbeResult<ConnectionProbeResult>
   /**
-   * The result of connecting to the peer's BGP port from a source address that is not configured as a BGP neighbor on the peer.
-   * The source is a second address of this node, or its link-local address.
+   * The result of connecting to the peer's BGP port from a second address of this node, which may be its link-local address.
+   * This shows how the peer treats a source that is not a configured BGP neighbor.
    */
   readonly fromOtherAddress: DiagnosticProbeResult<ConnectionProbeResult & { readonly from: string }>
   /** The result of connecting to a closed port of the peer. It shows whether the peer is reachable at all. */

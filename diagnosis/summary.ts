@@ -3,14 +3,14 @@ import { exitCode } from "../common/exit-code.ts"
 /** The result of one check. `unknown` means that the check applies but could not be completed. */
 export type DiagnosticCheckStatus = "passed" | "failed" | "unknown" | "not-applicable"
 
-/** The result of one diagnostic check, such as that of a Service port on a node or of a BGP session. */
+/** The result of one diagnostic check, for example whether a BGP session is established. */
 export interface DiagnosticCheckOutcome {
   readonly result: DiagnosticCheckStatus
   /** The check's observation, or the reason why it could not run, as one statement without a final period. */
   readonly message: string
   /**
-   * Names what cannot be tested from inside the cluster, such as "UDP port 53". Set only if `result` is `unknown`. An untestable
-   * check does not prevent the overall result (`DiagnosticCheckSummary.state`) from being `works`.
+   * What could not be tested from inside the cluster, such as "UDP port 53". Set only if `result` is `unknown`.
+   * The overall state can still be `works`, because the summary does not count such a check as unknown.
    */
   readonly untestable?: string
 }
@@ -31,9 +31,9 @@ export interface DiagnosticCheckSummary {
 const exitCodes = { works: exitCode.ok, broken: exitCode.failed, unknown: exitCode.unknown }
 
 /**
- * Combines check results into the overall state that `troupe diagnose`, `troupe status`, `troupe top` and the web UI show. The
- * state is `broken` if any check failed. It is `works` if at least one check passed, and all others passed, do not apply or
- * cannot be tested from inside the cluster.
+ * Combines check results into the overall state that `troupe diagnose`, `troupe status`, `troupe top` and the web UI show.
+ * The state is `broken` if any check failed. Otherwise, it is `unknown` if any check is unknown or none passed, and else `works`.
+ * Checks that cannot be run from inside the cluster are ignored for the state.
  */
 export function summarizeDiagnosticChecks(checks: readonly DiagnosticCheckOutcome[]): DiagnosticCheckSummary {
   const listMessages = (outcomes: readonly DiagnosticCheckOutcome[]) => [

@@ -13,8 +13,8 @@ export const listServiceAddresses = ({ service }: Pick<ServiceDiagnosisInput, "s
   service.ingress.flatMap(({ ip }) => (ip === "" ? [] : [ip]))
 
 /**
- * Returns whether `protocol` (layer 2 or BGP) applies to one address of a Service. The result is false only if the Service has
- * addresses from two pools, and the pool of `address` is advertised only by the other protocol.
+ * Returns whether `protocol` (layer 2 or BGP) applies to one address of a Service. For a Service with a single pool, the result
+ * is always true. With two pools, it is false if only the other protocol advertises the pool of `address`.
  */
 export function isProtocolApplicableToAddress(
   { pool }: { readonly pool?: PoolContainingServiceAddresses },

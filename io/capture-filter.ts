@@ -3,7 +3,7 @@ import { omitUndefined } from "../common/omit-undefined.ts"
 import { parseIpAddressBytes } from "./ip-address.ts"
 import { assembleBpf, type BpfInstruction } from "./packet-filters.ts"
 
-/** A BPF instruction with labels as jump targets. Without `yes` or `no`, it falls through. */
+/** A BPF instruction whose jump targets are labels. If a branch has no label, execution continues with the next instruction. */
 interface LabeledInstruction {
   readonly name?: string
   readonly code: number

@@ -27,9 +27,9 @@ export function findRouterLinkLocalAddress(device: string): SyscallResult<string
 /** A Router Solicitation (RFC 4861 §4.1). The kernel adds the checksum. */
 const routerSolicitation = Uint8Array.of(133, 0, 0, 0, 0, 0, 0, 0)
 /**
- * An ICMPv6 Echo Request (RFC 4443 §4.1), sent to get the router into this node's neighbor table. To reply, the router first
- * sends a Neighbor Solicitation, which creates the entry. BIRD's Router Advertisements omit the router's MAC address. With
- * forwarding enabled, Linux drops such advertisements unless the entry exists.
+ * An ICMPv6 Echo Request (RFC 4443 §4.1) that works around BIRD's Router Advertisements, which omit the router's MAC address.
+ * With forwarding enabled, Linux drops them unless the router is already in the neighbor table.
+ * The Echo Request makes the router send a Neighbor Solicitation, which adds the router to that table.
  */
 const echoRequest = Uint8Array.of(128, 0, 0, 0, 0x42, 0x47, 0, 1)
 

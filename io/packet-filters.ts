@@ -30,7 +30,7 @@ const arpRequests: readonly BpfInstruction[] = [
   refuse,
 ]
 
-/** Accepts ARP replies, and requests for the sender's own address (RFC 5227 §2.3). */
+/** Accepts all ARP replies. Also accepts ARP Announcements: requests whose sender IP equals the target IP (RFC 5227 §2.3). */
 const arpClaims: readonly BpfInstruction[] = [
   [halfWordAt, 0, 0, 12],
   [jumpIfEqual, 0, 7, 0x0806],

@@ -89,8 +89,8 @@ export class ThreadRealTimePriorityManager {
   }
 
   /**
-   * Drops or restores real-time priority depending on the thread's CPU use. Like any timer callback, it may return "settled" to
-   * tell the event loop that it started no asynchronous work.
+   * Drops or restores real-time priority depending on the thread's CPU use.
+   * Returns "settled" if the priority is unchanged, which tells the poll loop that this timer started no asynchronous work.
    */
   #checkCpuUse(): "settled" | undefined {
     const share = (readCpuTimeMs() - this.#usedMs) / (performance.now() - this.#checkedMs)
@@ -116,6 +116,6 @@ function readCpuTimeMs(): number {
 export function disableParallelGarbageCollection(): void {
   // Disable the helper threads for garbage collection of the young generation.
   v8.setFlagsFromString("--no-parallel-scavenge")
-  // When set at run time, this flag only stops the helper threads that free Node's unused native objects.
+  // Disable the helper threads that free Node's unused native objects. When set at run time, this flag has no other effect.
   v8.setFlagsFromString("--single-threaded-gc")
 }

@@ -3,7 +3,10 @@ import { errno } from "./linux.ts"
 import { toSyscallFailure, type SyscallResult } from "./outcome.ts"
 import { closeFileDescriptor, socket } from "./system-calls.ts"
 
-/** Opens a socket and records its descriptor for cleanup after the thread ends. Close it with `descriptors.close`. */
+/**
+ * Opens a socket that the caller must close with `descriptors.close`.
+ * If the worker thread ends before that, the next worker finds the socket in `descriptors` and closes it.
+ */
 export function openSocket(
   descriptors: FileDescriptorTable,
   family: number,

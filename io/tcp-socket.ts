@@ -25,7 +25,7 @@ export interface TcpDestinationAndOptions extends TcpOptions {
 export interface TcpSocketReadyToConnect {
   /** The unconnected socket. Node.js owns and closes its file descriptor. */
   readonly socket: net.Socket
-  /** The address to connect to, with its zone where it needs one. */
+  /** The address to connect to. An IPv6 link-local address includes its zone, as in `fe80::1%eth0`. */
   readonly host: string
   /** Returns the likely cause of a connection timeout, if one is known. */
   readonly explain: () => string | undefined
@@ -117,7 +117,7 @@ interface ListenAt extends Pick<TcpOptions, "device" | "ttl" | "minimumTtl"> {
   readonly onlyIpv6?: true
 }
 
-/** Opens a listening TCP socket. An accepted connection inherits its options, and the TCP MD5 or TCP-AO key set for the peer. */
+/** Opens a listening TCP socket. Accepted connections inherit the socket options and their peer's TCP MD5 or TCP-AO key. */
 export function listenTcpWithOptions(options: ListenAt): Promise<SyscallResult<TcpListenerWithPeerAuthentication>> {
   const opened = openStream(options.address)
   if (!opened.ok) return Promise.resolve(opened)

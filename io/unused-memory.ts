@@ -3,7 +3,7 @@ import { setFlagsFromString } from "node:v8"
 import { adviseMemory, mallocTrim } from "./system-calls.ts"
 
 const everyMs = 30_000
-/** The delay before setting V8's `--optimize-for-size`. The flag invalidates Node's code cache, which threads use to start. */
+/** V8's `--optimize-for-size` invalidates the code cache that speeds up thread startup, so it is set only after this delay. */
 const startedMs = 10_000
 
 // From asm-generic/mman-common.h.
@@ -41,7 +41,7 @@ function listMappedPages(file: string): readonly Pages[] {
   })
 }
 
-/** Marks pages as cold, so that the kernel reclaims them first, and unmaps them. The kernel maps a page again on access. */
+/** Unmaps the pages until their next access. Marks them as cold beforehand, so that the kernel reclaims their memory first. */
 function release(pages: readonly Pages[]): void {
   for (const { address, length } of pages) {
     adviseMemory(address, length, MADV_COLD)

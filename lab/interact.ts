@@ -10,8 +10,8 @@ import { type ObservedTestLabState, observeTestLabState } from "./observe.ts"
 import { listSuggestedTestLabCommands } from "./view.ts"
 
 /**
- * Shows the `troupe top` screen with the lab's keyboard shortcuts. Without a terminal, prints changes as text instead. Returns
- * the exit code.
+ * Shows the `troupe top` screen with extra keyboard shortcuts that control the local test cluster. Without a terminal, prints
+ * changes as text instead. Returns the exit code.
  */
 export async function runInteractiveTestLab(
   lab: TestLab,

@@ -106,7 +106,7 @@ export function createKubeClient(url: string): KubeClient {
               if (type === "ADDED" || type === "MODIFIED" || type === "DELETED") on(type, object)
             }
           } catch {
-            // Reconnect, unless the lab is stopping.
+            // The loop restarts the watch, unless `signal` is aborted.
           }
           if (!signal.aborted) await setTimeout(200)
         }

@@ -121,7 +121,7 @@ export async function startTestLab(
   }
 }
 
-/** Creates the lab's simulated network. The speaker's code is imported here, because only a simulation needs it. */
+/** Creates the test cluster's simulated network. Imports the speaker's code lazily, because only a simulation needs it. */
 async function startSimulation(layout: TestLabLayout) {
   const { SimulatedNetwork } = await import("./simulated/network.ts")
   const { startSimulatedSpeaker } = await import("./simulated/speaker.ts")

@@ -34,7 +34,7 @@ export function listMissingLinuxCapabilities(): readonly string[] {
 }
 
 /**
- * Reserves the lab's name and directory, after cleaning up a killed lab of that name.
+ * Reserves the name and directory of a local test cluster. First removes anything that an earlier run left behind.
  * @throws {UserError} if the name is in use.
  */
 export async function acquireTestLabLock(lab: TestLabLayout): Promise<void> {

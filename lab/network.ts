@@ -33,8 +33,8 @@ export async function buildTestLabNetwork(lab: TestLabLayout): Promise<void> {
  */
 export async function connectTestLabHosts(lab: TestLabLayout, hosts: readonly TestLabHost[]): Promise<void> {
   for (const host of hosts) {
-    // Run `ip netns add` in a temporary network namespace. The command ends by reentering the namespace in which it started, and
-    // a process in a user namespace is not allowed to enter the machine's network namespace.
+    // `ip netns add` ends by reentering the network namespace in which it started. A rootless process may not reenter the
+    // machine's network namespace, so `unshare` starts the command in a temporary one.
     const added = await runProgram("unshare", ["--net", "ip", "netns", "add", host.namespace])
     if (added.code !== 0)
       throw new UserError(`cannot create the network namespace ${host.namespace}: ${getFirstLine(added.error)}`)

@@ -10,11 +10,11 @@ export interface ObservedTestLabState {
 
 interface ServiceReachability {
   readonly name: string
-  /** One address of the Service. A dual-stack Service has one entry for each address. */
+  /** The Service address that was tested, or undefined if the Service has none. Each address is tested separately. */
   readonly ip: string | undefined
   /** The node whose MAC address the lab's client has cached for this address. Set only for layer 2 addresses. */
   readonly arp: string | undefined
-  /** The body of the HTTP response that the lab's client got from the Service address, or the error message. */
+  /** The body of the HTTP response from the Service address, or the error message if the request failed. */
   readonly answer: string | undefined
   readonly ok: boolean
 }

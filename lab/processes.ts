@@ -14,13 +14,13 @@ export interface SupervisedProgram {
   readonly args: readonly string[]
 }
 
-/** A program that runs inside the lab's own process. */
+/** A program that runs inside the current process instead of a child process. */
 interface InlineProgram {
   readonly name: string
   readonly start: (logFile: string) => ChildProcessHandle
 }
 
-/** A handle to a program that the lab has started. A restart of the program creates a new handle. */
+/** A handle to a program of the local test cluster. A restart of the program creates a new handle. */
 export interface ChildProcessHandle {
   readonly pid?: number | undefined
   /** Resolves when the program has ended, with its exit code or the name of the signal that killed it. */
@@ -55,7 +55,10 @@ interface Entry {
   startedMs: number
 }
 
-/** Supervises the lab's programs. Their output goes to `<directory>/<name>.log`, and their stdin closes if the lab dies. */
+/**
+ * Supervises the programs of the local test cluster. Their output goes to `<directory>/<name>.log`. If this process dies, their
+ * stdin closes, which tells some of them to exit.
+ */
 export function createProcessSupervisor(
   directory: string,
   callbacks: {

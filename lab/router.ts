@@ -64,7 +64,7 @@ export async function readKernelNextHops(lab: TestLabLayout, prefix: string): Pr
   return routes.flatMap(({ gateway, nexthops = [] }) => gateway ?? nexthops.map((hop) => hop.gateway)).sort()
 }
 
-/** Parses `birdc show route`. A prefix starts a group, to which the indented `via` lines belong. Further paths omit the prefix. */
+/** Parses the output of `birdc show route`. Each indented `via` line is a next hop of the nearest prefix above it. */
 export function parseBirdRoutes(birdcOutput: string): readonly TestLabRouterBgpRoute[] {
   const routes = new Map<string, string[]>()
   let prefix: string | undefined

@@ -65,8 +65,8 @@ export interface WorkerThreadActorSpec<Message, ParentMessage = never> {
 
 /**
  * The code that a thread runs.
- * - `module`: the file URL of a module that calls `runActorInThisThread`. The config must support structured clone. If it is a
- * promise, the worker is created when it resolves.
+ * - `module`: runs the module at the file URL `url` in a worker thread. The module must call `runActorInThisThread`.
+ *   `config` must support structured clone. If `config` is a promise, the worker starts after the promise resolves.
  * - `inline`: runs the actor in the current thread, for simulations.
  */
 export type ThreadEntryPoint<Message> =

@@ -23,7 +23,7 @@ export interface ReplicatedMapUpdate<MapWideSettings, Key, Value> {
   /** The version of the desired state that this incremental update applies to. Absent if the update is a full copy. */
   readonly baseVersion?: number
   readonly version: number
-  /** The part of the desired state that is not stored by key. An incremental update omits it if it is unchanged. */
+  /** The settings that apply to all entries. An incremental update omits them if they are unchanged. */
   readonly header?: MapWideSettings
   /** The map entries that changed, or all entries in a full update. An undefined value deletes the entry. */
   readonly entries: ReadonlyMap<Key, Value | undefined>
@@ -74,8 +74,8 @@ export class ReplicatedMapSource<MapWideSettings, Key, Value> {
   }
 
   /**
-   * Sets a key, or deletes it if `value` is undefined. Setting an equal value does nothing. The actor must call `commit`
-   * before it handles its next message.
+   * Sets a key, or deletes it if `value` is undefined. Does nothing if the value is unchanged. Before the actor handles its next
+   * message, it must call `commit` to turn the changes into an update.
    */
   set(key: Key, value: Value | undefined): void {
     if (isDeepStrictEqual(this.#entries.get(key), value)) return
@@ -119,7 +119,7 @@ export class ReplicatedMapSource<MapWideSettings, Key, Value> {
     return { ...this.#origin, baseVersion: this.#version, version: this.#version, entries: new Map() }
   }
 
-  /** Restores the map's saved contents after the actor that owns the map restarts. Call it before the first `commit`. */
+  /** Restores the saved desired state after its actor restarts. Call this before `commit` creates the first update. */
   restore({ header, entries }: DesiredStateSavedForActorRestart<MapWideSettings, Key, Value>): void {
     this.#header = header
     this.#entries = new Map(entries)
@@ -138,16 +138,16 @@ export class ReplicatedMapFollower<MapWideSettings, Key, Value> {
     return this.#entries
   }
 
-  /** The settings that apply to the whole map. Undefined until the first full update arrives. */
+  /** The settings that apply to all entries of the desired state. Undefined until the first full update arrives. */
   get header(): MapWideSettings | undefined {
     return this.#header
   }
 
   /**
-   * Applies an update to this copy of the map, and returns the changed keys with their previous values.
+   * Applies an update to this replica of the desired state, and returns the changed keys with their previous values.
    * Returns undefined and applies nothing in two cases:
-   * - The update carries only a version number.
-   * - An earlier update was missed. This method then asks the sender for the whole map.
+   * - The update is the sender's periodic version check, which contains no changes.
+   * - An earlier update was missed. This method then asks the sender for the full state.
    */
   apply(
     update: ReplicatedMapUpdate<MapWideSettings, Key, Value>,
@@ -157,8 +157,8 @@ export class ReplicatedMapFollower<MapWideSettings, Key, Value> {
     const isFull = baseVersion === undefined
     const isVersionCheck = baseVersion === version
     if (!isFull && (owner.uid !== this.#ownerUid || baseVersion !== this.#version)) {
-      // An update was missed, so ask the sender for the whole map. To avoid a request per update, ask again only when the
-      // periodic version-only update arrives.
+      // An update was missed, so ask the sender for the full state. Repeat the request only when the sender's periodic version
+      // check arrives, not on every update.
       if (!this.#isResyncing || isVersionCheck) context.send(owner, { kind: "resync", topic })
       this.#isResyncing = true
       return undefined

@@ -44,8 +44,8 @@ interface Clock {
 
 interface Timers {
   /**
-   * Calls `run` after the delay. As an optimization, `run` may return `"settled"` if it started no asynchronous work. `SocketPollEventLoop`
-   * (io/poll-loop.ts) can then skip handing control to Node's event loop.
+   * Calls `run` after the delay. If `run` starts no asynchronous work, it may return the string `"settled"`. This saves time,
+   * because `SocketPollEventLoop` can then keep polling without yielding to the Node.js event loop.
    */
   after(delayMs: number, run: () => unknown): CancelFunction
 }
@@ -166,7 +166,7 @@ export interface TcpHandlers {
 export interface TcpConnection {
   /** The local address and port. Undefined until the connection is established. */
   readonly local: IpAndPort | undefined
-  /** All IP addresses of the interface that has this TCP connection's local address. Available once it is established. */
+  /** All IP addresses of the network interface that has the local address. Available once the connection is established. */
   readonly interfaceAddresses?: readonly string[]
   /** The peer's address and port. For an unnumbered BGP peer, the address is that of the router discovered on the interface. */
   readonly remote: IpAndPort

@@ -282,7 +282,7 @@ export class ChildActorSupervisor {
   }
 }
 
-/** Returns the newest actor that has not exited, among `cell` and the earlier actors that had the same path. */
+/** Searches from an actor back through the actors that it replaces. Returns the first one that has not exited. */
 function findLivePredecessor(cell: ActorInstance | undefined): ActorInstance | undefined {
   while (cell?.phase === "dead") cell = cell.predecessor
   return cell

@@ -39,7 +39,7 @@ export interface ActorRuntimeOptions {
   readonly log: Log
   readonly deadLetter?: ((letter: UndeliveredActorMessage) => void) | undefined
   readonly crashed?: ((path: string, error: string) => void) | undefined
-  /** The path prefix of this thread's top-level actors. Empty in the main thread. */
+  /** The path in the actor tree under which this thread's actors run, such as `/speaker`. Empty in the main thread. */
   readonly base: string
   /** The first unique actor ID (`uid`) that this thread assigns. Each thread uses a different range of IDs. */
   readonly uidBase: number

@@ -9,7 +9,7 @@ export const defaultMailboxLimits: MailboxLimits = { capacity: 10_000, overflow:
  * mailbox's capacity.
  */
 export interface TimerOrChildActorEvent {
-  /** Builds the message. Returns undefined if the actor has since canceled its timer, or its watch of another actor. */
+  /** Builds the message to deliver to the actor. Returns undefined if the timer or watch was canceled in the meantime. */
   open(): { readonly message: unknown } | undefined
 }
 

@@ -108,8 +108,8 @@ export class AdapterForNactActorLibrary {
   }
 
   /**
-   * Creates a proxy through which the actor library nact can address `to`. It is needed if `to` is not a live actor in this
-   * thread: an actor in another thread, an exited actor, or the reply address of a query.
+   * Creates a proxy for a recipient that the actor library nact cannot reach by itself. Such a recipient is an actor in another
+   * thread, an actor that has exited, or a caller that is waiting for a reply.
    */
   #createProxy(to: ActorRef<unknown>): Target {
     return {

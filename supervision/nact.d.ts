@@ -7,7 +7,7 @@ declare module "nact/lib/actor.js" {
     childSpawned(child: Actor): void
     childStopped(child: Actor): void
   }
-  /** The methods that the actor library nact calls on an actor, from its functions `dispatch`, `query`, `stop` and `spawn`. */
+  /** The methods that an actor must have to work with nact's `dispatch`, `query`, `stop` and `spawn` functions. */
   interface Target {
     dispatch(message: unknown): void
     query(message: unknown, timeoutMs: number): Promise<unknown>
@@ -39,7 +39,7 @@ declare module "nact/lib/actor.js" {
     processNext(): void
     handleFault(message: unknown, sender: unknown, error: unknown): void
     stop(): void
-    // The actor library nact copies these fields from the arguments of its `spawn` function. `f` is the message handler.
+    // The fields below hold the arguments that were passed to nact's `spawn` function. `f` is the message handler.
     readonly f: (state: unknown, message: unknown, context: object) => unknown
     readonly initialState: unknown
     readonly initialStateFunc: ((context: object) => unknown) | undefined

@@ -36,7 +36,7 @@ export type ActorSupervisorAction =
 
 /**
  * Decides which child actors to stop and restart after child `id` has exited. The caller performs the returned actions. For a
- * `start` action, the caller must also copy `action.failures` to the exited child. That count determines the next back-off.
+ * `start` action, the caller must also set `child.failures = action.failures`, so that the back-off grows with each restart.
  */
 export function planRestartsAfterActorExit(
   supervisor: ActorSupervisorState,

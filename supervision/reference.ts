@@ -6,7 +6,7 @@ export interface ActorRef<in M> {
   readonly thread: string
   /** The actor's full path in the actor tree of all threads, such as `/speaker/layer2/eth0`. */
   readonly path: string
-  /** The ID of the actor's incarnation, which changes on each restart. 0 addresses whichever incarnation is running. */
+  /** The ID of the actor's incarnation, which changes on each restart. The value 0 means whichever incarnation is running. */
   readonly uid: number
   readonly [accepts]?: (message: M) => void
 }

@@ -48,7 +48,7 @@ export class ActorRunQueue {
     this.#arm()
   }
 
-  /** Calls `run` once at the end of the current time slice, or of the next if none is running. Used to batch messages. */
+  /** Calls `run` once, the next time this thread's actors yield to the event loop. Used to batch messages. */
   afterSlice(run: () => void): void {
     this.#afterSlice.push(run)
     this.#arm()

@@ -281,7 +281,7 @@ class ThreadHost {
 
   #count({ counted }: Extract<ThreadControlMessage, { counted: unknown }>): void {
     if (this.#cell === undefined) return
-    // Subtract the worker thread's top-level actor, because the parent thread's actor count already includes it.
+    // Both the worker thread and its parent thread count the worker's root actor. Subtract one to avoid counting it twice.
     const actors = Math.max(0, counted.counters.actors - 1)
     this.#kernel.threadCounters.set(this.#cell.uid, { ...counted, counters: { ...counted.counters, actors } })
   }

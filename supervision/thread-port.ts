@@ -7,7 +7,7 @@ import type { ActorRef } from "./reference.ts"
 
 /** The flow control window: the maximum number of unacknowledged messages in one direction. */
 const window = 8_192
-/** The number of slots in the flow control window that only urgent messages may use. */
+/** The part of `window` that is reserved for urgent messages. Ordinary messages are dropped when only this much room is left. */
 const reserve = 256
 
 type Request = { readonly kind: "snapshot" } | { readonly kind: "kill"; readonly path: string; readonly reason: string }

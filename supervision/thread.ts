@@ -17,7 +17,7 @@ export interface WorkerThreadOptions<Config> {
  * Runs an actor as the root of this worker thread. Call it once, in the module that `spawnThread` names. An uncaught
  * exception in the worker is a crash of that actor.
  *
- * It does not use Node's timers, because the thread may block in a system call.
+ * This function must not use Node.js timers, because they cannot fire while the thread is blocked in a system call.
  * @throws {Error} if it is called in the main thread.
  */
 export function runActorInThisThread<Config, State, Message>(

@@ -98,7 +98,7 @@ function setEnabled(state: AddressProbeState, isEnabled: boolean, context: Actor
   }
 }
 
-/** Probes for an address conflict if the controller's ConfigMap has a new request for this node. Writes the result back. */
+/** Runs a new address conflict probe that the controller requested from this node. A ConfigMap carries request and result. */
 async function handleRequest(state: AddressProbeState, context: ActorContext<Message>): Promise<void> {
   const { config, active, data } = state
   const { nodeName, store } = config

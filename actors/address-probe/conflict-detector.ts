@@ -99,8 +99,8 @@ async function probe(
 }
 
 /**
- * Builds an ARP or NDP probe. An IPv6 retry is an ordinary Neighbor Solicitation, for hosts that ignore duplicate
- * address detection.
+ * Builds an ARP or NDP probe. The first IPv6 probe is a duplicate address detection (DAD) message. Some hosts ignore DAD, so a
+ * retry is an ordinary Neighbor Solicitation.
  */
 function buildProbeFrame({ mac, addresses }: NetworkInterface, target: Ip, isRetry: boolean): Uint8Array {
   if (getIpFamily(target) === "ipv4") return buildArpRequestFrame({ mac, senderIp: undefined, target, to: undefined })

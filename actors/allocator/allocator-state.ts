@@ -102,11 +102,11 @@ export interface AllocatorState {
   retentionSync: ServiceIpReservationConfigMapSyncer | undefined
   readonly probes: AddressConflictProbeCoordinator | undefined
   /**
-   * The Services that wait for the pool of their previous address to be created. Pools are often created one after another, so
-   * the wait lasts a few seconds after each new pool. Undefined when no such wait is running.
+   * The Services whose allocation is postponed because the pool of their previous address is missing. Pools are often created in
+   * quick succession, so each new pool starts a grace period of a few seconds. Undefined outside the grace period.
    */
   waitingForPool: Set<ServiceKey> | undefined
-  /** The Services whose actor crashed during a reconcile, each with the `mode` to retry once the actor has restarted. */
+  /** The Services whose actor crashed during a reconcile. The value is the `mode` of that reconcile, which is retried. */
   readonly crashed: Map<ServiceKey, ServiceReconcileRequest["mode"]>
   /** The Services to reconcile again shortly, because the actor that manages an address pool was restarting. */
   readonly stalled: Set<ServiceKey>
@@ -118,7 +118,7 @@ export interface AllocatorState {
   readonly configuring: WorkQueueMetricsRecorder
   /** The number of Service changes and configuration changes that the allocator has received. */
   updates: number
-  /** How many times a changed Service was still waiting for an address after it was reconciled. */
+  /** Counts the Service updates that failed, meaning that the reconcile left the Service waiting for an address. */
   updateErrors: number
   /** True once every Service from the initial list has been reconciled. */
   isReady: boolean

@@ -41,9 +41,9 @@ import type { ActorContext } from "../../supervision/actor.ts"
 export type PoolAllocatorActorMessage =
   /** Allows the pool to assign free addresses. Sent once the addresses that Services already have are registered. */
   | { readonly kind: "serve" }
-  /** Tells the pool actor which addresses to avoid, because they are kept for a former Service or are in use elsewhere. */
+  /** Tells the pool which addresses to avoid: those reserved for their previous owner, and those in use elsewhere. */
   | { readonly kind: "reserve"; readonly reservations: ReservationsByAddress }
-  /** Registers a Service's existing addresses with the pool. The pool accepts this message even before `serve`. */
+  /** Registers a Service's existing addresses with the pool. Accepted even before the pool may assign free addresses. */
   | {
       readonly kind: "adopt"
       readonly terms: AddressSharingConstraints
@@ -53,7 +53,7 @@ export type PoolAllocatorActorMessage =
   | { readonly kind: "request"; readonly request: PoolAllocationRequest; readonly replyTo: ActorRef<PoolActorReply> }
   | { readonly kind: "release"; readonly key: ServiceKey }
 
-/** A pool actor's reply to an `adopt` or `request` message. */
+/** The reply from an address pool's actor to a request to register or allocate addresses. */
 export type PoolActorReply =
   | { readonly kind: "response"; readonly response: PoolAllocationResponse }
   /** The pool actor has restarted and does not yet know which addresses are free. */
@@ -172,7 +172,7 @@ export interface AllocatorMetrics {
   readonly configuring: WorkQueueCounts
   /** Number of Service and configuration updates received. */
   readonly updates: number
-  /** How many times a changed Service was still waiting for an address after it was reconciled. */
+  /** Counts the Service updates that failed, meaning that the reconcile left the Service waiting for an address. */
   readonly updateErrors: number
   readonly configuration: {
     /** True once a valid configuration has been loaded. */
@@ -181,7 +181,10 @@ export interface AllocatorMetrics {
     readonly stale: boolean
     readonly errors: readonly ValidationError[]
   }
-  /** True once all existing Services have been reconciled. Also true if every configuration so far has been invalid. */
+  /**
+   * True once all existing Services have been reconciled. Also true if the controller has seen only invalid configurations,
+   * because its admission webhook must be reachable to accept the fix.
+   */
   readonly isReady: boolean
 }
 

@@ -26,8 +26,8 @@ export const poolAllocatorActor: Actor<PoolAllocatorActorConfig, PoolState, Pool
   start({ pool, allocator }, context) {
     const addresses = new PoolAllocator(pool)
     const state: PoolState = { allocator, addresses, isServing: false, lastSent: addresses.getCounters() }
-    // The allocator sends `serve` to this incarnation only. After a restart, a stale `serve` message must not let the pool assign
-    // addresses before it knows which ones are in use.
+    // A restarted pool must not assign addresses until it knows which are in use. So the allocator sends its permission to assign
+    // (`serve`) to this incarnation of the actor only. A stale permission then cannot reach a restarted pool.
     context.send(allocator, { kind: "pool-actor-started", pool: pool.name, incarnation: context.self })
     return sendCounters(state, context)
   },

@@ -18,7 +18,7 @@ const timeoutMs = 2_000
 const maxNodes = 3
 /** How long the result of an address conflict probe stays valid, for a free address and for one in use. */
 const validForMs = { free: 10_000, conflict: 60_000 } as const
-/** The maximum number of stored results of address conflict probes. A host with proxy ARP may answer for a whole pool. */
+/** Caps the stored results of address conflict probes. With proxy ARP, every address of a pool could yield a conflict. */
 const maxResults = 4_096
 
 /**
@@ -96,7 +96,7 @@ export class AddressConflictProbeCoordinator {
     this.#setResult(address, { kind: "free" })
   }
 
-  /** Starts the next address conflict probe if none is running. Writes the probe request and known conflicts to a ConfigMap. */
+  /** Starts the next address conflict probe if none is running. Updates the ConfigMap that passes probe requests to speakers. */
   advance(): void {
     const context = this.#context
     const [address] = this.#waiting.values()
@@ -141,7 +141,7 @@ export class AddressConflictProbeCoordinator {
 
   /**
    * Removes expired results of address conflict probes. Returns true if a removed result was a conflict. Does nothing while
-   * probes are pending, so that a long search for a free address does not lose its results and repeat its probes forever.
+   * probes are pending. Otherwise a long search for a free address could probe the same addresses forever.
    */
   expire(): boolean {
     if (this.#request !== undefined || this.#waiting.size > 0) return false

@@ -70,7 +70,7 @@ export function reconcileNextService(state: AllocatorState, context: AllocatorCo
     if ([...state.crashed.values()].includes("adopt")) return
     state.phase = "serving"
     state.reservations.markAllChanged()
-    // Reorder the queue. Services with a reserved previous address have priority, and those addresses may have just been loaded.
+    // Re-sort the allocation queue now that the ConfigMap of previous addresses is loaded. Services that had one go first.
     for (const key of Array.from(state.converging)) enqueueServiceForAllocation(state, key)
     for (const { incarnation } of pools.values()) if (incarnation) context.send(incarnation, { kind: "serve" })
   }
@@ -100,8 +100,8 @@ function sendReservations({ reservations: all, directory }: AllocatorState, cont
 }
 
 /**
- * Lets the Service's addresses be reassigned without first checking by ARP or NDP that no host uses them. A speaker may still
- * answer for a released address, and the check would mistake that for a conflict.
+ * Skips the ARP or NDP conflict probe when this Service's addresses are reassigned. A speaker may still answer for a released
+ * address, which would look like a conflict.
  */
 export function exemptAddressesFromConflictProbe(state: AllocatorState, service: AllocatorServiceRecord): void {
   const { probes, directory } = state
@@ -110,8 +110,8 @@ export function exemptAddressesFromConflictProbe(state: AllocatorState, service:
 }
 
 /**
- * Collects the extra inputs for allocating a Service's addresses, such as its previous addresses. Also updates the pools on which
- * addresses to avoid.
+ * Collects the extra inputs for allocating a Service's addresses, such as its previous addresses. Also sends each pool the
+ * current list of addresses to avoid.
  */
 function prepareDecision(
   state: AllocatorState,
@@ -184,7 +184,7 @@ export function onServiceReconciled(
     state.waitingForRelease.add(key)
     if (mayHaveChanged) enqueueServiceForAllocation(state, key)
   } else state.waitingForRelease.delete(key)
-  // The mode `adopt` needs no retry timer, because the restart of the pool actor requeues the Service.
+  // Retry later if a pool's actor was unavailable. Mode `adopt` needs no timer: it is repeated when that actor restarts.
   if (mode === "converge" && outcome.kind === "retry") {
     state.stalled.add(key)
     context.timers.set("retry", retryMs, { kind: "retry" })

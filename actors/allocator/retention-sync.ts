@@ -14,7 +14,7 @@ import type { AllocatorContext } from "./messages.ts"
  */
 const batchMs = 1_000
 const bytesPerMs = 30
-/** The interval between expiry checks of retained addresses, and the maximum backoff after a failed ConfigMap request. */
+/** How often to check whether address reservations have expired. Also caps the backoff after a failed ConfigMap request. */
 const idleMs = 30_000
 /** A ConfigMap stores each Service's previous addresses. After this many failed reads, allocation starts without that data. */
 const maxInitialReads = 3
@@ -81,7 +81,7 @@ export class ServiceIpReservationConfigMapSyncer {
     this.#context.timers.set("retention", delayMs, { kind: "retention-due" })
   }
 
-  /** Reads the ConfigMap of retained addresses if another writer changed it, or else saves pending changes. Does not block. */
+  /** Starts one request in the background: reads the ConfigMap if the local copy is stale, and otherwise writes any changes. */
   sync(): void {
     this.#dueMs = Number.POSITIVE_INFINITY
     this.#running ??= (this.#isStale ? this.#read() : this.#write()).finally(() => {
@@ -124,8 +124,8 @@ export class ServiceIpReservationConfigMapSyncer {
     const text = stored?.data["assignments"]
     const { records, invalidLines } = parseIpReservationsByService(text ?? "")
     const isIntact = text !== undefined && invalidLines.length === 0
-    // `merge` treats a Service that is in `base` but not in the new ConfigMap as deleted. A damaged ConfigMap may have lost
-    // Services by accident, so in that case `base` includes only the Services that are still present.
+    // `base` is the previous content of the ConfigMap, for a three-way merge. If the ConfigMap is corrupt or missing, leave the
+    // lost Services out of `base`, so that the merge does not treat them as deleted.
     const base = [...parseIpReservationsByService(this.#storedText).records].filter(
       ([key]) => isIntact || records.has(key),
     )

@@ -100,7 +100,7 @@ async function fetchPendingWrite(
     (replyTo) => ({ kind: "pending-write", key, replyTo }),
     requestTimeoutMs,
   )
-  // If the status writer actor does not reply, it is unknown whether a write is pending. Crash, so that the reconcile repeats.
+  // The reconcile cannot continue without knowing the pending status write. Crash this actor, and the allocator will retry.
   if (!reply.ok)
     throw new Error(
       `internal error: the component that writes Service statuses did not reply, so the controller will process Service ${key} again`,
@@ -142,7 +142,7 @@ async function adopt(
   const wanted = state.assignment ?? readAddressAssignment(observed.effective)
   const byPool = wanted && groupAddressesByPermittedPool(observed.effective, pools.definitions, wanted.addresses)
   if (wanted === undefined || !byPool?.ok) {
-    // The Service has no addresses to keep. It can get new ones once the pools know the existing addresses of all Services.
+    // There are no valid addresses to register. If this actor had recorded some, a pool may still hold them: clear `isCertain`.
     const isCertain = state.isCertain && state.assignment === undefined
     const next = { ...state, assignment: undefined, isCertain }
     return [next, toResult("done", next)]
@@ -202,8 +202,8 @@ async function decideAndApply(
 }
 
 /**
- * Returns a cached "pool exhausted" response, if any. Skips the cache if the Service may hold an address in the requested pool,
- * because that address could become available to the request.
+ * Returns a cached "pool exhausted" response, if any. Bypasses the cache if the Service might already own an address in the pool.
+ * Even a full pool could reuse that address.
  */
 const findCachedResponse = (
   { isCertain, assignment }: ServiceState,
@@ -214,7 +214,7 @@ const findCachedResponse = (
     ? rejectIfPoolIsKnownToBeExhausted(exhausted, request)
     : undefined
 
-/** Returns true if a reconcile freed an address or port. Also true if this actor did not know all the Service's addresses. */
+/** Returns true if a reconcile may have freed an address or port. Assumes so if the earlier assignment was not fully known. */
 const mayHaveReleased = (before: ServiceState, current: ServiceState): boolean =>
   !before.isCertain || hasReleasedAddressOrPort(before.assignment, current.assignment)
 

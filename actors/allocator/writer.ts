@@ -14,8 +14,8 @@ import type { ServiceStatusWriterMessage } from "./messages.ts"
 const maxInFlight = 16
 const backoffMs = { min: 200, max: 30_000 }
 /**
- * The writer remembers this many recent values of a Service's `status.loadBalancer.ingress`. Any of them may be the current value
- * until the watch shows the result of the latest write.
+ * The maximum number of old `status.loadBalancer.ingress` values to remember per Service. A write that returned an error may
+ * still have been applied, so several values can be candidates for the status in the API server.
  */
 const maxBaseIngresses = 4
 
@@ -144,8 +144,8 @@ const createEntry = (service: ParsedService, desired: DesiredServiceStatus): Ent
 })
 
 /**
- * Sets the next status to write for a Service. If `service` is older than the last status write, its `resourceVersion` is stale
- * and is ignored.
+ * Sets the next status to write for a Service. `service` may be a stale copy from before the last write. In that case the entry
+ * keeps its own `resourceVersion`.
  */
 function updateEntry(entry: Entry, service: ParsedService, desired: DesiredServiceStatus): Entry {
   if (!entry.basedOn.includes(service.resourceVersion)) return createEntry(service, desired)

@@ -113,7 +113,7 @@ function propagateChanges(
     joinWhenReady(state, context)
     if (!isSame(getClusterWideAnnouncementInputs(before), getClusterWideAnnouncementInputs(state))) {
       state.pending.isDirty = true
-      // A changed `view` needs no update here. It causes Services to be re-evaluated, which then updates layer 2 and BGP.
+      // If the cluster state (`view`) changed, Services are re-evaluated, and that already schedules the layer 2 and BGP update.
       if (state.view === before.view) scheduleLayer2AndBgpUpdate(state, context)
     }
   }
@@ -236,7 +236,7 @@ function handle(state: AnnouncerActorState, message: AnnouncerMessage, context: 
       if (recordActorStartAndDetectCrashLoop(state, message.key, context)) scheduleLayer2AndBgpUpdate(state, context)
       return
     case "evaluate-due":
-      // Each finished evaluation schedules an update of layer 2 and BGP. If no evaluation starts, schedule that update here.
+      // Each Service's announcement decision schedules a layer 2 and BGP update. If no decision is started, schedule it here.
       if (!decideWhetherToAnnounceQueuedServices(state, context)) scheduleLayer2AndBgpUpdate(state, context)
       return
     case "decided":

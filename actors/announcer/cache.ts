@@ -25,9 +25,9 @@ export interface CacheOfServicesAndNodes {
   readonly byPrefix: SecondaryIndex<string>
   /** The endpoints of each Service that announcement decisions are currently based on. Mutated in place. */
   readonly endpoints: Map<ServiceKey, ServiceEndpoints>
-  /** The Services whose new endpoints are kept out of layer 2 elections until a hold-down time ends. Mutated in place. */
+  /** The Services with new endpoints that layer 2 elections ignore until kube-proxy has had time to sync. Mutated in place. */
   readonly stabilizing: Map<ServiceKey, NewEndpointsAwaitingKubeProxySync>
-  /** The Services whose endpoints have arrived since the watch started. On `synced`, the cache drops all other endpoints. */
+  /** The Services whose endpoints the current watch has delivered. After the initial list, other cached endpoints are dropped. */
   readonly listedEndpoints: Set<ServiceKey>
   readonly nodes: ReadonlyMap<string, ParsedNode>
   /** True once the Kubernetes watches have delivered their initial list of objects. */
@@ -48,7 +48,7 @@ export interface CachedServiceAndAnnounceDecision {
   starts: number
   /** The latest result of evaluating whether this node announces the Service. It survives a restart of the Service's actor. */
   decided: LocalServiceAnnouncementState | undefined
-  /** The inputs of the announcement decision that the Service's actor is computing. Undefined once the actor has replied. */
+  /** The input of the pending request to the Service's actor. Undefined once the actor has replied with its decision. */
   requested: AnnouncementDecisionInput | undefined
   /** The valid addresses in the Service's status. */
   ips: readonly Ip[]

@@ -21,7 +21,7 @@ export interface SpeakerConfigurationState {
   /** True if the newest custom resources were rejected. */
   readonly isStale: boolean
   readonly errors: readonly string[]
-  /** If the newest configuration was refused because an announced Service would lose its pool, the key of that Service. */
+  /** The Service that caused the newest configuration to be refused: it is announced, but no pool would contain its address. */
   readonly refusedFor: ServiceKey | undefined
   /** The condition last written to the ConfigurationState. */
   readonly reported: ConfigurationCondition | undefined

@@ -47,8 +47,8 @@ export const createNodeDrainState = (): NodeDrainState => ({
 })
 
 /**
- * Returns the Services whose announcements must be recomputed before other speakers learn that this node is drained. Each Service
- * has its own actor, and only Services with a started actor count. The set is empty if `canEvaluateServices` is false.
+ * Returns the Services whose announcements must be recomputed before other speakers learn that this node is drained. Omits
+ * Services whose actor has not started yet. The set is empty if `canEvaluateServices` is false.
  */
 export const listServicesBlockingNodeDrain = (
   records: CachedServicesByKey,
@@ -57,8 +57,8 @@ export const listServicesBlockingNodeDrain = (
   new Set(canEvaluateServices ? [...records].flatMap(([key, { starts }]) => (starts > 0 ? [key] : [])) : [])
 
 /**
- * Records that a Service has been re-evaluated, so that this node's drain or shutdown no longer waits for it. Does nothing if the
- * drain or shutdown state has changed since the evaluation started.
+ * Records that a Service has a new announcement decision, so that this node's drain or shutdown no longer waits for it. Ignores a
+ * decision that was based on an outdated drain or shutdown state.
  */
 export function removeServiceFromNodeDrainWaitList(drain: NodeDrainState, decision: AnnouncementDecisionResult): void {
   const { waitingFor, isLeaving, isDrained } = drain
@@ -89,7 +89,7 @@ export function planShutdownHandOver(
  */
 const handOverWithinMs = 3000
 
-/** Records when this node starts to hand an address over, which is when its election role changes from `own` to another role. */
+/** Records when this node stops being the layer 2 leader for an address and starts to transfer it to another node. */
 export function recordAddressHandOverStart(
   { handingOver }: NodeDrainState,
   ip: string,
@@ -101,7 +101,7 @@ export function recordAddressHandOverStart(
   else if (oldRole?.role === "own") handingOver.set(ip, nowMs)
 }
 
-/** Records that a hand-over has completed or timed out. */
+/** Records that the transfer of an address to another node has completed or timed out. */
 export function recordAddressHandOverEnd(
   { handingOver, handOvers }: NodeDrainState,
   { event }: ServiceIpOwnershipEventMessage,
@@ -112,7 +112,7 @@ export function recordAddressHandOverEnd(
   else handOvers.confirmed++
 }
 
-/** Returns true while this node still answers for an address whose leader is another node. */
+/** Returns true while this node still answers ARP or NDP for an address that is moving to another node. */
 export const isHandingOverAddress = (
   { handingOver }: NodeDrainState,
   { report }: ArpNdpResponderTableAndStatus,

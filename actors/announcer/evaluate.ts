@@ -39,7 +39,7 @@ function buildView(state: AnnouncerActorState): ClusterStateSeenBySpeaker | unde
   const { snapshot } = configuration
   if (snapshot === undefined) return undefined
   const { drained, withoutDrainSupport } = findDrainedNodes(drain, members, config.nodeName)
-  // Some speakers, such as MetalLB's, do not support drains. Elections need to know them only while a node is being drained.
+  // Elections need the list of speakers without node drain support, such as MetalLB's, only while some node is drained.
   const isRelevant = drained !== undefined || cache.nodes.values().some(hasDrainingTaint)
   const isMetallbSpeaker = (member: GossipMember) =>
     member.name !== config.nodeName && member.nodeMeta === undefined && isLiveGossipMember(member)
@@ -299,7 +299,7 @@ export function storeServiceAndQueueReconcile(
   queueAnnouncementDecision(state, key, context)
 }
 
-/** Announcements are not updated until every Service's actor has replied once. An actor is skipped after this many restarts. */
+/** The first announcements wait for a decision from each Service's actor, unless that actor has restarted this many times. */
 const maxBlockingStarts = 3
 
 /**

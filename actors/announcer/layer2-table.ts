@@ -19,8 +19,8 @@ import type { AnnouncerConfig } from "./wiring.ts"
 /** The table of addresses that the layer 2 thread should answer for, and the thread's latest report. */
 export interface ArpNdpResponderTableAndStatus {
   /**
-   * The addresses for which the layer 2 thread should answer ARP and NDP. After the announcer actor restarts, this is the table
-   * from before the restart, until the actor publishes a new one.
+   * The addresses for which the layer 2 thread should answer ARP and NDP. A restarted announcer actor keeps the old table until
+   * it publishes a new one.
    */
   readonly table: ReplicatedMapSource<SettingsForAllLayer2Interfaces, Ip, ArpNdpResponderEntry>
   /** True if the layer 2 thread has started and still waits for its first address table. */
@@ -32,8 +32,8 @@ export interface ArpNdpResponderTableAndStatus {
    */
   readonly taken: Map<Ip, number>
   /**
-   * When this node gave up each address because another node also answered ARP or NDP for it. An entry is needed only until the
-   * layer 2 thread's next status report includes the change. Mutated in place.
+   * The times at which this node gave up addresses after an ARP or NDP conflict with another node. An entry is needed only until
+   * the layer 2 thread's next status report includes the change. Mutated in place.
    */
   readonly yielded: Map<Ip, number>
 }
@@ -49,18 +49,15 @@ export const createArpNdpResponderTableAndStatus = (
 })
 
 /**
- * The time within which the layer 2 thread's periodic report shows that this node took over or gave up an address. Until then,
- * the announcer remembers the change itself.
+ * How long to remember that this node took over or gave up an address. After this time, the layer 2 thread's periodic report
+ * includes the change.
  */
 const reportWithinMs = 1500
 
 const isRecent = (atMs: number | undefined, nowMs: number): boolean =>
   nowMs - (atMs ?? Number.NEGATIVE_INFINITY) < reportWithinMs
 
-/**
- * Stores the layer 2 thread's periodic report. Also forgets which addresses this node took over or gave up more than
- * `reportWithinMs` ago.
- */
+/** Stores the layer 2 thread's periodic report. Also removes entries older than `reportWithinMs` from `taken` and `yielded`. */
 export function applyLayer2StatusReport(
   layer2: ArpNdpResponderTableAndStatus,
   report: Layer2StatusReport,
@@ -105,7 +102,7 @@ export function createIpTakenOverOrGivenUpPredicates(layer2: ArpNdpResponderTabl
   }
 }
 
-/** The inputs for computing an entry of the layer 2 address table. */
+/** The inputs for deciding whether and how this node answers ARP or NDP for an address. */
 export interface InputsForAnsweringArpNdpForIp {
   readonly config: Pick<AnnouncerConfig, "livenessConfig">
   readonly cache: Pick<CacheOfServicesAndNodes, "records" | "byAddress">
@@ -118,8 +115,8 @@ export interface InputsForAnsweringArpNdpForIp {
 }
 
 /**
- * Returns this node's ARP and NDP role for an address: it announces the address, is a backup for it, or is handing it over to
- * another node. Returns undefined if this node has no role. A shared address uses the interfaces of all its Services.
+ * Returns this node's ARP and NDP role for an address (leader, backup, or handing over to another node), or undefined if it has
+ * none. The result also lists the interfaces to answer on. If Services share the address, the leader merges their interfaces.
  */
 export function buildArpNdpResponderEntry(
   ip: Ip,

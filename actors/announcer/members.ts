@@ -98,8 +98,8 @@ function listsAllSpeakers(
 const syncIntervalMs = 5_000
 
 /**
- * Decides whether to start a gossip push/pull with a member that also announces one of this node's addresses, and returns that
- * member as `syncWith`. One of the two nodes has outdated state, which the periodic push/pull may not fix for 30 s or more.
+ * Decides whether to start a gossip push/pull with a peer that announces the same address as this node. Such a conflict means
+ * that one of the two has outdated state. The periodic push/pull could take 30 s or more to fix that.
  */
 export function planGossipSyncOnAddressConflict(
   members: KnownGossipMembers,
@@ -109,7 +109,7 @@ export function planGossipSyncOnAddressConflict(
   if (event.kind !== "contested") return { next: members, syncWith: undefined }
   const { by } = event
   const lastSyncMs = new Map([...members.lastSyncMs].filter(([, atMs]) => nowMs - atMs < syncIntervalMs))
-  // Rate-limit gossip push/pull for each peer, because conflicts over several addresses may involve the same peer.
+  // Each conflicting address would trigger its own gossip push/pull with the same peer, so rate-limit them per peer.
   if (lastSyncMs.has(by)) return { next: members, syncWith: undefined }
   return { next: { ...members, lastSyncMs: lastSyncMs.set(by, nowMs) }, syncWith: by }
 }
@@ -118,7 +118,7 @@ export function planGossipSyncOnAddressConflict(
 export const classifyMemberAsAliveLeftOrDead = (member: GossipMember): WireMember["state"] =>
   isLiveGossipMember(member) ? "alive" : member.state === "left" ? "left" : "dead"
 
-/** Returns the links that are down on each live member, by member name, or undefined if there are none. */
+/** Maps the name of each live gossip member to its links that are down. Returns undefined if no member reports such a link. */
 export function collectDownLinksByNode({
   byName,
 }: KnownGossipMembers): ReadonlyMap<string, DownInterfacesAndUnreachableSubnets> | undefined {
@@ -130,8 +130,8 @@ export function collectDownLinksByNode({
 }
 
 /**
- * Returns "on" if fast failover is active, the reason if it is off, or undefined if it is not configured. It is active only if
- * all live speakers support it, because any other speaker would keep answering for an address that was taken over.
+ * Returns the state of fast failover, or undefined if it is not configured. Fast failover is on only if all live speakers support
+ * it. A speaker without support would keep answering for an address after another node took it over.
  */
 export function decideFastFailoverState(
   config: Pick<AnnouncerConfig, "livenessConfig" | "gossip">,
@@ -177,8 +177,8 @@ export function updateKnownGossipMembers(
 }
 
 /**
- * Builds a placeholder gossip member, marked dead, for each node with a speaker Pod. The layer 2 thread looks up unknown member
- * MACs. It can then tell a speaker that never joined gossip from a foreign device that uses a Service's address.
+ * Builds a placeholder gossip member, marked dead, for each node with a speaker Pod. This lets the layer 2 thread resolve the MAC
+ * of a speaker that never joined gossip. In an address conflict, that speaker is then not mistaken for a foreign device.
  */
 function buildMembersFromPods(
   nodes: ReadonlyMap<string, ParsedNode>,

@@ -34,13 +34,13 @@ export type AnnouncerCommand =
   | SplitBrainDetectorStatusReport
   /** The named thread has started or restarted, and needs its full state. */
   | { readonly kind: "thread-started"; readonly thread: "gossip" | "layer2" | "split-brain-detector" }
-  /** The BGP peer manager (`peers`) or the status reporter (`reports`) has started or restarted, and needs its full state. */
+  /** The BGP peer manager or the status reporter has started or restarted. Resend all routes or all statuses to it. */
   | { readonly kind: "peers-started" | "reports-started" }
   /** Gives a restarted announcer actor the last valid configuration, to use if the latest configuration is invalid. */
   | { readonly kind: "last-valid"; readonly snapshot: ValidatedLoadBalancerConfig }
   /**
-   * Gives a restarted announcer its previous layer 2 address table. If the layer 2 thread restarts too, the announcer sends it
-   * this table until a new one is computed.
+   * Restores the table of layer 2 addresses that was saved before the announcer actor restarted. The table is needed if the layer
+   * 2 thread also restarts before a new table is computed.
    */
   | {
       readonly kind: "restore"
@@ -70,8 +70,8 @@ export type AnnouncerCommand =
 /** A query that selects the Services in a speaker's status. The default is the first page of all Services. */
 export interface SpeakerStatusQuery {
   /**
-   * Selects one Service. Its status then lists how every node fared in the layer 2 election. Without this field, a large cluster
-   * lists only the best-ranked nodes.
+   * Limits the response to one Service, and includes the layer 2 election result of every node. Without this field, the response
+   * for a large cluster includes only the best-ranked nodes.
    */
   readonly service?: ServiceKey
   /** The Services to list. `announced` selects those that this node announces. */
@@ -115,8 +115,8 @@ export interface Layer2ElectionPoliciesStatus {
   /** The reason why the layer 2 election policies are not in effect. */
   readonly reason?: string
   /**
-   * The number of addresses that this node claims under the election policy `sticky`. The count includes claims that are not
-   * published because the node's gossip metadata is full.
+   * The number of addresses that this node wants to keep in later layer 2 elections (election policy `sticky`). Includes
+   * addresses that do not fit in the node's gossip metadata.
    */
   readonly claims: number
 }

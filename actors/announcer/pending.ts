@@ -14,7 +14,7 @@ export interface ServiceAnnouncementWorkQueues {
   readonly addresses: Set<Ip>
   /** The prefixes whose BGP routes must be computed again. */
   readonly prefixes: Set<string>
-  /** The Services whose status must be reported again. */
+  /** The Services whose announcement status must be sent to the status reporter actor again. */
   readonly reports: Set<ServiceKey>
   /**
    * The Services that have not been evaluated yet. No addresses or routes are published until this set is empty. Otherwise a

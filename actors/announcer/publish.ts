@@ -170,7 +170,7 @@ export function resendDesiredStateToSubscribers(
   }
 }
 
-/** Recomputes which addresses this node asks to keep in future layer 2 elections, and schedules the next recomputation. */
+/** Recomputes this node's claims, which pin addresses to it in later layer 2 elections. Schedules the next recomputation. */
 export function refreshOwnStickyIpClaims(state: AnnouncerActorState, context: ActorContext<AnnouncerMessage>): void {
   const { config, cache, members, layer2, splitBrain, sticky, pending } = state
   // After a restart, change nothing until all Services have been evaluated. Before that, this node does not know which addresses
@@ -269,7 +269,7 @@ export function resendAllServiceIpsToLayer2Thread(
     )
 }
 
-/** Subscribes to a component that has just started or restarted, and sends it the state that it needs. */
+/** Subscribes the announcer actor to the reports of a worker thread that has just (re)started. Resends that thread's inputs. */
 export function initializeStartedWorkerThread(
   state: AnnouncerActorState,
   component: "gossip" | "layer2" | "split-brain-detector",

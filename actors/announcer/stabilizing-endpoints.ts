@@ -9,8 +9,8 @@ import { isEndpointReady, listEndpointNodes, listServingEndpoints } from "../../
  */
 const delayMs = 3_000
 /**
- * Layer 2 elections briefly ignore a node that has just become able to serve a Service, so that kube-proxy can catch up. This
- * shorter delay applies if all of the Service's older endpoints are terminating, because those may stop serving soon.
+ * Layer 2 elections ignore a node's first endpoint for a while, so that kube-proxy can sync. This delay replaces `delayMs` if the
+ * Service's endpoints on the other nodes are all terminating, because they may stop serving soon.
  */
 const shortDelayMs = 1_000
 
@@ -18,11 +18,11 @@ const shortDelayMs = 1_000
 export interface NewEndpointsAwaitingKubeProxySync {
   readonly all: ServiceEndpoints
   /**
-   * When each node got its first endpoint for the Service, on the monotonic clock. Layer 2 elections ignore new endpoints for a
-   * hold-down time, and only the nodes that are still within that time are listed.
+   * Maps each node to the monotonic time at which it got its first endpoint for the Service. Lists only the nodes that layer 2
+   * elections still ignore while kube-proxy syncs.
    */
   readonly sinceMs: ReadonlyMap<string, number>
-  /** The monotonic time at which the next ignored endpoint starts to count in layer 2 elections. */
+  /** The monotonic time at which the earliest of the nodes' waits for kube-proxy ends. */
   readonly dueMs: number
 }
 

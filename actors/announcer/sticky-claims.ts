@@ -20,8 +20,8 @@ import type { AnnouncerConfig } from "./wiring.ts"
  */
 export interface StickyLeaderElectionState {
   /**
-   * The addresses that this node asks to keep in future layer 2 elections. Undefined until addresses are first sent to the layer
-   * 2 thread.
+   * This node's claims, which pin addresses to it in later layer 2 elections. Undefined until this node has computed which
+   * addresses it announces.
    */
   readonly claiming: OwnStickyIpClaims | undefined
   readonly nodeMeta: GossipNodeMeta | undefined
@@ -34,33 +34,33 @@ export const initialStickyLeaderElectionState: StickyLeaderElectionState = {
 
 /** An address that this node announces, and may keep even if a higher-ranked node returns (the election policy `sticky`). */
 export interface IpWithStickyLayer2Leader {
-  /** True if this node would win the election for the address if all nodes were alive and the policy `sticky` were off. */
+  /** True if this node is the address's default leader: the winner of a plain layer 2 election with all nodes alive. */
   readonly isDefaultLeader: boolean
-  /** True if this node just took the address over from a failed node. It then need not wait `claimAfterMs` to ask to keep it. */
+  /** True if this node just took the address over from a failed node. The address is then pinned to this node without delay. */
   readonly isTakenOver: boolean
 }
 
 /** The addresses that this node asks to keep in future layer 2 elections. Each such request is called a claim. */
 export interface OwnStickyIpClaims {
-  /** One request per address that this node wants to keep, most important first. Gossip sends only as many as fit. */
+  /** One claim per address pinned to this node, most important first. Only those that fit in the gossip metadata are sent. */
   readonly claims: readonly NodeClaimToKeepAnnouncingIp[]
   /** For each address, the time since which this node has announced it without interruption. */
   readonly sinceMs: ReadonlyMap<Ip, number>
-  /** When this node will next claim an address under the election policy `sticky`. Infinity if no address awaits a claim. */
+  /** The time at which the next address is due to be pinned to this node. Infinity if no address is waiting to be pinned. */
   readonly dueMs: number
 }
 
 /**
- * How long this node must announce an address before it asks to keep it in future elections. During a gossip partition, a second
- * node may announce the address for up to 1.5 seconds before it withdraws. This delay stops that node from asking too.
+ * How long a node must announce an address before it pins the address to itself for later elections. During a gossip partition, a
+ * second node may announce the same address for up to 1.5 seconds. This delay is longer, so that node never pins the address.
  */
 const claimAfterMs = 2000
 const maxEpoch = 65_535
 
 /**
- * Computes this node's claims to addresses under the election policy `sticky`, which keeps an address on its current node. A new
- * claim gets a higher sequence number (epoch) than all known claims to the address. So when a network partition ends, the node
- * that took the address over keeps it.
+ * Computes this node's claims. A claim pins an address to a node in later layer 2 elections. The claim with the highest epoch
+ * (sequence number) wins, and a new claim gets a higher epoch than all known ones. After a network partition, the address
+ * therefore stays on the node that took it over last.
  */
 export function claimStickyIpsToPreventFailback(
   before: Pick<OwnStickyIpClaims, "claims" | "sinceMs">,
@@ -87,8 +87,8 @@ export function claimStickyIpsToPreventFailback(
       isDefaultLeader: isDefaultLeader && (claims.get(address)?.isDefaultLeader ?? true),
     })
   }
-  // Gossip metadata has limited space, so sort the most important addresses first: those that this node would lose in a normal
-  // election. Among equals, existing entries precede new ones.
+  // Gossip metadata has limited space. Put first the addresses that would move to another node without a claim. Break ties by the
+  // previous order, with new claims last.
   const places = new Map(before.claims.map(({ address }, i) => [address, i]))
   const getPlace = (address: number) => places.get(address) ?? before.claims.length
   const inOrder = [...claims].sort(
@@ -99,12 +99,12 @@ export function claimStickyIpsToPreventFailback(
 }
 
 /**
- * After taking over an address, a node waits this long before it asks to keep the address in future elections. The delay batches
- * many addresses into one gossip update.
+ * The delay between taking over an address and telling the other speakers that this node will keep it. The delay batches many
+ * addresses into one gossip update.
  */
 export const ipOwnershipGossipDebounceMs = 10
 
-/** The inputs for computing which addresses this node asks to keep in future layer 2 elections. */
+/** The inputs for computing this node's claims, which pin addresses to it in later layer 2 elections. */
 export interface StickyLeaderElectionInput {
   readonly nodeName: string
   readonly records: CachedServicesByKey
@@ -115,8 +115,8 @@ export interface StickyLeaderElectionInput {
 }
 
 /**
- * Computes which addresses this node asks to keep in future layer 2 elections (the election policy `sticky`). The result affects
- * elections only after gossip has published it, even on this node, because all speakers must elect the same node.
+ * Computes this node's claims, which pin addresses to it in later layer 2 elections. Elections read claims only from gossip
+ * metadata, including this node's own claims, so that all speakers elect the same node.
  */
 export function computeOwnStickyIpClaims(
   before: OwnStickyIpClaims | undefined,
@@ -136,7 +136,7 @@ export function computeOwnStickyIpClaims(
   return claimStickyIpsToPreventFailback({ claims, sinceMs }, held, (address) => epochs.get(address), nowMs)
 }
 
-/** Returns the addresses that this node asks to keep. After a restart, recovers them from this node's old gossip metadata. */
+/** Returns the claims that pin addresses to this node. After a restart, recovers them from this node's old gossip metadata. */
 const getOwnClaims = (
   claiming: OwnStickyIpClaims | undefined,
   nodeName: string,
@@ -146,7 +146,7 @@ const getOwnClaims = (
   byName.get(nodeName)?.nodeMeta?.claims ??
   membership.received?.find(({ name }) => name === nodeName)?.nodeMeta?.claims
 
-/** Returns the announced addresses that this node may ask to keep. Returns none if the node has no usable interface. */
+/** Returns the addresses that this node may pin to itself for later layer 2 elections. Empty if it has no usable interface. */
 function findHeldAddresses(
   { records, layer2, yieldedToWitness }: StickyLeaderElectionInput,
   nowMs: number,
@@ -158,8 +158,8 @@ function findHeldAddresses(
     const { failoverRank, announcement } = decided ?? {}
     const [ip] = failoverRank?.ips ?? []
     if (failoverRank?.sticky === undefined || ip === undefined) continue
-    // A node may ask to keep an address only if it is the elected leader or has just taken the address over. The newest request
-    // wins, so without this rule two nodes would take the address from each other repeatedly after a network partition.
+    // Only the layer 2 leader of an address, or a node that just took it over, may pin it with a claim. The newest claim wins.
+    // Without this rule, two nodes would keep taking the address from each other after a network partition.
     const isTakenOver = isJustTaken(ip)
     const isLeader = announcement?.layer2?.interfacesMissing === false && !isYielded(ip) && !yieldedToWitness.has(ip)
     if (isTakenOver || isLeader) held.set(ip, { isDefaultLeader: failoverRank.sticky.isDefaultLeader, isTakenOver })
@@ -178,8 +178,8 @@ export function buildOwnGossipMetadata(
 ): GossipNodeMeta | undefined {
   const { claiming } = stickyPolicy
   if (config.gossip === undefined || config.livenessConfig === undefined || report?.macs === undefined) return undefined
-  // The gossip metadata lists the addresses that this node asks to keep. After a restart, wait until gossip has delivered the old
-  // list, because publishing now would overwrite it.
+  // After a restart, only the peers still know which addresses were pinned to this node. Wait until they have sent this node's
+  // old gossip metadata, because publishing now would overwrite it.
   if (claiming === undefined && members.membership.received === undefined) return undefined
   return omitUndefined({
     version: gossipNodeMetaVersion,

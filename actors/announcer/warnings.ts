@@ -42,7 +42,7 @@ export function findAnnouncementWarnings({
     if (reason.rule === "conflicting-local-pref") {
       addWarning("error", describeBgpAnnouncementReason(reason), { event: "skipping should announce bgp" })
     } else if (reason.rule === "node-ineligible" && !isNodeExclusionIgnoredByMetallb(reason.reason)) {
-      // Warn only about reasons that also stop MetalLB from announcing. A drain is intentional and needs no warning.
+      // Warn only if the node's network is unavailable or the node has the exclusion label. A drain is intentional.
       const message = `this node may not announce Services because ${describeNodeIneligibleReason(reason.reason)}`
       addWarning("warn", message, {
         event: "skipping should announce bgp",

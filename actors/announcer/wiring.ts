@@ -48,7 +48,7 @@ export type AnnouncerMessage =
   | TimerOrChildActorMessage
 type TimerOrChildActorMessage =
   | { readonly kind: "service-started"; readonly key: ServiceKey }
-  /** A timer message: the hold-down time of a Service's new endpoints has ended, so layer 2 elections now count them. */
+  /** A timer message: kube-proxy has had time to sync a Service's new endpoints, so layer 2 elections can now use them. */
   | { readonly kind: "endpoints-due"; readonly key: ServiceKey }
   /** A timer message that ends the start-up wait for gossip to discover all speakers. */
   | { readonly kind: "settle" }

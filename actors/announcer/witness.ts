@@ -17,7 +17,7 @@ export interface SplitBrainTrackingState {
   readonly lastSent: SplitBrainDetectorCommand | undefined
   /** The addresses that this node withdrew to end a split brain. */
   readonly yielded: ReadonlySet<string>
-  /** For each split brain, when this node began to see the other node as alive in gossip. The key is `IP NODE`. */
+  /** When each split brain's withdrawal delay started. The key is the address and the other node's name, joined by a space. */
   readonly aliveSinceMs: ReadonlyMap<string, number>
 }
 
@@ -44,7 +44,7 @@ export function updateIpsWithdrawnForSplitBrain(
   const conflicts = splitBrain.report?.conflicts ?? []
   const since = new Map<string, number>()
   for (const { ip, node } of conflicts) {
-    // Run the timer only while the other node is alive in gossip. A suspect node may be unreachable from this one.
+    // The withdrawal delay counts only while gossip lists the other node as alive. Any other state may mean a network partition.
     if (inputs.members.get(node)?.state !== "alive") continue
     const pair = `${ip} ${node}`
     since.set(pair, splitBrain.aliveSinceMs.get(pair) ?? nowMs)

@@ -5,8 +5,8 @@ import type { ActorRef } from "../../supervision/reference.ts"
 /**
  * A speaker's reaction when the witness (an external store) shows that two nodes announce the same address.
  * - `report`: both nodes keep announcing, and the conflict is reported.
- * - `settle`: the node with the older claim stops announcing, but only if the nodes reach each other by gossip.
- * - `fence`: the node with the older claim always stops announcing.
+ * - `settle`: the node that started announcing first withdraws the address, but only if the nodes reach each other by gossip.
+ * - `fence`: the node that started announcing first always withdraws the address.
  */
 export type ReactionToSplitBrain = "report" | "settle" | "fence"
 /** The valid reactions to a split brain. */
@@ -22,19 +22,19 @@ interface SplitBrainWithdrawalContext {
   readonly self: string
   readonly onSplit: ReactionToSplitBrain
   /**
-   * Returns how long gossip has shown the conflicting node as alive, counted from the start of the conflict at the earliest.
-   * Returns undefined if that node is not alive.
+   * Returns how long the conflict has lasted while gossip continuously listed the other node as alive.
+   * Returns undefined if the other node is not listed as alive.
    */
   readonly getAliveMs: (conflict: SplitBrainAddressConflict) => number | undefined
 }
 
 /**
- * How long a split brain must last, with the other node alive in gossip, before this node withdraws the address. The delay rules
- * out a network partition, which gossip would detect sooner. It applies only if `onSplit` is `settle`.
+ * How long this node waits before it withdraws an address to end a split brain, if `onSplit` is `settle`. The wait gives gossip
+ * time to detect a network partition. During a partition, both nodes keep announcing.
  */
 export const splitBrainAddressWithdrawalDelayMs = 20_000
 
-/** Returns the addresses that this node must withdraw to end a split brain. The node that began announcing last wins. */
+/** Returns the addresses that this node must withdraw to end a split brain. The more recent announcer keeps an address. */
 export function selectIpsToWithdrawForSplitBrain(
   alreadyWithdrawn: ReadonlySet<string>,
   conflicts: readonly SplitBrainAddressConflict[],

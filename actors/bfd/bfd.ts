@@ -34,7 +34,7 @@ interface Entry {
   readonly desired: DesiredBfdSession
   readonly slot: number
   readonly discriminator: number
-  /** True from the notification that the session's actor has started until the notification that it has exited. */
+  /** True while the session's actor is running, according to its start and exit notifications. */
   readonly isAlive: boolean
   /** True while the session closes. Its actor is stopped afterwards. */
   readonly isClosing: boolean
@@ -248,7 +248,7 @@ function close(state: BfdActorState, key: string, context: Self): BfdActorState 
   const entry = state.sessions.get(key)
   if (entry === undefined || entry.isClosing) return state
   const next: BfdActorState = { ...state, sessions: new Map(state.sessions).set(key, { ...entry, isClosing: true }) }
-  // The session's actor is being restarted and has no socket. It cannot send AdminDown, so treat the session as closed.
+  // A restarting session actor has no socket to send AdminDown on. There is nothing to wait for, so finish closing now.
   if (!entry.isAlive) return onClosed(next, key, context)
   context.send(entry.ref, { kind: "close" })
   return next

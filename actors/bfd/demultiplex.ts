@@ -60,8 +60,8 @@ export function findSessionForBfdPacket<SessionRef>(
 }
 
 /**
- * Returns the reason to drop an Echo packet that is addressed to this node, or undefined to accept it. Only packets from a
- * single-hop BFD peer are accepted.
+ * Returns the reason to drop a peer's Echo packet, or undefined if this node should loop the packet back.
+ * The sender must be a single-hop BFD peer.
  */
 export function findBfdEchoDropReason(
   lookupTable: BfdSessionLookupTable<unknown>,

@@ -6,9 +6,9 @@ import type { DesiredBfdSession } from "./messages.ts"
 type Link = Pick<NetworkInterface, "name" | "index" | "masterIndex" | "addresses">
 
 /**
- * Selects single-hop BFD (RFC 5881) if the peer is in a directly connected subnet of its VRF, and multihop BFD (RFC 5883)
- * otherwise. FRR does the same for iBGP. Returns the session unchanged if `multihopOffLink` is not set, or if the node's
- * interfaces (`links`) are unknown.
+ * Selects single-hop BFD (RFC 5881) for a peer in a directly connected subnet of its VRF, and multihop BFD (RFC 5883) otherwise.
+ * FRR uses the same rule for iBGP peers.
+ * The selection applies only if `multihopOffLink` is set and the node's interfaces (`links`) are known.
  */
 export function selectBfdSingleOrMultihop(
   desired: DesiredBfdSession,

@@ -81,7 +81,7 @@ export interface BfdSessionReport extends BfdSessionId {
   readonly state: BfdSessionState
   /** The time of the last change of `state`, in Unix milliseconds. */
   readonly sinceMs: number
-  /** Human-readable reason for the state. */
+  /** Explains why the BFD session is in its current state, such as "the peer is administratively down". */
   readonly diagnostic: string
   /** The time and reason of the last transition out of Up. */
   readonly lastDown?: { readonly atMs: number; readonly diagnostic: string }

@@ -37,8 +37,8 @@ interface StoredReport {
   readonly report: ReceivedUnresponsiveNodesReport
   readonly atMs: number
   /**
-   * The unresponsive nodes that the speaker reported with a delay, so the information may be stale. A later report must confirm
-   * each node. The value is the time at which the controller began to wait for that confirmation.
+   * The nodes that the speaker must report as unresponsive once more, because its first report may be stale.
+   * Maps each node to the time at which the controller started waiting for the next report.
    */
   readonly late: ReadonlyMap<string, number>
 }
@@ -55,7 +55,7 @@ interface DeadNodesState {
   hasListedReports: boolean
   /** The nodes that are declared dead, each with the reasons. */
   readonly dead: Map<string, DeadNodeVerdict>
-  /** The nodes that are reported as unresponsive but not declared dead. Each value explains why the node is not declared dead. */
+  /** The nodes that speakers report as unresponsive, but that this controller has not declared dead. The values say why not. */
   suspected: ReadonlyMap<string, DeadNodeVerdict>
   /** For each unresponsive node, the last logged reason why it is not declared dead. */
   readonly loggedRules: Map<string, string>
@@ -69,8 +69,8 @@ interface DeadNodesState {
    */
   readonly leases: Map<string, { readonly readMs: number; readonly first?: string; readonly isRenewed: boolean }>
   /**
-   * When a node last disappeared from a speaker's list of unresponsive nodes. A network partition may have ended then, so the
-   * controller ignores its own earlier TCP probes.
+   * The last time that any speaker stopped reporting a node as unresponsive. This can mean that a network partition has ended.
+   * The controller discards older TCP probe results, because those probes may have failed only due to the partition.
    */
   lastRecoveryMs: number
   /** The time and result of this controller's last TCP probe of each unresponsive node. */
@@ -81,16 +81,16 @@ interface DeadNodesState {
 }
 
 /**
- * If a speaker takes longer than this to report an unresponsive node, the report may be stale. A second report must then confirm
- * that the node is still unresponsive.
+ * A speaker's first report of an unresponsive node may be stale if the node has already been silent for longer than this.
+ * The speaker must then confirm with a second report.
  */
 const maxPromptSilenceMs = 1_000
 /**
- * The minimum time between a delayed report of an unresponsive node and the report that confirms it. This gives the speaker time
- * to probe the node again.
+ * If a speaker's report of an unresponsive node may be stale, the speaker must confirm with a second report.
+ * The second report counts only if it arrives at least this much later, so that the speaker had time to probe the node again.
  */
 const confirmAfterMs = 400
-/** How long a speaker's report of unresponsive nodes stays valid. Speakers renew it about every second or faster. */
+/** How long a speaker's report of unresponsive nodes stays valid unless the speaker renews it. */
 const reportTtlMs = 3_000
 const evaluateEveryMs = 500
 const readLeaseEveryMs = 2_000
@@ -196,7 +196,7 @@ function storeReports(state: DeadNodesState, reports: readonly ReceivedUnrespons
     for (const [node, forMs] of report.silentForMs) {
       const isNewAndLate = !before?.report.silentForMs.has(node) && forMs > maxPromptSilenceMs
       const sinceMs = before?.late.get(node)
-      // After a long gap between reports, this one may be stale. It cannot confirm that the node is still unresponsive.
+      // If the speaker's previous report has expired, the new one may have been delayed. Do not count it as confirmation.
       const hasGap = before !== undefined && nowMs - before.atMs >= reportTtlMs
       if (isNewAndLate || (sinceMs !== undefined && hasGap)) late.set(node, nowMs)
       else if (sinceMs !== undefined && nowMs - sinceMs < confirmAfterMs) late.set(node, sinceMs)
@@ -279,7 +279,7 @@ function probeNode({ nodes }: DeadNodesState, node: string, context: ActorContex
       )
 }
 
-/** Records whether a node answered a TCP probe. A reply on any port marks the node as responsive, even after the timeout. */
+/** Records whether a node answered a TCP probe. `yes` replaces `no`, because a reply can arrive after the probe timed out. */
 function storeProbeResult({ probes }: DeadNodesState, node: string, answers: "yes" | "no"): void {
   const known = probes.get(node)
   if (known !== undefined && known.answers !== "yes") probes.set(node, { ...known, answers })
@@ -368,7 +368,7 @@ function markAlive(
   dead.delete(node)
   const hasEvent = nodesWithEvent.delete(node)
   const reason = describeVerdict(verdict)
-  // Kubernetes now treats the node as NotReady. Leave its Pods marked not ready until the node recovers.
+  // The node has not recovered: Kubernetes has marked it NotReady and handles the failure. Do not restore its Pods' readiness.
   if (verdict.reasons.some(({ rule }) => rule === "node-not-ready")) {
     context.log.info(
       "a node that this controller declared dead is now also NotReady in Kubernetes, which handles the failure from now on",

@@ -32,7 +32,7 @@ interface FrrState {
   readonly table: DesiredBgpPeerTable
   /** True once this speaker has had a BGP peer. Until then, the speaker only clears leftover FRR configuration. */
   readonly isConfigured: boolean
-  /** The configuration that was last sent to FRR. It includes empty `router bgp` blocks that are about to be removed. */
+  /** The configuration that was last sent to FRR. A `router bgp` block stays in it for a while after losing its last neighbor. */
   readonly lastSent: FrrConfiguration
   readonly skippedPeers: ReadonlyMap<string, string>
   readonly status: FrrStatus

@@ -47,8 +47,8 @@ export function buildFrrConfiguration(peers: readonly DesiredBgpPeer[]): FrrConf
 }
 
 /**
- * Returns the `router bgp` blocks that `next` removes, without their neighbors, so that FRR can remove the neighbors first.
- * Removing a whole block closes its sessions without a NOTIFICATION, so peers with graceful restart would keep the routes.
+ * Returns an empty copy of each `router bgp` block that is in `before` but not in `next`. FRR must remove the neighbors first.
+ * Removing a whole block at once sends no NOTIFICATION, so peers with graceful restart would keep the routes.
  */
 export const findRemovedFrrRouters = (before: FrrConfiguration, next: FrrConfiguration): readonly FrrRouter[] =>
   before.routers
@@ -86,8 +86,8 @@ function buildNeighbor({ session, frr, routes }: DesiredBgpPeer): FrrNeighborCon
 }
 
 /**
- * Puts each prefix into exactly one route group, because frr-k8s rejects two LOCAL_PREF values for one prefix.
- * A prefix in several groups gets the communities of all of them, and the other attributes of the first.
+ * Merges the attributes of each prefix that appears in several route groups, because frr-k8s rejects two LOCAL_PREF values for
+ * one prefix. The prefix gets the communities of all its groups, and the other attributes of its first group.
  */
 function mergeGroups(groups: readonly BgpRoutesWithSameAttributes[]): readonly BgpRoutesWithSameAttributes[] {
   const byPrefix = new Map<string, BgpRoutesWithSameAttributes>()

@@ -30,8 +30,8 @@ export class EventHistoryBuffer {
   /** The total number of events added to the history. Input data for `troupe history replay` is not counted. */
   #written = 0
   /**
-   * The latest history entry for each ongoing state, such as a BGP announcement (key `bgp default/web`). These entries are kept
-   * even when the history is full and drops its oldest entries.
+   * The history entries that describe current state, such as the start of a BGP announcement that has not ended. A key looks like
+   * `bgp default/web`. These entries are kept even when the buffer is full and drops its oldest lines.
    */
   readonly #active = new Map<string, { readonly line: string; readonly atMs: number; readonly position: number }>()
 
@@ -49,7 +49,7 @@ export class EventHistoryBuffer {
     const line = JSON.stringify(entry)
     const position = this.#dropped + this.#lines.length
     const subject = getSubject(entry)
-    // A daemon restart ends all ongoing state, such as announcements. Only address assignments and object snapshots stay valid.
+    // A restart ends the daemon's announcements and sessions. Assigned addresses and recorded cluster objects stay valid.
     if (entry.type === "started") this.#deactivate(/^(?!address |fact )/)
     if (entry.type === "fact" && entry.subject === "everything" && entry.value === undefined) this.#deactivate(/^fact /)
     if (subject !== undefined) {
@@ -111,8 +111,8 @@ export class EventHistoryBuffer {
   }
 
   /**
-   * Returns the history entries that still apply, such as those of ongoing announcements, as JSON lines, oldest first. Omits the
-   * entries that only record the inputs of a decision.
+   * Returns the history entries that describe current state, such as an ongoing announcement, as JSON lines, oldest first.
+   * Omits the input data for `troupe history replay`.
    */
   listActiveLines(): readonly string[] {
     const lines = [...this.#active.values()].toSorted((a, b) => a.position - b.position).map(({ line }) => line)
@@ -138,8 +138,8 @@ export class EventHistoryBuffer {
   }
 
   /**
-   * Removes the snapshots of Services that have no address and no announcement from `#active`. Deleting such a Service writes no
-   * history entry, so nothing else would remove its snapshot.
+   * Stops keeping the recorded state of Services that have no address and no announcement. The history does not record the
+   * deletion of such a Service, so its state would otherwise stay in memory forever.
    */
   #dropIdleServices(): void {
     const listSubjects = (service: string) => ["address", "bgp", "layer2"].map((kind) => `${kind} ${service}`)
@@ -150,7 +150,6 @@ export class EventHistoryBuffer {
     }
   }
 
-  /** Removes the keys that match `pattern` from `#active`, so that a full history no longer keeps their entries. */
   #deactivate(pattern: RegExp): void {
     for (const subject of this.#active.keys()) if (pattern.test(subject)) this.#active.delete(subject)
   }

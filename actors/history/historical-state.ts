@@ -46,7 +46,7 @@ export function reconstructStateFromHistory(
         break
       case "announcement-ended":
         if (entry.protocol === "bgp") change(entry.ips, (address) => ({ ...address, bgp: removeName(address.bgp, by) }))
-        // If `entry.to` names a successor, the old node keeps answering ARP and NDP until the history shows `handed-over`.
+        // If the address moves to another node (`entry.to`), the old node is still answering. A later entry records the move.
         else if (entry.to === undefined) change(entry.ips, (address) => replaceAnnouncer(address, by))
         break
       case "taken-over":

@@ -42,7 +42,7 @@ export interface EventHistoryFileStore {
 /** The history actor's mailbox is large, because a starting speaker may announce thousands of Services at once. */
 export const eventHistoryMailboxLimits = { capacity: 20_000, overflow: "drop-oldest" } as const
 
-/** The address of the history actor in every daemon. */
+/** The reference for sending messages to the actor that records a daemon's event history. It is the same in every daemon. */
 export const eventHistoryActorRef: ActorRef<EventHistoryActorCommand> = createActorRef("/history")
 
 /**

@@ -3,7 +3,7 @@ import { omitUndefined } from "../../common/omit-undefined.ts"
 /** Converts Maps and Sets to tagged JSON objects, recursively. `decodeMapsAndSetsFromJson` reverses this. */
 export function encodeMapsAndSetsForJson(value: unknown): unknown {
   if (value instanceof Map) return { $map: [...value].map(([key, item]) => [key, encodeMapsAndSetsForJson(item)]) }
-  // It is safe to convert the items to strings and sort them, because the history stores only unordered Sets of names.
+  // The history's Sets contain only strings, and their order does not matter. Converting and sorting therefore loses nothing.
   if (value instanceof Set) return { $set: [...value].map(String).sort() }
   if (Array.isArray(value)) return value.map(encodeMapsAndSetsForJson)
   if (typeof value !== "object" || value === null) return value

@@ -14,8 +14,8 @@ export interface EventHistoryWithFetchTimestamps {
 }
 
 /**
- * Merges the histories of several daemons, oldest entry first, and converts their timestamps to this machine's clock. A node's
- * takeover of an address is listed before the previous node's hand-over, even if clock skew has reversed the two.
+ * Merges the histories of several daemons, oldest entry first, and converts their timestamps to this machine's clock.
+ * When an address moves, the new node starts announcing before the old node stops. That order is restored if clocks are skewed.
  */
 export function mergeHistories(
   histories: readonly EventHistoryWithFetchTimestamps[],
@@ -43,8 +43,8 @@ function estimateClockOffsetMs(
 const maxSkewMs = 100
 
 /**
- * Reorders history entries so that causes come first: the new node starts announcing an address, and then the old node stops.
- * Clock skew between the nodes can reverse the two entries.
+ * Corrects the order of history entries when an address moves between nodes. The new node starts announcing before the old node
+ * stops, but clock skew can make the timestamps show the opposite.
  */
 function sortCausesFirst(
   entries: readonly HistoryEntryWithReportingDaemon[],

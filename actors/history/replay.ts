@@ -32,7 +32,7 @@ import type { AllocationRequestAndPoolResponse } from "./messages.ts"
 export interface EventHistoryReplayResult {
   /** The node whose speaker recorded the history. Absent for a controller's history, or if the speaker's snapshot is missing. */
   readonly nodeName?: string
-  /** The number of recorded allocation and announcement decisions that had the same result when they were replayed. */
+  /** The number of allocation and announcement decisions whose recomputed result equals the recorded result. */
   readonly same: number
   readonly differences: readonly PastDecisionThatDiffersOnReplay[]
   /** The number of past allocation and announcement decisions that cannot be replayed because the history lacks their inputs. */
@@ -40,15 +40,15 @@ export interface EventHistoryReplayResult {
 }
 
 /**
- * An allocation or announcement decision whose replayed result (`now`) differs from the recorded result (`was`). A replay stops
- * if it needs an address pool's response that was not recorded. `now` is then the unanswered request.
+ * An allocation or announcement decision whose recomputed result (`now`) differs from the recorded result (`was`).
+ * A recomputation cannot finish if it makes an allocator request that was not recorded. In that case, `now` holds the request.
  */
 export interface PastDecisionThatDiffersOnReplay {
   readonly was: Decision
   readonly now: EventHistoryEntry | Unchanged | AllocationRequest
 }
 
-/** Means that `troupe history replay` computed no change to the Service's addresses or announcement. */
+/** The result of a recomputed decision that leaves the Service's addresses or announcement as they were. */
 interface Unchanged {
   readonly type: "unchanged"
   readonly reason?: string
@@ -115,7 +115,7 @@ function replayAllocation(
   const { atMs, service: key } = entry
   const inputs = snapshots.getService(key)
   if (inputs === undefined) return undefined
-  // A deleted Service has no allocation to recompute, so count the history entry as a match.
+  // A deleted Service has no allocation to recompute. Return the recorded result, so that no difference is reported.
   if (inputs === "gone") return entry
   const { service, hints = {}, exchanges } = inputs
   if (exchanges === undefined) return undefined
@@ -132,8 +132,8 @@ function replayAllocation(
 }
 
 /**
- * Replays an address allocation, and answers its requests to address pools with the responses recorded in the history. Returns
- * the allocation's verdict, or the first request that differs from the recorded one.
+ * Recomputes an address allocation, using the recorded responses in place of a real allocator. Returns the allocation decision.
+ * If the recomputation makes a request that does not match the recording, returns that request instead.
  */
 function runWithRecordedResponses(
   steps: ReturnType<typeof reconcileServiceAddressAllocation>,
@@ -167,10 +167,10 @@ class SnapshotStore {
     if (!subject.startsWith("service ")) this.#view = undefined
   }
 
-  /** Returns the Service's latest snapshot, or `gone` if the Service was deleted. Returns undefined if snapshots are missing. */
+  /** Returns the Service's last recorded state, or `gone` if it was deleted. Returns undefined if the history is incomplete. */
   getService(key: ServiceKey): ServiceSnapshotInEventHistory | "gone" | undefined {
     const snapshot = this.#bySubject.get(`service ${key}`) as ServiceSnapshotInEventHistory | "gone" | undefined
-    // `gone` is usable even if other snapshots are missing, because the result for a deleted Service does not depend on them.
+    // Even an incomplete history is enough for a deleted Service, because its outcome does not depend on nodes or pools.
     return this.#isComplete || snapshot === "gone" ? snapshot : undefined
   }
 

@@ -22,15 +22,15 @@ export interface ClusterObjectSnapshot {
   readonly atMs: number
   readonly type: "fact"
   /**
-   * The object whose state is recorded, such as `speaker`, `node alpha`, `pool default` or `service default/web`. The special
-   * subject `everything` stands for all objects. Without a `value`, it invalidates all earlier snapshots.
+   * The object whose state is recorded, such as `speaker`, `node alpha`, `pool default` or `service default/web`.
+   * A record with the special subject `everything` and no `value` marks all previously recorded objects as deleted.
    */
   readonly subject: string
   /** The state of the object that `subject` names, such as a node, a pool or a Service. Absent if the object was deleted. */
   readonly value?: unknown
 }
 
-/** Marks where a truncated history becomes complete. `troupe history replay` can recompute only the entries after this mark. */
+/** Marks the point before which history entries were dropped. `troupe history replay` recomputes only later decisions. */
 export const createHistoryTruncationMarker = (atMs: number): ClusterObjectSnapshot => ({
   atMs,
   type: "fact",
@@ -38,7 +38,7 @@ export const createHistoryTruncationMarker = (atMs: number): ClusterObjectSnapsh
   value: "above",
 })
 
-/** Returns true if a JSON line is a `ClusterObjectSnapshot`. String values cannot match, because their quotes are escaped. */
+/** Returns true if a JSON line is a `ClusterObjectSnapshot`. A substring search is safe: JSON escapes quotes inside strings. */
 export const isClusterObjectSnapshotJsonLine = (line: string): boolean => line.includes('"type":"fact"')
 
 /** Returns true if parsed JSON from a file or another daemon has the form of a `ClusterObjectSnapshot`. */
@@ -60,19 +60,19 @@ export interface ServiceSnapshotInEventHistory {
   readonly service: ParsedService
   readonly endpoints?: ServiceEndpoints
   readonly shared?: ServiceGroupSharingLayer2Ip
-  /** The nodes that ask to keep announcing the Service's first address (election policy `sticky`). The highest number wins. */
+  /** Maps each node that asks to keep the Service's first address (policy `sticky`) to a sequence number. The highest wins. */
   readonly claims?: ReadonlyMap<string, number>
   /** The nodes that the election policy `spread` prefers for the Service's first IP address, best first. */
   readonly order?: readonly string[]
   /**
-   * The requests that the controller sent to the address pools for this allocation, with the responses. Absent in a speaker's
-   * history, or if there were more than `maxExchanges` requests.
+   * The calls to the address allocator during this allocation (such as assign or release), each with its response. Only the
+   * controller records them. Absent if there were more than `maxExchanges` calls.
    */
   readonly exchanges?: readonly AllocationRequestAndPoolResponse[]
   readonly hints?: AddressAllocationHints
 }
 
-/** The most address pool requests (such as assign or release) to record per allocation. Above this limit, none are recorded. */
+/** If an allocation makes more allocator calls than this, the history records none of them. */
 const maxExchanges = 50
 
 /**
@@ -129,7 +129,7 @@ export function* snapshotIpAllocationDecisionInputs(
   yield createSnapshot(atMs, `service ${key}`, state)
 }
 
-/** Creates a snapshot that marks an object, such as `node alpha`, as deleted. `everything` invalidates all earlier snapshots. */
+/** Creates a history record that marks an object, such as `node alpha`, as deleted. Pass `everything` to mark all objects. */
 export const createDeletedObjectSnapshot = (atMs: number, kindAndName: string): ClusterObjectSnapshot => ({
   atMs,
   type: "fact",
@@ -155,7 +155,7 @@ function* recordChanges<T>(
     if (!now.has(name)) yield createDeletedObjectSnapshot(atMs, `${kind} ${name}`)
 }
 
-/** Returns `election` without the per-address data (`claims` and `spread`). Each Service's snapshot stores that data instead. */
+/** Removes the per-address data from the layer 2 election's inputs. The history records that data with each Service instead. */
 const withoutAddresses = (election: GossipDataForLayer2Election): GossipDataForLayer2Election =>
   election.kind === "off" ? election : { ...election, claims: new Map(), spread: emptyIpToNodeAssignment }
 

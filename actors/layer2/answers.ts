@@ -25,8 +25,8 @@ export function checkIfAnnouncedOnInterface(
 }
 
 /**
- * Returns whether this node announces an address on this interface (`here`), on others (`elsewhere`), or not at all. Failure
- * detection can override the result of the layer 2 election, as after a takeover from a failed node.
+ * Applies failover to the layer 2 election result for an address. For example, a node that lost the election still announces an
+ * address that it has taken over from a failed node.
  */
 export function overrideElectionResultWithFailover(
   electionResult: AnnouncedOnThisOrOtherInterface,

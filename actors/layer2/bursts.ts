@@ -31,8 +31,8 @@ export function updateAnnouncementBursts(
 }
 
 /**
- * Schedules another burst of gratuitous ARP or NDP packets for addresses that this node already announces. The burst is one
- * packet shorter than a new address's burst. A new address's first packet takes priority.
+ * Schedules another burst of gratuitous ARP or NDP packets for addresses that this node already announces.
+ * The burst omits the first packet of a full burst, because that packet has a high priority that is meant for new addresses.
  */
 export function restartAnnouncementBursts(
   bursts: GratuitousAnnouncementSchedule,

@@ -22,8 +22,8 @@ export interface ArpNdpFrameCounts {
 export type ArpNdpCounterName = "requestsReceived" | "responsesSent" | "gratuitousSent"
 
 /**
- * Counts the ARP or NDP probes that one speaker sent to this node for `troupe diagnose`. Unlike an ordinary request, an ARP probe
- * has no sender IP address (RFC 5227 §2.1.1), and an NDP probe has a nonce (RFC 3971 §5.3.2).
+ * Counts the ARP or NDP probes that this node received from one speaker. `troupe diagnose` makes speakers send these probes.
+ * Unlike an ordinary request, an ARP probe has no sender IP (RFC 5227 §2.1.1), and an NDP probe has a nonce (RFC 3971 §5.3.2).
  */
 export interface ArpNdpProbeCountsFromOneSpeaker {
   readonly ip: Ip
@@ -44,8 +44,8 @@ export class ArpNdpFrameCounter {
   #isEmpty = true
 
   /**
-   * `onFirstCount` tells the caller to collect the ARP and NDP frame counts with `take()`. It fires on the first frame after each
-   * collection. The first probe from `troupe diagnose` also fires it, with `isUrgent` set, because that command is waiting.
+   * `onFirstCount` is called when new counts become available, so that the caller can schedule `take()`.
+   * It is also called with `isUrgent` set when a probe from `troupe diagnose` arrives, at most once between calls of `take()`.
    */
   constructor(onFirstCount: (isUrgent: boolean) => void) {
     this.#onFirstCount = onFirstCount
@@ -132,8 +132,8 @@ export class NodeWideArpNdpFrameCounter {
   }
 
   /**
-   * Records which of `ips` are no longer in this node's layer 2 address table. ARP and NDP counters are kept for at most
-   * `maxDeparted` such addresses, and the oldest are deleted first.
+   * Limits the ARP and NDP counters that are kept for addresses that this node no longer handles. Beyond `maxDeparted` addresses,
+   * the oldest counters are deleted. `ips` lists the addresses whose status may have changed.
    */
   prune(ips: Iterable<Ip>): void {
     for (const ip of ips) {
@@ -200,8 +200,8 @@ function createCounts() {
 }
 
 /**
- * Adds to the number of ARP and NDP probes received from one sender. Because a host can use any number of source MACs, the map
- * has a size limit, at which the least recently updated entry is evicted.
+ * Adds one sender's ARP and NDP probe counts to `counts`. Evicts the least recently updated entry if the map is full.
+ * The size limit is needed because a host can use any number of source MACs.
  */
 function countProbes(
   counts: Map<string, ArpNdpProbeCountsFromOneSpeaker>,

@@ -13,7 +13,7 @@ export interface AddressHandOverToOtherNodes {
 
 const maxWaiters = 16
 
-/** Registers the actor `replyTo` to be notified when this node has handed its addresses to other nodes on all given interfaces. */
+/** Registers `replyTo` for a notification when every given interface has finished moving its addresses to other nodes. */
 export const subscribeToIpHandOverCompletion = (
   handOver: AddressHandOverToOtherNodes | undefined,
   replyTo: ActorRef<AddressHandOverReply>,

@@ -62,11 +62,12 @@ interface InterfaceDesiredState {
   readonly link: NetworkInterface
   readonly arp: boolean
   readonly ndp: boolean
-  /** The addresses whose layer 2 election result has changed. On its first message, the interface actor checks all addresses. */
+  /** The addresses whose layer 2 election result has changed. A newly started actor reads all addresses, not only these. */
   readonly changed: readonly Ip[]
   /**
-   * The settings for detecting failed nodes on this interface. Both undefined and `frozen` turn detection off. Undefined also
-   * releases the addresses taken over from failed nodes. `frozen` keeps them, and is used while the speaker shuts down.
+   * The settings for detecting failed nodes on this interface, or one of two values that turn detection off:
+   * - undefined: release the addresses that were taken over from failed nodes.
+   * - `frozen`: keep those addresses. Used while the speaker shuts down.
    */
   readonly watch: Layer2FailureDetectionConfig | "frozen" | undefined
   /**
@@ -82,7 +83,7 @@ export type Layer2InterfaceActorMessage =
   | { readonly kind: "failure-detector-timed-out" }
   | { readonly kind: "send-due-announcements" }
   | { readonly kind: "flush-frame-counts" }
-  /** Asks the interface actor to reply once it has handed over the addresses whose layer 2 election this node has lost. */
+  /** Requests a reply once this interface has stopped answering for the addresses that are moving to other nodes. */
   | { readonly kind: "await-hand-over"; readonly name: string }
   | { readonly kind: "failed"; readonly error: Error }
 
@@ -97,8 +98,8 @@ export interface Layer2InterfaceActorState {
    */
   readonly answers: Map<Ip, AnnouncedOnThisOrOtherInterface>
   /**
-   * New layer 2 election results that are not yet applied to `answers`. The failure detection actor gets to check them first (see
-   * `applyDesired`).
+   * New layer 2 election results that have not taken effect yet. They wait until the failure detection actor has had a chance to
+   * override them (see `applyDesired`).
    */
   readonly waiting: Map<Ip, AnnouncedOnThisOrOtherInterface> | undefined
   /** The Service addresses to which fast failover or address conflict detection applies on this interface. */
@@ -111,7 +112,7 @@ export interface Layer2InterfaceActorState {
   /** The addresses that this interface announces. An address is listed only while its ARP or NDP socket is open. */
   readonly announced: Set<Ip>
   readonly bursts: GratuitousAnnouncementSchedule
-  /** Set while the parent actor waits for this interface to hand over its addresses. Holds the interface name for the reply. */
+  /** This interface's name. Set while the parent actor waits to be told that addresses have finished moving to other nodes. */
   readonly handingOver?: string
 }
 type Self = ActorContext<Layer2InterfaceActorMessage>
@@ -120,7 +121,7 @@ type Self = ActorContext<Layer2InterfaceActorMessage>
 const flushMs = 2000
 const urgentFlushMs = 200
 const limitRetryMs = 100
-/** How long the failure detection actor may take to check new election results. After that, they are applied unchecked. */
+/** How long new layer 2 election results wait for the failure detection actor to confirm or override them. */
 const failureDetectorTimeoutMs = 50
 
 /** Answers ARP and NDP on one interface, and announces new addresses. */
@@ -187,8 +188,8 @@ export const layer2InterfaceActor: Actor<
 }
 
 /**
- * Applies new settings and layer 2 election results. The failure detection actor checks the results first, because another node
- * may still answer for an address. The results take effect when that actor replies, or after `failureDetectorTimeoutMs`.
+ * Applies new settings and layer 2 election results. The failure detection actor can override a result, for example to keep
+ * answering until the new owner does. The results therefore wait for its reply, for at most `failureDetectorTimeoutMs`.
  */
 function applyDesired(
   before: Layer2InterfaceActorState,
@@ -233,7 +234,7 @@ function applyDesired(
     return commit({ ...state, watch: undefined, isWatchStarted: false }, overrides, context)
   }
   const next = { ...state, watch: state.watch ?? spawnWatch(state, context), generation: state.generation + 1 }
-  // Set a deadline for the failure detection actor to check the election results. Do not extend a running deadline.
+  // Apply the election results after a timeout if the failure detection actor does not reply. Later updates do not extend it.
   if (before.waiting === undefined)
     context.timers.set("failure-detector-timed-out", failureDetectorTimeoutMs, { kind: "failure-detector-timed-out" })
   if (state.isWatchStarted) updateWatch(next, readsAll ? undefined : changed, context)
@@ -242,7 +243,7 @@ function applyDesired(
     : next
 }
 
-/** Serializes an interface's ARP, NDP and failure detection modes. If the result changes, all addresses are re-evaluated. */
+/** Returns a comparison key for the settings that affect every address on an interface, such as whether ARP is enabled. */
 const toSelectionKey = ({ arp, ndp, watch }: InterfaceDesiredState): string =>
   [arp, ndp, typeof watch === "object" ? watch.gossip !== undefined : watch].join()
 
@@ -295,8 +296,8 @@ function updateWatch(state: Layer2InterfaceActorState, changed: readonly Ip[] | 
 }
 
 /**
- * Returns the failover state that a new failure detection actor starts with, such as the addresses taken over from failed nodes.
- * Addresses that this node still announces after losing their election are listed in `handingOver`.
+ * Returns the initial state for a new failure detection actor, such as the addresses taken over from failed nodes.
+ * This node may still announce an address that now belongs to another node. Such an address is added to `handingOver`.
  */
 function getInheritedOverrides(
   { overrides, announced }: Layer2InterfaceActorState,

@@ -26,7 +26,7 @@ export type Layer2Command =
    * its addresses.
    */
   | { readonly kind: "leaving" }
-  /** Asks for a `handed-over` reply when this node has stopped answering for all addresses that it lost in the election. */
+  /** Requests a `handed-over` reply. The reply means that this node no longer answers for addresses that moved to other nodes. */
   | { readonly kind: "await-hand-over"; readonly replyTo: ActorRef<AddressHandOverReply> }
   /** Asks how many ARP and NDP requests this node has received for these addresses. `troupe diagnose` uses the counts. */
   | {
@@ -77,13 +77,13 @@ export interface ArpNdpResponderEntry {
   /** The nodes that rank higher than this node in the election, highest first. The list includes failed nodes. */
   readonly ahead?: readonly string[]
   /**
-   * Extra nodes that a speaker with outdated gossip data may rank above this node. That speaker may not know that those nodes are
-   * drained, or that this node has asked to keep the address (election policy `sticky`).
+   * The nodes that are not in `ahead`, but that a speaker with stale gossip data may rank above this node. For example, a speaker
+   * may not know yet that a higher-ranked node has been drained.
    */
   readonly aheadWithStaleGossip?: readonly string[]
   /**
-   * Maps each node in `ahead` to the interfaces on which it would announce the address. Omits nodes that use all interfaces. Set
-   * only if `role` is `standby`.
+   * Maps each higher-ranked node (see `ahead`) to the interfaces on which it would announce the address. Omits nodes that use all
+   * interfaces. Set only if this node is a standby for the address.
    */
   readonly interfacesOf?: Readonly<Record<string, readonly string[]>>
 }

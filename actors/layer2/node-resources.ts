@@ -52,7 +52,7 @@ export class StateSharedByLayer2Interfaces {
     for (const mac of this.#ports.keys()) if (!macs.has(mac)) this.#ports.delete(mac)
   }
 
-  /** Returns true if the address is in a subnet of this interface. An address outside all local subnets is on-link everywhere. */
+  /** Returns true if the address is in a subnet of this interface. Also returns true if no local subnet contains the address. */
   isOnLink(ip: Ip, interfaceName: string): boolean {
     const matches = this.#subnets.filter(({ prefix }) => prefixContains(prefix, ip))
     return matches.length === 0 || matches.some(({ name }) => name === interfaceName)

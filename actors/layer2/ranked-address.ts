@@ -6,8 +6,8 @@ import { includesInterface } from "./answers.ts"
 import type { ArpNdpResponderEntry, Layer2FailureDetectionConfig } from "./messages.ts"
 
 /**
- * Returns this node's role in an address's layer 2 election, such as elected or standby, and the nodes that rank higher. Returns
- * undefined if the failure detection on `link` should ignore the address.
+ * Returns what failure detection needs to know about an address: this node's election role and the higher-ranked nodes.
+ * Returns undefined if the address is not monitored on `link`, for example because it is announced only on other interfaces.
  */
 export function getLocalNodeRankInLayer2Election(
   { link, arp, ndp }: { readonly link: NetworkInterface; readonly arp: boolean; readonly ndp: boolean },
@@ -18,7 +18,7 @@ export function getLocalNodeRankInLayer2Election(
   if (address === undefined || !includesInterface(address.interfaces, link.name)) return undefined
   if (!(getIpFamily(ip) === "ipv4" ? arp : ndp)) return undefined
   const { role, ahead = [], aheadWithStaleGossip, interfacesOf } = address
-  // Conflict detection needs gossip to tell speakers from other hosts. If gossip is off, skip the addresses this node has won.
+  // An elected node monitors its address only for conflicts. Without gossip, it cannot distinguish speakers from other hosts.
   if (role === "own" && failureDetection.gossip === undefined) return undefined
   const elsewhere = ahead.filter((name) => interfacesOf?.[name]?.includes(link.name) === false)
   return omitUndefined({

@@ -12,8 +12,8 @@ import type { NodeHeartbeatStatusOnInterface } from "./watch.ts"
 export const formatLinkMac = memoize(({ mac }: NetworkInterface) => formatMac(mac))
 
 /**
- * Returns the MACs of the interfaces that answer ARP or NDP. Gossip publishes only the first 16, so interfaces that have a subnet
- * come first. Each group is sorted by interface index.
+ * Returns the MACs of the interfaces that answer ARP or NDP. Gossip publishes only the first 16, so interfaces with a configured
+ * IP subnet come first. Ties are ordered by interface index.
  */
 export function listLayer2InterfaceMacs(interfacesByName: ReadonlyMap<string, ArpNdpInterface>): readonly string[] {
   const links = Array.from(interfacesByName.values(), ({ link }) => link).sort((a, b) => a.index - b.index)
@@ -101,8 +101,8 @@ const collectHeartbeats = (watchReports: Layer2ThreadState["watchReports"]) =>
   )
 
 /**
- * Returns the addresses that do not answer this node's ARP or NDP requests, each with its announcing node. Skips announcing nodes
- * that do answer on another interface.
+ * Returns the addresses for which this node's ARP or NDP requests get no reply, each with the node that announces it.
+ * Omits an address if its node replies to requests on another interface.
  */
 function findUnreachableAddresses(watchReports: Layer2ThreadState["watchReports"]): Readonly<Record<string, string>> {
   const missing = [...watchReports].flatMap(([name, { reachability }]) => {

@@ -231,7 +231,7 @@ export class ArpNdpResponder {
     this.#setup.log.error("failed to send ARP reply", fields)
   }
 
-  /** Closes the socket if the interface is gone. Other errors are ignored, because the parent actor watches the interfaces. */
+  /** Handles a socket error. Only ENODEV (interface removed) closes the socket. The parent actor tracks other link changes. */
   #onError(error: NetworkError): void {
     if (error.code === "ENODEV") this.stop()
   }

@@ -34,8 +34,8 @@ export interface Layer2ThreadState {
   readonly stopWatching: CancelFunction | undefined
   readonly table: ReplicatedMapFollower<SettingsForAllLayer2Interfaces, Ip, ArpNdpResponderEntry>
   /**
-   * The addresses that this node took over from failed nodes before the layer 2 thread restarted. Interface actors use this set
-   * to restore the takeovers. The next election update replaces the set.
+   * The addresses that this node took over from failed nodes before the layer 2 thread restarted. The restarted thread resumes
+   * answering for them. The next update of the address table replaces this set.
    */
   readonly takenBefore: ReadonlySet<Ip> | undefined
   /** The names of the interfaces that run a failure detection actor. */

@@ -38,11 +38,11 @@ export type NodeFailureDetectorNotification =
   | NodeFailureDetectorReport
   | NodeHeartbeatStatusOnInterface
 
-/** Messages from a failure detection actor to its interface actor. */
+/** Messages from a failure detection actor to its parent, the actor that answers ARP and NDP on the same interface. */
 export type FailoverCommandForArpNdpResponder =
   /**
-   * Reports the addresses for which this node overrides the layer 2 election, by taking them over or giving them up. Sent when
-   * they change, and to acknowledge each desired state update. `generation` is the sequence number of the latest update.
+   * Lists the addresses that this node has taken over or given up, contrary to the layer 2 election. Sent when the list changes.
+   * Also sent to acknowledge each `desired` message. `generation` is the sequence number of the last `desired` message.
    */
   | { readonly kind: "overrides"; readonly generation: number; readonly overrides: IpsFailedOverToOrFromThisNode }
   | { readonly kind: "announce"; readonly ips: readonly Ip[]; readonly mode: "burst" | "once" }
@@ -88,7 +88,7 @@ export type NodeFailureDetectorMessage =
   | LivenessDesiredState
   /** Makes the failure detector report its counters and state. */
   | { readonly kind: "count" }
-  /** Makes the failure detector publish failover changes, trigger pending gratuitous ARP or NDP, and log some queued events. */
+  /** Makes the failure detector send its queued output: address ownership changes, gratuitous ARP or NDP, and log events. */
   | { readonly kind: "flush" }
   | { readonly kind: "failed"; readonly error: Error }
 

@@ -36,7 +36,7 @@ export interface TcpPortsForNodeLivenessProbes {
    * node's kernel refuses the connection. That refusal proves that the node is up.
    */
   readonly routine: number
-  /** The additional ports that are probed when a node seems unresponsive: those of gossip and the kubelet. */
+  /** The gossip and kubelet ports. They are probed in addition to the `routine` port when a node seems unresponsive. */
   readonly others: readonly number[]
 }
 

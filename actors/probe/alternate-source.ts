@@ -14,8 +14,9 @@ export interface SourceAndDestinationIps {
 const anyLinkLocal = "fe80::1" as Ip
 
 /**
- * Finds source and destination IPs for testing a router's BGP port without a password. Only the configured neighbor address needs
- * the password, so this picks another address of this node, or else link-local addresses. Returns undefined if neither exists.
+ * Finds source and destination IPs for probing a router's BGP port without the session's TCP MD5 password. The router requires
+ * the password only from the session's source address, so the probe must come from a different address.
+ * Tries a second address of this node, then IPv6 link-local addresses. Returns undefined if neither is available.
  */
 export async function findAlternateSourceIpForBgpProbe(
   { link, peer, gateway }: NextHopToBgpPeer,

@@ -8,11 +8,9 @@ import type { ActorRef } from "../../supervision/reference.ts"
 import type { BgpSessionReport } from "../session/messages.ts"
 
 /**
- * A request to /debug/probe goes to the probe actor. That actor gets the Service's announcement and the BGP sessions from other
- * actors of the speaker, and then runs the probes in a separate thread.
+ * A request from /debug/probe to run probes for one Service. The probe actor first asks other actors for the Service's
+ * announcement and the BGP sessions. It then runs the probes in a separate thread.
  */
-
-/** A request to run probes for one Service. */
 export interface RunDiagnosticProbesCommand {
   readonly kind: "run-probes"
   /** The Service, as `namespace/name`. */

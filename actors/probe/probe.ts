@@ -72,7 +72,7 @@ export const diagnosticProbeActor: Actor<DiagnosticProbeActorConfig, ProbeState,
     if (needsObserver) context.timers.set("unneeded", idleTimeoutMs, { kind: "unneeded" })
     // Do not await the result, so that several probe requests can run concurrently.
     handleRequest({ config, observer }, message, context).catch((error: unknown) => {
-      // Only log the error, because an unhandled rejection would terminate the speaker.
+      // Log the error and do not rethrow it. An unhandled rejection would terminate the speaker.
       context.log.error("failed to probe a Service", { op: "probe", error: formatThrownError(error) })
     })
     return { config, observer }

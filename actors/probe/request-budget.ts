@@ -7,7 +7,7 @@ import type { ActorEnvironment } from "../../supervision/environment.ts"
 const maxRequestsPerSecond = 4
 const maxQueueLength = 15 * maxRequestsPerSecond
 
-/** Limits the ARP and NDP requests of all probes of this node, over all interfaces, in any one second. */
+/** Limits the rate at which this node's diagnostic probes send ARP and NDP requests. All interfaces share one limit. */
 export class ArpNdpProbeRateLimiter {
   readonly #timers: ActorEnvironment["timers"]
   readonly #queue: (() => void)[] = []

@@ -136,7 +136,7 @@ export async function resolveMac(
   }
 }
 
-/** Returns the ARP target address (RFC 826) or the IPv6 destination of a valid reply. */
+/** Returns the IP address that an ARP or NDP reply is addressed to. The frame must already be validated (RFC 826 for ARP). */
 const readReplyDestination = (frame: Uint8Array, family: "ipv4" | "ipv6"): Ip =>
   ipFromBytes(frame.subarray(38, family === "ipv4" ? 42 : 54)) as Ip
 

@@ -31,8 +31,8 @@ export function pickExampleClientIpInPrefix(
 }
 
 /**
- * Sorts the routes back to clients, longest prefix first. Omits a route if the next less specific route has the same `rp_filter`
- * result and return path.
+ * Removes each route that has the same `rp_filter` result and return path as the closest route that covers it. Returns the
+ * remaining routes, longest prefix first.
  */
 export function removeRedundantReturnRoutes(
   routes: readonly ReplyRouteForClientSubnet[],
@@ -51,8 +51,8 @@ export function removeRedundantReturnRoutes(
 }
 
 /**
- * Returns true if two source prefixes have the same `rp_filter` result and return interface. If `rp_filter` drops them, their
- * gateways must match too. Accepted prefixes may differ in gateway, so that the report need not list every node's Pod subnet.
+ * Returns true if the `rp_filter` result and the outgoing interface of two routes are equal. Gateways are compared only for
+ * dropped subnets. Otherwise, the probe result would list every node's Pod subnet, since each has its own gateway.
  */
 const hasSameResult = (a: ReplyRouteForClientSubnet, b: ReplyRouteForClientSubnet): boolean =>
   a.accepted === b.accepted && a.returnInterface === b.returnInterface && (a.accepted || a.gateway === b.gateway)

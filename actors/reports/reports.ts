@@ -51,7 +51,7 @@ interface ReportsState {
   readonly sessionsCheckedMs: number
   readonly splits: DetectedSplitBrains
   readonly reported: LastWrittenServiceProblemsReport
-  /** The Services that this node announces and that are reported unreachable. */
+  /** The Services that this node announces by layer 2 but that other nodes report as unreachable. */
   readonly unreachable: Map<ServiceKey, AnnounceableService>
   readonly baselines: BaselineArpNdpCountersByService
   readonly startedMs: number
@@ -72,8 +72,8 @@ const initialNetworkState: SpeakerLayer2HealthSnapshot = {
 }
 
 /**
- * The debounce delay for writing status objects. One change causes both a route update and a Service update, and the delay
- * merges them into one write.
+ * The debounce delay for writing status objects. One change can reach this actor as two messages, a BGP route update and a
+ * Service update. The delay merges them into one write.
  */
 const writeWithinMs = 50
 const writeAtLatestMs = 1_000

@@ -21,7 +21,7 @@ export class AnnouncementStatusTracker {
   readonly #byAddress = new SecondaryIndex<string>()
   readonly #byPrefix = new SecondaryIndex<string>()
   readonly #dirty = new Set<ServiceKey>()
-  /** The interfaces of each ServiceL2Status and the peers of each ServiceBGPStatus, as `takeChanges` last returned them. */
+  /** The last status returned for each Service: interfaces for layer 2, peers for BGP. Used to skip unchanged statuses. */
   readonly #written: { [K in Kind]?: Map<ServiceKey, readonly string[]> } = {}
 
   /** The Services that this node may announce. Undefined until the announcer has evaluated every Service. */
@@ -35,7 +35,7 @@ export class AnnouncementStatusTracker {
 
   /**
    * Applies an update to this actor's copy of the Services, and returns the keys of the changed Services. Returns undefined if
-   * the update is only a check that the copy is current, or if an earlier update was missed.
+   * nothing was applied: the message is only a periodic version check, or an earlier update was missed.
    */
   applyServices({ update }: AnnounceableServicesUpdate, context: Sender): readonly ServiceKey[] | undefined {
     const previous = this.#services.apply(update, context)
@@ -49,8 +49,8 @@ export class AnnouncementStatusTracker {
   }
 
   /**
-   * Applies an update to this actor's copy of the BGP routes. Returns false if nothing was applied: either the update carries
-   * only a version number, or an earlier update was missed.
+   * Applies an update to this actor's copy of the BGP routes. Returns false if nothing was applied: the message is only a
+   * periodic version check, or an earlier update was missed.
    */
   applyRoutes({ update }: DesiredBgpPeersUpdate, context: Sender): boolean {
     const previous = this.#routes.apply(update, context)
@@ -86,7 +86,7 @@ export class AnnouncementStatusTracker {
   takeChanges(): readonly Omit<DesiredL2OrBgpStatusObjects, "nodeName">[] {
     const { header, entries } = this.#services
     if (header === undefined) return []
-    // Do not clear `#dirty` until the layer 2 election results are known. The ServiceL2Status objects still have to be written.
+    // ServiceL2Status objects cannot be written before the layer 2 election results are known. Until then, keep Services dirty.
     const dirty = header.hasLayer2Table ? drainSetToArray(this.#dirty) : [...this.#dirty]
     const isKnown = { layer2: header.hasLayer2Table, bgp: this.peers !== undefined }
     return (["layer2", "bgp"] as const).flatMap((kind) => {

@@ -21,7 +21,7 @@ export const initialBgpOutageTrackingState: BgpSessionOutages = {
   missingSinceMs: new Map(),
 }
 
-/** Applies a change of the desired BGP peers or their session states, and tracks since when each session has been down. */
+/** Returns `before` with new desired peers or session reports merged in. Records the time at which each outage began. */
 export function updateBgpSessionOutages(
   before: BgpSessionOutages,
   changes: Partial<Pick<BgpSessionOutages, "peers" | "reports">>,
@@ -60,7 +60,7 @@ export function findServicesWithoutBgpSession(
     if (bgp?.bgpOnlyNodeCount === undefined) return []
     const carrying = listPeers(known)
     const present = conditions?.[serviceReachableCondition.type]
-    // Do not wait for `reportDelayMs` if the Service's `Reachable` condition already shows a BGP outage (`NoSession`).
+    // Report the outage without delay if the Service's `Reachable` condition already shows it (reason `NoSession`).
     const hasCondition = present?.status === serviceReachableCondition.status && present.reason === "NoSession"
     const isLost = (peer: DesiredBgpPeersWithoutRoutes[number]) => {
       const sinceMs = missingSinceMs.get(peer.name)

@@ -49,7 +49,7 @@ function addSplits(known: DetectedSplitBrains, more: readonly SplitBrainRecord[]
   return splits
 }
 
-/** Refreshes the timestamp of each ongoing split brain, and removes those without recent evidence. */
+/** Marks the split brains that `evidence` confirms as seen now. Removes those that have not been seen for `expiryMs`. */
 export function refreshDetectedSplitBrains(
   before: DetectedSplitBrains,
   evidence: SpeakerLayer2HealthSnapshot,
@@ -97,8 +97,8 @@ export function listSplitBrainServiceProblems(
 }
 
 /**
- * Keeps reporting the split brain that a Service's condition already shows. Otherwise, a speaker restart would clear the
- * condition. Applies only if this node has given up one of the Service's addresses to another node (`yielded`).
+ * Recovers a split brain from the Service's `SplitBrain` condition, so that a speaker restart does not clear the condition.
+ * Returns undefined unless this node has given up one of the Service's addresses to another node (`yielded`).
  */
 function buildFindingFromCondition(
   { conditions, ips }: AnnounceableService,

@@ -39,8 +39,8 @@ interface ServiceConditionsState {
   /** The Services whose status has a `SplitBrain` or `Reachable` condition. */
   readonly services: Map<ServiceKey, KnownService>
   /**
-   * The latest ServiceReport from each node. A deleted report stays in effect until it expires, because its speaker may only be
-   * restarting.
+   * The latest ServiceReport (a speaker's list of Service problems) from each node. A report counts until it expires, even if
+   * the object is deleted, because the speaker may only be restarting.
    */
   readonly received: Map<string, ReceivedReport>
   /** True once the initial list of ServiceReports has arrived. */
@@ -55,8 +55,8 @@ const expiryCheckMs = 5_000
 
 /**
  * Turns the speakers' reports into Service conditions. Speakers cannot write these themselves, because the permission to
- * update a Service's status would let them redirect its traffic. The actor has its own watch, so its crashes do not
- * affect the allocator.
+ * update a Service's status would let them redirect its traffic. This actor does not share the allocator's Service watch, so a
+ * crash here does not affect the allocator.
  */
 export const serviceConditionsActor: Actor<ServiceConditionsActorConfig, ServiceConditionsState, Message> = {
   kind: "service-conditions",

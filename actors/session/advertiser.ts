@@ -57,7 +57,7 @@ function advertise(state: AdvertiserState, context: ActorContext<SendRouterAdver
       context.log.warn("cannot send Router Advertisements to BGP peers", { op: "advertiseRouter", device, error })
     }
     scheduleNext(retryMs)
-    // Reset `sent` to return to the short initial interval, so that routers rediscover this node quickly once sending works.
+    // Reset the count. The next Router Advertisements then use the short initial interval, so routers find this node quickly.
     return { device, sent: 0, error }
   }
   if (state.sent === 0) {

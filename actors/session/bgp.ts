@@ -81,8 +81,8 @@ const reportEveryMs = 100
 /** The maximum number of subscribers. Beyond it, a new subscriber replaces the oldest one. */
 const subscriberLimit = 8
 /**
- * The default time between GRACEFUL_SHUTDOWN and the withdrawal of routes. A router needs a few milliseconds to change
- * its routes, and the Pod's grace period is two seconds.
+ * The default time between GRACEFUL_SHUTDOWN and the withdrawal of routes. It must give routers a few milliseconds to reroute,
+ * and fit into the Pod's termination grace period of two seconds.
  */
 const defaultDrainMs = 300
 const shutdownText = "speaker is shutting down"
@@ -183,8 +183,8 @@ function setPeers(state: BgpState, desired: readonly DesiredBgpPeer[], context: 
 }
 
 /**
- * Starts the actor that installs imported routes in the kernel. The colon in its ID avoids a clash with the name of a
- * BGPPeer.
+ * Starts the actor that installs imported routes in the kernel. Its sibling actors are named after BGPPeers. A BGPPeer name
+ * cannot contain a colon, so this ID cannot clash with theirs.
  */
 const spawnKernel = (context: BgpContext): ActorRef<KernelRoutesActorMessage> =>
   context.spawn({
@@ -362,7 +362,7 @@ function scheduleReport(state: BgpState, context: BgpContext): BgpState {
 function publish(state: BgpState, context: BgpContext): BgpState {
   const report = buildReport(state)
   for (const subscriber of state.subscribers) context.send(subscriber, report)
-  // Cancel the report timer. If it has already fired and its message is still queued, it would cause a duplicate report.
+  // Avoid a duplicate report. Canceling the timer also discards its message if that is already queued.
   context.timers.cancel("report")
   return { ...state, lastReportMs: context.environment.clock.monotonicMs() }
 }

@@ -79,7 +79,7 @@ export const openBgpConnection = (
     (error, isOpen) => describeConnectionError(error, target, isOpen),
   )
 
-/** Takes over a connection that the peer has opened, and returns the first event for the session. */
+/** Takes over a connection that the peer has opened. `opened` is the event to pass to the BGP state machine. */
 export function adoptInboundBgpConnection(
   environment: ActorEnvironment,
   incoming: InboundBgpConnection,

@@ -12,8 +12,8 @@ export const kernelRouteProtocolId = 179
 /** The priority of Troupe's policy routing rules: after those of most CNIs, before the main table (32766). */
 const routingRulePriority = 17_900
 /**
- * The priority of the policy routing rules that give the main table precedence over routes imported from BGP peers. These rules
- * ignore the main table's default route, and apply only to packets from the configured `sources` prefixes.
+ * The priority of the rules that send packets from the `sources` prefixes to the main table first, ignoring its default route.
+ * These rules come just before the rules for routes imported from BGP peers.
  */
 const mainFirstPriority = 17_899
 const mainTable = 254
@@ -43,8 +43,8 @@ export interface SourceBasedRoutingPolicy {
   readonly table: number
   readonly prefixes: readonly string[]
   /**
-   * Source prefixes whose packets use the routes imported from the BGP peer only as a fallback. The kernel first looks for a
-   * route in the main routing table, ignoring the default route.
+   * Additional source prefixes, typically Pod CIDRs. Their packets try the main routing table first, ignoring its default route.
+   * If no route matches there, they use the routes imported from the BGP peer.
    */
   readonly sources?: readonly string[]
 }

@@ -20,8 +20,8 @@ export type BgpCommand =
   | { readonly kind: "shutdown"; readonly replyTo: ActorRef<{ readonly kind: "shut-down" }> }
 
 /**
- * An incremental update of the desired BGP peers and routes. The header of the update lists all peers, and sessions to unlisted
- * peers are closed. The entries of the update map each changed prefix to its routes.
+ * An incremental update of the desired BGP peers and routes. `update.header` lists all peers, and sessions to other peers are
+ * closed. `update.entries` holds the routes of each changed prefix.
  */
 export interface DesiredBgpPeersUpdate {
   readonly kind: "peers-update"

@@ -1,6 +1,6 @@
 import type { NetworkError } from "../../common/host-network.ts"
 
-/** Texts of `strerror`. Node's own message only repeats the code: `connect ECONNREFUSED 192.0.2.1:179`. */
+/** Readable texts for error codes. A Node.js error message only repeats the code: `connect ECONNREFUSED 192.0.2.1:179`. */
 const errorTexts: Readonly<Record<string, string>> = {
   ECONNREFUSED: "connection refused",
   ECONNRESET: "connection reset by peer",

@@ -21,8 +21,8 @@ export class DesiredBgpPeerTable {
   #peers: readonly DesiredBgpPeer[] = []
 
   /**
-   * Applies an incremental update, and returns all desired BGP peers with their routes. Returns undefined if the update is only a
-   * check that this table is current, or if an earlier update was missed.
+   * Applies an incremental update, and returns all desired BGP peers with their routes. Returns undefined if nothing was applied:
+   * the message is only a periodic version check, or an earlier update was missed.
    */
   apply(
     { update }: DesiredBgpPeersUpdate,

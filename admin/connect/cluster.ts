@@ -28,8 +28,9 @@ export interface SelectedKubernetesCluster {
 }
 
 /**
- * Selects the named lab or kubectl's cluster. Without a kubeconfig, selects the only running lab.
- * @throws {UserError} if the flags conflict, or the lab is missing or ambiguous.
+ * Selects the local test cluster that `--lab` names, or else the cluster that kubectl would use. Without a kubeconfig, selects
+ * the only running test cluster.
+ * @throws {UserError} if the flags conflict, or the test cluster is missing or ambiguous.
  */
 export async function selectCluster({
   kubeconfig,
@@ -65,7 +66,7 @@ export async function selectCluster({
   return omitUndefined({ ...selectedLab, kubeconfig: kubeconfig ?? selectedLab?.kubeconfig, context })
 }
 
-/** The context in a lab's kubeconfig. Tools such as `kind` may have made another one the current context. */
+/** The context that `troupe lab` writes to its kubeconfig. Tools such as `kind` may add other contexts and switch to them. */
 const labContext = "lab"
 
 function readCurrentContext(file: string): string | undefined {
@@ -76,7 +77,7 @@ function readCurrentContext(file: string): string | undefined {
   }
 }
 
-/** Returns a local test cluster's kubeconfig path. If `troupe lab` started the cluster, also sets `lab` to the cluster's name. */
+/** Returns a local test cluster's kubeconfig path. The result includes the name only if `troupe lab` started the cluster. */
 function selectLab(name: string) {
   const directory = getTestLabDirectory(name)
   const kubeconfig = `${directory}/kubeconfig`

@@ -19,7 +19,7 @@ import { defaultInstallNamespace } from "./troupe-namespace.ts"
 
 /** A controller or speaker process, and the endpoint at which it serves debug requests. */
 export interface ControllerOrSpeakerProcess {
-  /** The node name of a speaker, or the Pod name of a controller. It is empty if the daemon was selected by socket or address. */
+  /** The node name of a speaker, or the Pod name of a controller. Empty for `--socket`, `--address` or the local speaker. */
   readonly name: string
   readonly component?: "controller" | "speaker"
   readonly at: DaemonDebugEndpoint
@@ -34,7 +34,7 @@ export interface DaemonSelectionOptions extends ClusterSelectionOptions {
   readonly address?: string
 }
 
-/** The controllers and speakers that the options select. `lab` is set if they run in a `troupe lab`. */
+/** The controllers and speakers that a CLI command talks to. `lab` is the name of their local test cluster, if any. */
 export interface DaemonsTargetedByCliCommand {
   readonly daemons: readonly ControllerOrSpeakerProcess[]
   /** One message for each Pod that is not running. */
@@ -43,10 +43,11 @@ export interface DaemonsTargetedByCliCommand {
 }
 
 /**
- * Finds the controllers and speakers that the options select (one daemon, a cluster or a local test lab), and calls `use` with
- * them. The default is the current kubeconfig's cluster. Without a kubeconfig, a running lab is used. In a Pod, or if there is
- * no kubeconfig and no lab, the speaker on this machine is used.
- * @throws {UserError} if none is found.
+ * Calls `use` with the controllers and speakers that the flags select. Without flags, uses the first of these that applies:
+ * 1. The cluster of the current kubeconfig. In a Pod, only $KUBECONFIG counts.
+ * 2. A running local test cluster (`troupe lab`), unless the command runs in a Pod.
+ * 3. The speaker on this machine.
+ * @throws {UserError} if no daemon is found.
  */
 export async function withSelectedDaemons<T>(
   options: DaemonSelectionOptions,
@@ -71,10 +72,7 @@ export async function withSelectedDaemons<T>(
   return withClusterClient(options, async (cluster) => use(await listClusterDaemons(cluster, options)))
 }
 
-/**
- * Returns true if the command should use the speaker on this machine: no cluster or lab is selected, and either there is no
- * default kubeconfig or the command runs in a Pod.
- */
+/** Returns true if the command should use the speaker on this machine. `withSelectedDaemons` lists the order of defaults. */
 function isLocalSpeaker(
   { kubeconfig, context, lab }: DaemonSelectionOptions,
   selection: SelectedKubernetesCluster,
@@ -90,7 +88,7 @@ export const doesCommandTargetAllDaemons = async (options: DaemonSelectionOption
   !isLocalSpeaker(options, await selectCluster(options))
 
 /**
- * Finds the daemons of a lab by their sockets, or those of a cluster by their Pods.
+ * Finds the controllers and speakers by listing their Pods. In a local test cluster (`troupe lab`), uses their Unix sockets.
  * @throws {UserError} if no Pod is found.
  */
 export const findDaemons = async (

@@ -29,8 +29,8 @@ export async function findInstallNamespace(
   if (found.length > 1)
     throw new UserError(`Speakers run in several namespaces: ${found.join(", ")}. Select one with --troupe-namespace.`)
   if (found[0] !== undefined || fallback === defaultInstallNamespace) return found[0] ?? fallback
-  // No speaker was found, perhaps because this is a local lab without DaemonSets, or because the user may not list DaemonSets.
-  // Look for speaker Pods in Troupe's default namespace.
+  // The search above can miss speakers: a local test cluster has no DaemonSets, and the user may not be allowed to list them.
+  // As a last resort, look for speaker Pods in Troupe's default namespace.
   const listed = await withClusterClient(options, (cluster) =>
     listApiCollection(cluster, podCollection(defaultInstallNamespace, "")),
   )

@@ -12,7 +12,7 @@ import { listServiceAddresses } from "../../diagnosis/text.ts"
 import type { ControllerOrSpeakerProcess } from "../connect/daemons.ts"
 import { RateLimitError, requestServiceDiagnosticProbes } from "../connect/debug-client.ts"
 
-/** The time to allow per ARP or NDP probe when pacing requests to a speaker. A speaker accepts at most 10 requests per second. */
+/** Each ARP or NDP probe delays the next request to a speaker by this much. A speaker accepts at most 10 requests per second. */
 const packetIntervalMs = 150
 /** The maximum number of Services that one node probes at a time. It keeps the queue for the speaker's rate limiter short. */
 const maxServicesPerNode = 4
@@ -117,8 +117,8 @@ export class ServiceReachabilityProber {
 }
 
 /**
- * Subtracts two readings of the announcing node's counters of received ARP and NDP probes. Returns a list with the difference as
- * its only item, or an empty list if a reading is missing.
+ * Returns how many ARP and NDP probes the announcing node received between two readings of its counters. The result has one
+ * item, or none if a reading is missing.
  */
 function subtractCounters(
   before: NodeDiagnosticProbeResults,

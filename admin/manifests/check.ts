@@ -154,7 +154,7 @@ function toConfigurationFinding(
 }
 
 /**
- * Compiles the configuration and returns its errors. Conflicts between advertisements show up only on a node that both select.
+ * Compiles the configuration and returns its errors. Two advertisements can conflict only if they select the same node.
  * If the input has no Nodes, a second pass with a placeholder node looks for these conflicts.
  */
 function compileErrors(

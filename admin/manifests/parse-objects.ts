@@ -32,7 +32,7 @@ export interface ParsedClusterObjects {
   readonly endpoints: ReadonlyMap<ServiceKey, ServiceEndpoints>
   readonly nodes: ReadonlyMap<string, ParsedNode>
   readonly configuration: MetallbConfigResources
-  /** The nodes that have a speaker Pod with an IP address. "off" means that no such Pod is known, so all nodes are counted. */
+  /** The nodes that have a speaker Pod with an IP address. "off" if no such Pod is known: every node is assumed to run one. */
   readonly speakers: ReadonlySet<string> | "off"
   /** True if the speakers run with `--ignore-exclude-lb`. */
   readonly ignoresExcludeLabel: boolean

@@ -186,7 +186,7 @@ function findOffset(node: Node | null, path: string): number | undefined {
   if (!isMap(node)) return undefined
   for (const { key, value } of node.items) {
     if (!isScalar(key)) continue
-    // Label keys contain dots, so match the whole key instead of splitting the path.
+    // Do not split `path` at dots, because a key can contain dots, as label keys do. Check if `path` starts with the key.
     const name = String(key.value)
     const rest = path.slice(name.length)
     if (!path.startsWith(name) || !/^(?:$|\.|\[)/.test(rest)) continue

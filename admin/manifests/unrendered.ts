@@ -19,9 +19,9 @@ import {
   unrenderedTemplateMessage,
 } from "./parse.ts"
 
-/** A kustomize patch, or a document with variables, that must be rendered before it is applied. `text` tells the user how. */
+/** A document that cannot be applied as is, such as a kustomize patch or a template. `text` explains how to render it. */
 export interface ManifestNeedsRenderingError extends ManifestFileError {
-  /** The schema errors that would remain even after this manifest is rendered by kustomize or by variable substitution. */
+  /** The schema errors that kustomize or variable substitution would not fix. */
   readonly errors: readonly ManifestFileError[]
 }
 

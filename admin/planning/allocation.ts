@@ -64,7 +64,8 @@ export class AllocationSimulator {
     const { namespace, objects } = options
     const readConfigMap = (name: string) =>
       asStringMap(objects?.get(toKubernetesObjectKey({ kind: "ConfigMap", namespace, name }))?.["data"])
-    // This ConfigMap remembers each Service's addresses. `troupe addresses import` may leave `retention` unset, so assume 168h.
+    // This ConfigMap remembers each Service's addresses. If `troupe addresses import` created it, `retention` is missing.
+    // In that case, assume the controller's default of 7 days.
     const { assignments = "", retention = assignments === "" ? "0" : "168h" } = readConfigMap(
       serviceIpReservationsConfigMapName,
     )
@@ -113,8 +114,8 @@ export class AllocationSimulator {
   }
 
   /**
-   * Reconciles the queued Services until the queue is empty. Set `expectsPools` if more pools will be applied later.
-   * A Service that could get its previous address back from such a pool then stays queued.
+   * Reconciles the queued Services. Set `expectsPools` if more pools will be applied later. With that option, a Service that is
+   * waiting for an address stays queued if its previous address is outside all current pools.
    */
   settle({ expectsPools = false } = {}): readonly SimulatedAllocationDecision[] {
     const results: SimulatedAllocationDecision[] = []

@@ -76,7 +76,7 @@ const groupRoutes = (routes: Routes): readonly PredictedBgpRoute[] =>
     return first ? [{ prefix: first.prefix, peers: first.peers, nodes: same.map(({ node }) => node) }] : []
   })
 
-/** Explains why the elected node announces the address by layer 2. If no node is elected, explains why each node does not. */
+/** Explains the layer 2 election: why the winner announces the address or, without a winner, why no node does. */
 function describeLayer2Reasons(after: NodesAnnouncingService): readonly string[] {
   const leader = after.layer2?.node
   if (leader !== undefined)

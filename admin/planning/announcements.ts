@@ -21,17 +21,17 @@ import type { ParsedClusterObjects } from "../manifests/parse-objects.ts"
 import type { AnnouncementsReportedBySpeakers } from "./live-state.ts"
 import { listElectionCandidates } from "../../diagnosis/steps/unannounced/reasons.ts"
 
-/** The configuration that is presumably active on each node's speaker. It is used to predict announcements. */
+/** The configuration that each node's speaker should be running, compiled from the resources. Used to predict announcements. */
 export interface ActiveSpeakerConfiguration extends Pick<ParsedClusterObjects, "ignoresExcludeLabel"> {
   readonly snapshots: ReadonlyMap<string, ValidatedLoadBalancerConfig>
   /** Returns the other Services that share an IP address, and therefore a layer 2 election, with this Service. */
   readonly listSharers: (service: ParsedService) => readonly ServiceWithEndpoints[]
   /**
-   * The cluster-wide configuration, with the BGPPeers and BGPAdvertisements of all nodes. If the resources are invalid, this is
-   * the previous configuration. Without a previous one, only the valid resources are used. Absent if no configuration is valid.
+   * The cluster-wide configuration, with the BGPPeers and BGPAdvertisements of all nodes. If the resources are invalid, the
+   * fallback is the previous configuration, or else the valid resources alone. Absent if both fallbacks fail.
    */
   readonly clusterWide?: ValidatedLoadBalancerConfig
-  /** The validation errors in the current MetalLB resources. Node selectors do not limit which resources are checked. */
+  /** The validation errors in the current MetalLB resources, for the whole cluster. */
   readonly errors: readonly ValidationError[]
   /** The invalid objects that were left out of the compiled configuration, as `Kind name`. Absent if there are none. */
   readonly omitted?: readonly string[]
@@ -125,8 +125,8 @@ export interface AnnouncingNodePredictionInputs {
 export const emptyNodesAnnouncingService: NodesAnnouncingService = { bgp: [], verdicts: new Map() }
 
 /**
- * Predicts which nodes announce a Service, by computing each speaker's decision. Once the layer 2 winner is known, the election
- * is not repeated for the losing nodes. Set `electsOnEveryNode` to run the election for every node.
+ * Predicts which nodes announce a Service, by computing each speaker's decision. Every speaker runs the layer 2 election itself.
+ * The prediction skips it for the losers once the winner is known, unless `electsOnEveryNode` is true.
  */
 export function predictServiceAnnouncingNodes(
   service: ParsedService,
@@ -164,7 +164,7 @@ export function predictServiceAnnouncingNodes(
       if (selected.length > 0) bgp.push({ node, prefix, peers: selected })
     }
   }
-  // The loop above may have skipped the layer 2 election for the winning node, so compute that node's decision again.
+  // The winner's own decision tells whether it announces the address, and on which interfaces.
   const own = leader === undefined ? undefined : snapshots.get(leader)
   if (leader !== undefined && own !== undefined) {
     const verdict = decideOn(leader, own, true)

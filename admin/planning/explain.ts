@@ -58,7 +58,7 @@ export interface ServiceIpAndAnnouncementExplanation {
     readonly rule?: string
     /** Whether each pool could give the Service an address, in the order in which the allocator tries the pools. */
     readonly pools: readonly { readonly pool: string; readonly result: string }[]
-    /** Set if the controller has not yet updated the Service's addresses. Holds one message that names the expected addresses. */
+    /** A message that lists the addresses the Service should have. Present only if the controller has yet to update them. */
     readonly due?: readonly string[]
   }
   readonly sharesWith: readonly ServiceKey[]

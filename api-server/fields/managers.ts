@@ -27,7 +27,7 @@ export interface ManagedFieldsWriteContext {
   /** The timestamp for the `managedFields` entry, in RFC 3339 format and whole seconds. */
   readonly time: string
   readonly schema: OpenApiSchema | undefined
-  /** The top-level fields that this request cannot change, such as `status`. The manager does not become their owner. */
+  /** The top-level fields that this request cannot change, such as `status`. The field manager does not become their owner. */
   readonly ignored: readonly string[]
 }
 

@@ -140,8 +140,8 @@ function copyFields(from: KubeObject, to: KubeObject, fields: readonly string[])
 }
 
 /**
- * After a change of the Service type, removes the fields that only the old type allows. A field that the update also changed
- * stays, so that validation rejects it.
+ * After a change of the Service type, removes the fields that only the old type allows. If the same update also modified such a
+ * field, the field is kept, so that validation rejects it.
  */
 function dropForType(service: KubeObject, old: KubeObject): void {
   const spec = ensureSpec(service)

@@ -52,7 +52,7 @@ function redactApplied(text: string, onSecret: RedactedSecretCallback): string {
     const applied: unknown = JSON.parse(text)
     if (isObject(applied)) return `${JSON.stringify(redactSecretsInObject(applied, onSecret))}\n`
   } catch {
-    // Secrets cannot be located in invalid JSON, so return the placeholder instead of the whole annotation.
+    // The annotation is not valid JSON, so it cannot be searched for secrets. Redact all of it.
   }
   return redactedPlaceholder
 }

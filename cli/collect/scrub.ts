@@ -2,7 +2,7 @@
 const minLength = 6
 const maxLength = 8 * 1024
 const lineOfKey = 24
-/** Limits for strings that only look like secrets. Any user can create such strings, so their size and number are capped. */
+/** Limits on the suspected secrets that `SecretScrubber` searches for. Any user can create strings that look like secrets. */
 const maxUncertainLength = 512
 const maxPerPrefix = 16
 
@@ -77,14 +77,17 @@ export class SecretScrubber {
 const hashAt = (text: string, at: number): number =>
   ((text.charCodeAt(at) * 31 + text.charCodeAt(at + 1)) * 31 + text.charCodeAt(at + 2)) & 0xffff
 
-/** Returns the base64 strings that reveal a secret inside a larger encoded value. Covers all three byte alignments. */
+/**
+ * Returns the substrings to search for to find `bytes` within base64-encoded data. The encoding depends on the offset of `bytes`
+ * in that data, modulo 3, so all three offsets are covered.
+ */
 function listBase64Forms(bytes: Buffer): readonly string[] {
   return [0, 1, 2].flatMap((offset) => {
     const encoded = Buffer.concat([Buffer.alloc(offset), bytes])
       .toString("base64")
       .replace(/={1,2}$/, "")
     const from = Math.ceil((offset * 8) / 6)
-    // Omit the last base64 character if it encodes only a few bits of `bytes`. Its other bits depend on the data that follows.
+    // Drop the last base64 character if it would also encode part of the byte after the secret. That byte is unknown.
     const to = ((offset + bytes.length) * 8) % 6 === 0 ? encoded.length : encoded.length - 1
     const inner = encoded.slice(from, to)
     return inner.length < minLength ? [] : [inner, inner.replaceAll("+", "-").replaceAll("/", "_")]

@@ -60,7 +60,7 @@ interface CollectContext {
 }
 
 /**
- * Runs `troupe collect` and returns the exit code. Missing parts do not fail the command.
+ * Runs `troupe collect` and returns the exit code. The command succeeds even if some data cannot be collected.
  * @throws {UserError} if a flag is invalid, or the archive cannot be written.
  */
 export async function runCollectSupportArchiveCommand(options: CollectSupportArchiveOptions): Promise<number> {

@@ -10,7 +10,7 @@ import {
 const codes =
   "Exit code: 0 the change took effect or, without --wait, has started; 2 --wait timed out; 1 the change was refused, or the speaker did not respond."
 
-/** Returns the node name from `NAME`, `node NAME` or `node/NAME`. `troupe drain node` drains a node that is named "node". */
+/** Returns the node name from the arguments `NAME`, `node NAME` or `node/NAME`. The word `node` alone is taken as the name. */
 const parseNodeName = (words: readonly string[]): string | undefined =>
   parseResourceArgument(words, ["node"]).name ?? words[0]
 

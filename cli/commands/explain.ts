@@ -105,7 +105,7 @@ function isServed({ allocation, announcements }: ServiceIpAndAnnouncementExplana
   return allocation.state !== "assigned" || isAnnounced
 }
 
-/** Fetches one Service's status from the speakers given by --socket and, for a local `troupe lab` cluster, from its speakers. */
+/** Fetches one Service's status from each speaker given by --socket. Also queries all speakers of a `troupe lab` test cluster. */
 async function querySpeakers(options: ExplainCommandOptions, service: string): Promise<readonly Answer[]> {
   const { socket = [], state } = options
   const named = socket.map((path): ControllerOrSpeakerProcess => ({ name: path, at: path }))

@@ -45,7 +45,7 @@ export async function runPlanConfigChangeCommand(options: PlanConfigChangeOption
   throwFirst([...files.errors, ...files.unrendered])
   if (manifests.length === 0) throw new UserError(`No Kubernetes objects found in ${options.filename.join(", ")}.`)
   const state = options.state && (await readState(options.state))
-  // Troupe reads resources only in the namespace in which it is installed. The manifests' namespace is only a fallback.
+  // Troupe reads resources only in its own namespace. If that namespace cannot be detected, assume the one in the input files.
   const installNamespace =
     options.troupeNamespace ??
     (state ? (inferInstallNamespace(state) ?? fileNamespace) : await findInstallNamespace(options, fileNamespace))

@@ -129,7 +129,10 @@ export async function runStatusCommand(options: StatusCommandOptions): Promise<n
   return summary.exitCode
 }
 
-/** Runs a `troupe status` subcommand and returns its exit code. The callback `show` prints statuses and returns health checks. */
+/**
+ * Runs a `troupe status` subcommand. `show` prints the speakers' statuses and returns the results of its health checks.
+ * Returns an exit code that reflects those results and any speakers that could not be queried.
+ */
 async function showSpeakers(
   options: StatusCommandOptions,
   show: (

@@ -263,8 +263,8 @@ function describeNextStep(
       `Replace MetalLB's chart in charts/ with ${chart}.`,
       `Upgrade the Helm release ${release.name} with your edited chart ${release.chart}.`,
     ].join("\n")
-  // Users of MetalLB's chart need Troupe's chart. Troupe's plain YAML manifests use other object names than the charts, so
-  // applying them would install a second load balancer.
+  // If MetalLB was installed from a Helm chart, recommend Troupe's chart. Troupe's plain YAML manifests name their objects
+  // differently, so they would be installed next to MetalLB instead of replacing it.
   if (by === "chart" || typeof by === "object")
     return `Make your deployment tool use ${chart} instead of MetalLB's chart.\nKeep the release name. For a subchart, use the alias metallb.`
   return by === "operator"

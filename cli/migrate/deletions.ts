@@ -6,7 +6,7 @@ import type { HelmRelease } from "./release.ts"
 
 const roles = /(:controller|:speaker|-controller|-pod-lister|-prometheus|-metrics-reader)$/
 
-/** Matches the names of the objects that Troupe's chart also contains. A Helm upgrade from MetalLB does not delete these. */
+/** Matches the names of the objects that exist in both MetalLB's chart and Troupe's. A Helm upgrade to Troupe keeps them. */
 const replacedNames: Readonly<Record<string, RegExp>> = {
   ClusterRole: roles,
   ClusterRoleBinding: roles,

@@ -74,8 +74,8 @@ function decodeRecord(data: string): JsonObject {
 }
 
 /**
- * Unsets the subchart values that are probably just MetalLB's defaults, where Troupe's defaults differ. Helm does not record
- * whether the user set these values. At worst, a wrong guess causes a needless migration warning.
+ * Removes two defaults of the MetalLB subchart that Troupe does not share: FRR mode and metrics port 7472. Helm does not record
+ * whether the user chose these values on purpose. At worst, removing them causes a needless migration warning.
  */
 function withoutChangedDefaults(values: JsonObject): JsonObject {
   const { metricsPort } = getObjectAt(values, "prometheus")

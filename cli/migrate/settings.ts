@@ -80,8 +80,8 @@ export interface HelmChartRenderInput {
 }
 
 /**
- * Predicts a daemon's flags and environment variables after the migration. `chart` holds MetalLB's Helm values, which Troupe's
- * chart will get. Omit `chart` for Troupe's plain YAML manifests. A test compares the result with Helm's output.
+ * Predicts a daemon's flags and environment variables after the migration. A test compares the result with Helm's output.
+ * @param chart The input for Troupe's chart, with the user's existing Helm values. Omit it for Troupe's plain YAML manifests.
  */
 export function predictDaemonSettingsAfterMigration(
   component: MetallbComponent,

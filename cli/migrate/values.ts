@@ -5,7 +5,7 @@ import { createMigrationFinding, type MigrationFinding } from "./finding.ts"
 import { metallbComponents } from "./installed.ts"
 import type { HelmRelease } from "./release.ts"
 
-/** Returns the Helm option that sets a value of Troupe's chart in this release. */
+/** Returns the Helm option `--set key=value`. If MetalLB is a subchart in the release, the key gets the subchart's prefix. */
 export function formatHelmSetOption({ subchartPath }: HelmRelease, key: string, value: string): string {
   const assignment = `${[...subchartPath, key].join(".")}=${value.replaceAll(",", "\\,")}`
   return `--set ${/^[\w./=-]+$/.test(assignment) ? assignment : `'${assignment.replaceAll("'", "'\\''")}'`}`

@@ -135,7 +135,7 @@ export function* checkDaemonSettingChanges(
   if (unchanged > 0) yield createMigrationFinding("same", subject, `${unchanged} of ${before.size} keep their value.`)
 }
 
-/** Lists the customized fields of a Pod template that Troupe's manifests or chart would remove. */
+/** Reports the user's custom Pod settings, such as affinity and tolerations, that the migration to Troupe would remove. */
 export function* findPodSettingsLostInMigration(
   { component, live, applied }: WorkloadToMigrate,
   release: HelmRelease | undefined,

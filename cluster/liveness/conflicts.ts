@@ -6,7 +6,7 @@ import type { ReceivedArpNdpReplyOrAnnouncement, SpeakerLivenessMonitorContext }
 
 /** An address conflict: another host has recently claimed one of this node's addresses in an ARP or NDP packet. */
 interface Dispute {
-  /** The conflicting ARP or NDP packet that is waiting to be handled. If none is waiting at `dueMs`, the conflict is over. */
+  /** The ARP or NDP packet to handle at `dueMs`. Once it is handled, the conflict expires unless another such packet arrives. */
   claim: ReceivedArpNdpReplyOrAnnouncement | undefined
   dueMs: number
   defendedMs: number
@@ -16,8 +16,8 @@ interface Dispute {
 }
 
 /**
- * How long this node waits before it reacts to another speaker that announces one of its addresses. The other speaker may have
- * learned of a change, such as a node drain, slightly earlier than this node.
+ * How long to wait before defending an address against another speaker. That speaker may be the rightful new owner, for example
+ * after a node drain that this node is about to learn of.
  */
 const graceMs = 150
 /** The minimum time between two announcements that defend an address against another speaker. At most `maxDefences` are sent. */
@@ -29,7 +29,7 @@ const lookupValidMs = 60_000
 
 /**
  * Handles ARP and NDP packets in which another host claims an address of this node. Such packets can divert traffic, because
- * clients use the MAC from the latest one. Unlike heartbeats, they do not prove that a speaker is alive.
+ * clients use the MAC from the latest one.
  */
 export class AddressConflictHandler {
   dueMs = Infinity
@@ -77,8 +77,8 @@ export class AddressConflictHandler {
     const dispute = this.#disputes.get(ip) ?? createDispute()
     if (dispute.claim !== undefined) return
     const nowMs = this.#context.host.nowMs()
-    // Skip the grace period for an unresponsive speaker, because it will not give up the address. The remaining 10 ms let both
-    // frames of a gratuitous ARP (request and reply) arrive, so that this node reacts only once.
+    // Do not wait `graceMs` for an unresponsive speaker, because it will not give up the address. Wait only 10 ms, so that both
+    // frames of a gratuitous ARP (request and reply) arrive and this node reacts only once.
     const isUnresponsive = name !== undefined && this.#detector.peers.get(name)?.cause !== undefined
     const isUrgent = isUnresponsive && (this.#ownership.getState(ip) === "taken" || !this.#isAhead(name, ip))
     const delayMs = name === undefined || isUrgent ? 10 : graceMs
@@ -117,15 +117,15 @@ export class AddressConflictHandler {
   #onAnnouncement(ip: Ip, name: string): void {
     const peer = this.#detector.peers.get(name)
     const isReplaced = peer?.failure !== undefined && this.#isAhead(name, ip) && this.#ownership.isTakenOver(ip)
-    // The peer was declared down but has just sent gratuitous ARP or NDP. If no heartbeats arrive from it, the network probably
-    // filters them. A peer whose heartbeats do arrive can send but not receive, so it still counts as down.
+    // The peer was declared down, yet it has just sent gratuitous ARP or NDP. If its heartbeats are missing, assume that the
+    // network filters them. If they arrive, the peer evidently cannot receive this node's pings, so it still counts as down.
     if (
       isReplaced &&
       !peer.isFiltered &&
       this.#context.host.nowMs() - peer.lastSeenMs > maxSpeakerStallWithoutFailoverMs
     ) {
       peer.isFiltered = true
-      // This node now ignores the peer's missing heartbeats, so use TCP probes to notice another failure.
+      // Filtered heartbeats cannot show whether the peer is up, so monitor the peer with TCP probes.
       this.#detector.forwarding.track(peer)
       this.#ownership.evaluateAll()
     }
@@ -152,10 +152,10 @@ export class AddressConflictHandler {
   /** Handles another speaker's announcement of an address that this node holds. Defends the address by announcing it again. */
   #onContest(dispute: Dispute, { ip, mac }: ReceivedArpNdpReplyOrAnnouncement, by: string, nowMs: number): void {
     const { host, counts, members } = this.#context
-    // If two nodes announce the same address and exchange no heartbeats, only the one that ranks higher in the election defends
-    // the address with gratuitous ARP or NDP. Clients then settle on that node.
+    // Without heartbeats from the other node, the two nodes cannot agree on an owner. In that case, only the node that ranks
+    // higher in the election announces the address again, so that clients settle on that node.
     const isOutranked = this.#isAhead(by, ip) && this.#detector.peers.get(by)?.mac === undefined
-    // A higher-ranked speaker that announces after leaving gossip has restarted. Let it keep the clients, to avoid flapping.
+    // If the other speaker has left gossip, it must have restarted. If it also ranks higher, do not compete, to avoid flapping.
     const hasRestarted = this.#isAhead(by, ip) && members.get(by)?.state === "left"
     const defended = !isOutranked && !hasRestarted && dispute.defences++ < maxDefences
     counts.contests++
@@ -167,8 +167,8 @@ export class AddressConflictHandler {
     dispute.reportedMs = nowMs
     host.report({ kind: "contested", ip, by, mac, defended })
     if ((members.get(by)?.state ?? "dead") !== "dead") return
-    // Gossip considers the announcing node dead, which suggests a split brain. The exception is a higher-ranked node that has
-    // sent heartbeats on this segment: its speaker may just have restarted.
+    // Gossip lists the other node as dead, yet that node announces the address, so report a split brain. Skip the report if the
+    // node ranks higher in the election and has sent heartbeats on this segment. Its speaker may just have restarted.
     if (this.#isAhead(by, ip) && !isOutranked) return
     counts.splits++
     host.report({ kind: "split-brain", ip, node: by, mac })

@@ -19,15 +19,15 @@ import {
 import type { RemoteSpeakerGossipMember, SpeakerLivenessMonitorContext } from "./state.ts"
 
 /**
- * The callbacks of a failure detector. They are called when another speaker fails or recovers. They also supply this node's
- * claims to Service addresses, which the detector sends in heartbeats.
+ * Connects the failure detector to the code that decides which Service addresses this node answers for. The detector reports
+ * failures and recoveries of other speakers, and fetches the address lists to send in heartbeats.
  */
 export interface HeartbeatFailureDetectorListener {
   /** Returns true if the named speaker's failure or recovery can make this node start or stop answering for an address. */
   dependsOn(name: string): boolean
   /** Returns true if this node would take over at least one address if the peer failed. */
   isNextAfter(name: string): boolean
-  /** Returns the speakers that this node needs to ask, by heartbeat ping, whether they answer ARP or NDP for an address. */
+  /** Returns the speakers to ping with the question "Do you answer ARP or NDP for this address?" */
   listQueriedPeers(): Iterable<string>
   buildPingPayload(name: string): SpeakerHeartbeatMessage["addresses"]
   buildAckPayload(ping: SpeakerHeartbeatMessage): Pick<SpeakerHeartbeatMessage, "addresses" | "sample">
@@ -70,13 +70,16 @@ export class HeartbeatFailureDetector {
   readonly #deferred = new Set<RemoteSpeakerLivenessState>()
   /** Peers with an unanswered ping that are not down yet. */
   readonly #suspects = new Set<RemoteSpeakerLivenessState>()
-  /** The live peers seen on this layer 2 segment, as a ring sorted by name. The first entry is this node's successor. */
+  /** The live peers on this segment, in a ring sorted by name that starts after this node. This node monitors the first few. */
   #ring: RemoteSpeakerLivenessState[] = []
   /** The speakers that this node monitors with heartbeat pings. */
   #subjects: readonly RemoteSpeakerLivenessState[] = []
   /** The speakers that monitor this node with heartbeat pings. */
   #monitors: readonly RemoteSpeakerLivenessState[] = []
-  /** True if no monitored speaker was answering when this process was paused. If so, the next ack triggers `onRejoin`. */
+  /**
+   * True if this process stalled while none of the speakers that it monitors was answering. The next heartbeat ack then makes
+   * this node announce its addresses again.
+   */
   #wasIsolatedBeforePause = false
   #nextRoundMs = Infinity
   #nextHelloMs = 0
@@ -138,8 +141,8 @@ export class HeartbeatFailureDetector {
         this.#suspects.delete(peer)
         this.#deferred.delete(peer)
       } else if (hasChanged) {
-        // A new firewall rule may have caused the gossip state change. Test the peer's gossip port again, so that a firewall's
-        // refusal is not mistaken for a crash of the speaker.
+        // The peer's gossip state has changed, perhaps because a firewall now blocks its gossip port. Until the port accepts a
+        // connection again, do not treat a refused connection as a crash of the speaker.
         this.#retestPort(peer)
         if (peer.suspicion?.cause !== undefined) peer.suspicion.dueMs = this.#context.host.nowMs()
       }
@@ -151,7 +154,7 @@ export class HeartbeatFailureDetector {
 
   /**
    * Sends a heartbeat ping to another speaker, unless one was just sent. With `deferred`, the ping waits until the rate limit has
-   * spare capacity. Unknown speakers are not pinged while this node has no live peer on the segment.
+   * spare capacity. If this node sees no live speaker on the segment, it pings only speakers that are already in `peers`.
    */
   probe(name: string, when: "now" | "deferred" = "now"): void {
     const peer = this.#ring.length > 0 ? this.#getPeer(name) : this.peers.get(name)
@@ -205,7 +208,7 @@ export class HeartbeatFailureDetector {
     if (peer.cause !== undefined) this.probe(peer.name)
     else if (message.kind === "hello") peer.helloMs = peer.lastSeenMs
     else if (message.kind === "alert") this.#onAlert(peer, message.suspects)
-    // No monitored speaker answers, so this node's own link may be broken. Ping the sender, whose ack would rule that out.
+    // None of the monitored speakers answers. Ping the sender of this heartbeat to test whether this node's own link works.
     else if (!this.#subjects.some((subject) => subject.isResponsive)) this.probe(peer.name)
   }
 
@@ -214,8 +217,8 @@ export class HeartbeatFailureDetector {
     const { host, members } = this.#context
     const member = members.get(name)
     if (peer === undefined || member === undefined) return
-    // The TCP reply shows that the peer's kernel is running. Ignore a reply that may have come over another network, because the
-    // peer may be cut off from this segment. After a speaker crash, any reply counts: the crash explains the missing heartbeats.
+    // Record that the peer's kernel is up only if the TCP probe used this segment, because the peer may be cut off from the
+    // segment. If the speaker has crashed, the crash explains the missing heartbeats, so the probe's path does not matter.
     const hasCrashed = result === "refused" || peer.failure?.cause === "process-dead"
     if (hasCrashed || host.isNeighbor(member.address)) peer.kernelSeenMs = host.nowMs()
     if (result === "accepts" && !peer.isPortOpen) {
@@ -234,7 +237,7 @@ export class HeartbeatFailureDetector {
     this.#nextRoundMs =
       nowMs + layer2HeartbeatIntervalMs - ((nowMs + this.#options.clockOffsetMs) % layer2HeartbeatIntervalMs)
     for (const peer of this.#subjects) this.#ping(peer)
-    // If a speaker that should monitor this node has broadcast a hello, ping that speaker so that it discovers this node.
+    // A peer that is meant to monitor this node may not know this node yet. Answer its discovery broadcast (hello) with a ping.
     for (const peer of this.#monitors) if (peer.helloMs > peer.pingedMs) this.#defer(peer)
     const queried = [...this.#listener.listQueriedPeers()].flatMap((name) => this.peers.get(name) ?? [])
     for (const peer of queried.sort((a, b) => a.pingedMs - b.pingedMs).slice(0, numberOfPeersMonitoringEachNode))
@@ -347,8 +350,8 @@ export class HeartbeatFailureDetector {
     this.#deferred.delete(peer)
     if (cause === undefined) this.#confirm(peer.name, ack.suspects, nowMs)
     else {
-      // A peer that had stopped answering is back, so the fault may have been in this node's link or the switch. The other
-      // suspected peers may then be healthy too, so restart their timeouts.
+      // An unresponsive peer answers again. The outage may have been on this node's side, such as its link or switch. The other
+      // suspected peers would then be healthy too, so restart their timeouts.
       this.#resetSuspicions()
       this.#retestPort(peer)
       this.#scheduleHello()
@@ -373,8 +376,8 @@ export class HeartbeatFailureDetector {
     const { suspicion } = peer
     if (suspicion === undefined || suspicion.confirmation !== undefined) return
     if (this.#subjects.includes(peer)) this.#ping(monitor)
-    // This node does not monitor `peer`. Ask `monitor` to confirm the failure only if this node would take over an address from
-    // `peer`. If every node asked, `monitor` would be flooded with pings.
+    // Ask the alert's sender to confirm the failure only if this node is next in line for an address of the suspected peer.
+    // If every node asked, the sender would be flooded with pings.
     else if (this.#listener.isNextAfter(peer.name)) {
       suspicion.monitors = [...(suspicion.monitors ?? []), monitor].slice(-numberOfPeersMonitoringEachNode)
       this.#probePort(peer)
@@ -412,8 +415,8 @@ export class HeartbeatFailureDetector {
       if (isSubject) this.#send("alert", undefined, { suspects: [{ name: peer.name }] })
       this.#publishNodes()
     }
-    // If the peer's gossip port is not known to be open, TCP probes prove nothing, so rely on another node's report. That node
-    // must have declared the peer down. A mere suspicion is not enough, because it can result from lost packets.
+    // If the peer's gossip port has not accepted a TCP probe, a firewall may be blocking it. Rely on another node instead,
+    // but only if that node has declared the peer down. A suspicion is not enough, because packet loss can cause one.
     const isConfirmed = suspicion.confirmation?.isConfirmed === true
     const canAdopt = isConfirmed && !peer.isPortOpen && suspicion.pings > 1 && evidence.silentMs >= evidence.timeoutMs
     const cause = suspicion.cause ?? (canAdopt ? suspicion.confirmation?.cause : undefined)
@@ -438,7 +441,7 @@ export class HeartbeatFailureDetector {
     if (isRetry && (isSubject || monitor !== undefined)) this.#ping(peer)
     else if (isRetry || (!isSubject && nowMs - peer.pingedMs >= evidence.silentMs / 4)) this.#defer(peer)
     if (isRetry && monitor !== undefined && !isConfirmed) this.#ping(monitor)
-    // Probe the gossip port again if it still accepts connections. The port of a killed process can take a while to close.
+    // A killed speaker's gossip port can accept connections for a short while. Keep probing the port to detect such a crash.
     if (suspicion.port !== "accepts" || cause !== undefined || nowMs < peer.nextPortProbeMs) return
     peer.nextPortProbeMs = nowMs + 2 * computeHeartbeatPingRetryIntervalMs(evidence.timeoutMs)
     this.#probePort(peer)
@@ -489,8 +492,8 @@ export class HeartbeatFailureDetector {
   }
 
   /**
-   * Returns how long to wait for a heartbeat ack from `peer`. If this node does not monitor `peer`, the timeout of a monitored
-   * speaker serves as an estimate.
+   * Returns how long to wait for a heartbeat ack from `peer`. The timeout depends on recent round-trip times, which this node
+   * measures regularly only for the speakers that it monitors. Other peers get the timeout of the last speaker in `#subjects`.
    */
   #getTimeoutMs(peer: RemoteSpeakerLivenessState): number {
     if (peer.ackedMs === -Infinity && peer.mac !== undefined && this.#subjects.includes(peer))

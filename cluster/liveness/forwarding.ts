@@ -7,7 +7,7 @@ import type { SpeakerLivenessMonitorContext } from "./state.ts"
  * Service addresses that it announced. Redirecting the clients to another node would break their connections.
  */
 export class TrackerOfLiveNodesWithDeadSpeaker {
-  /** When `tick` must send the next TCP probes to the nodes whose speaker has failed. */
+  /** The time of the next round of TCP probes. The caller must call `tick` then. */
   dueMs = Infinity
   /**
    * The time of the last heartbeat ack from any speaker. Without recent acks, this node's own link may be down. An unanswered
@@ -32,8 +32,8 @@ export class TrackerOfLiveNodesWithDeadSpeaker {
   }
 
   /**
-   * Starts TCP probes that check whether the node of a failed speaker is still up. The probes have a time limit. They end earlier
-   * if the node stops answering, or if gossip no longer lists the speaker as alive.
+   * Starts TCP probes that check whether a node is still up after its speaker has stopped answering heartbeats. The probes end
+   * when the node stops answering them, when gossip also considers the speaker down, or after a time limit.
    */
   track(peer: RemoteSpeakerLivenessState): void {
     const nowMs = this.#context.host.nowMs()
@@ -49,7 +49,7 @@ export class TrackerOfLiveNodesWithDeadSpeaker {
     peer.isFiltered = false
   }
 
-  /** Sends the TCP probes that are due. Returns the peers that this call has stopped tracking. */
+  /** Sends the TCP probes that are due. Returns the peers for which probing has just ended. */
   tick(): readonly RemoteSpeakerLivenessState[] {
     const { host, members } = this.#context
     const nowMs = host.nowMs()

@@ -12,14 +12,14 @@ const frameIntervalMs = 1000 / maxHeartbeatFramesPerSecond
 const maxQueued = 1024
 
 /**
- * Limits the rate of a node's heartbeat frames on one segment with a token bucket. Messages above the rate are queued, and
- * later sent together in one frame. That frame is a broadcast if it has several recipients.
+ * A token bucket that limits how many Ethernet frames with heartbeats this node sends on one segment. Heartbeats over the limit
+ * are queued, and later share one frame. That frame is a broadcast if it has several recipients.
  */
 export class HeartbeatSendQueue {
   readonly #host: Pick<SpeakerLivenessMonitorEnvironment, "nowMs" | "send" | "countDrop">
   readonly #queues = { high: new Map<string, Queued>(), normal: new Map<string, Queued>() }
   /**
-   * The state of the token bucket, stored as a time: the bucket holds one token for each `frameIntervalMs` since this time.
+   * The time at which the token bucket counts as empty. It gains one token every `frameIntervalMs` after that, until it is full.
    * The bucket starts empty, so that repeated restarts cannot exceed the rate limit.
    */
   #emptyMs: number
@@ -46,8 +46,8 @@ export class HeartbeatSendQueue {
   send(message: SpeakerHeartbeatMessage, mac: string | undefined, priority: "high" | "normal"): void {
     if (this.dueMs === Infinity && this.#takeToken()) return this.#host.send([message], mac)
     const queue = this.#queues[priority]
-    // Queue only the newest heartbeat of each kind for a recipient. Decide by `sentMs`, not by order of arrival. Otherwise, the
-    // ack for a replayed old ping could replace a newer ack.
+    // For each recipient and message kind, queue only the heartbeat with the latest `sentMs`. An ack echoes the `sentMs` of its
+    // ping, so replaying an old ping cannot displace a newer ack.
     const key = `${message.kind} ${message.to || message.suspects[0]?.name} ${message.session}`
     const queued = queue.get(key)
     if (queued === undefined && queue.size >= maxQueued) this.#host.countDrop("heartbeat-queue-full")

@@ -20,10 +20,10 @@ import type {
   LocalNodeRankInLayer2Election,
 } from "./state.ts"
 
-/** This node's state for one address. There is no entry while this node only waits to take over if another node fails. */
+/** Whether and why this node answers ARP and NDP for one address. An address for which it is only a standby has no entry. */
 type Entry =
   | Active
-  /** This node leaves the address to the node `holder` for as long as heartbeats confirm that `holder` answers for it. */
+  /** This node stays silent while heartbeats confirm that the node `holder` answers ARP and NDP for the address. */
   | { readonly state: "yielded"; readonly holder: string; readonly sinceMs: number; isReported?: true }
   /** This node has given up the address because of an address conflict. */
   | { readonly state: "ceased" }
@@ -46,7 +46,7 @@ interface Active {
 interface HandOver {
   readonly state: "handing-over"
   readonly sinceMs: number
-  /** The node that gets the address back after recovering from a failure. Undefined if the hand-over has another reason. */
+  /** The recovered node to which this node returns the address. Undefined if this is not a failback. */
   readonly returnsTo: string | undefined
   endMs: number
   successor?: { readonly to?: string; readonly mac: string; readonly afterMs: number }
@@ -54,9 +54,9 @@ interface HandOver {
 
 /** How long an address's old owner keeps answering after the new owner has started, so that no ARP or NDP request is lost. */
 const overlapMs = 50
-/** The default minimum time from the start of a burst of gratuitous ARP or NDP until `reannounce` may start another. */
+/** The default minimum interval between the starts of two bursts of gratuitous ARP or NDP for an address. */
 const burstMs = 3000
-/** The delay before `reclaim` repeats its gratuitous ARP or NDP, in case the first frame is lost. */
+/** The delay before a gratuitous ARP or NDP that corrects clients' neighbor caches is repeated, in case it was lost. */
 const repeatMs = 200
 
 const isAnnouncing = (entry: Entry | undefined): entry is Active => entry?.state === "own" || entry?.state === "taken"
@@ -69,7 +69,7 @@ const isActive = (entry: Entry | undefined): entry is Active => entry?.state ===
  */
 export class Layer2AddressOwnershipTracker {
   readonly table = new Map<Ip, LocalNodeRankInLayer2Election>()
-  /** The open questions for each peer, by peer name. Heartbeat pings ask the peer whether it answers for these addresses. */
+  /** For each peer name, the addresses to query in heartbeat pings. The peer replies whether it answers ARP or NDP for them. */
   readonly queries = new Map<string, Set<Ip>>()
   /** The time of the next scheduled action: ending an address hand-over, or repeating a gratuitous announcement. */
   dueMs = Infinity
@@ -133,8 +133,8 @@ export class Layer2AddressOwnershipTracker {
   }
 
   /**
-   * Stores this node's role and rank in the layer 2 election for an address. Set `wasAnswered` if the interface already answered
-   * ARP or NDP for the address before this tracker was created. The tracker then treats this node as the current owner.
+   * Stores this node's role and rank in the layer 2 election for an address. Set `wasAnswered` if this node was already answering
+   * ARP or NDP for the address before this object was created. The address then starts in the state `own`.
    */
   upsert(watched: LocalNodeRankInLayer2Election, wasAnswered: boolean): void {
     if (wasAnswered && !this.table.has(watched.ip)) this.#set(watched.ip, { state: "own", announcedMs: -Infinity })
@@ -149,7 +149,7 @@ export class Layer2AddressOwnershipTracker {
   evaluateAll(): void {
     this.#previousDependencies = this.#dependencies
     this.#dependencies = new Set()
-    // On a segment without peers, such as a Pod's veth, there is nothing to take over. Evaluate only addresses with an entry.
+    // Without peers, as on a Pod's veth, no failover can occur. Then skip the addresses for which this node is only a standby.
     for (const ip of (this.#detector.peers.size === 0 ? this.#entries : this.table).keys()) this.evaluate(ip)
     this.#previousDependencies.clear()
     for (const name of this.queries.keys()) if (!this.#isReachable(name)) this.queries.delete(name)
@@ -194,8 +194,8 @@ export class Layer2AddressOwnershipTracker {
   }
 
   /**
-   * Returns the addresses to ask the speaker `name` about in the next heartbeat ping. Each comes with this node's precedence,
-   * which decides who yields if both nodes answer for the address. Addresses that do not fit are sent in later pings.
+   * Returns the addresses to ask the speaker `name` about in the next heartbeat ping. `precedence` says how strongly this node
+   * claims each address. A ping holds a limited number of addresses, so successive pings cycle through them.
    */
   buildPingPayload(name: string): readonly ServiceIpClaimInHeartbeat[] {
     const ips = this.queries.get(name)
@@ -206,8 +206,8 @@ export class Layer2AddressOwnershipTracker {
   }
 
   /**
-   * Builds the reply to a ping's questions: for each address, whether this node answers for it, and with what precedence.
-   * If the sender has just released one of this node's addresses, repeats the gratuitous ARP or NDP so that clients switch over.
+   * Builds the address list of a heartbeat ack. For each address in the ping, it says how strongly this node claims the address.
+   * If the ping's sender has just stopped announcing an address that this node holds, this node also sends gratuitous ARP or NDP.
    */
   buildAckPayload({ from, addresses }: SpeakerHeartbeatMessage): readonly ServiceIpClaimInHeartbeat[] {
     return addresses.map(({ ip, precedence }) => {
@@ -242,7 +242,7 @@ export class Layer2AddressOwnershipTracker {
     if (this.queries.get(from)?.size === 0) this.queries.delete(from)
   }
 
-  /** Called when another host answers for an address. If this node is handing the address over, it stops answering shortly. */
+  /** Called when another host answers ARP or NDP for an address. Ends this node's hand-over of the address, if one is running. */
   onSuccessor(ip: Ip, to: string | undefined, mac: string): void {
     const entry = this.#entries.get(ip)
     if (entry?.state !== "handing-over" || entry.successor !== undefined) return
@@ -307,8 +307,8 @@ export class Layer2AddressOwnershipTracker {
       if (nowMs < entry.endMs) this.dueMs = Math.min(this.dueMs, entry.endMs)
       else {
         this.#set(ip, undefined)
-        // No node took the address over, probably because the other nodes have not learned that this node is drained. Stop
-        // answering heartbeats, so that they declare this node down and take over.
+        // No node took the address over. The other nodes probably still consider this node the owner, unaware of its drain.
+        // Force a failover by no longer answering their heartbeat pings.
         const isOrphaned = entry.successor === undefined && this.table.get(ip)?.role === "handing-over"
         if (isOrphaned && this.#entries.size === 0)
           this.#detector.mutedUntilMs = nowMs + layer2HandOverTimeoutByNodeRoleMs.standby
@@ -320,7 +320,7 @@ export class Layer2AddressOwnershipTracker {
 
   /**
    * Handles an address that another speaker has stopped announcing. Clients may still use that speaker's MAC, so this node sends
-   * gratuitous ARP or NDP. This also ends the state `covering`, in which gratuitous announcements are held back.
+   * gratuitous ARP or NDP. Any delay that was meant to preserve connections through the other node ends now.
    */
   #onReleased(ip: Ip): void {
     const { peers, forwarding } = this.#detector
@@ -334,8 +334,8 @@ export class Layer2AddressOwnershipTracker {
   }
 
   /**
-   * Returns the cause if the heartbeat detector has declared the node `name` down. Ignores that verdict if the network filters
-   * the node's heartbeats, or if the node is not expected on this segment.
+   * Returns why the node `name` was declared down on this segment, or undefined if it was not. Also returns undefined if the
+   * network filters the node's heartbeats, or if nothing indicates that the node is attached to this segment.
    */
   #getFailure(name: string, { ip, elsewhere }: LocalNodeRankInLayer2Election): FailureOfOtherSpeaker | undefined {
     const { peers } = this.#detector
@@ -373,8 +373,8 @@ export class Layer2AddressOwnershipTracker {
   }
 
   /**
-   * Starts answering ARP and NDP for the address, or yields the address to a higher-ranked node. This node yields if the other
-   * node is dead according to gossip but still answers heartbeats.
+   * Starts answering ARP and NDP for the address, unless a node that ranks higher in the election may still hold it. That is
+   * assumed if the node answers heartbeats although gossip lists it as dead. This node then stays silent.
    */
   #succeed(
     { ip, role, ahead }: LocalNodeRankInLayer2Election,
@@ -396,7 +396,7 @@ export class Layer2AddressOwnershipTracker {
     this.#set(ip, { state, announcedMs: host.nowMs() })
     if (from === undefined || failure === undefined) return
     const { cause, reasons } = failure
-    // The peer's heartbeats may only be filtered. To find out, send the peer an ARP or NDP request for the address.
+    // The peer may be healthy, with the network dropping its heartbeats. Test whether it still answers ARP or NDP for `ip`.
     if (state === "covering" && cause !== "process-dead") host.resolve(ip, this.#detector.peers.get(from)?.mac)
     counts.takeovers = { ...counts.takeovers, [cause]: (counts.takeovers[cause] ?? 0) + 1 }
     host.report({ kind: "taken-over", ip, from, cause, reasons })
@@ -427,9 +427,9 @@ export class Layer2AddressOwnershipTracker {
   }
 
   /**
-   * Handles an address for which both this node and the speaker `from` answer ARP or NDP. The node with the lower precedence
-   * yields. In a tie, the node whose name sorts last yields.
-   * Returns true if heartbeat pings must keep asking `from` about the address.
+   * Handles an address for which both this node and the speaker `from` answer ARP or NDP. The node with the weaker claim (see
+   * `serviceIpClaimPrecedencesLowToHigh`) stops answering. In a tie, the node whose name sorts last stops.
+   * Returns false if this node wins. Otherwise, the caller must keep checking whether `from` still answers for the address.
    */
   #contest(
     ip: Ip,

@@ -8,7 +8,7 @@ import { minHeartbeatAckTimeoutMs } from "./settings.ts"
 export interface EvidenceThatOtherNodeFailed {
   readonly sinceMs: number
   pings: number
-  /** When to ping the suspected peer again, or to re-evaluate whether it has failed. */
+  /** The time of the next check of the suspected peer. A check may ping the peer again or declare it down. */
   dueMs: number
   port?: "accepts" | "refused"
   /** Why the suspected speaker has failed, according to this node's own evidence. Absent until that evidence is sufficient. */
@@ -40,8 +40,8 @@ export class RemoteSpeakerLivenessState {
   /** The peer's MAC. Undefined until one of its heartbeats has been seen. */
   mac: string | undefined
   /**
-   * When the last heartbeat of any kind arrived from the peer. It shows that the network does not filter heartbeats. Only an ack
-   * proves that the peer is alive, because other kinds can be replayed.
+   * The arrival time of the peer's last heartbeat of any kind. A recent time shows that the network lets heartbeats through.
+   * It does not prove that the peer is alive, because the heartbeat may have been replayed.
    */
   lastSeenMs = -Infinity
   /** When the peer's last hello (its discovery broadcast) arrived. */
@@ -61,10 +61,10 @@ export class RemoteSpeakerLivenessState {
    * probably filters the heartbeats, so only gossip decides whether that speaker is up.
    */
   isFiltered = false
-  /** True if the peer's gossip port has accepted a connection. Only then is a refusal or a timeout evidence of a failure. */
+  /** True if the peer's gossip port has accepted a connection. While false, failed TCP probes do not count against the peer. */
   isPortOpen = false
   nextPortProbeMs = 0
-  /** When a TCP probe of the gossip port last showed that the peer's kernel is running, even if its speaker has failed. */
+  /** The last time that the peer's kernel answered a TCP probe of the gossip port. It answers even if the speaker is dead. */
   kernelSeenMs = -Infinity
   /** How many times this node has declared the peer down. The counter wraps from 255 to 1. */
   downCount = 0

@@ -17,8 +17,8 @@ const reportAfterMs = 20_000
 const maxUnanswered = 1024
 
 /**
- * Detects switches that drop ARP or NDP for Service addresses. Once a second, each node puts an address that it announces into a
- * heartbeat reply. The recipient tests that address with an ARP or NDP request. Failures are reported, but cause no failover.
+ * Detects switches that drop ARP or NDP for Service addresses. Once a second, each node names one of its Service addresses in a
+ * heartbeat ack. The recipient tests that address with an ARP or NDP request. Failures are reported, but cause no failover.
  */
 export class ArpNdpReachabilityChecker {
   readonly #context: SpeakerLivenessMonitorContext
@@ -72,8 +72,8 @@ export class ArpNdpReachabilityChecker {
     }
     const subject = this.#subject
     subject.sampledMs = host.nowMs()
-    // Alternate between testing `sample`, the address in this ack, and retrying the oldest address that got no reply.
-    // After `minMisses` unanswered requests in a row, test only `sample`.
+    // Choose the address for the next test ARP or NDP request. Alternate between `sample`, which the peer has just proposed, and
+    // the oldest unanswered address. After `minMisses` unanswered requests in a row, always choose `sample`.
     const [oldest = sample] = this.#unanswered.keys()
     const ip = subject.requests++ % 2 === 0 && subject.misses < minMisses ? oldest : sample
     const { sinceMs = host.nowMs(), misses = 0 } = this.#unanswered.get(ip) ?? {}

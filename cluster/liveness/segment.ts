@@ -53,7 +53,7 @@ export class SpeakerLivenessMonitor {
     return Math.min(this.#detector.dueMs, this.#ownership.dueMs, this.#conflicts.dueMs)
   }
 
-  /** A copy of this node's deviations from the election result: the addresses that it has taken over or given up. */
+  /** A snapshot of the addresses that this node has taken over or given up, contrary to the election result. */
   get answering(): IpsFailedOverToOrFromThisNode {
     return this.#ownership.answering
   }
@@ -77,8 +77,9 @@ export class SpeakerLivenessMonitor {
   }
 
   /**
-   * Applies new layer 2 election results. If `removed` is given, `desired.addresses` lists only the changed addresses.
-   * `inherited` lists the addresses that the interface had taken over or was handing over before this object was created.
+   * Applies new layer 2 election results.
+   * @param removed The addresses to forget. If given, `desired.addresses` lists only the changed addresses instead of all.
+   * @param inherited The failover state from before this object was created, so that this node keeps answering ARP and NDP.
    */
   update(
     desired: SpeakerLivenessMonitorConfig,
@@ -101,8 +102,8 @@ export class SpeakerLivenessMonitor {
       this.#detector.update(before)
       this.#conflicts.invalidate()
       ownership.evaluateAll()
-      // A member whose gossip state has changed may have announced this node's addresses. Announce them again, as MetalLB does.
-      // Skip this if heartbeats already track the state of every changed member.
+      // While a member was out of contact, it may have announced this node's addresses. So announce them again when membership
+      // changes, as MetalLB does. This is not needed if heartbeats reliably detect failures of all the changed members.
       const changed = before.size === 0 ? [] : members.filter(({ name, state }) => state !== before.get(name)?.state)
       if (changed.some(({ name }) => !this.#detector.covers(name))) this.#reannounce()
     }

@@ -10,8 +10,8 @@ export const minHeartbeatAckTimeoutMs = 15
 /** The minimum number of unanswered heartbeat pings before another speaker is declared down because of a timeout. */
 export const minMissedHeartbeatsToDeclareNodeDown = 6
 /**
- * Added to the heartbeat failure timeout, so that a speaker process can stall for 300 ms without causing a failover.
- * Not added if a TCP probe shows that the speaker has crashed or that its node is unreachable.
+ * Extends the heartbeat failure timeout, so that a speaker process can stall for about 300 ms without causing a failover.
+ * The extension does not apply if a TCP probe shows that the speaker has crashed or that its node is unreachable.
  */
 export const maxSpeakerStallWithoutFailoverMs = 310
 /** Extends the heartbeat timeout for a node from which no heartbeat has ever arrived on this layer 2 segment. */
@@ -20,12 +20,12 @@ export const extraTimeoutForFirstHeartbeatMs = 600
 export const processPauseDetectionThresholdMs = 100
 /**
  * The longest time that this node keeps answering ARP and NDP for an address while it waits for the newly elected node.
- * The key is this node's new role. A `standby` waits longer, to allow for an elected speaker that is still starting.
+ * `standby` applies if this node can still be elected. That timeout is longer, because the elected speaker may still be starting.
  */
 export const layer2HandOverTimeoutByNodeRoleMs = { standby: 10_000, "handing-over": 2000 } as const
 /**
- * The longest time to hold back gratuitous ARP and NDP after another speaker fails. That speaker's node may still forward
- * traffic, and moving its clients would break their connections. Normally, gossip declares the speaker dead before this limit.
+ * The longest delay of gratuitous ARP and NDP after another speaker fails. The kernel of that speaker's node may still forward
+ * traffic, and redirecting clients would break their connections. Normally, gossip declares the speaker dead before this limit.
  */
 export const maxGratuitousArpNdpDelayOnTakeoverMs = 10_000
 /** Time in which gossip normally resolves a disagreement about the election. */

@@ -47,11 +47,11 @@ export interface LocalNodeRankInLayer2Election {
   readonly role: "own" | "standby" | "handing-over"
   /** The nodes that rank higher than this node in the election, highest first. The list includes failed nodes. */
   readonly ahead: readonly string[]
-  /** The nodes in `ahead` that would announce the address only on other interfaces, according to the L2Advertisements. */
+  /** The higher-ranked nodes whose L2Advertisements for the address do not include this interface. */
   readonly elsewhere?: readonly string[]
   /**
-   * The nodes that are not in `ahead`, but that a speaker with stale gossip may rank above this node. For example, that speaker
-   * may not know yet that those nodes are drained.
+   * The nodes that another speaker may wrongly rank above this node, because that speaker's gossip is stale. For example, it may
+   * not know yet that a node is drained.
    */
   readonly aheadWithStaleGossip?: readonly string[]
 }
@@ -93,7 +93,7 @@ export interface SpeakerLivenessMonitorEnvironment {
   announce(ip: Ip, mode: "burst" | "once"): void
   /** Returns true if the address is in a subnet of this interface. Also returns true if no interface has a matching subnet. */
   isOnLink(ip: Ip): boolean
-  /** Returns true if the address lies in a subnet of this interface and of no other, so that packets to it use this segment. */
+  /** Returns true if this interface is the only one whose subnets contain the address. */
   isNeighbor(ip: Ip): boolean
   /** Called when this node starts or stops overriding a layer 2 election result, as when it takes over from a failed node. */
   onAnsweringChange(): void
@@ -108,15 +108,15 @@ export interface NodeNamesByHeartbeatState {
 }
 
 /**
- * The exceptions to the election result on this node, such as addresses that it has taken over from a failed node. All sets are
- * empty in normal operation.
+ * The addresses for which this node departs from the layer 2 election result, for example after another node has failed. All sets
+ * are empty in normal operation.
  */
 export interface IpsFailedOverToOrFromThisNode {
   /** The addresses that this node has taken over, because all higher-ranked nodes are down on this segment. */
   readonly taken: ReadonlySet<Ip>
   /**
-   * The addresses in `taken` for which this node holds back gratuitous ARP and NDP. The previous node's kernel still forwards
-   * their traffic, and moving the clients would break their connections. Absent if empty.
+   * The addresses that this node has taken over without sending gratuitous ARP or NDP. The old owner's kernel still forwards
+   * their traffic, so redirecting the clients to this node would break their connections. Absent if empty.
    */
   readonly unannounced?: ReadonlySet<Ip>
   /** The addresses for which this node won the election, but currently does not answer ARP or NDP. */

@@ -36,7 +36,7 @@ export interface NodeLivenessProbeRoundResult {
 
 /** The nodes that did and did not answer a round of probes, as reported to the controller. */
 export interface NodeLivenessProbeSummary {
-  /** How long each unresponsive node has not answered probes. Empty if all nodes answer. */
+  /** For each unresponsive node, how long it has been unresponsive. Empty if all nodes answer. */
   readonly silentForMs: ReadonlyMap<string, number>
   /** The nodes that answered in this round of liveness probes. */
   readonly answered: readonly string[]
@@ -51,20 +51,20 @@ export const nodeLivenessProbeTimeoutMs = 250
 const watchedNodes = 3
 /** The maximum number of nodes that a speaker probes for liveness at a time. This is enough to recognize a network partition. */
 const maxProbed = 32
-/** The delay between routine rounds of liveness probes, per probed node. */
+/** The delay between routine rounds of liveness probes is this value times the number of probed nodes. */
 const perNodeMs = 250
-/** The interval between TCP probes of a node whose speaker answers layer 2 heartbeats, which already show that it is alive. */
+/** The interval between TCP probes of a node that answers layer 2 heartbeats. Such a node needs only occasional probes. */
 const withHeartbeatsEveryMs = 5_000
 const silenceIntervalMs = 1_000
 /**
- * For `forMs` after a node stops answering, probe rounds are only `pauseMs` apart. Each round sends a report to the controller.
- * If one report is delayed, for example by an etcd leader election, the controller waits for the next one to confirm it.
+ * For `forMs` after a node stops answering, probe rounds are only `pauseMs` apart. Each round is reported to the controller. The
+ * controller needs a second report if the first arrives late, so frequent rounds shorten its wait.
  */
 const newSilence = { forMs: 4_000, pauseMs: 100 }
 /** Liveness probes slow down once a node has been unresponsive for this long. Kubernetes has noticed the failure by then. */
 const longSilentMs = 60_000
 const longSilenceIntervalMs = 15_000
-/** How often a round of liveness probes covers all other nodes (at most `maxProbed`), even those that have never answered. */
+/** The interval between full rounds of liveness probes. A full round also probes nodes that have never answered. */
 const fullRoundIntervalMs = 60_000
 /**
  * If a round of node probes exceeds its timeout by more than this, this process was probably paused. Missing replies are then
@@ -109,7 +109,7 @@ export function setNodesToProbeForLiveness(
   }
 }
 
-/** Records which nodes answer layer 2 heartbeats. If one has just stopped, plans an immediate round of node liveness probes. */
+/** Records which nodes answer layer 2 heartbeats. If a node has just stopped answering, schedules immediate TCP probes. */
 export function scheduleNodeProbesIfHeartbeatsStop(
   before: NodeReachabilityProbeSchedule,
   { responsive, silent }: { readonly responsive: readonly string[]; readonly silent: readonly string[] },
@@ -169,8 +169,8 @@ export function applyNodeLivenessProbeResults(
   const probedAllMs = nodes.length >= Math.min(before.others.length, maxProbed) ? nowMs : before.probedAllMs
   const watch = { ...before, answeredMs, probedAllMs }
   if (!isThorough || isLate) {
-    // These probe results are too unreliable to report: the round had no retries, or this process may have been paused.
-    // If a node has just stopped answering, probe again at once, with retries.
+    // Do not report these results: the probes were only a quick check, or this process may have been paused.
+    // Instead, confirm any newly unresponsive node with an immediate, thorough round of probes.
     const hasNewSilence = silent.some((node) => !before.silentSinceMs.has(node))
     return { watch, next: hasNewSilence ? planImmediateRound(watch) : planNodeLivenessProbeRound(watch, nowMs) }
   }

@@ -1,23 +1,23 @@
 import type { SwimIncarnationIncreaseRateLimit, GossipMemberRecord, GossipProtocolState } from "./state.ts"
 
 /**
- * An incarnation number is a node's 32-bit counter, which the node raises to refute a suspicion. A forged message with the
- * maximum value could never be refuted, so only numbers that the node could have reached are accepted.
+ * A gossip member refutes a suspicion by raising its 32-bit incarnation number. A forged suspicion with the maximum number could
+ * never be refuted. This module therefore limits how fast incarnation numbers may grow.
  */
 
 /** The highest incarnation that is sent or accepted. memberlist would wrap to 0 and then be ignored. */
 export const maxGossipIncarnationNumber = 0xffff_0000
 /**
- * The highest gossip incarnation number that is accepted for a node whose previous number is unknown. The limit also applies to
- * this node after a restart, because it has then lost its own previous number.
+ * The highest gossip incarnation number that is accepted for a newly seen node. After a restart, this node also accepts up to
+ * this number for itself, because it has forgotten its own.
  */
 const maxInitialIncarnation = 0x8000_0000
-/** The allowed increase of a gossip incarnation number per second. Forged messages thus need months to reach the maximum. */
+/** How fast a gossip incarnation number may grow. At this rate, an attacker needs months to exhaust the 32-bit range. */
 const perSecond = 100
 const burst = 1000
 /**
- * This node keeps its gossip incarnation number this far below the limit that other members enforce. That leaves room to
- * raise the number when this node must refute a suspicion.
+ * Other gossip members limit how fast this node's incarnation number may grow. This node keeps this many increments in reserve,
+ * so that it can still refute a suspicion.
  */
 const reserve = 500
 
@@ -40,8 +40,8 @@ export function rateLimitSwimIncarnationIncrease(
 }
 
 /**
- * Returns the highest gossip incarnation number that this node accepts for the node `name`. `isVerified` is true if this node
- * fetched the number over TCP from a trusted source: the node `name`, or any configured peer if `name` is this node.
+ * Returns the highest gossip incarnation number that this node accepts for the node `name`.
+ * `isVerified` is true if the number came over TCP from that node itself. For this node's own number, any configured peer counts.
  */
 export function computeMaxAcceptedGossipIncarnation(
   { name: self }: Pick<GossipProtocolState, "name">,

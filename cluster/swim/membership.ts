@@ -66,7 +66,7 @@ export function onGossipMemberAliveMessage(
   const known = draft.nodes.get(message.node) ?? admit(context, message, addr, port, vsn)
   if (!known) return rejectGossipMessage(context, "table-full", message.node)
   const hasMoved = !areOptionalBytesEqual(known.addr, addr) || known.port !== port
-  // Only a node that has left may change its address. Otherwise another node is using the same name.
+  // A node may change its address only after leaving gossip. In any other state, a new address means a name conflict.
   if (hasMoved && known.state !== "left") {
     context.effects.push({ kind: "member-event", event: "conflict", node: { ...known, addr, port } })
     return
@@ -198,8 +198,8 @@ function refute(context: GossipStateMachineContext, self: GossipMemberRecord, ac
   adjustOwnGossipHealthScore(context, 1)
   storeNode(context, node)
   const { name, addr, port, meta, vsn, incarnation } = node
-  // A broadcast replaces any queued broadcast with the same key, which is normally the node's name. Like memberlist, use the
-  // address instead, so that this refutation does not replace another broadcast about this node.
+  // A broadcast replaces any queued broadcast with the same key. Like memberlist, key this `alive` message by IP address instead
+  // of node name, so that other queued broadcasts about this node are kept.
   broadcast(context, formatGossipNodeAddress(addr), { kind: "alive", node: name, addr, port, meta, vsn, incarnation })
 }
 

@@ -129,8 +129,8 @@ export function onGossipMemberProbeDeadline(context: GossipStateMachineContext):
   // If the deadline timer is late by more than one probe interval, this process was paused. Do not suspect the probed node.
   if (nowMs - deadlineMs > draft.settings.probeIntervalMs) return endProbe(context, 1)
   onGossipMemberSuspectMessage(context, { kind: "suspect", node: target, incarnation, from: draft.name })
-  // Each relay of an indirect ping sends a nack if the target does not answer. Missing nacks suggest a fault in this node's
-  // own network. They worsen this node's health score, which gives later probes more time.
+  // In an indirect ping, each intermediary sends a nack if the target does not answer. Missing nacks suggest a fault in this
+  // node's own network. Each one worsens this node's health score, and a worse score gives later probes more time.
   endProbe(context, nacksExpected > 0 ? nacksExpected - nacksReceived : 1)
 }
 

@@ -49,7 +49,7 @@ export interface GossipMemberFailureSuspicion {
   readonly k: number
   /** The gossip members that suspect that the node has failed. The member that first suspected the node is listed first. */
   readonly accusers: readonly string[]
-  /** When the gossip member became suspect. The suspicion timeout is ignored if the member's state has changed since then. */
+  /** The time at which the gossip member became suspect. Any later state change makes this suspicion's timeout obsolete. */
   readonly changedMs: number
 }
 
@@ -153,7 +153,7 @@ export type GossipProtocolEvent =
   | { readonly kind: "meta"; readonly meta: Uint8Array }
   /** Starts a push/pull (full state exchange) with the node. */
   | { readonly kind: "sync"; readonly node: string }
-  /** Requests a check of whether `node` answers gossip pings. The result is a `verified` effect with the same `id`. */
+  /** Asks whether `node` answers gossip pings. The state machine replies with a `verified` output that has the same `id`. */
   | {
       readonly kind: "verify"
       readonly id: string

@@ -76,8 +76,8 @@ export function stepGossipStateMachine(
     case "reply":
       onGossipTrafficReceived(context)
       onGossipTcpReplyOrFailure(context, event.exchange, event.message)
-      // The reply can make this node raise its incarnation, for example if gossip still lists it as dead after a restart.
-      // Broadcast the new `alive` message at once, because this node is about to announce its addresses.
+      // A push/pull reply may list this node as dead, for example after a restart. This node refutes that with a higher
+      // incarnation number. Broadcast the refutation at once, because this node is about to announce its addresses.
       if (context.draft.incarnation > state.incarnation) sendBroadcasts(context)
       break
     case "no-reply":

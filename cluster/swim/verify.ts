@@ -55,8 +55,8 @@ export function startOnDemandGossipMemberPing(
 }
 
 /**
- * Reports a member as alive if the ack answers a pending check of that member (a `verify` request). Returns false for other
- * acks.
+ * Handles the ack of an on-demand gossip ping, and reports the pinged member as alive. Returns false if `seqNo` does not belong
+ * to such a ping.
  */
 export function onMemberPingAck(context: GossipStateMachineContext, seqNo: number): boolean {
   const id = context.draft.verifications.get(seqNo)
@@ -66,7 +66,7 @@ export function onMemberPingAck(context: GossipStateMachineContext, seqNo: numbe
   return true
 }
 
-/** Starts a short grace period before a gossip ping counts as unanswered. The ack may already be in the socket buffer. */
+/** Waits briefly before a gossip ping counts as unanswered, in case the ack has arrived but has not been read yet. */
 export function startGracePeriodForGossipAck(context: GossipStateMachineContext, seqNo: number): void {
   if (context.draft.verifications.has(seqNo)) setGossipProtocolTimer(context, `unverified/${seqNo}`, readMs)
 }

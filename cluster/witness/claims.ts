@@ -7,8 +7,8 @@ import type { IpOwnersRecordedInRedis, NodeClaimOnServiceIpInRedis } from "./mes
 const splitAfterMs = 3000
 
 /**
- * Finds another node that announces the same address, according to the records in Redis. If this node has a record too (`own`),
- * the two records must have overlapped for `splitAfterMs`. If several nodes qualify, returns the record with the highest `epoch`.
+ * Returns the newest Redis record of another node that announces the same address. If this node announces the address too,
+ * another node counts only after both have announced it for `splitAfterMs`.
  */
 export function findOtherNodeClaimingSameAddress({
   own,

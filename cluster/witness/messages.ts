@@ -1,8 +1,8 @@
 import type { ActorRef } from "../../supervision/reference.ts"
 
 /**
- * The split-brain witness: an external store, reached over a separate network, in which each node claims the addresses that it
- * announces. A new claim increments the address's epoch counter. Claims expire unless renewed. Times use the store's clock.
+ * A client for the Redis server that detects split brains. Nodes reach the server over a separate network. Each node stores one
+ * record for each address that it announces. Records expire unless renewed. Times use the server's clock.
  */
 export interface RedisClientForSplitBrainDetection {
   /** The URL of the Redis server for display, without the password. */
@@ -29,8 +29,9 @@ export interface NodeIdentityForSplitBrainDetection {
 export interface RequestToRecordIpOwnerInRedis {
   readonly ip: string
   /**
-   * The `claim` operation stores a record in Redis: this node announces the address. `release` deletes that record. `watch` only
-   * reads other nodes' records. `epoch` is the sequence number of this node's existing record, if any.
+   * - `claim` records in Redis that this node announces the address. To renew a record, pass its sequence number as `epoch`.
+   * - `watch` only reads the records of other nodes.
+   * - `release` deletes this node's record.
    */
   readonly operation:
     | { readonly kind: "claim"; readonly epoch?: number }
@@ -40,13 +41,13 @@ export interface RequestToRecordIpOwnerInRedis {
 
 /** The nodes that now claim an address, as returned by the external store that detects split brains (the witness). */
 export interface IpOwnersRecordedInRedis {
-  /** This node's own record for the address in Redis. Set only if the request's operation was `claim`. */
+  /** The Redis record that says that this node announces the address. Set only in the response to a `claim` operation. */
   readonly own?: NodeClaimOnServiceIpInRedis
-  /** The unexpired records of other nodes that announce the address. Redis returns at most 8. */
+  /** The Redis records of the other nodes that announce the address. At most 8 are returned, and none that have expired. */
   readonly others: readonly NodeClaimOnServiceIpInRedis[]
 }
 
-/** A record in Redis: `node` announces an address. Times are in milliseconds on the Redis server's clock. */
+/** A Redis record stating that `node` announces an address. Times are in milliseconds on the Redis server's clock. */
 export interface NodeClaimOnServiceIpInRedis {
   readonly node: string
   readonly macs: readonly string[]
@@ -57,7 +58,10 @@ export interface NodeClaimOnServiceIpInRedis {
 
 /** Messages to the actor that detects split brains by recording this node's announced addresses in an external store. */
 export type SplitBrainDetectorCommand =
-  /** The `claim` field lists the addresses that this node announces. `watch` lists those it withdrew to end a split brain. */
+  /**
+   * `claim`: the addresses that this node announces, and must record in Redis.
+   * `watch`: the addresses that this node withdrew to end a split brain. Redis shows whether another node still announces them.
+   */
   | {
       readonly kind: "announced"
       readonly macs: readonly string[]

@@ -39,7 +39,7 @@ type Announced = Omit<Extract<SplitBrainDetectorCommand, { readonly kind: "annou
 interface SplitBrainDetectorState {
   readonly config: SplitBrainDetectorConfig
   readonly announced: Announced
-  /** For each announced address, the epoch (sequence number) that Redis gave to this node's record. */
+  /** This node stores a record in Redis for each address that it announces. This map holds each record's sequence number. */
   readonly epochs: ReadonlyMap<string, number>
   /** The addresses that this node no longer announces. Their records must still be deleted from Redis. */
   readonly released: ReadonlySet<string>
@@ -110,7 +110,7 @@ function release(state: SplitBrainDetectorState): SplitBrainDetectorState {
   const claimed = new Set(announced.claim)
   const released = new Set([...state.released].filter((ip) => !claimed.has(ip)))
   for (const ip of epochs.keys()) if (!claimed.has(ip)) released.add(ip)
-  // Limit the queue of deletions. A Redis record that is not deleted expires in a few seconds anyway.
+  // Limit how many Redis records wait to be deleted. A record that is not deleted expires in a few seconds anyway.
   const bounded = new Set([...released].slice(-maxClaims))
   return { ...state, epochs: new Map([...epochs].filter(([ip]) => claimed.has(ip))), released: bounded }
 }
@@ -179,7 +179,7 @@ function onResponses(
     const answer = answers[i]
     if (answer === undefined) continue
     const { own } = answer
-    // The announced addresses may have changed during this request. If so, the next request brings Redis up to date.
+    // This node may have stopped announcing an address while waiting for Redis. If so, queue the address's record for deletion.
     if (operation.kind === "release") released.delete(ip)
     if (operation.kind === "claim" && own !== undefined) {
       if (claimed.has(ip)) epochs.set(ip, own.epoch)

@@ -18,7 +18,7 @@ export type FlagDefinition = Omit<CommandLineFlag, "kind" | "default"> & {
   readonly default?: string | number | boolean
 }
 
-/** Converts flag definitions to flags. Each flag's type is inferred from its default value, which is then stored as text. */
+/** Completes the flag definitions: infers each flag's type from its default value, and converts the default to a string. */
 export const defineCommandLineFlags = (definitions: readonly FlagDefinition[]): readonly CommandLineFlag[] =>
   definitions.map(({ default: value = "", ...flag }) => ({
     ...flag,

@@ -12,7 +12,7 @@ export interface BufferedHttpRequestBody {
   readonly release: () => void
 }
 
-/** The time limit for receiving a request body. The API server sends its bodies at once. */
+/** The time limit for receiving a request body. The API server sends request bodies without delay. */
 const timeoutMs = 10_000
 
 /**

@@ -10,7 +10,7 @@ export const createActorTreeHandler =
       ? jsonResponse({ version: pkg.version, counters: system.counters(), tree: await system.snapshot() })
       : undefined
 
-/** Serves `POST /debug/actors/kill`, which crashes one actor. It needs the debug socket and `--debug-kill`. */
+/** Serves `POST /debug/actors/kill`, which crashes one actor. Allowed only on the debug socket, with `--debug-kill` set. */
 export const createKillActorHandler =
   (system: ActorSystem, isAllowed: boolean): HttpHandler =>
   async ({ method, path, query }) => {

@@ -50,8 +50,8 @@ export class IncomingHttpRequestQueue {
   }
 
   /**
-   * Counts a response body against the memory limit for responses, until the client has read it. If the limit is exceeded, the
-   * oldest unread responses are dropped.
+   * Tracks the memory that a response body uses until it is sent. If unsent responses use too much memory in total, the oldest
+   * ones are aborted.
    */
   reserve(response: ServerResponse, bytes: number): void {
     const open = this.#open.get(response)

@@ -11,7 +11,7 @@ import type { WorkQueueMetrics } from "./work.ts"
 
 const drainCauses = ["drain-command", "drain-taint", "out-of-service", "leaving"] as const
 
-/** Exports the speaker's metrics. Those of MetalLB keep their names and labels. */
+/** Exports the speaker's metrics. Metrics that also exist in MetalLB have the same names and labels. */
 export function exportSpeakerMetrics(exporter: MetricsExporter, metrics: SpeakerMetrics): void {
   const { node, announced, layer2, sessions } = metrics
   exporter.gauge(

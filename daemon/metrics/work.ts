@@ -2,7 +2,7 @@ import type { WorkQueueCounts } from "../../common/work-meter.ts"
 import type { ReconcilerMetrics } from "../../kubernetes/client/reconciler.ts"
 import type { MetricsExporter, MetricSamples } from "./exporter.ts"
 
-/** The counters of one work queue. `name` is the name of the MetalLB controller that does the same work. */
+/** The counters of one work queue. `name` is the name of the equivalent controller in MetalLB. */
 export interface WorkQueueMetrics {
   readonly name: string
   readonly counts: WorkQueueCounts

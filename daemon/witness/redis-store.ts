@@ -12,8 +12,8 @@ import type { RedisConnectionOptions } from "./address.ts"
 
 const addressesPerScript = 64
 /**
- * How long Redis keeps an address's epoch counter. The counter numbers the successive announcers of the address. It must outlast
- * every announcement, even by a node that is cut off from the network.
+ * How long Redis keeps the counter that numbers an address's successive announcers. The counter must not expire while any node
+ * still announces the address, even a node that is cut off from the network.
  */
 const counterTtlMs = 30 * 24 * 3600 * 1000
 const connectWithinMs = 2000
@@ -21,8 +21,8 @@ const commandWithinMs = 1500
 const reconnectMs = { first: 200, max: 10_000 }
 
 /**
- * Creates a client for the Redis server that detects split brains, and loads ioredis on demand. While the client is
- * disconnected, requests fail at once instead of being queued, because the caller retries.
+ * Creates the Redis client for split-brain detection. The ioredis package is loaded on demand.
+ * While the client is disconnected, requests fail at once instead of being queued, because the caller retries.
  */
 export async function openRedisForSplitBrainDetection({
   displayUrl,

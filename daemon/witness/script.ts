@@ -1,10 +1,10 @@
 /**
- * The Lua script that atomically updates claims in Redis. A claim records that a node announces an address. Its epoch is a
- * sequence number, which is higher for newer claims.
- * Each address has two keys: a hash of claims by node (`epoch:since:renewed:MACs`) and an epoch counter. The argument for an
- * address is 0 to make a new claim, the claim's epoch to renew it, -1 to only read, or -2 to release the claim.
- * A renewal keeps the epoch. It also keeps `since`, unless half of the TTL has passed. If Redis loses the counter, counting
- * resumes from the epochs that the nodes send.
+ * The Lua script that atomically updates claims in Redis. A claim records that a node announces an address.
+ * A claim's epoch is a sequence number: newer claims have higher epochs.
+ * - Keys, per address: a hash that maps each node to its claim (`epoch:since:renewed:MACs`), and an epoch counter.
+ * - Argument, per address: 0 makes a new claim, a claim's epoch renews the claim, -1 only reads, and -2 releases the claim.
+ * A renewal keeps the epoch. It resets `since` if the last renewal is more than half a TTL old.
+ * If Redis loses the counter, counting resumes from the epochs that the nodes send.
  */
 export const redisAddressClaimLuaScript = `
 local node, macs, ttl, counterTtl = ARGV[1], ARGV[2], tonumber(ARGV[3]), ARGV[4]

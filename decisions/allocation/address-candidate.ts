@@ -11,8 +11,10 @@ export interface FormerOwnerServiceOfReleasedIp {
 export type AddressConflictProbeResult = { readonly kind: "free" } | { readonly kind: "conflict"; readonly mac: string }
 
 /**
- * Reasons why a pool should avoid assigning an address: it is retained for a Service, is used elsewhere, or has a conflict
- * according to a probe. All fields are absent if nothing is known about the address.
+ * The reasons why a pool should avoid assigning an address. All fields are absent if nothing is known about the address.
+ * - `retention`: the address is kept for the Service that last had it.
+ * - `knownUse`: something else, such as a node, has the same address.
+ * - `probe`: the result of an ARP or NDP probe, which may show that another host has the address.
  */
 export interface AddressReservation {
   readonly retention?: FormerOwnerServiceOfReleasedIp
@@ -30,9 +32,11 @@ export interface CandidateAddressForAllocation extends AddressReservation {
 }
 
 /**
- * Sorts addresses by their suitability for a Service, best first. Addresses that are known to be used elsewhere come
- * last. Otherwise the order is: the Service's own previous address, free addresses, and addresses retained for other Services,
- * oldest first.
+ * Sorts addresses by their suitability for a Service, best first:
+ * 1. The Service's own previous address.
+ * 2. Free addresses.
+ * 3. Addresses that other Services have released, earliest release first.
+ * 4. Addresses that are also used by something else, such as a node.
  */
 export function compareIpsByAllocationPreference(
   serviceKey: ServiceKey,

@@ -23,8 +23,8 @@ export function findIpsTakenByNodesAndBgpPeers(resources: MetallbConfigResources
   }
   for (const { name, internalIPs, externalIPs = [] } of nodes)
     addUse(uses, [...internalIPs, ...externalIPs], (ip) => `${ip} is also the address of node ${name}`)
-  // Node objects have no netmasks. Assume that a pool's CIDR is the nodes' subnet if it contains a node's address and is at least
-  // as large as a /24 (IPv4) or /64 (IPv6).
+  // Node objects have no netmasks, so guess the nodes' subnets from the pools. A pool CIDR counts as a node subnet if the CIDR
+  // contains a node's address and is at least as large as a /24 (IPv4) or /64 (IPv6).
   for (const subnet of pools.flatMap(({ spec }) => spec.addresses.flatMap((text) => parsePrefix(text) ?? []))) {
     const { family, length, text } = subnet
     if (length > (family === "ipv4" ? 24 : 64)) continue

@@ -14,12 +14,12 @@ import { groupAddressesByPool } from "./pool-index.ts"
 import type { AddressAllocationError } from "./reasons.ts"
 import { LazyDeletionMap } from "./tombstone-map.ts"
 
-/** A request to assign or release addresses. The controller sends it to pool actors. A simulation uses `AllocationTable`. */
+/** A request to assign addresses to a Service, or to release the Service's addresses. */
 export type AllocationRequest = PoolAllocationRequest | { readonly kind: "release"; readonly key: ServiceKey }
 
 /**
- * A request to assign addresses from `pool` to a Service. On success, the Service releases its addresses in every other pool
- * except `otherPool`. That field lets a dual-stack Service use two pools.
+ * A request to assign addresses from `pool` to a Service. On success, the Service releases its addresses in other pools.
+ * The addresses in `otherPool` are not released, so that a dual-stack Service can use two pools.
  */
 export type PoolAllocationRequest = AddressAssignmentOptions & {
   readonly pool: string
@@ -28,8 +28,8 @@ export type PoolAllocationRequest = AddressAssignmentOptions & {
 } & (
     | { readonly kind: "assign"; readonly addresses: readonly Ip[] }
     /**
-     * Assigns the lowest free address of each IP family in `families`. Fails if one of these families has no free address. The
-     * Service also keeps the addresses in `keep`.
+     * Assigns the lowest free address of each IP family in `families`. Fails if one of these families has no free address.
+     * The new addresses are assigned in addition to those in `keep`.
      */
     | { readonly kind: "take"; readonly families: readonly IpFamily[]; readonly keep: readonly Ip[] }
   )
@@ -53,8 +53,8 @@ export function handlePoolAllocationRequest(
 }
 
 /**
- * Returns a Service's assignment after a pool has assigned `newAddresses`. They replace the Service's old addresses, except those
- * from the second pool of a dual-stack Service (`request.otherPool`).
+ * Returns a Service's assignment after a pool has assigned `newAddresses`. The new addresses replace the old ones.
+ * Old addresses from `request.otherPool` stay, so that a dual-stack Service can use two pools.
  */
 export function mergeNewAddressesIntoAssignment(
   before: MultiPoolAddressAssignment | undefined,
@@ -99,8 +99,8 @@ export class AllocationTable {
   }
 
   /**
-   * Registers a Service's existing addresses with their pools. Does nothing if one of the addresses is in no pool. Reports no
-   * error if a pool refuses an address, for example because of a conflict with another Service.
+   * Marks a Service's existing addresses as assigned. Does nothing unless every address belongs to a pool.
+   * A pool's refusal, such as for a conflict with another Service, is silently ignored.
    */
   adopt({ terms, addresses: all }: AddressAssignment): void {
     let otherPool = ""

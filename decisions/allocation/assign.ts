@@ -68,8 +68,8 @@ export function* assignAllGivenAddressesOrNone(
 }
 
 /**
- * Extracts an exhausted pool's last-resort addresses from its refusal, one per requested IP family. At least one of them is not
- * free: it is reserved for the Service that last had it, or is used elsewhere on the network.
+ * Returns the addresses that a `pool-exhausted` error suggests as a last resort, such as one reserved for another Service.
+ * The result is empty or holds one suggestion, which has one address per requested IP family.
  */
 export const listReservedIpsUsableAsLastResort = (
   allocationError: AddressAllocationError,
@@ -77,9 +77,9 @@ export const listReservedIpsUsableAsLastResort = (
   allocationError.kind === "pool-exhausted" && allocationError.fallback !== undefined ? [allocationError.fallback] : []
 
 /**
- * Assigns last-resort addresses when no free address is left, together with the addresses in `alreadyAssigned`. Each entry of `candidates` is
- * one set of candidates, with one address per IP family. Sets are compared by their worst address, and the best set is assigned.
- * Returns undefined if `candidates` is empty.
+ * Assigns the best entry of `candidates`, as a last resort when no address is free. Returns undefined if there is no entry.
+ * Each entry has one address per IP family, and is ranked by its least suitable address (`compareIpsByAllocationPreference`).
+ * The Service also keeps the addresses in `alreadyAssigned`.
  */
 export function* assignFallbackIpsOnPoolExhaustion(
   context: ServiceAddressAllocationContext,
@@ -104,8 +104,9 @@ export function* assignFallbackIpsOnPoolExhaustion(
 }
 
 /**
- * Assigns one address of each IP family from the named pools, in addition to the addresses in `alreadyAssigned`. If no address is free, it
- * takes one that is reserved for another Service, or even one that is used elsewhere, such as by a node.
+ * Assigns one address of each IP family from the named pools. The Service also keeps the addresses in `alreadyAssigned`.
+ * If no address is free, takes one that is reserved for the Service that last had it. As a last resort, deliberately takes an
+ * address with a known conflict, such as a node's address. That causes an `AddressInUse` warning.
  */
 export function* assignFromPool(
   context: ServiceAddressAllocationContext,
@@ -149,8 +150,8 @@ export function* assignFromPool(
 }
 
 /**
- * Runs the coroutine `steps`, and applies each pool's `troupe.dev/exclude` and `troupe.dev/probe-before-assign` annotations to
- * new addresses. If an ARP or NDP probe is still needed, returns the error `probe-pending` and tries no other pool.
+ * Runs the allocation `steps` so that pools check new addresses, as configured by the pool annotations `troupe.dev/exclude` and
+ * `troupe.dev/probe-before-assign`. Stops with the error `probe-pending` as soon as an address needs an ARP or NDP probe.
  */
 export function* withAddressConflictChecks<T>(
   { service, pools, hints }: ServiceAddressAllocationContext,

@@ -28,7 +28,7 @@ const withMethod = (method: AddressAssignmentMethod, result: GrantedAddressesOrE
   result.ok ? ok({ ...result.value, method }) : result
 
 /**
- * Chooses addresses for a Service that has none. In order of precedence: the requested addresses, its retained
+ * Chooses addresses for a Service that has none. In order of precedence: the requested addresses, the Service's previous
  * addresses, addresses from the requested pool, addresses from any pool.
  */
 export function* chooseAddresses(context: ServiceAddressAllocationContext): AddressAllocationCoroutine<Choice> {
@@ -82,8 +82,8 @@ function listFamilyOptions(family: IpFamilyOrDualStack, { ipFamilyPolicy, ipFami
 }
 
 /**
- * Gives the Service back at least one of its previous addresses, if possible. If the Service requests pools, the address must be
- * in one of them. Otherwise, it must be in a pool that may assign addresses to the Service automatically.
+ * Gives the Service back at least one of its previous addresses, if possible. The address must be in a pool that the Service
+ * requests. If the Service requests no pool, the address must be in a pool that can auto-assign to the Service.
  */
 function* restoreRetained(
   context: ServiceAddressAllocationContext,
@@ -99,7 +99,7 @@ function* restoreRetained(
       const pool = findPoolContainingAddresses(pools, [address])
       const use = hints.knownUses?.get(address)
       if (pool !== undefined && isEligible(pool) && use === undefined) return true
-      // Skip the addresses in the Service's status. `tryKeepCurrentAddresses` has already recorded why they cannot be kept.
+      // Record why the address is not restored. `tryKeepCurrentAddresses` already did so for the addresses in the status.
       if (!parseServiceStatusAddresses(service).includes(address))
         reasons.push({
           kind: "not-restored",
@@ -140,9 +140,9 @@ function* chooseFromPools(
 }
 
 /**
- * Assigns addresses to a Service that requests no pool. Pools whose `serviceAllocation` selects the Service come before
- * unrestricted pools. In each group, a pool that has all wanted IP families wins, regardless of priority.
- * If no address is free, `assignFallbackIpsOnPoolExhaustion` picks a last-resort address.
+ * Assigns addresses to a Service that requests no pool. Tries the pools whose `serviceAllocation` selects the Service, and then
+ * the unrestricted pools. Within each of these two tiers, getting all wanted IP families matters more than pool priority.
+ * If no address is free, falls back to `assignFallbackIpsOnPoolExhaustion`.
  */
 function* chooseFromAnyPool(
   context: ServiceAddressAllocationContext,
@@ -159,8 +159,8 @@ function* chooseFromAnyPool(
   for (const tier of [pinned, open])
     for (const families of options)
       for (const { name: pool } of tier) {
-        // Skip a pool that has already offered last-resort addresses for both IP families. Taking only its free address would not
-        // help: `addFamily` would later assign the last-resort address of the other family anyway.
+        // If a pool can supply both IP families only by using a reserved address, do not retry that pool for a single family.
+        // `addFamily` would add the reserved address afterward anyway.
         if (!acceptable.includes(families) || offers.has(pool)) continue
         const response = yield { kind: "take", pool, terms, families, keep: [] }
         if (response.ok)
@@ -170,7 +170,7 @@ function* chooseFromAnyPool(
         if (addresses === undefined) continue
         offers.set(pool, { addresses, families })
         // For a PreferDualStack Service, taking an address reserved for another Service is better than losing an IP family.
-        // So rule out the less preferred family combinations, unless one of these addresses is in use on the network.
+        // So drop the options after `families`. Keep them if an offered address has a known conflict, such as with a node.
         if (addresses.every(({ knownUse }) => knownUse === undefined))
           acceptable = options.slice(0, options.indexOf(families) + 1)
       }

@@ -65,8 +65,8 @@ export function buildAddressAssignedCondition(
 }
 
 /**
- * Returns true if the `AddressAssigned` condition alone justifies a status write. A missing condition does not, if the Service
- * has all its addresses. This avoids rewriting every Service after a migration from MetalLB.
+ * Returns true if the `AddressAssigned` condition alone justifies a status write. Returns false if the condition is missing but
+ * the Service has all its addresses. This avoids rewriting every Service after a migration from MetalLB.
  */
 export function needsAddressAssignedConditionUpdate(
   { conditions }: ParsedService,

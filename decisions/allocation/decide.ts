@@ -104,7 +104,7 @@ function* allocate(context: ServiceAddressAllocationContext): AddressAllocationC
   if (chosen.value.method === "requested-addresses") warnIfAssignedIpsAreUsedElsewhere(context, addresses)
   addSkippedProbes(context, addresses)
   addNormalEvent(context, "IPAllocated", `Assigned IP ${quoteStringListLikeGo(addresses)}`)
-  // Add the second IP family at once, because one reconcile must reach the final state. MetalLB adds it in the next reconcile.
+  // Add the second IP family in the same reconcile. MetalLB adds it in the next reconcile.
   if (canAddSecondIpFamily(service, addresses)) return yield* addFamily(context, { addresses, pool })
   return { state: "assigned", ingress: addresses, pool, isWaitingForRelease: false }
 }

@@ -19,7 +19,7 @@ import {
   getRequestedPools,
 } from "./request.ts"
 
-/** Whether a Service can keep its current addresses. `settled` means that no further allocation is needed. */
+/** Whether a Service can keep its current addresses. `settled` means that the outcome is final, with or without an address. */
 export type KeepOrReallocateIpsDecision =
   /** The Service keeps its address, and may get a second one of the other IP family. */
   | { readonly kind: "holds"; readonly addresses: readonly Ip[]; readonly pool: string }

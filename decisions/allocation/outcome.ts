@@ -83,8 +83,8 @@ export const getNormalizedLoadBalancerIps = ({ ingress }: ParsedService): readon
   ingress.filter(({ ip }) => ip !== "").map(({ ip }) => parseIp(ip) ?? "<nil>")
 
 /**
- * Builds the final allocation decision, with its annotations, condition and Events. To detect a change in the load balancer
- * status, it compares only the IP addresses, because the API server adds other fields to that status.
+ * Adds the annotations, condition and Events to the result of an allocation.
+ * `hasChanged` compares only the IPs in `status.loadBalancer.ingress`, because the API server adds other fields there.
  */
 export function buildAllocationDecisionWithReasons(
   { service, pools, reasons, events }: ServiceAddressAllocationContext,

@@ -13,7 +13,7 @@ export interface PendingServiceStatusWrite {
   readonly isWritten: boolean
   /** The `resourceVersion` values that the Service is known to have had before this status write. */
   readonly basedOn: readonly string[]
-  /** The possible old values of `status.loadBalancer.ingress`. There can be several, as a failed write may have taken effect. */
+  /** The IP lists that the status may hold before this write. An earlier write may have been applied despite an error. */
   readonly baseIngresses: readonly (readonly string[])[]
 }
 
@@ -22,8 +22,9 @@ export const getIngressIps = ({ ingress }: ParsedService): readonly string[] =>
   ingress.map(({ ip }) => ip).filter((ip) => ip !== "")
 
 /**
- * Returns true if the cached `service` does not show `pendingWrite` yet. An old resource version indicates that. Until the API
- * server accepts the write, old addresses in the status indicate it too.
+ * Returns true if the cached `service` does not show `pendingWrite` yet. This is the case if either of these holds:
+ * - The Service's `resourceVersion` predates the write.
+ * - The API server has not accepted the write yet, and the status still has the old addresses.
  */
 export function isServiceStatusWritePending(pendingWrite: PendingServiceStatusWrite, service: ParsedService): boolean {
   if (pendingWrite.uid !== service.uid) return false
@@ -56,8 +57,8 @@ export const isCachedServiceVersionStale = (
 
 /**
  * Returns the status to write to a Service after an allocation, or undefined if no write is needed.
- * `cachedService` is the Service from the watch. `isCacheStale` is true if it predates the controller's last status write.
- * `serviceAfterLastWrite` is `cachedService` with that write applied.
+ * - `serviceAfterLastWrite` is `cachedService` with the controller's last status write applied.
+ * - `isCacheStale` is true if `cachedService` predates the controller's last status write.
  */
 export function buildDesiredServiceStatus(
   cachedService: ParsedService,

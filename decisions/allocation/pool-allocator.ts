@@ -20,7 +20,7 @@ export interface AddressSharingConstraints {
   readonly ports: readonly string[]
   /** The value of the annotation `allow-shared-ip`. Services share an address only under the same non-empty key. */
   readonly sharing: string
-  /** The Service's Pod selector if `externalTrafficPolicy` is Local, else empty. Services need equal ones to share an IP. */
+  /** The Service's Pod selector if `externalTrafficPolicy` is Local, else empty. Services share an IP only if this is equal. */
   readonly backend: string
 }
 
@@ -47,8 +47,8 @@ export interface AddressAssignmentOptions {
   /** If true, the pool returns the result without changing anything. */
   readonly dryRun?: boolean
   /**
-   * If set, the pool refuses addresses in its excluded ranges, and those that an ARP or NDP probe found in use by another host.
-   * With `requireProbe`, the pool also refuses addresses that have not been probed yet. Addresses in `except` are not checked.
+   * Makes the pool refuse addresses that match `troupe.dev/exclude`, or that an ARP or NDP probe found in use by another host.
+   * With `requireProbe`, the pool also refuses addresses that have not been probed yet. Addresses in `except` skip these checks.
    */
   readonly checkNew?: { readonly except: readonly Ip[]; readonly requireProbe: boolean }
 }
@@ -216,7 +216,7 @@ export class PoolAllocator {
     if (this.#updateFreeSpace(address)) this.#available[getIpFamily(address)]++
   }
 
-  /** Moves `address` to the given sharing key and Pod selector in the index of shareable addresses. An empty key removes it. */
+  /** Updates the entry of `address` in `#shared`. An empty `sharing` key removes the entry. */
   #reindex(
     address: Ip,
     used: AddressUsers,

@@ -9,7 +9,7 @@ import type { CandidateAddressForAllocation } from "./address-candidate.ts"
 /** The reason why an address was not assigned. */
 export type AddressAllocationError =
   | { readonly kind: "not-in-a-pool"; readonly addresses: readonly Ip[] }
-  /** The pool's `serviceAllocation` does not admit the Service. */
+  /** The pool's `serviceAllocation` restricts the pool to other namespaces or Service labels. */
   | {
       readonly kind: "pool-incompatible"
       readonly pool: string
@@ -33,7 +33,7 @@ export type AddressAllocationError =
       readonly pool: string
       readonly wanted: readonly IpFamily[]
       readonly free: readonly IpFamily[]
-      /** Last-resort addresses, one per wanted family. They may be reserved for another Service or used elsewhere. */
+      /** Addresses to assign as a last resort, one per family in `wanted`. At least one is reserved or has a known conflict. */
       readonly fallback?: readonly CandidateAddressForAllocation[]
     }
   | { readonly kind: "address-excluded"; readonly address: Ip; readonly pool: string }
@@ -248,8 +248,8 @@ function describeRestoreFailure(cause: AddressAllocationError): string {
 }
 
 /**
- * Describes the allocation details that the `AddressAssigned` condition omits: whether the Service got its previous address back,
- * and whether an address was reserved for another Service, is already in use, or was not probed for conflicts.
+ * Returns notes that supplement the message of the `AddressAssigned` condition.
+ * The notes cover reuse of previous addresses, address conflicts and skipped conflict probes.
  */
 export const describeAddressReuseAndConflicts = (reasons: readonly AllocationReason[]): readonly string[] =>
   reasons.flatMap((reason) => {

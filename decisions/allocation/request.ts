@@ -25,7 +25,7 @@ export function getRequestedPools(service: ParsedService): readonly string[] {
   return text === "" ? [] : [text]
 }
 
-/** Returns true if the Service requests two addresses or two pools, or was assigned addresses from two pools before. */
+/** Returns true if the Service may use two pools: it requests two addresses, requests two pools, or already uses two pools. */
 export const mayTakeDualStackIpsFromTwoPools = (service: ParsedService): boolean =>
   getValidRequestedAddresses(service).length === 2 ||
   getRequestedPools(service).length === 2 ||

@@ -19,15 +19,16 @@ export interface AddressAllocationHints {
   /** The Service's previous, current or requested addresses that are also used by something else, such as a node. */
   readonly knownUses?: ConflictMessageByIp
   /**
-   * Whether to probe a new address for conflicts by ARP or NDP, in pools that enable probes. `timed-out` skips the probe, because
-   * no speaker responded in time. Absent in a simulated allocation.
+   * Applies to pools that probe new addresses for conflicts by ARP or NDP. Absent in a simulated allocation.
+   * - `required`: a new address must be probed before it is assigned.
+   * - `timed-out`: no speaker returned a probe result in time, so the address is assigned without one.
    */
   readonly probing?: "required" | "timed-out"
 }
 
 /**
- * Tracks reserved addresses. An address is reserved if it is kept for the Service that last had it, is known to be in use (for
- * example by a node), or got a reply to an ARP or NDP probe. Reservations survive changes to the pools.
+ * Tracks reserved addresses, which new allocations should avoid. Reservations survive changes to the pools.
+ * `AddressReservation` lists the reasons for reserving an address.
  */
 export class AddressReservationTracker {
   readonly retention: ServiceIpReservationTable
@@ -41,8 +42,8 @@ export class AddressReservationTracker {
   }
 
   /**
-   * Replaces the list of addresses that `source` uses without an allocation from a pool. `source` is a Service's
-   * `namespace/name`, or `configuration` for addresses such as those of nodes and BGP peers.
+   * Replaces the addresses that `source` uses but did not get from a pool, such as cluster IPs or node addresses.
+   * `source` is a Service's `namespace/name`, or the string `configuration` for the addresses of nodes and BGP peers.
    */
   setKnownUses(source: string, uses: ConflictMessageByIp | undefined): void {
     const previous = this.#usesBySource.get(source)
@@ -61,7 +62,7 @@ export class AddressReservationTracker {
     }
   }
 
-  /** Undoes `setKnownUses` for each Service that no longer exists. `services` lists the existing Services. */
+  /** Forgets the addresses that deleted Services used, such as their cluster IPs. `services` lists the existing Services. */
   pruneKnownUses(services: ReadonlySet<ServiceKey>): void {
     for (const source of this.#usesBySource.keys())
       if (source !== "configuration" && !services.has(source)) this.setKnownUses(source, undefined)
@@ -82,7 +83,7 @@ export class AddressReservationTracker {
     return omitUndefined({ retained, knownUses: knownUses.size > 0 ? knownUses : undefined })
   }
 
-  /** Returns true if the Service's previous address is outside all pools. False if the Service has or requests an address. */
+  /** Returns true if the Service has no address, requests none, and previously had an address that is now in no pool. */
   isRetainedPoolMissing(service: ParsedService, pools: Pools): boolean {
     const [address] = this.retention.records.get(service.key)?.addresses ?? []
     if (address === undefined || service.ingress.length > 0) return false
@@ -91,7 +92,7 @@ export class AddressReservationTracker {
     )
   }
 
-  /** Makes the next `takeChanges` call return every reserved address. Use it to initialize newly created pool allocators. */
+  /** Makes the next `takeChanges` call return all reservations. Use it to initialize a new `PoolAllocator`. */
   markAllChanged(): void {
     for (const map of [this.retention.byAddress, this.#sourcesByAddress, this.#probes])
       for (const address of map.keys()) this.#changed.add(address)

@@ -15,8 +15,9 @@ import { findPoolContainingAddresses } from "./pool-index.ts"
 import { getAddressSharingConstraints } from "./request.ts"
 
 /**
- * How long to remember a Service's address from a deleted pool after the Service gets a replacement address. Deleting all pools
- * one by one briefly moves Services to the remaining pools. The Services should later get their original addresses back.
+ * How long to remember an address from a deleted pool after its Service has moved to another pool.
+ * If all pools are deleted one by one, Services briefly move to the remaining pools. Such a move must not erase the original
+ * address, which the Service should get back when the pools are recreated.
  */
 const replacementGraceMs = 60_000
 
@@ -33,8 +34,8 @@ export class ServiceIpReservationTable {
   readonly #onChange: (address: Ip) => void
 
   /**
-   * Creates an empty table, which stays empty if `retentionMs` is 0. `onChange` is called for an address whenever its list of
-   * former owners in `byAddress` may have changed.
+   * `retentionMs` is how long to remember a released address. If it is 0, no address is ever remembered.
+   * `onChange` is called for an address whenever its entry in `byAddress` may have changed.
    */
   constructor(retentionMs: number, onChange: (address: Ip) => void) {
     this.retentionMs = retentionMs
@@ -80,8 +81,8 @@ export class ServiceIpReservationTable {
   }
 
   /**
-   * Updates this table after another controller has changed the saved copy from `base` to `stored`.
-   * Skips Services that currently hold addresses. Merged addresses are marked as released until `update` says otherwise.
+   * Applies another controller's changes to the ConfigMap that stores this table. `base` is the old content, `stored` the new.
+   * Skips Services that currently hold addresses. The imported addresses count as released until `update` records them as held.
    */
   merge(base: IpReservationsByService, stored: IpReservationsByService, nowMs: number): void {
     for (const key of new Set([...base.keys(), ...stored.keys()])) {
@@ -114,7 +115,7 @@ export class ServiceIpReservationTable {
     }
   }
 
-  /** Stops reserving an address for the Services that released it. */
+  /** Removes a released address from the entries of its former owners, so that it is no longer kept for them. */
   #forget(address: Ip): void {
     for (const { service, releasedAtMs } of this.#byAddress.get(address) ?? []) {
       const addresses = this.#records.get(service)?.addresses.filter((ip) => ip !== address) ?? []

@@ -38,5 +38,5 @@ export class LazyDeletionMap<K, V extends object | string | true> {
   }
 }
 
-/** Deleted keys are purged only if the map has more than this many keys, including the deleted ones. */
+/** `LazyDeletionMap` compacts itself only if it has more than this many slots. A deleted key occupies a slot until then. */
 const minSlots = 64

@@ -111,8 +111,8 @@ export function decideBgpAnnouncement(
 }
 
 /**
- * If this node has only terminating endpoints, returns another node that advertises the Service and has a ready endpoint. If
- * there is no such node, this node keeps advertising the Service, as in MetalLB.
+ * If this node has only terminating endpoints, returns another node that advertises the Service and has a ready endpoint.
+ * The caller withdraws this node's routes if a node is returned. Otherwise this node keeps advertising, as in MetalLB.
  */
 function findReplacementNode(
   serving: readonly EndpointSliceEntry[],

@@ -40,7 +40,7 @@ export interface Layer2LeaderElectionInputs {
   readonly advertisements: readonly L2Advertisement[]
   /** The endpoints per node. Undefined unless `externalTrafficPolicy` is Local. */
   readonly local: LocalEndpointCounts | undefined
-  /** The endpoint counts by which the election ranks nodes. For compatibility, this is `{}` while any MetalLB speaker runs. */
+  /** Makes the election prefer nodes with local endpoints. Empty while any MetalLB speaker runs, so that all speakers agree. */
   readonly preferred: Pick<NodePreferencesForLayer2Election, "local">
   /**
    * The node whose own IP address is also an address of the Service. Only that node can win the layer 2 election. Undefined while
@@ -53,7 +53,7 @@ export interface Layer2LeaderElectionInputs {
 
 /** The inputs of the single layer 2 election that is held for all Services that share an address. */
 export interface ServiceGroupSharingLayer2Ip {
-  /** The addresses of all Services that share the address. The election hashes `ips[0]` with each node's name. */
+  /** Every address of the Services in this group, shared or not. The election hashes `ips[0]` with each node's name. */
   readonly ips: readonly [Ip, ...Ip[]]
   /** The `namespace/name` of the first few Services that share the address, sorted. They are used only in messages. */
   readonly services: readonly ServiceKey[]
@@ -116,8 +116,8 @@ export const findAdvertisementIncompatibleWithIpSharing = (
     : undefined
 
 /**
- * Returns the sorted names of the nodes that a layer 2 election considers: all Nodes and gossip members, or only the best-ranked
- * candidates if `shortlist` provides them.
+ * Returns the sorted names of the nodes that a layer 2 election considers. A node needs a Node object or gossip membership.
+ * If `shortlist` is set, only the nodes on that list are considered.
  */
 export function listNodesInLayer2Election(
   view: ClusterStateSeenBySpeaker,

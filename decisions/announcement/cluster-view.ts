@@ -23,7 +23,7 @@ export interface ClusterStateSeenBySpeaker {
   readonly downLinks?: ReadonlyMap<string, DownInterfacesAndUnreachableSubnets>
   /** Nodes that no BGPPeer selects. Absent if there are none, or if there is no BGPPeer. */
   readonly nodesWithoutPeer?: ReadonlySet<string>
-  /** The interfaces of this node that an L2Advertisement names. Absent until the layer 2 thread has listed them. */
+  /** The interfaces that exist on this node and appear in an L2Advertisement. Absent until the layer 2 thread first reports. */
   readonly interfaces?: ReadonlySet<string>
   /** The bridge, bond or VRF of each enslaved interface that an L2Advertisement names. Absent if there is none. */
   readonly masters?: ReadonlyMap<string, string>

@@ -4,8 +4,8 @@ import { parsePrefix, prefixContains } from "../../protocols/prefix.ts"
 import type { ClusterStateSeenBySpeaker } from "./cluster-view.ts"
 
 /**
- * Returns the down interfaces that an L2Advertisement lists, and the unreachable subnets that overlap a pool. Returns undefined
- * if there are none.
+ * Filters this node's `down` links to those that matter for layer 2: interfaces that appear in an L2Advertisement, and subnets
+ * that overlap a pool. Returns undefined if nothing remains.
  */
 export function selectDownLinksAffectingLayer2(
   down: { readonly interfaces: readonly string[]; readonly subnets: DownInterfacesAndUnreachableSubnets["subnets"] },
@@ -23,9 +23,10 @@ export function selectDownLinksAffectingLayer2(
 }
 
 /**
- * Returns true if a node has lost its link to the network of `ip`. Only the `interfaces` that the L2Advertisements allow count:
- * - The link is lost if one of them is down and is in the subnet of `ip`.
- * - The link is also lost if they are listed by name and all are down.
+ * Returns true if a node has lost its link to the network of `ip`. `interfaces` are those that the L2Advertisements allow.
+ * The link is lost in either case:
+ * - An allowed interface in the subnet of `ip` is down, and no other link reaches that subnet.
+ * - The allowed interfaces are listed by name, and all of them are down.
  */
 export function isLinkDownForAddress(
   ip: Ip,

@@ -11,7 +11,7 @@ export interface RankedElectionCandidate {
   readonly terminating?: number
   /** Under the policy `sticky`, a node claims an address to keep announcing it. Newer claims have higher numbers and win. */
   readonly claim?: number
-  /** The node's zero-based position in the list of nodes that the election policy `spread` prefers for the address. */
+  /** The node's rank for this address under the election policy `spread`. 0 is best. */
   readonly place?: number
   /** The node's preference score: the sum of its preference weights in the L2Advertisements that select it. */
   readonly score: number

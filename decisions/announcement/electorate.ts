@@ -11,8 +11,9 @@ export interface NodeLayer2ElectionEligibility {
 /**
  * Selects the nodes that can win a layer 2 election.
  *
- * MetalLB's speakers ignore drains, so they never take an address over from a drained node that ranks first. Such an address can
- * move only to a speaker that supports drains. If there is none, the drained node keeps the address, provided it still works.
+ * MetalLB's speakers ignore drains. If a drained node ranks first, they still consider it the leader and do not take over.
+ * In that case, only speakers that support drains can win. If there is none, the drained node keeps the address, unless the node
+ * is out of service.
  */
 export function selectLayer2LeaderCandidates(
   eligibilities: readonly NodeLayer2ElectionEligibility[],
@@ -48,8 +49,8 @@ export function selectLayer2LeaderCandidates(
 }
 
 /**
- * Returns true if `reason` excludes a node from Troupe's layer 2 elections but not from MetalLB's. A speaker shutdown excludes
- * the node from both, because MetalLB notices the shutdown through gossip.
+ * Returns true if `reason` excludes a node from Troupe's layer 2 elections but not from MetalLB's.
+ * Returns false for `leaving`, because MetalLB notices a speaker's shutdown through gossip.
  */
 const isIgnoredByMetallb = (reason: ReasonNodeCannotBeLayer2Leader | undefined): reason is ReasonNodeCannotAnnounce =>
   reason === "drain-taint" || reason === "drain-command" || reason === "out-of-service"

@@ -21,9 +21,9 @@ export const hasLocalTrafficPolicy = (service: ParsedService): boolean => servic
 /** Returns true if the endpoint's `ready` condition is true or unset. */
 export const isEndpointReady = (endpoint: EndpointSliceEntry): boolean => endpoint.ready !== false
 
-/** Counts of the Services with `externalTrafficPolicy: Local` in a group of Services that share an address. */
+/** Counts how many Services on one address each node can serve. Only Services with `externalTrafficPolicy: Local` count. */
 export interface LocalEndpointCounts {
-  /** The number of Services in the group that have `externalTrafficPolicy: Local`. */
+  /** The number of Services on the address that have `externalTrafficPolicy: Local`. */
   readonly services: number
   /** For each node with a serving endpoint: how many Services have a serving endpoint there, and how many have a ready one. */
   readonly byNode: ReadonlyMap<string, { readonly serving: number; readonly ready: number }>

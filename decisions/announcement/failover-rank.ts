@@ -24,13 +24,13 @@ export interface OwnPositionInLayer2FailoverOrder {
   readonly interfaces: "all" | readonly string[]
   /** The nodes that rank before this node in the election, best first. Nodes without a speaker are omitted. */
   readonly ahead: readonly string[]
-  /** Set if this node ranks too low in the election to act as a standby for the address. The list `ahead` is then incomplete. */
+  /** Set if more than `maxStandbyNodesPerAddress` candidates outrank this node. `ahead` may then omit some of them. */
   readonly isDistant?: true
-  /** The interfaces on which each higher-ranked node would announce. Lists only nodes that are limited to certain interfaces. */
+  /** The interfaces on which each node in `ahead` would announce. Omits nodes that would announce on all interfaces. */
   readonly interfacesOf?: Readonly<Record<string, readonly string[]>>
   /**
-   * Additional nodes that a speaker with stale gossip data may rank above this node. That speaker may not know that they are
-   * drained, or that this node has asked to keep the address (election policy `sticky`).
+   * Nodes that are not in `ahead`, but that outrank this node in the view of a speaker with stale gossip data.
+   * Such a speaker may have missed a drain, or this node's request to keep the address (election policy `sticky`).
    */
   readonly aheadWithStaleGossip?: readonly string[]
   /**
@@ -88,13 +88,14 @@ export function computeOwnPositionInFailoverOrder(
   const getScore = (node: string) => computeNodePreferenceScore(node, advertisements)
   const rank = (criteria: NodePreferencesForLayer2Election, among = eligible): readonly string[] =>
     rankElectionCandidates(among, election.ip, getScore, { ...preferred, ...criteria }).map(({ node }) => node)
-  // Rank the dead speakers too, because they may still announce the address. If none is dead, reuse the election's result.
+  // Include the speakers that gossip reports as dead. They may only be cut off from gossip, and still announce the address.
+  // If no speaker is dead, reuse the election's order.
   const elected = election.candidates.map(({ node }) => node)
   const canReuseElection = view.withoutDrainSupport === undefined && eligible.length === elected.length
   const order = canReuseElection ? elected : rank(precedence)
   const inElection = listAhead(order, me, speakers)
-  // A speaker that is cut off from gossip may rank the nodes differently, so compute its ranking too. It does not know that this
-  // node asked to keep the address (policy `sticky`). It knows only the first choice of the policy `spread`.
+  // Also compute the order as seen by a speaker that is cut off from gossip. That speaker has missed this node's request to keep
+  // the address (policy `sticky`). Under the policy `spread`, that speaker knows only the most preferred node.
   const withoutOwnClaim: NodePreferencesForLayer2Election = omitUndefined({
     spread: spread?.slice(0, 1),
     claims: claims && new Map([...claims].filter(([node]) => node !== me)),

@@ -11,14 +11,14 @@ export type Layer2AnnouncementReason =
   | { readonly rule: "no-advertisement-covers-node"; readonly advertisements: readonly string[] }
   | { readonly rule: "members-unknown" }
   | { readonly rule: "candidate-excluded"; readonly node: string; readonly reason: ReasonNodeCannotBeLayer2Leader }
-  /** `node` is drained but keeps announcing the address, because some speakers lack drain support. `for` lists their nodes. */
+  /** `node` is drained but keeps announcing, because the other candidates (`for`) ignore drains and would not take over. */
   | { readonly rule: "drain-waits"; readonly node: string; readonly for: readonly string[] }
   | { readonly rule: "no-candidates" }
   /** The Service shares an address with other Services, so one election covers them all. `services` names up to five others. */
   | { readonly rule: "shared-address"; readonly services: readonly string[] }
   /**
-   * The elected node has no local endpoint for this Service. This happens if Services share an address, and no candidate has
-   * endpoints for all of them.
+   * The elected node has no local endpoint for this Service. This happens if several Services share an address, and no eligible
+   * node has an endpoint for every one of those Services.
    */
   | { readonly rule: "leader-lacks-endpoint"; readonly leader: string; readonly services: readonly string[] }
   | { readonly rule: "election"; readonly ip: Ip; readonly candidates: readonly RankedElectionCandidate[] }

@@ -8,7 +8,7 @@ export const excludeFromLoadBalancersLabel = "node.kubernetes.io/exclude-from-ex
 
 /** Kubernetes' taint for a node that is known to be down. Value and effect are ignored. */
 const outOfServiceTaint = "node.kubernetes.io/out-of-service"
-/** The taint that drains a node's addresses. Value and effect are ignored. */
+/** The taint that drains a node, so that other nodes take over its Service addresses. Value and effect are ignored. */
 export const drainTaint = `${apiGroup}/drain`
 
 /** The reason why a node may not announce any Service. */
@@ -57,7 +57,7 @@ export const isNodeExclusionIgnoredByMetallb = (reason: ReasonNodeCannotAnnounce
 export const canKeepAnsweringArpNdpDuringHandOver = (reason: ReasonNodeCannotAnnounce): boolean =>
   reason !== "network-unavailable" && reason !== "out-of-service"
 
-/** The withdrawal reason to log when a node stops announcing Services, keyed by the cause of the node's exclusion. */
+/** Maps each reason why a node may not announce Services to the reason that is logged for the withdrawal. */
 export const withdrawalReasonByIneligibility: Readonly<Record<ReasonNodeCannotAnnounce, WithdrawalReason>> = {
   "network-unavailable": "nodeNetworkUnavailable",
   "exclude-label": "nodeLabeledExcludeBalancers",

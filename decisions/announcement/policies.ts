@@ -32,9 +32,9 @@ export interface NodeSubnets {
 /** How an election policy, such as `sticky` or `spread`, affected the election, or why it had no effect. */
 export type EffectOfPolicyOnLayer2Election =
   | { readonly rule: "policies-off"; readonly policies: readonly Layer2ElectionPolicy[]; readonly reason: string }
-  /** The effect of `policies` could not be computed, because `troupe explain` and `troupe plan` have no gossip data. */
+  /** The L2Advertisements set these election `policies`, but `troupe explain` and `troupe plan` lack the needed gossip data. */
   | { readonly rule: "policies-unknown"; readonly policies: readonly Layer2ElectionPolicy[] }
-  /** `policy` does not apply, because some of the Service's L2Advertisements do not set it. `advertisements` names those. */
+  /** An election policy is ignored, because some of the Service's L2Advertisements (listed in `advertisements`) do not set it. */
   | {
       readonly rule: "policy-not-shared"
       readonly policy: Layer2ElectionPolicy

@@ -10,8 +10,9 @@ export interface PoolContainingServiceAddresses extends ValidatedAddressPool {
 }
 
 /**
- * Returns the pool that contains a Service's addresses. If its IPv4 and IPv6 addresses are in different pools, merges the two
- * pools into one. Returns undefined if the addresses fit neither case. `labels` are the Service's labels.
+ * Returns the pool that contains a Service's addresses. `labels` are the Service's labels.
+ * If the IPv4 and IPv6 addresses are in different pools, returns a synthetic pool that combines both.
+ * Returns undefined if an address is in no pool, or if addresses of the same IP family are in different pools.
  */
 export function findPoolForServiceAddresses(
   ips: readonly Ip[],
@@ -35,7 +36,7 @@ export function findPoolForServiceAddresses(
       ),
     }))
     .filter(({ advertisements }) => advertisements.length > 0)
-  // The IPv4 and IPv6 addresses are in different pools, but one node announces both. Each layer 2 pool must allow that node.
+  // One node announces both addresses. So each pool that uses layer 2 must have an L2Advertisement that selects that node.
   const isAllowed = (node: string) =>
     layer2.every(({ advertisements }) => advertisements.some(({ nodes }) => nodes.has(node)))
   const byName = new Map(

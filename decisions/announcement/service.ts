@@ -18,7 +18,7 @@ export type AnnouncementDecision =
       readonly pool: string
       /** The addresses of the Service, in the order of its status. */
       readonly ips: readonly Ip[]
-      /** Replaces `ips` for layer 2. Set if the IPv4 and IPv6 addresses are in different pools and only one pool uses layer 2. */
+      /** The subset of `ips` to announce by layer 2. Set if the addresses are in two pools and just one pool uses layer 2. */
       readonly layer2Ips?: readonly Ip[]
       readonly bgp: DecisionWithReasons<BgpAnnouncementDecision, BgpAnnouncementReason>
       readonly layer2: DecisionWithReasons<Layer2AnnouncementDecision, Layer2AnnouncementReason>

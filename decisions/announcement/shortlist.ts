@@ -21,7 +21,7 @@ import { maxDeadSpeakersTrackedPerAddress, maxStandbyNodesPerAddress } from "./f
 export interface TopLayer2ElectionCandidates {
   /** The sorted names of the nodes that the layer 2 election must consider, including this speaker's own node. */
   readonly nodes: readonly string[]
-  /** The threshold for joining `nodes`: a node must rank above this candidate. Absent if `nodes` lists all candidates. */
+  /** An unlisted node affects the election only if it outranks this candidate. Absent if `nodes` lists all candidates. */
   readonly cutoff?: RankedElectionCandidate
 }
 
@@ -38,7 +38,9 @@ const maxUnabridgedNodes = 8
 
 /**
  * Returns the few best-ranked nodes in a Service's layer 2 election. Returns undefined if the election must consider all nodes:
- * the cluster is small, the live speakers are unknown, or a node is drained while MetalLB speakers are running.
+ * - The cluster is small.
+ * - The live speakers are unknown.
+ * - A node is drained, but some speakers ignore drains. Those speakers cannot always take over, so any node might win.
  */
 export function selectTopLayer2ElectionCandidates(input: Layer2ElectionInput): TopLayer2ElectionCandidates | undefined {
   const { nodes, speakers, speakerNodes, nodeName, withoutDrainSupport } = input.view
@@ -66,8 +68,8 @@ export function selectTopLayer2ElectionCandidates(input: Layer2ElectionInput): T
 }
 
 /**
- * Returns true if `node` qualifies for the list of top candidates in a Service's layer 2 election. The node must be eligible and
- * rank above the list's `cutoff`. A dead speaker or a `troupe drain` does not disqualify the node.
+ * Returns true if `node` belongs among the best-ranked nodes of a Service's layer 2 election. The node must outrank `cutoff`, and
+ * no election rule may exclude it. Exception: a node with a dead speaker or drained by `troupe drain` still qualifies.
  */
 export function isTopLayer2ElectionCandidate(
   node: string,
@@ -103,8 +105,8 @@ function buildContext({
 }
 
 /**
- * Computes the sort key for selecting the top candidates of a layer 2 election. The key can ignore the policies `sticky` and
- * `spread`, because their preferred nodes are always added to the selection afterward.
+ * Computes a node's sort key for `selectTopLayer2ElectionCandidates`. The key ignores the policies `sticky` and `spread`.
+ * That is safe, because the nodes that these policies prefer are always selected, regardless of their key.
  */
 const rankNode = (
   { ips, advertisements, preferred }: Layer2LeaderElectionInputs,

@@ -12,13 +12,13 @@ export interface AddressWithEligibleNodes {
 
 /** The assignment of addresses to nodes under the election policy `spread`, which balances the addresses per node. */
 export interface BalancedIpToNodeAssignment {
-  /** Up to three nodes to announce each address, best first: its usual node, a substitute if one is needed, and a standby. */
+  /** Up to three nodes per address, best first: the usual node, a substitute while that node is unavailable, and a successor. */
   readonly orders: ReadonlyMap<Ip, readonly string[]>
   /** The number of addresses that the election policy `spread` currently assigns to each node. */
   readonly shares: ReadonlyMap<string, number>
 }
 
-/** An empty assignment of addresses to nodes. It applies while no address uses the election policy `spread`. */
+/** The assignment to use when no address has the election policy `spread`, which balances addresses across nodes. */
 export const emptyIpToNodeAssignment: BalancedIpToNodeAssignment = {
   orders: new Map(),
   shares: new Map(),
@@ -108,8 +108,8 @@ function placeEvenly(
 }
 
 /**
- * Computes an even distribution of new addresses. `loads` holds each node's current count, and `more` is the number to add.
- * @returns `full`, the count to fill each node up to, and `extra`, the number of addresses left over (at most one per node).
+ * Computes how to spread `more` new addresses evenly over nodes. `loads` holds each node's current address count.
+ * @returns `full` and `extra`: every node gets at least `full` addresses in total, and `extra` nodes then get one more.
  */
 function computeEvenLoad(loads: readonly number[], more: number): { readonly full: number; readonly extra: number } {
   const sorted = loads.toSorted((a, b) => a - b)

@@ -13,7 +13,7 @@ export interface ActiveBgpAndLayer2Announcement {
 }
 
 interface Layer2Announcement {
-  /** The addresses that are announced by layer 2. Absent if every address of the Service is announced. */
+  /** The subset of the Service's addresses that is announced by layer 2. Absent if layer 2 announces all of them. */
   readonly ips?: readonly Ip[]
   readonly interfaces: "all" | readonly string[]
   /** True if this node was elected but cannot answer ARP or NDP, because it has none of the L2Advertisements' interfaces. */
@@ -24,8 +24,8 @@ interface Layer2Announcement {
 export type AnnouncementProtocol = "bgp" | "layer2"
 
 /**
- * Returns the addresses that a protocol announces, or undefined if it announces none. If the Service's two addresses come from
- * different pools, a protocol may announce only one of them.
+ * Returns the addresses of a Service that `protocol` announces, or undefined if it announces none.
+ * If a dual-stack Service has addresses from two pools, `protocol` might announce only one of the addresses.
  */
 export function listAnnouncedAddresses(
   announcement: ActiveBgpAndLayer2Announcement | undefined,

@@ -19,7 +19,7 @@ export interface ClusterChangesAffectingAnnouncements {
   readonly nodes: readonly string[]
   /** The nodes that may rank higher in layer 2 elections than before, for example because their speaker came back. */
   readonly promoted: readonly string[]
-  /** The addresses whose node preferences changed under the election policy `sticky` or `spread`, as `hashIpAddress` hashes. */
+  /** The hashes of the addresses for which the `sticky` or `spread` election policy may now prefer another node. */
   readonly addressTags: ReadonlySet<number>
 }
 
@@ -51,8 +51,8 @@ export function findChangesAffectingAnnouncements(
     const [old, now] = [readBefore(node), readAfter(node)]
     const hasSameInputs = old.inputs === now.inputs
     if (hasSameInputs && old.isAlive === now.isAlive && old.ineligibleReason === now.ineligibleReason) continue
-    // Re-evaluate all Services if this node changed, if many nodes changed, or if any node has a link down. A node with a link
-    // down is eligible only if no other candidate has a working link, so its eligibility depends on every other node.
+    // Re-evaluate all Services if the local node changed, if many nodes changed, or if any node has a link down.
+    // A node that lost its link can win a layer 2 election only if no other candidate has a working link.
     if (isOwn || after.downLinks !== undefined || nodes.push(node) > maxChangedNodes) return "all"
     if (!hasSameInputs || !old.isAlive || old.ineligibleReason !== undefined) promoted.push(node)
   }

@@ -85,9 +85,9 @@ function createApt(architecture: Architecture): { readonly download: (name: stri
   }
   return {
     download(name) {
-      // Ask apt for the download URL, which it prints as `'URL' FILE SIZE SHA256:HASH`. Run it in another directory, because it
-      // prints nothing if the file is already in its working directory. The query takes a second, so cache the result until the
-      // package lists change.
+      // Look up the package's file name and checksum. apt prints them as `'URL' FILE SIZE SHA256:HASH`.
+      // apt prints nothing if the file is in its working directory, so run apt outside the download directory.
+      // The lookup takes a second, so cache the result until the package lists change.
       const uriFile = path.join(directory, `${name}.uri`)
       if (!fs.existsSync(uriFile) || fs.statSync(uriFile).mtimeMs < fs.statSync(updateStamp).mtimeMs) {
         fs.writeFileSync(uriFile, apt(lists, "download", "--print-uris", name))

@@ -48,7 +48,7 @@ export async function buildLayerTar(files: readonly ImageLayerFile[]): Promise<B
   }
   pack.finalize()
   const archive = await buffer(pack)
-  // Replace each placeholder from above with the real `security.capability` bytes. The tar library would encode them as UTF-8.
+  // Overwrite each text placeholder in the archive with the binary value of the `security.capability` attribute.
   for (const [placeholder, bytes] of capabilities) bytes.copy(archive, archive.indexOf(placeholder))
   return archive
 }

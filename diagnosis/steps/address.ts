@@ -27,7 +27,7 @@ export function checkAddressAssignment(input: ServiceDiagnosisInput): readonly S
   return [buildFailedCheck({}, explainUnassigned(input, reasons))]
 }
 
-/** Checks whether the address belongs to a node. Such an address works only while that node announces the Service. */
+/** Checks whether the Service address is also a node's own IP address. If so, it works only while that node announces it. */
 function checkNodeAddress(
   { service, nodes, pool, announced, installNamespace }: ServiceDiagnosisInput,
   address: string,

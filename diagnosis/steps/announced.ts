@@ -9,7 +9,7 @@ import { explainUnannouncedService } from "./unannounced/explain.ts"
 import { listElectionCandidates } from "./unannounced/reasons.ts"
 import { explainBgpSessionDownCondition, explainBgpSessionsDown } from "./sessions.ts"
 
-/** Checks that a node announces the Service. Layer 2 and BGP must both work, because they serve different clients. */
+/** Checks that the Service is announced. If it uses both layer 2 and BGP, both must work: they serve different clients. */
 export function checkServiceAnnounced(
   input: ServiceDiagnosisInput,
   plan: DiagnosisProbePlan,

@@ -50,7 +50,7 @@ export function checkEndpointConnectivity(
         ),
         ...checks,
       ]
-    // Having no ready endpoint is not a failure: the node may use terminating endpoints. See `checkServicePortsReachable`.
+    // Do not fail this check if no endpoint is ready. Terminating endpoints may still serve the traffic.
     return checks.length > 0 ? checks : { node, result: "not-applicable", message: `${node} has no ready TCP endpoint` }
   })
 }

@@ -211,8 +211,9 @@ function explainPortFailure(input: ServiceDiagnosisInput, path: Path, probe: Pro
 }
 
 /**
- * Checks two possible causes of a failed probe of a Service port. The announcing node may answer on several interfaces, of which
- * only some work. Or the Service address may be outside the nodes' subnets.
+ * Looks for two possible causes of a failed probe of a Service port:
+ * - The announcing node answers ARP or NDP on several interfaces, but connections work on only some of them.
+ * - The Service address is outside the nodes' subnets.
  */
 function findSegmentProblem(
   input: ServiceDiagnosisInput,

@@ -80,8 +80,8 @@ function checkLayer2(
   const segments = Map.groupBy(resolutions, (attempt) => (hasSubnet ? "" : attempt.interface))
   const checks = [...segments].flatMap(([name, segment]) => {
     const answered = segment.filter(isAnswered)
-    // Ignore a probing node that gets no reply even for the announcing node's own IP address: the probing node's link is at
-    // fault. If no probing node got a reply for the Service address, ignore none of them.
+    // Collect the probes that got no reply for the Service address. If other probes did get one, keep only those that could
+    // resolve the announcing node's own IP address. For the rest, the probing node's link is at fault.
     const lost = segment.filter(
       (attempt) => !isAnswered(attempt) && (answered.length === 0 || attempt.forNodeAddress?.replies.length),
     )
@@ -164,7 +164,7 @@ function checkBgpOnly(
             text: `Clients outside ${subnet} can use the BGP route. If all your clients are outside it, run the diagnosis again with --from and the address of one of them`,
           },
         ],
-        // If the pool already has an L2Advertisement, override the cause above with the reason why no node announces by layer 2.
+        // If the pool has an L2Advertisement, "BGP only" is not the real cause. Report why no node announces by layer 2 instead.
         ...(input.pool?.l2Advertisements.length
           ? explainNoLayer2Announcement(input, [...input.announced.verdicts.values()])
           : {}),

@@ -54,7 +54,7 @@ export function checkRouteBackToClient(
   return [...checks, buildCannotBeTestedResult({}, outsidePath, message)]
 }
 
-/** Selects a node's interfaces that receive the Service's traffic: those in the subnet of its address or facing BGP peers. */
+/** Selects the interfaces on which `node` receives the Service's traffic, either from BGP peers or from layer 2 clients. */
 function selectIngressLinks(
   input: ServiceDiagnosisInput,
   node: string,

@@ -78,7 +78,7 @@ export function checkRoutesOnRouters(
       ({ unreachable }) => unreachable !== undefined && !filtered.includes(unreachable.reason),
     )
     if (rejected !== undefined) return buildFailedCheck({ address }, explainMissingRoute(input.service.key, rejected))
-    // Unanswered TCP probes do not prove that the route is missing. Leave it to `checkServicePortsReachable` to report timeouts.
+    // A probe timeout does not prove that the router lacks a route to the Service. `checkServicePortsReachable` reports timeouts.
     return buildCannotBeTestedResult(
       { address },
       `the route on ${peer}`,

@@ -119,7 +119,7 @@ const buildAdvice = (run: string): Record<BgpSessionErrorCause, Pick<SessionFind
   },
 })
 
-/** Derives why a BGP session is down from the test connections to the peer, which are made without TCP MD5 or TCP-AO. */
+/** Uses the results of test connections to explain why a BGP session is down. The tests use neither TCP MD5 nor TCP-AO. */
 function explainAttempts(session: NodeBgpSession, edit: string): SessionFinding | undefined {
   const { node, attempts, port = 179, address, vrf, authentication = "none" } = session
   if (attempts === undefined) return undefined

@@ -105,7 +105,7 @@ function explainWrongSegment(
   }
 }
 
-/** Builds a finding from the `reason` of a Service's Reachable condition. No probe confirms it, so it is only `probable`. */
+/** Explains an outage from the `reason` of the Service's Reachable condition. Without a probe, the cause is only `probable`. */
 export function explainWhyServiceIsUnreachable(
   input: ServiceDiagnosisInput,
   leader: string,

@@ -10,7 +10,7 @@ import { metallbFieldManagerQueryParams } from "./secret.ts"
 export interface WebhookCaInjectionTarget {
   readonly collection: ApiResourceCollection
   readonly name: string
-  /** Returns the object with this CA bundle, or undefined if it has no webhook. */
+  /** Returns a copy of `object` with the CA bundle set. Returns undefined if `object` has no webhook. */
   readonly withBundle: (object: JsonObject, caBundle: string) => JsonObject | undefined
 }
 

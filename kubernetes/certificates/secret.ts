@@ -23,7 +23,7 @@ export interface EnsureCertificatesResult {
   readonly hasWritten: boolean
 }
 
-/** The query parameter that sets the field manager when certificates are written. It uses the same name as MetalLB. */
+/** The query parameters for writing certificates. Troupe uses the same field manager name as MetalLB. */
 export const metallbFieldManagerQueryParams = { fieldManager: "MetalLB" }
 
 /** Reads the certificates from the Secret, and renews them if necessary. Returns an error on a write conflict. */

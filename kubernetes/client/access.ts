@@ -160,7 +160,7 @@ export function createTokenAuthorizer({
   return { check, counts: () => ({ ...counts, entries: cache.size }) }
 }
 
-// The result includes the API server's message, which may show that RBAC does not allow creating TokenReviews.
+// Keep the API server's error message, because it reveals causes such as a missing RBAC permission to create TokenReviews.
 const toUnavailableResult = (description: string, { message }: ApiFailure): TokenAuthorizationResult => ({
   kind: "unavailable",
   text: `${description} failed`,

@@ -44,10 +44,11 @@ const resyncMs = 20_000
 const leaderPollMs = 1_000
 
 /**
- * Creates, updates and deletes the pools, advertisements and peers that are listed in the Helm values. Helm cannot create these
- * resources in the release that installs their CRDs, so the chart passes them in a Secret. The Secret is their owner, so
- * Kubernetes deletes them together with the Secret. Resources from other sources are never changed. Problems are logged, and
- * recorded as Events on the Secret.
+ * Creates, updates and deletes the pools, advertisements and peers that are listed in the Helm values.
+ *
+ * Helm cannot install CRDs and their custom resources in one release, so the chart stores the resources in a Secret instead.
+ * Each created resource has an owner reference to that Secret. Resources from other sources are never changed.
+ * Problems are logged, and recorded as Events on the Secret.
  */
 export class HelmValuesToResourcesReconciler {
   readonly #options: HelmValuesReconcilerOptions
@@ -55,8 +56,8 @@ export class HelmValuesToResourcesReconciler {
   readonly #secret: Informer<JsonObject>
   readonly #reconciler: Reconciler
   /**
-   * Maps each written resource to two resourceVersions: the Secret's and its own, both recorded at the last write. The Secret
-   * holds the Helm values. A resource is written again only if either version changes.
+   * For each resource, the resourceVersions of the Helm values Secret and of the resource, as of the last write.
+   * A resource is written again only if one of the two has changed.
    */
   readonly #writtenVersions = new Map<string, string>()
   #lastReport = ""

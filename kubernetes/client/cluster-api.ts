@@ -191,7 +191,7 @@ export function createInstrumentedKubernetesClient(
   })
   const getNamespaceInformer = once(() => addInformer(namespaceCollection, parseKubernetesNamespace))
   const getSecretInformer = once(() => {
-    // Only speakers need the BGP password Secrets or the ConfigMap `bgpextras`, so both watches start here.
+    // Start the `bgpextras` ConfigMap watch together with the BGP password Secret watch, because only speakers need either.
     watchBgpExtrasConfigMap(context, readExtras)
     return addInformer(secretCollection(namespace), createPasswordSecretParser())
   })

@@ -24,8 +24,8 @@ const toStored = (object: unknown): ConfigMapDataWithResourceVersion => ({
 })
 
 /**
- * Returns a store that reads and writes the ConfigMap `namespace/name`. RBAC can limit access to this one ConfigMap with
- * `resourceNames`, because the store creates it by server-side apply, which has the name in the URL.
+ * Returns a store that reads and writes the ConfigMap `namespace/name`. The store creates the ConfigMap by server-side apply,
+ * because RBAC's `resourceNames` can restrict a `patch` request to one name, but not a `create` request.
  */
 export function openConfigMapStore(
   cluster: ApiServerClient,

@@ -1,5 +1,5 @@
 // Requests the token that the CLI sends to a speaker for packet capture and network probes. The user's own credentials are never
-// sent to a node. The token is short-lived, and only speakers accept its audience.
+// sent to a node. The token is short-lived and valid only for speakers.
 import { apiGroup } from "../../common/api-group.ts"
 import { err, ok, type Result } from "../../common/result.ts"
 import type { ApiServerClient } from "./cluster.ts"

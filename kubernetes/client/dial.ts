@@ -74,8 +74,8 @@ export async function dialTls(
 }
 
 /**
- * Waits for each delay in `pausesMs` in turn, and calls `run` after each. Returns a function that cancels the remaining calls.
- * Pending I/O is handled before each call, so that a connection that has just succeeded can still cancel the retry.
+ * Calls `run` after each successive delay in `pausesMs`. Returns a function that cancels the remaining calls.
+ * Pending I/O is handled before each call, so that an I/O callback can still cancel a call that is already due.
  */
 function repeat(pausesMs: readonly number[], run: () => void, time: ApiClientClock): () => void {
   const cancelled = new AbortController()

@@ -5,8 +5,8 @@ import { toReconcileResult, type ReconcileResult } from "./reconciler.ts"
 
 const resource = "endpointslices"
 /**
- * Selects only the EndpointSlices that Kubernetes' EndpointSlice controller manages. They are safe to edit, because that
- * controller corrects any readiness that Troupe sets by mistake.
+ * Troupe edits endpoint readiness only in the EndpointSlices that Kubernetes' EndpointSlice controller manages.
+ * That controller corrects any wrong edit.
  */
 const labelSelector = "endpointslice.kubernetes.io/managed-by=endpointslice-controller.k8s.io"
 const maxParallelWrites = 16
@@ -19,8 +19,8 @@ interface EndpointUpdate {
 }
 
 /**
- * Sets `ready` and `serving` on the endpoints of `update.pods`. After a node fails, kube-controller-manager updates these
- * conditions too, but takes 15 to 20 s if its leading replica ran on the failed node.
+ * Sets `ready` and `serving` on the endpoints of `update.pods`. This speeds up failover: kube-controller-manager does the same,
+ * but takes 15 to 20 s if its leader ran on the failed node.
  */
 export async function setEndpointReadiness(
   cluster: ApiServerClient,

@@ -85,7 +85,7 @@ export function createEventRecorder(cluster: ApiServerClient, time: ApiClientClo
   const counts = { written: 0, suppressed: 0, gathered: 0, lost: 0 }
   const aggregator = createEventAggregator(time, recordOnNode)
 
-  /** Records an Event on a Node. Like kubelet, it uses the Node's name as its UID. */
+  /** Records an Event on a Node. As in kubelet's Events, `involvedObject.uid` is the Node's name. */
   function recordOnNode({ node, ...event }: KubernetesNodeEvent): void {
     enqueue({ ...event, object: { kind: "Node", name: node, uid: node } })
   }
@@ -143,7 +143,7 @@ export function createEventRecorder(cluster: ApiServerClient, time: ApiClientClo
       waiting--
       counts[(await write(work)) ? "written" : "lost"]++
     }
-    // Do not `await` just before this line. While `sending` is set, queuing an Event does not start another `send`.
+    // Do not `await` between the loop and this line. An Event queued in that gap would be stuck, as it starts no new `send`.
     lane.sending = undefined
   }
 
@@ -167,7 +167,7 @@ export function createEventRecorder(cluster: ApiServerClient, time: ApiClientClo
           work.series.isCreated = true
           continue
         }
-        // A retry cannot fix a client error, such as a terminating namespace.
+        // Do not retry after a 4xx status other than 429. The request would fail again, for example in a terminating namespace.
         if (error.status < 500 && error.status !== 429) return false
       }
       const retryAfterMs = error.kind === "refused" ? (error.retryAfterMs ?? 0) : 0

@@ -2,7 +2,7 @@ import type { FrrConfigurationSpec } from "../../protocols/frr/object.ts"
 import { type JsonObject, getObjectAt, asString, asObjectArray } from "./json.ts"
 import { getObjectName } from "./metadata.ts"
 
-/** Returns the names of the FRRConfigurations that configure one of our routers, neighbors or BFD profiles differently. */
+/** Returns the names of the other FRRConfigurations whose settings for a router, neighbor or BFD profile differ from `own`. */
 export function findConflictingFrrConfigurations(
   own: FrrConfigurationSpec,
   ownName: string,

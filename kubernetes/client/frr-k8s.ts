@@ -122,8 +122,8 @@ export function createFrrK8sBackend(
   function publish(): void {
     const node = watching?.nodes.values.get(nodeName)
     const problem = refusal ?? node?.problem
-    // Before reporting an frr-k8s error, find out which FRRConfigurations conflict with this speaker's. Adding their names to
-    // the message later would cause a second Kubernetes Event for the same error.
+    // Look up the conflicting FRRConfigurations first, because the error message names them. Changing the message after it
+    // is reported would cause a second Kubernetes Event.
     if (refusal === undefined && problem !== undefined && conflicts?.problem !== problem)
       return void findConflicts(problem)
     const others = refusal === undefined ? (conflicts?.names ?? []) : []

@@ -75,10 +75,7 @@ export class LeaseLeaderElector {
   #observed: Observed | undefined
   #isLeader = false
   #deadlineMs = 0
-  /**
-   * The completion of the `stopped` handler, which runs when this process stops leading. Reset to undefined before the next
-   * attempt to acquire the Lease.
-   */
+  /** Set when this process stops leading. Resolves when the `stopped` handler has finished. */
   #draining: Promise<void> | undefined
   #isDrained = false
   #lastLoggedError = ""
@@ -114,7 +111,7 @@ export class LeaseLeaderElector {
   }
 
   /**
-   * Returns true if RBAC has denied access to the Lease for as long as the renew deadline. Shorter denials are ignored, because
+   * Returns true if RBAC has denied access to the Lease for at least `renewDeadlineMs`. Shorter denials are ignored, because
    * they also occur while an API server starts.
    */
   isForbidden(): boolean {
@@ -194,9 +191,8 @@ export class LeaseLeaderElector {
   }
 
   /**
-   * Waits until the Lease is due for renewal, or until leadership is lost. Shutdown also ends the wait early:
-   * - If the `stopped` handler is already running, the wait ends when the handler finishes.
-   * - Otherwise, the wait ends when `stop()` is called.
+   * Waits until the Lease is due for renewal. Returns early if leadership is lost, if shutdown begins, or if this process
+   * finishes stepping down as leader.
    */
   async #waitForRenewal(lost: AbortSignal): Promise<void> {
     const drained = new AbortController()

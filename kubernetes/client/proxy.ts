@@ -26,7 +26,7 @@ function matches(entry: string, host: string, port: string): boolean {
   return domain.startsWith(".") ? host.endsWith(domain) : host === domain || host.endsWith(`.${domain}`)
 }
 
-/** Returns true if `range`, which is an address or a CIDR, contains the address. Any other text contains nothing. */
+/** Returns true if `range` contains the address. Returns false if `range` is neither an IP address nor a CIDR. */
 function contains(range: string, address: string): boolean {
   const [family, bits] = isIP(address) === 6 ? (["ipv6", 128] as const) : (["ipv4", 32] as const)
   const [, network = "", length = bits] = /^([^/]+)(?:\/(\d+))?$/.exec(range) ?? []

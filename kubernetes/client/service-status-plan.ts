@@ -27,7 +27,7 @@ export interface ServiceAnnouncementStatusObject {
 
 export interface AnnouncementStatusWritePlan {
   readonly delete: readonly ServiceAnnouncementStatusObject[]
-  /** The existing status object to keep. Undefined if a new one must be created, or if the Service needs none from this node. */
+  /** The ServiceL2Status or ServiceBGPStatus to reuse. Undefined if none fits, or if this node does not announce the Service. */
   readonly keep: ServiceAnnouncementStatusObject | undefined
   readonly shouldCreate: boolean
   readonly ownerReferences: readonly unknown[] | undefined
@@ -53,7 +53,7 @@ export function planAnnouncementStatusWrites(
 ): AnnouncementStatusWritePlan {
   const { kind, nodeName, list } = desired
   const own = objects.filter(({ node }) => node === nodeName).sort((a, b) => (a.name < b.name ? -1 : 1))
-  // The node and Service in a status are immutable once set. Keep an existing object only if each is empty or as desired.
+  // The node and Service fields of a status are immutable once set. Do not reuse an object that names another node or Service.
   const best =
     own.find(({ status }) => matches(status, desired)) ?? own.find(({ status }) => mayBecome(status, desired))
   const keep = list === undefined ? undefined : best

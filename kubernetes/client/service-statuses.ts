@@ -68,7 +68,7 @@ export function createAnnouncementStatusWriter(kind: L2OrBgpStatusKind, context:
     return omitUndefined({ kind: "done", hasWritten, requeueAfterMs: written.has(service) ? watchLagMs : undefined })
   }
 
-  /** Fetches the Service's status objects that this speaker wrote, if the watch has not shown the write within `watchLagMs`. */
+  /** Fetches an object from the API server if this speaker's write to it is missing from the cache after `watchLagMs`. */
   async function refreshWritten(service: ServiceKey, signal: AbortSignal): Promise<Result<void, ApiFailure>> {
     for (const { name, readMs } of written.get(service)?.values() ?? []) {
       if (time.monotonicMs() - readMs < watchLagMs) continue
@@ -171,7 +171,7 @@ export function createAnnouncementStatusWriter(kind: L2OrBgpStatusKind, context:
   }
 
   function start(nodeName: string): Informer<ServiceAnnouncementStatusObject> {
-    // Watch the ServiceL2Status objects of all nodes, because the announcing node also deletes other nodes' stale ones.
+    // Watch the ServiceL2Status objects of all nodes, because the announcing node deletes those that other nodes left behind.
     const labelSelector = kind === "bgp" ? `${announcementStatusLabelKeys.node}=${nodeName}` : undefined
     const started = startInformer(omitUndefined({ ...collection, labelSelector }), (object) => {
       if (asString(getObjectAt(object, "metadata")["deletionTimestamp"]) !== "") return undefined

@@ -15,7 +15,7 @@ export interface ClusterChangeFeed {
   listeners: Set<ChangeFeedListener>
 }
 
-/** A function that delivers one change to a subscriber's handlers. */
+/** A function that reports a change of watched Kubernetes objects by calling the matching handler in `handlers`. */
 export type PendingWatchNotification = (handlers: ClusterWatchHandlers) => void
 
 interface ChangeFeedListener {

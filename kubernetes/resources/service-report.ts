@@ -27,7 +27,7 @@ const finding = objectSchema(
   ["namespace", "name", "uid", "reason", "message"],
 )
 
-/** The schema of a ServiceReport's `spec`. The report is in `spec`, because writing `status` would take an extra request. */
+/** The schema of a ServiceReport's `spec`. The resource has no `status`, because writing one would take an extra request. */
 export const serviceProblemsReportSpecSchema = objectSchema(
   {},
   {

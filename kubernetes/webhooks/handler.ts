@@ -88,7 +88,7 @@ export function createWebhookHandler({ cluster, namespace, mode, log }: WebhookO
 
   function refuseRequest(path: string, status: number, message: string): WebhookResponse {
     const times = count(path, status === 503 ? "busy" : "bad-request")
-    // Any Pod can send invalid or excess requests to the webhook, so log only the 1st, 10th, 100th refusal and so on.
+    // Log only the 1st, 10th, 100th refused request and so on. Otherwise, any Pod could flood the log by sending requests.
     if (/^10*$/.test(String(times)))
       log.error("the webhook server refused an HTTP request because the request was invalid or the server was busy", {
         webhook: path,

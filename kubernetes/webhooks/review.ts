@@ -37,7 +37,7 @@ const deprecated = "disable mp is deprecated and has no effect since it's the de
 
 type ListNames = readonly [ResourceKindNeededForAdmission, ...ResourceKindNeededForAdmission[]]
 
-/** Maps each kind to the resources that the webhook must list to validate it. Each list starts with the kind's own resource. */
+/** The resources that the webhook must fetch to validate an object of each kind. The object's own resource comes first. */
 const listsByKind: Readonly<Record<Exclude<ConfigurationKind, "BFDProfile">, ListNames>> = {
   IPAddressPool: ["pools"],
   L2Advertisement: ["l2Advertisements", "pools"],

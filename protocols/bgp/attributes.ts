@@ -69,7 +69,7 @@ export interface PathAttributeCodec<T> {
   readonly flags: number
   /** How a malformed value is handled. `reset` ends the session, because the NLRI cannot be located (RFC 7606 §7.11). */
   readonly malformed: "withdraw" | "discard" | "reset"
-  /** If this returns false, the attribute is treated as unknown. An example is an unsupported address family. Default: true. */
+  /** Returns false to treat the attribute as unknown, for example because its address family is unsupported. Default: true. */
   readonly isSupported?: (bytes: Uint8Array) => boolean
   encode(value: T, context: PathAttributeEncodingOptions): Uint8Array
   decode(bytes: Uint8Array, context: PathAttributeEncodingOptions): Result<T, string>
@@ -77,7 +77,7 @@ export interface PathAttributeCodec<T> {
 
 type Known = Required<Omit<PathAttributes, "unknown">>
 
-/** The supported attributes. `decodePathAttributes` handles flags, duplicates and unknown codes for all of them. */
+/** The codecs of the supported path attributes. `decodePathAttributes` checks for wrong flags and duplicates. */
 export const pathAttributeCodecs: { readonly [K in keyof Known]: PathAttributeCodec<Known[K]> } = {
   origin: {
     code: 1,

@@ -135,7 +135,7 @@ function joinAsPaths(
 const rejectAttributeList = (reason: string): BgpErrorResult =>
   toBgpErrorResult(bgpErrorCode.update, bgpUpdateErrorSubcode.malformedAttributeList, reason)
 
-/** Builds the error for a malformed attribute that resets the session (RFC 4271 §6.3, RFC 7606 §7.11). */
+/** Builds the error for a malformed attribute. This error resets the session (RFC 4271 §6.3, RFC 7606 §7.11). */
 const rejectMalformed = (raw: Raw, reason: string): BgpErrorResult =>
   toBgpErrorResult(
     bgpErrorCode.update,

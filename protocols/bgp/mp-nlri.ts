@@ -59,7 +59,10 @@ export function decodeMpReach(bytes: Uint8Array): Result<MpReachNlriAttribute, s
   return nlri.ok ? ok({ family, ...hops, nlri: nlri.value }) : err(nlri.error.reason)
 }
 
-/** Decodes the next hop: 16 octets, 32 with a link-local address, or 4 for IPv4 routes only (RFC 2545 §3, RFC 8950 §3). */
+/**
+ * Decodes a next hop (RFC 2545 §3, RFC 8950 §3). An IPv6 next hop has 16 octets, or 32 if a link-local address follows.
+ * An IPv4 next hop has 4 octets, and is valid only for IPv4 routes.
+ */
 function decodeNextHop(bytes: Uint8Array, family: IpFamily): MultiprotocolNextHop | undefined {
   if (bytes.length === 4 && family === "ipv6") return undefined
   if (bytes.length !== 4 && bytes.length !== 16 && bytes.length !== 32) return undefined

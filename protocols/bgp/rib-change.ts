@@ -10,9 +10,9 @@ interface AddedAndRemovedPrefixes<Group extends PrefixesWithSameAttributes> {
 }
 
 /**
- * Returns the prefixes added and removed between `before` and `after`, in linear time. Each group holds prefixes with the same
- * BGP path attributes, which `getPathAttributesKey` identifies. Returns undefined if a key repeats within `before` or within `after`, or if
- * a group's prefixes are not sorted.
+ * Compares two lists of prefix groups in linear time, and returns the added and removed prefixes. The prefixes in a group share
+ * their BGP path attributes. Returns undefined if two groups in one list have the same attributes, or if the prefixes of a group
+ * in `after` are not sorted.
  */
 export function diffPrefixesGroupedByPathAttributes<Group extends PrefixesWithSameAttributes>(
   before: readonly Group[],
@@ -47,7 +47,7 @@ function diffSortedPrefixes(
   let last = ""
   for (const prefix of after) {
     let old = before[at]
-    // A prefix that matches the sorted list `before` is in order. Only the other prefixes need the order check.
+    // `before` is known to be sorted, so check the order of `after` only where the two lists differ.
     if (prefix !== old) {
       if (prefix <= last) return undefined
       while (old !== undefined && old < prefix) {

@@ -91,7 +91,7 @@ export const createAdjRibIn = (rejected: RejectedRouteCounts = createRejectedRou
 const defaultLocalPref = 100
 
 /**
- * Applies an UPDATE to the Adj-RIB-In. A rejected route also withdraws the earlier route to its prefix, as does
+ * Applies an UPDATE to the Adj-RIB-In. If a route is rejected, the earlier route to the same prefix is removed. This matches
  * treat-as-withdraw (RFC 7606 §2).
  */
 export function applyUpdateToAdjRibIn(

@@ -58,8 +58,8 @@ export interface AdjRibOutDiff {
   /** The number of desired prefixes for the peer. It includes the prefixes in `refused`. */
   readonly wanted: number
   /**
-   * A snapshot of the desired routes, to speed up the next call of `diffAdjRibOut`. Absent if a desired prefix cannot be
-   * advertised, or is listed in more than one `OutgoingRouteGroup`.
+   * The desired routes, saved so that the next call of `diffAdjRibOut` can process only the changes. Absent if any desired
+   * prefix cannot be advertised or is listed more than once.
    */
   readonly baseline?: AdjRibOutSnapshot
 }
@@ -123,7 +123,7 @@ function diffFromBaseline(
   for (const prefix of change.removed) touch(prefix)
   for (const { prefixes } of change.added) {
     for (const prefix of prefixes) {
-      // The prefix is now listed with two sets of path attributes. Fall back to `diffAllRoutes`, which merges the communities.
+      // An advertised prefix has gained a second set of path attributes. Fall back to `diffAllRoutes` to merge the communities.
       if (sent.has(prefix) && !change.removed.has(prefix)) return undefined
       touch(prefix)
     }
@@ -245,7 +245,7 @@ function indexWantedRoutes(groups: readonly OutgoingRouteGroup[]): Wanted {
   }
 }
 
-/** A fast path that builds no map. It applies if the prefixes are sorted and all have the same path attributes. */
+/** The fast path of `indexWantedRoutes`, for sorted prefixes that all have the same path attributes. */
 function indexSingleGroup({ prefixes, ...attributes }: OutgoingRouteGroup): Wanted {
   const group = internAttributes(attributes, new Map())
   let all: ReadonlySet<string> | undefined

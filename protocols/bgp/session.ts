@@ -392,9 +392,8 @@ const restartTimers = (session: BgpSession, random: number): readonly BgpFsmEffe
 const wasEverEstablished = ({ wasEstablished, state }: BgpSession): boolean => wasEstablished || state === "established"
 
 /**
- * Returns true if a NOTIFICATION must be sent as a Hard Reset, which makes the peer remove our routes despite graceful restart
- * (RFC 8538 §3, §4). If graceful restart was negotiated for NOTIFICATIONs, this applies to every Cease except Other
- * Configuration Change.
+ * Returns true if a NOTIFICATION must be sent as a Hard Reset. A Hard Reset makes the peer remove our routes despite graceful
+ * restart (RFC 8538 §3, §4).
  */
 const needsHardReset = ({ negotiated }: BgpSession, { code, subcode }: BgpNotification): boolean =>
   negotiated?.gracefulRestart?.notifications === true &&

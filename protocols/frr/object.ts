@@ -51,8 +51,8 @@ interface NeighborSpec {
 }
 
 /**
- * Builds the same spec as MetalLB's speaker. It must match exactly, because frr-k8s rejects FRRConfigurations that
- * describe one neighbor differently.
+ * Builds the same spec as MetalLB's speaker. The specs must match exactly, because frr-k8s reports a conflict if two
+ * FRRConfigurations disagree about the same neighbor.
  */
 export function toFrrConfigurationSpec(configuration: FrrConfiguration, nodeName: string): FrrConfigurationSpec {
   const routers = sortFrrRouters(configuration).map((router): RouterSpec => {

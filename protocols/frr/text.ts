@@ -67,8 +67,8 @@ const debugLines = [
 ]
 
 /**
- * FRR's names for well-known communities. frr.conf must use these names, because FRR's running configuration does. With a
- * number, frr-reload.py would remove and add the line at each reload, and routes would briefly be sent without the community.
+ * FRR's names for well-known communities. frr.conf must use these names to match FRR's running configuration. Otherwise,
+ * frr-reload.py would remove and re-add the community at each reload, and routes would briefly be sent without it.
  */
 const wellKnownNames: ReadonlyMap<string, string> = new Map([
   ["65535:0", "graceful-shutdown"],

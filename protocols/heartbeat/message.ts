@@ -10,7 +10,7 @@ export const reasonsToConsiderNodeDown = [
   "not-on-segment",
   "released",
 ] as const
-/** How strongly the sender of a heartbeat claims a Service IP, weakest first. The index in this list is the wire value. */
+/** Whether a heartbeat's sender announces a Service IP, and with what precedence, lowest first. The index is the wire value. */
 export const serviceIpClaimPrecedencesLowToHigh = [
   "none",
   "released",
@@ -63,12 +63,12 @@ export interface SuspectedNodeInHeartbeat {
 export interface ServiceIpClaimInHeartbeat {
   readonly ip: Ip
   /**
-   * How strongly the sender claims the address.
+   * Whether the sender announces the address, and whether the sender or the recipient wins the election for it.
    * - `none`: The sender does not announce the address.
    * - `released`: The sender has just stopped announcing it.
-   * - `outranked-by-peer`: The sender announces it, but ranks the heartbeat's recipient above itself in the election.
-   * - `may-outrank-peer`: The sender announces it and ranks itself above the recipient, but the recipient may disagree.
-   * - `outranks-peer`: The sender announces it and is certain that it ranks above the recipient.
+   * - `outranked-by-peer`: The sender announces it, but believes that the recipient ranks higher.
+   * - `may-outrank-peer`: The sender announces it and believes that the recipient ranks lower. The recipient may disagree.
+   * - `outranks-peer`: The sender announces it and is certain that the recipient ranks lower.
    */
   readonly precedence: (typeof serviceIpClaimPrecedencesLowToHigh)[number]
 }

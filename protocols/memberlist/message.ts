@@ -265,7 +265,7 @@ function readPushPull(
   return toResult(reader, { kind: "push-pull", join: header.join, nodes, userState: reader.take(header.userStateLen) })
 }
 
-/** Call after reading `value`. On success, saves the offset in `progress` and returns `value`. On error, returns undefined. */
+/** Saves the reader's position, so that decoding can resume there, and returns `value`. Returns undefined if reading failed. */
 function advanceProgress<T>(reader: MsgpackReader, progress: GossipPushPullDecodeProgress, value: T): T | undefined {
   if (reader.error) return undefined
   progress.offset = reader.offset

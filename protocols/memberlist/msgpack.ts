@@ -49,7 +49,7 @@ export class MsgpackReader {
     return from
   }
 
-  /** Records a `truncated` error if fewer than `values` bytes remain. Each msgpack value needs at least one byte. */
+  /** Records a `truncated` error if the remaining input is too short for this many values, at a minimum of one byte each. */
   #expect(values: number): void {
     const need = this.offset + values
     if (need > this.bytes.length) this.fail({ kind: "truncated", need, actual: this.bytes.length })
@@ -151,7 +151,7 @@ export class MsgpackReader {
     }
   }
 
-  /** Reads the MessagePack header of a Go struct, which is encoded as a map, an array of its fields, or nil if all are zero. */
+  /** Reads the MessagePack header of a Go struct. A struct is encoded as a map or an array. Nil means all fields are zero. */
   struct(field: string): { readonly isKeyed: boolean; readonly count: number } {
     const head = this.byte()
     if (head === 0xc0) return { isKeyed: true, count: 0 }

@@ -38,7 +38,7 @@ export const memberlistMessageLimits = {
   packetBytes: 65_536,
   /** The maximum total size in bytes of the messages in one gossip datagram, after decompression. */
   packetInflatedBytes: 1 << 20,
-  /** The maximum number of messages in one gossip datagram, even nested or invalid ones. A 1400-byte datagram holds about 40. */
+  /** The maximum number of messages in one gossip datagram, far above normal use. Nested and invalid messages count too. */
   packetMessages: 1024,
   /** The maximum depth to which compound and compressed gossip messages may be nested. Normal senders use two levels. */
   packetDepth: 6,

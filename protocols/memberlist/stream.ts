@@ -62,7 +62,7 @@ export function encodeAndCompressGossipTcpMessage(message: GossipTcpMessage, sho
   return shouldCompress ? compressGossipMessage(plain) : plain
 }
 
-/** Encrypts the result of `encodeAndCompressGossipTcpMessage` if `options` has a key. A request also gets memberlist's label header. */
+/** Encrypts an encoded gossip message if `options` has a key. Prefixes a request with the label (memberlist's cluster name). */
 export function encryptAndFrameGossipTcpMessage(packed: Uint8Array, options: GossipStreamEncodingOptions): Uint8Array {
   const { direction, label, encryption } = options
   const header = direction === "request" ? encodeGossipClusterLabelHeader(label) : new Uint8Array()
@@ -103,7 +103,7 @@ const errorReplies: Partial<Record<GossipStreamDecodeError["kind"], string>> = {
  * again whenever more data arrives, so tiny chunks could waste CPU time. Normal senders cause a ratio of at most two.
  */
 const maxReparseFactor = 4
-/** The number of bytes that may be parsed on a gossip TCP stream on top of the limit set by `maxReparseFactor`. */
+/** To save CPU time, a gossip stream is rejected if the bytes parsed exceed `maxReparseFactor` × bytes received + this value. */
 const reparseAllowanceBytes = 64 << 10
 /** The room for the label and encryption headers, in bytes. It is added to the size limit of a gossip message over TCP. */
 const headerBytes = 1024

@@ -31,7 +31,7 @@ export interface NetworkSimulator {
   /** Boots a host and returns its environment. An existing host of that name is power-cycled. */
   environment(host: string, options?: SimulatedHostOptions): ActorEnvironment
   readonly network: SimulatedFaultInjector
-  /** Advances virtual time until the condition holds. On timeout, rejects with an error that names the seed. */
+  /** Advances virtual time until the condition holds. On timeout, rejects with an error that includes the random seed. */
   runUntil(condition: () => boolean | Promise<boolean>, within: { readonly withinMs: number }): Promise<void>
   /** Runs the simulation until the promise settles, and returns its value. */
   settle<T>(promise: Promise<T>, within: { readonly withinMs: number }): Promise<T>

@@ -131,8 +131,8 @@ interface CachedPools {
 const pools = new WeakMap<KubernetesObjectMap, CachedPools>()
 
 /**
- * Returns the cached view models of the IPAddressPools. `from` lists their inputs. If an input has changed, calls `fill` to
- * rebuild the models.
+ * Returns the cached view models of the IPAddressPools. Calls `fill` to rebuild them if any element of `from` has changed since
+ * the previous call.
  */
 function getPoolModels(
   objects: KubernetesObjectMap,
@@ -262,7 +262,7 @@ interface ServiceContext {
   readonly hasStatuses: boolean
   /** The BGP sessions that are down, as keys from `getSessionKey`. */
   readonly down: ReadonlySet<string>
-  /** The speaker states, down BGP sessions and unreadable kinds, as JSON. A change invalidates the cached Service view models. */
+  /** The cache key for Service view models. It covers speaker states, BGP session states and API read errors. */
   readonly text: string
 }
 

@@ -56,7 +56,7 @@ function toEvent(group: Group): DashboardTimelineEvent {
   const [first] = group
   const isSingle = group.length === 1
   return omitUndefined({
-    // Clicking an event's time shows the cluster at that time. Use the time of the group's last entry, to show every change.
+    // An event can merge several history entries. Use the last one's time, so that a click shows the cluster after all of them.
     atMs: (group.at(-1) ?? first).atMs,
     severity:
       first.type === "taken-over" ? "warn" : good.has(first.type) ? "good" : bad.has(first.type) ? "bad" : "plain",

@@ -5,7 +5,7 @@ import type { ClusterHealth, ClusterHealthSummaryItem, NodeViewModel, ClusterDas
 
 export interface ClusterHealthInput
   extends Pick<ClusterDashboardViewModel, "nodes" | "services" | "routers" | "sessions"> {
-  /** True if a controller Pod is ready. Undefined if Pods cannot be read, and in a lab, whose controller has no Pod. */
+  /** True if a controller Pod is ready. Undefined if Pods cannot be read, or if the cluster is Troupe's local test cluster. */
   readonly hasReadyController: boolean | undefined
   readonly configurationErrors: readonly string[]
   /** One error message for each resource kind that cannot be read. */

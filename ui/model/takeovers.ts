@@ -34,7 +34,7 @@ export class Layer2FailoverTracker {
         this.#set(entry.ips, { node: entry.to })
   }
 
-  /** Handles a write of the ServiceL2Status for `ips`. Forgets their failovers, so that the UI follows the status again. */
+  /** Handles a write of the ServiceL2Status for `ips`. From now on, the UI takes their announcing node from that object. */
   onStatusWritten(ips: readonly string[]): void {
     for (const ip of ips) this.#answering.delete(ip)
   }

@@ -78,7 +78,7 @@ export interface ServiceViewModel {
   readonly createdMs?: number
   /** The nodes that answer ARP and NDP for the Service. There is usually one. */
   readonly layer2: readonly string[]
-  /** Why another node recently took over the Service's address. Cleared once the ServiceL2Status object shows that node. */
+  /** The reason for a recent layer 2 failover of the Service. Present only until the Service's ServiceL2Status is updated. */
   readonly takeoverReason?: string
   /** The nodes that announce the Service by BGP. Omits a node if all BGP sessions that should carry the announcement are down. */
   readonly bgp: readonly string[]

@@ -37,7 +37,7 @@ export interface KeyboardShortcut {
 
 const redrawDelayMs = 100
 const observeIntervalMs = 500
-/** How often the screen is redrawn without a change in the cluster, to update ages and expire reports of failed nodes. */
+/** How often the screen is redrawn even if the cluster is unchanged. Some content, such as ages, depends on the current time. */
 const refreshIntervalMs = 5_000
 const maxEntries = 5_000
 const maxEventAgeMs = 3_600_000

@@ -26,7 +26,7 @@ import { findAnnouncingNodeIpInLocalSubnet, selectDiagnosticProbeInterfaces } fr
 
 /** How long to wait for replies to the first ARP or NDP probe. Linux delays proxy ARP replies by up to 800 ms (`proxy_delay`). */
 const proxyDelayMs = 850
-/** The time limit for the announcing node's ARP or NDP reply. A later reply is ignored, because it may answer another request. */
+/** The announcing node answers ARP and NDP within this time. A later reply from that node may belong to a different request. */
 const promptMs = 20
 const replyTimeoutMs = 400
 
@@ -36,8 +36,8 @@ const results = new WeakMap<
 >()
 
 /**
- * Finds the hosts that answer ARP or NDP for the Service's addresses. Sends more than one request per address and interface only
- * if the first gets no timely reply. The result is cached per `DiagnosticProbeContext`, so that `probeServicePortsAsLayer2Client` reuses it.
+ * Finds the hosts that answer ARP or NDP for the Service's addresses. Sends follow-up requests only if the first gets no timely
+ * reply. The result is cached, so calls with the same `context` probe only once.
  */
 export function probeAddressResolution(
   context: DiagnosticProbeContext,
@@ -94,11 +94,11 @@ async function probeLink(
   const first = await collect(address, await resolver.request(address, undefined, true), proxyDelayMs)
   const isInSubnet = findOwnAddressInSameSubnet(link, address) !== undefined
   const common = { address, interface: link.name, ownMac: formatMac(link.mac), isInSubnet }
-  // The announcing node replies promptly. Ignore a late reply from it, which may belong to an unrelated request from this node.
+  // Ignore slow replies from the announcing node. They may answer other ARP or NDP requests that the probing node has sent.
   const replies = first.replies.filter(({ mac, afterMs }) => afterMs < promptMs || !leader?.macs.includes(mac))
   if (replies.length > 0 || leader === undefined) return { ...common, byBroadcast: first }
 
-  // Retry with the ARP sender IP 0.0.0.0. Replies echo that IP, so they cannot be confused with replies to unrelated requests.
+  // Ask again, for ARP with the sender IP 0.0.0.0. Replies to ordinary requests go to a real IP, so `collect` ignores them.
   const second = await request(address)
   if (second.replies.length > 0) return { ...common, byBroadcast: { requestsSent: 2, replies: second.replies } }
   const nodeAddress = findAnnouncingNodeIpInLocalSubnet(link, getIpFamily(address), leader)

@@ -9,7 +9,7 @@ import type { ActorEnvironment } from "../../../supervision/environment.ts"
 import { toProbeFailure, type DiagnosticProbeContext, toProbeSuccess, roundToTenthOfMs } from "../context.ts"
 import type { ServiceEndpointToProbe } from "../messages.ts"
 
-/** The timeout for connecting to an endpoint. One retry follows, which is faster than the kernel's SYN retransmission (1 s). */
+/** The timeout for each of the two connection attempts. A new attempt is quicker than waiting 1 s for a SYN retransmission. */
 const attemptTimeoutMs = 500
 
 /** Connects to each endpoint, and closes the connection at once. */
@@ -41,7 +41,7 @@ function connect(
       resolve({ ...outcome, afterMs: roundToTenthOfMs(clock.monotonicMs() - fromMs) })
       connection.destroy()
     }
-    // Do not rely on the socket's timeout: in the diagnostic probe thread, `timers.after` is more accurate than Node.js timers.
+    // Time out with `timers.after`. The socket's own timeout uses a Node.js timer, which is less accurate in this thread.
     const cancel = timers.after(attemptTimeoutMs, () => end({ outcome: "silent" }))
     const connection = network.connectTcp(
       { address, port, timeoutMs: 10 * attemptTimeoutMs },

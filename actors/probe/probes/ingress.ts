@@ -38,8 +38,8 @@ export async function probeServicePortsAsLayer2Client(
 }
 
 /**
- * Probes each port of the Service directly on one node that announces it by BGP. A probe through a router with ECMP could reach
- * any of the announcing nodes.
+ * Probes each port of the Service on one node that announces the Service by BGP. The probe bypasses the router, because ECMP
+ * could send it to any of the announcing nodes.
  */
 export async function probeServicePortsViaBgpNextHop(
   context: DiagnosticProbeContext,

@@ -25,7 +25,7 @@ const maxSources = 100
 const watchedMs = 500
 const dropCounter = "IPReversePathFilter"
 
-/** Tests which sources `rp_filter` accepts on each ingress interface. Checks one sample address per routing table prefix. */
+/** Tests which client subnets pass `rp_filter` on each ingress interface. Each routing table prefix counts as one subnet. */
 export async function probeReversePathFilter({
   environment,
   host,
@@ -38,7 +38,7 @@ export async function probeReversePathFilter({
   const routes = host.listRoutes(maxRoutes)
   if (!routes.ok) return convertErrnoToProbeFailure(routes.error)
   const names = new Map(links.map(({ index, name }) => [index, name]))
-  // Do not test `rp_filter` with this node's own addresses as the source. In IPVS mode, every Service address is one of them.
+  // This node's own addresses cannot stand in for a client. In IPVS mode, they include every Service address.
   const ownAddresses = new Set(links.flatMap((link) => link.addresses.map(({ address }) => address)))
   const arriving: InterfaceWithRoutesBackToClients[] = []
   for (const link of links.filter((link) => isIngressLink(link, subject)).slice(0, maxInterfaces)) {
@@ -81,7 +81,7 @@ function listSourceRoutes(
   const sources = prefixes.flatMap((prefix): ReplyRouteForClientSubnet[] => {
     const example = pickExampleClientIpInPrefix(prefix, prefixes, own)
     const accepted = example === undefined ? undefined : checkReversePath(example)
-    // Skip this prefix if no sample source address was found in it, or if the reverse path lookup failed.
+    // Skip the prefix if it has no address that a client could use, or if the reverse path lookup failed.
     if (accepted?.ok !== true) return []
     const route = known.get(prefix.text)
     const returnInterface = route && names.get(route.interfaceIndex)

@@ -13,7 +13,7 @@ import { resolveNextHopMac, findNextHopToBgpPeer, selectSourceAddress } from "..
 
 const maxRouters = 16
 
-/** Probes each port of the Service through each BGP peer. A router may keep a session up and still reject its routes. */
+/** Probes each port of the Service through each BGP peer. An established session does not prove that the peer accepts routes. */
 export async function probeServicePortsViaBgpPeers(
   context: DiagnosticProbeContext,
 ): Promise<DiagnosticProbeResult<readonly ServicePortProbeResultViaBgpPeer[]>> {

@@ -8,7 +8,7 @@ import { formatList } from "../../text.ts"
 import { explainIneligibleNodes } from "./nodes.ts"
 import { listBgpAnnouncementReasons } from "./reasons.ts"
 
-/** Explains why no node announces the Service by BGP. Returns undefined if the nodes' announcement verdicts give no reason. */
+/** Explains why no node announces the Service by BGP. Returns undefined if the speakers' decisions show no cause. */
 export function explainNoBgpAnnouncement(
   input: ServiceDiagnosisInput,
   verdicts: readonly AnnouncementDecisionWithReasons[],

@@ -10,7 +10,7 @@ import { buildMissingInterfaceFinding } from "../interfaces.ts"
 import { explainIneligibleNodes } from "./nodes.ts"
 import { listLayer2AnnouncementReasons } from "./reasons.ts"
 
-/** Explains that the elected layer 2 node has none of the L2Advertisements' interfaces. Returns undefined if that is not so. */
+/** Detects that the layer 2 leader has none of the interfaces named in the L2Advertisements. Returns an explanation if so. */
 export function explainNodeLacksAdvertisedInterface(
   input: ServiceDiagnosisInput,
 ): Omit<DiagnosisFinding, "effect"> | undefined {
@@ -27,7 +27,7 @@ export function explainNodeLacksAdvertisedInterface(
   }
 }
 
-/** Explains why no node announces the Service by layer 2. Returns undefined if the nodes' `verdicts` show no cause. */
+/** Explains why no node announces the Service by layer 2. Returns undefined if the speakers' decisions show no cause. */
 export function explainNoLayer2Announcement(
   input: ServiceDiagnosisInput,
   verdicts: readonly AnnouncementDecisionWithReasons[],

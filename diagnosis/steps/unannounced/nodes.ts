@@ -43,8 +43,8 @@ const causeByExclusion: Readonly<Record<string, NodeCause>> = {
 }
 
 /**
- * Explains why no node can announce the Service, and lists the reason for each node. `advertisements` is the kind of Kubernetes
- * resource that selects the nodes.
+ * Explains why no node can announce the Service, and lists the reason for each node.
+ * `advertisements` is the resource type to name in the suggested `kubectl edit` command.
  */
 export function explainIneligibleNodes(
   input: ServiceDiagnosisInput,

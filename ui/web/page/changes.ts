@@ -3,8 +3,8 @@ import type { DashboardTimelineEvent, ClusterDashboardViewModel, ServiceViewMode
 /** A change in the cluster that the dashboard detects by comparing two consecutive snapshots of the cluster's state. */
 export interface DetectedClusterChange extends DashboardTimelineEvent {
   /**
-   * A summary without its count, such as "Services moved from node-1". Changes with the same summary are merged into one event,
-   * such as "14 Services moved from node-1".
+   * The text by which similar changes are merged into one event, such as "Services moved from node-1". The merged event puts
+   * the number of changes in front: "14 Services moved from node-1".
    */
   readonly group?: string
   readonly count?: number
@@ -85,7 +85,7 @@ function* diffService(
       text: `${ips} moved from ${from} to ${to}`,
       ...(reason !== undefined && { reason }),
     }
-  // Report a new reason why the Service is pending or not announced. Skip it if the Service still lists a layer 2 node.
+  // Report a new or changed problem, unless the dashboard still shows a node as announcing the Service in layer 2 mode.
   if (problem !== undefined && problem !== old?.problem && to === "")
     yield { severity: "bad", group: `Services: ${problem}`, text: `${key}: ${problem}` }
 }

@@ -114,7 +114,7 @@ function applyPlan(
       ...(services.get(key)?.bgp ?? []).filter((node) => !stops.has(node)),
       ...bgp.starts.flatMap((item) => item.nodes),
     ]
-    // Show the Service's current layer 2 node, unless the plan changes which node is elected.
+    // Show the node that now announces the Service in layer 2 mode, unless the previewed manifests change the election result.
     const answering =
       layer2.before === layer2.after ? (services.get(key)?.layer2 ?? []) : layer2.after ? [layer2.after] : []
     services.set(key, {
