@@ -14,8 +14,8 @@ import { announcerActor } from "./announcer/announcer.ts"
 import type { NodeDrainStatus, SpeakerShutdownIpHandOverSummary } from "./announcer/drain-messages.ts"
 import type { ReactionToSplitBrain } from "./announcer/yield-to-witness.ts"
 import type {
-  AddressHandOverReply,
-  ArpNdpResponderEntry,
+  IpHandOverToOtherNodesDoneMessage,
+  IpInArpNdpResponderTable,
   Layer2Command,
   SettingsForAllLayer2Interfaces,
   Layer2AddressTableUpdate,
@@ -123,7 +123,7 @@ interface SpeakerState {
   /** The last valid configuration. The speaker's root actor keeps it, so that it survives a restart of a child actor. */
   readonly lastValid: ValidatedLoadBalancerConfig | undefined
   /** A copy of this node's layer 2 role for each Service address. It is sent to the announcer after that actor restarts. */
-  readonly lastTable: ReplicatedMapFollower<SettingsForAllLayer2Interfaces, Ip, ArpNdpResponderEntry>
+  readonly lastTable: ReplicatedMapFollower<SettingsForAllLayer2Interfaces, Ip, IpInArpNdpResponderTable>
   /** A copy of the desired BGP peers and routes. It is sent to the `peers` actor after that actor restarts. */
   readonly lastPeers: ReplicatedMapFollower<DesiredBgpPeersWithoutRoutes, string, AdvertisedRoutesForPrefix>
   /** The gossip encryption keys from the latest key rotation, if any. They are sent again when the gossip thread restarts. */
@@ -501,7 +501,7 @@ async function handOver(
   if (handOverCount === 0) return
   const { clock } = context.environment
   const fromMs = clock.monotonicMs()
-  const done = await context.ask<Layer2Command, AddressHandOverReply>(
+  const done = await context.ask<Layer2Command, IpHandOverToOtherNodesDoneMessage>(
     layer2,
     (replyTo) => ({ kind: "await-hand-over", replyTo }),
     leaveMs,

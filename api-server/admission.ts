@@ -5,8 +5,8 @@ import {
   type ApiErrorStatusCause,
   cloneJson,
   formatJsonValue,
-  isObject,
-  type JsonObject,
+  isMutableJsonObject,
+  type MutableJsonObject,
   type KubeObject,
   omit,
 } from "./object.ts"
@@ -24,7 +24,7 @@ const MAX_SHOWN = 1024
  */
 export function decodeRequestObject(kind: ServedResourceKind, body: unknown): KubeObject {
   const apiVersion = getApiVersion(kind)
-  if (!isObject(body)) {
+  if (!isMutableJsonObject(body)) {
     throw badRequestError(
       `the object provided is unrecognized (must be of type ${kind.kind}): couldn't get version/kind; json parse error: the body is not an object`,
     )
@@ -59,14 +59,14 @@ export function pruneAndDefaultObject(
 ): { readonly object: KubeObject; readonly unknown: string[] } {
   const metadata = decodeMetadata(object)
   const unknown: string[] = []
-  let body = pruneUnknownFields(kind.schema, { ...object, metadata: {} }, "", unknown) as JsonObject
+  let body = pruneUnknownFields(kind.schema, { ...object, metadata: {} }, "", unknown) as MutableJsonObject
   if (!kind.isCustom) {
     const error = findJsonTypeMismatch(kind.schema, body, kind.kind)
     if (error !== undefined) throw undecodableBodyError(kind, error)
-    if (kind.schema !== undefined) body = omitEmptyJsonFields(kind.schema, body) as JsonObject
+    if (kind.schema !== undefined) body = omitEmptyJsonFields(kind.schema, body) as MutableJsonObject
     for (const half of ["spec", "status"]) {
       if (body[half] === null) delete body[half]
-      else if (body[half] !== undefined && !isObject(body[half])) {
+      else if (body[half] !== undefined && !isMutableJsonObject(body[half])) {
         const problem = `json: cannot unmarshal ${typeof body[half]} into Go struct field ${kind.kind}.${half}`
         throw undecodableBodyError(kind, problem)
       }

@@ -1,7 +1,7 @@
 import { tryParseLosslessJson, parseLosslessJson } from "../common/exact-json.ts"
 import type { IncomingMessage } from "node:http"
 import { parse as parseYaml } from "yaml"
-import { isObject } from "./object.ts"
+import { isMutableJsonObject } from "./object.ts"
 import { decodeKubernetesProtobuf } from "./protobuf.ts"
 import { ApiError, badRequestError, unsupportedMediaTypeError } from "./status.ts"
 
@@ -42,7 +42,7 @@ export function parseMediaType(header: string | undefined): string {
  * Parses a JSON, YAML or protobuf body. `kindName` is used in errors.
  * @throws {ApiError} 400 or 415.
  */
-export function parseObjectBody(bytes: Buffer, type: string, kindName: string, isCustom: boolean): unknown {
+export function parseKubernetesRequestBody(bytes: Buffer, type: string, kindName: string, isCustom: boolean): unknown {
   if (type === "" || type === "application/json") return parseJson(bytes, kindName)
   if (type === "application/yaml" || type === "application/x-yaml") return parseServerSideApplyBody(bytes)
   if (type === protobufType && !isCustom) return decodeKubernetesProtobuf(bytes)
@@ -81,7 +81,7 @@ export function parseServerSideApplyBody(bytes: Buffer): unknown {
 function withNumbers(value: unknown): unknown {
   if (typeof value === "bigint") return Number.isSafeInteger(Number(value)) ? Number(value) : value
   if (Array.isArray(value)) return value.map(withNumbers)
-  if (!isObject(value)) return value
+  if (!isMutableJsonObject(value)) return value
   return Object.fromEntries(Object.entries(value).map(([key, item]) => [key, withNumbers(item)]))
 }
 
@@ -113,7 +113,7 @@ function checkDepth(value: unknown): unknown {
   let level: unknown[] = [value]
   for (let depth = 0; level.length > 0; depth++) {
     if (depth > MAX_DEPTH) throw badRequestError(`the object is nested more than ${MAX_DEPTH} levels deep`)
-    level = level.flatMap((item) => (Array.isArray(item) ? item : isObject(item) ? Object.values(item) : []))
+    level = level.flatMap((item) => (Array.isArray(item) ? item : isMutableJsonObject(item) ? Object.values(item) : []))
   }
   return value
 }

@@ -1,6 +1,7 @@
+import { formatTimestamp } from "../common/timestamp.ts"
 import type { ObjectChangeEvent } from "./history.ts"
 import type { ServedResourceKind } from "./kinds/kind.ts"
-import { isObject, type ObjectStorageKey, type KubeObject, getArrayAt, getStringAt, formatTimestamp } from "./object.ts"
+import { isMutableJsonObject, type ObjectStorageKey, type KubeObject, getArrayAt, getStringAt } from "./object.ts"
 import { conflictError, forbiddenError, notFoundError } from "./status.ts"
 import type { RevisionedObjectStore } from "./store.ts"
 
@@ -126,7 +127,7 @@ export class CascadingObjectDeleter {
 }
 
 function getOwnerUids(object: KubeObject): string[] {
-  return (object.metadata.ownerReferences ?? []).filter(isObject).map((owner) => getStringAt(owner, "uid"))
+  return (object.metadata.ownerReferences ?? []).filter(isMutableJsonObject).map((owner) => getStringAt(owner, "uid"))
 }
 
 const isNamespace = (kind: ServedResourceKind): boolean => kind.storageKey === "/namespaces"

@@ -1,10 +1,10 @@
 import { omitUndefined } from "../common/omit-undefined.ts"
 import { type ServedResourceKind, getApiVersion } from "./kinds/kind.ts"
 import { computeStorageVersionHash } from "./names.ts"
-import type { JsonObject } from "./object.ts"
+import type { MutableJsonObject } from "./object.ts"
 import type { ResourceKindRegistry } from "./registry.ts"
 
-export const kubernetesVersionInfo: JsonObject = {
+export const kubernetesVersionInfo: MutableJsonObject = {
   major: "1",
   minor: "36",
   emulationMajor: "1",
@@ -84,7 +84,7 @@ function getVersionPriority(version: string): number {
 }
 
 /** Builds the aggregated discovery document (`apidiscovery.k8s.io/v2`). */
-export function buildAggregatedDiscoveryDocument(registry: ResourceKindRegistry, isCore: boolean): JsonObject {
+export function buildAggregatedDiscoveryDocument(registry: ResourceKindRegistry, isCore: boolean): MutableJsonObject {
   const items = [...groupKinds(registry)]
     .filter(([group]) => (group === "") === isCore)
     .map(([group, versions]) => ({
@@ -98,7 +98,7 @@ export function buildAggregatedDiscoveryDocument(registry: ResourceKindRegistry,
   return { kind: "APIGroupDiscoveryList", apiVersion: "apidiscovery.k8s.io/v2", metadata: {}, items }
 }
 
-function toAggregatedResource(kind: ServedResourceKind): JsonObject {
+function toAggregatedResource(kind: ServedResourceKind): MutableJsonObject {
   return omitUndefined({
     resource: kind.resource,
     responseKind: toResponseKind(getOwnKind(kind)),
@@ -118,7 +118,7 @@ function toAggregatedResource(kind: ServedResourceKind): JsonObject {
   })
 }
 
-function toResponseKind([group, version, kind]: GroupVersionKind): JsonObject {
+function toResponseKind([group, version, kind]: GroupVersionKind): MutableJsonObject {
   return { group, version, kind }
 }
 
@@ -126,7 +126,7 @@ function toResponseKind([group, version, kind]: GroupVersionKind): JsonObject {
 export function buildLegacyDiscoveryDocument(
   registry: ResourceKindRegistry,
   path: readonly string[],
-): JsonObject | undefined {
+): MutableJsonObject | undefined {
   const [root, first, second] = path
   const all = groupKinds(registry)
   if (root === "api" && path.length === 1) {
@@ -147,12 +147,12 @@ export function buildLegacyDiscoveryDocument(
   return { ...buildResourceList(first, second, kinds), apiVersion: "v1" }
 }
 
-function buildApiGroup(name: string, versions: readonly string[]): JsonObject {
+function buildApiGroup(name: string, versions: readonly string[]): MutableJsonObject {
   const entries = versions.map((version) => ({ groupVersion: `${name}/${version}`, version }))
   return { name, versions: entries, preferredVersion: entries[0] }
 }
 
-function buildResourceList(group: string, version: string, kinds: readonly ServedResourceKind[]): JsonObject {
+function buildResourceList(group: string, version: string, kinds: readonly ServedResourceKind[]): MutableJsonObject {
   return {
     kind: "APIResourceList",
     groupVersion: getApiVersion({ group, version }),

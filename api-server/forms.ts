@@ -3,8 +3,8 @@ import type { ServedResourceKind } from "./kinds/kind.ts"
 import {
   isJsonEqual,
   getOwnProperty,
-  isObject,
-  type JsonObject,
+  isMutableJsonObject,
+  type MutableJsonObject,
   type KubeObject,
   type ManagedFieldsEntry,
   omit,
@@ -49,8 +49,8 @@ export function updateLastAppliedAnnotation(merged: KubeObject, applied: unknown
 /** Sorts all keys, as Go's JSON encoder does. */
 function sortKeys(value: unknown): unknown {
   if (Array.isArray(value)) return value.map(sortKeys)
-  if (!isObject(value)) return value
-  const result: JsonObject = {}
+  if (!isMutableJsonObject(value)) return value
+  const result: MutableJsonObject = {}
   for (const key of Object.keys(value).sort()) setOwnProperty(result, key, sortKeys(getOwnProperty(value, key)))
   return result
 }

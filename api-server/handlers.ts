@@ -1,9 +1,9 @@
 import { omitUndefined } from "../common/omit-undefined.ts"
-import { parseObjectBody, parsePatch, parseServerSideApplyBody } from "./body.ts"
+import { parseKubernetesRequestBody, parsePatch, parseServerSideApplyBody } from "./body.ts"
 import type { DeleteOptions } from "./deletion.ts"
 import { listObjects, buildListResponseBody } from "./list.ts"
 import type { NegotiatedApiResponseFormat } from "./negotiate.ts"
-import { getValueAt, isObject, type JsonObject, type KubeObject, getStringAt } from "./object.ts"
+import { getValueAt, isMutableJsonObject, type MutableJsonObject, type KubeObject, getStringAt } from "./object.ts"
 import { applyJsonPatch } from "./patch/json.ts"
 import { applyMergePatch } from "./patch/merge.ts"
 import { applyStrategicMergePatch } from "./patch/strategic.ts"
@@ -37,7 +37,7 @@ export interface ApiResourceRequest {
 
 export interface ApiResourceResponse {
   readonly code: number
-  readonly body: JsonObject
+  readonly body: MutableJsonObject
 }
 
 /** Handles all resource requests except watches. Its methods throw `ApiError`. */
@@ -72,7 +72,7 @@ export class ApiServerRestVerbHandlers {
       case "PUT": {
         if (name === "") throw methodNotAllowedError()
         requireVerb(call, "update")
-        const body = parseObjectBody(call.body, call.mediaType, kind.kind, kind.isCustom)
+        const body = parseKubernetesRequestBody(call.body, call.mediaType, kind.kind, kind.isCustom)
         return this.#respondToWrite(
           call,
           this.#resources.update(call.target, () => body as KubeObject, { isReplace: true }),
@@ -91,7 +91,7 @@ export class ApiServerRestVerbHandlers {
   }
 
   /** Returns a function that renders watch events in the format that the client requested. */
-  createWatchRenderer(call: ApiResourceRequest): (object: KubeObject, isFirst: boolean) => JsonObject {
+  createWatchRenderer(call: ApiResourceRequest): (object: KubeObject, isFirst: boolean) => MutableJsonObject {
     const { as, version } = call.format
     // An invalid query must fail before the watch starts.
     parseIncludeObject(call.query)
@@ -103,11 +103,11 @@ export class ApiServerRestVerbHandlers {
 
   #create(call: ApiResourceRequest): ApiResourceResponse {
     const { kind } = call.target
-    const body = parseObjectBody(call.body, call.mediaType, kind.kind, kind.isCustom)
+    const body = parseKubernetesRequestBody(call.body, call.mediaType, kind.kind, kind.isCustom)
     if (kind.verbs.length === 1) {
       const review = buildAllowAllAuthReview(
         kind.resource,
-        typeof body === "object" && body !== null ? (body as JsonObject) : {},
+        typeof body === "object" && body !== null ? (body as MutableJsonObject) : {},
       )
       if (review === undefined) throw methodNotAllowedError()
       return { code: 201, body: review }
@@ -121,7 +121,9 @@ export class ApiServerRestVerbHandlers {
     if (call.method === "GET" || call.method === "HEAD") return respond(this.#resources.get(target))
     const isPatch = call.method === "PATCH" && call.mediaType === "application/merge-patch+json"
     if (!isPatch && call.method !== "PUT") throw methodNotAllowedError()
-    const change = isPatch ? parsePatch(call.body) : parseObjectBody(call.body, call.mediaType, "Scale", false)
+    const change = isPatch
+      ? parsePatch(call.body)
+      : parseKubernetesRequestBody(call.body, call.mediaType, "Scale", false)
     return respond(
       this.#resources.update(target, (old) => applyScaleSubresource(old, change), { isReplace: false }).object,
     )
@@ -129,9 +131,12 @@ export class ApiServerRestVerbHandlers {
 
   #handleToken(call: ApiResourceRequest): ApiResourceResponse {
     if (call.method !== "POST") throw methodNotAllowedError()
-    const request = parseObjectBody(call.body, call.mediaType, "TokenRequest", false)
+    const request = parseKubernetesRequestBody(call.body, call.mediaType, "TokenRequest", false)
     const account = this.#resources.get({ ...call.target, subresource: "" })
-    return { code: 201, body: issueDummyServiceAccountToken(account, isObject(request) ? request : {}, this.#nowMs()) }
+    return {
+      code: 201,
+      body: issueDummyServiceAccountToken(account, isMutableJsonObject(request) ? request : {}, this.#nowMs()),
+    }
   }
 
   #patch(call: ApiResourceRequest): CreatedOrUpdatedKubernetesObject {
@@ -148,7 +153,7 @@ export class ApiServerRestVerbHandlers {
     switch (call.mediaType) {
       case "application/merge-patch+json":
         return change((old, body) => {
-          if (!isObject(body)) throw badRequestError("error decoding patch: the patch is not an object")
+          if (!isMutableJsonObject(body)) throw badRequestError("error decoding patch: the patch is not an object")
           return applyMergePatch(old, body)
         })
       case "application/json-patch+json":
@@ -222,7 +227,12 @@ export class ApiServerRestVerbHandlers {
     return { code, body: as === "PartialObjectMetadata" ? toPartialObjectMetadata(object, version) : object }
   }
 
-  #toTable(call: ApiResourceRequest, rows: readonly KubeObject[], metadata: JsonObject, hasColumns = true): JsonObject {
+  #toTable(
+    call: ApiResourceRequest,
+    rows: readonly KubeObject[],
+    metadata: MutableJsonObject,
+    hasColumns = true,
+  ): MutableJsonObject {
     const { version } = call.format
     const include = parseIncludeObject(call.query)
     return buildTableResponse(call.target.kind, rows, { metadata, version, include, nowMs: this.#nowMs(), hasColumns })
@@ -242,7 +252,7 @@ function parseIncludeObject(query: URLSearchParams): TableIncludeObjectPolicy {
 
 function parseDeleteOptions(call: ApiResourceRequest): DeleteOptions & { readonly isDryRun: boolean } {
   if (call.body.length === 0) return { isDryRun: false }
-  const body = parseObjectBody(call.body, call.mediaType, "DeleteOptions", false)
+  const body = parseKubernetesRequestBody(call.body, call.mediaType, "DeleteOptions", false)
   const uid = getStringAt(body, "preconditions", "uid")
   const resourceVersion = getStringAt(body, "preconditions", "resourceVersion")
   const dryRun = getValueAt(body, "dryRun")

@@ -8,7 +8,7 @@ import { type FailureInjectionSettings, pickRandomFailureToInject } from "./chao
 import { serveNonResourcePath } from "./documents.ts"
 import type { ApiResourceRequest, ApiServerRestVerbHandlers } from "./handlers.ts"
 import { negotiateResponseFormat } from "./negotiate.ts"
-import type { JsonObject } from "./object.ts"
+import type { MutableJsonObject } from "./object.ts"
 import type { ResourceKindRegistry } from "./registry.ts"
 import { respondJson, respondText, addWarningHeaders } from "./respond.ts"
 import { UnknownUrlPathError, resolveResourcePath } from "./routes.ts"
@@ -22,7 +22,7 @@ import {
 import type { RevisionedObjectStore } from "./store.ts"
 import { isWatchQuery, handleWatchRequest } from "./watch.ts"
 
-export interface ApiHttpListenerOptions {
+export interface EmbeddedApiServerHttpOptions {
   readonly store: RevisionedObjectStore
   readonly registry: ResourceKindRegistry
   readonly handlers: ApiServerRestVerbHandlers
@@ -34,20 +34,20 @@ export interface ApiHttpListenerOptions {
   readonly maxWatches: number
 }
 
-export interface ApiHttpListenerStatistics {
+export interface EmbeddedApiServerHttpStatistics {
   requests: number
   internalErrors: number
   slowWatchersClosed: number
 }
 
 /** An HTTP listener of the embedded API server. It handles routing, encodings, errors and watch streams. */
-export class ApiHttpListener {
+export class EmbeddedApiServerHttpListener {
   readonly server: Server
-  readonly counts: ApiHttpListenerStatistics = { requests: 0, internalErrors: 0, slowWatchersClosed: 0 }
-  readonly #options: ApiHttpListenerOptions
+  readonly counts: EmbeddedApiServerHttpStatistics = { requests: 0, internalErrors: 0, slowWatchersClosed: 0 }
+  readonly #options: EmbeddedApiServerHttpOptions
   readonly #watches = new Set<() => void>()
 
-  constructor(options: ApiHttpListenerOptions) {
+  constructor(options: EmbeddedApiServerHttpOptions) {
     this.#options = options
     this.server = createServer({ keepAliveTimeout: 60_000 }, (request, response) => {
       void this.#serve(request, response)
@@ -167,7 +167,7 @@ export class ApiHttpListener {
       response.flushHeaders()
     }
     const sink = {
-      send: (event: { readonly type: string; readonly object: JsonObject }) => {
+      send: (event: { readonly type: string; readonly object: MutableJsonObject }) => {
         if (hasEnded) return
         if (response.writableLength > watchBufferBytes) {
           this.counts.slowWatchersClosed++
@@ -203,7 +203,7 @@ export class ApiHttpListener {
 }
 
 /** Serializes an object to JSON. The result is cached, so that an object is serialized only once for all watches. */
-const serializeObject = memoize<JsonObject, string>(stringifyLosslessJson)
+const serializeObject = memoize<MutableJsonObject, string>(stringifyLosslessJson)
 
 function parseUrl(text: string): { path: string; parts: readonly string[]; query: URLSearchParams } {
   try {

@@ -1,5 +1,5 @@
 import { addToBoundedCache } from "./cache.ts"
-import { getOwnProperty, isObject } from "./object.ts"
+import { getOwnProperty, isMutableJsonObject } from "./object.ts"
 
 type Step =
   | { readonly kind: "field"; readonly name: string }
@@ -28,12 +28,12 @@ function follow(steps: readonly Step[], root: unknown): unknown[] {
 function applyStep(step: Step, value: unknown): unknown[] {
   switch (step.kind) {
     case "field":
-      return isObject(value) ? [getOwnProperty(value, step.name)] : []
+      return isMutableJsonObject(value) ? [getOwnProperty(value, step.name)] : []
     case "index":
       return Array.isArray(value) ? [value.at(step.index)] : []
     case "all":
       if (Array.isArray(value)) return value
-      return isObject(value) ? Object.values(value) : []
+      return isMutableJsonObject(value) ? Object.values(value) : []
     case "where":
       return Array.isArray(value) ? value.filter((item) => matchesFilter(step, item)) : []
     default:

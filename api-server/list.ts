@@ -1,7 +1,7 @@
 import { omitUndefined } from "../common/omit-undefined.ts"
 import { toServedVersion } from "./forms.ts"
 import { getApiVersion, type ServedResourceKind } from "./kinds/kind.ts"
-import { isObject, type JsonObject, type KubeObject, omit, formatNamespacedName } from "./object.ts"
+import { isMutableJsonObject, type MutableJsonObject, type KubeObject, omit, formatNamespacedName } from "./object.ts"
 import { parseFieldSelector, parseLabelSelector, type ObjectPredicate } from "./selectors.ts"
 import {
   badRequestError,
@@ -14,7 +14,7 @@ import type { RevisionedObjectStore } from "./store.ts"
 
 export interface ObjectListPage {
   readonly items: readonly KubeObject[]
-  readonly metadata: JsonObject
+  readonly metadata: MutableJsonObject
 }
 
 /** Parses the label and field selectors of a request into a predicate on stored objects. */
@@ -84,7 +84,7 @@ export function listObjects(
 }
 
 /** Builds a list response. Items of built-in kinds omit `apiVersion` and `kind`. */
-export function buildListResponseBody(kind: ServedResourceKind, result: ObjectListPage): JsonObject {
+export function buildListResponseBody(kind: ServedResourceKind, result: ObjectListPage): MutableJsonObject {
   const items = kind.isCustom ? result.items : result.items.map((object) => omit(object, "apiVersion", "kind"))
   return { kind: kind.listKind, apiVersion: getApiVersion(kind), metadata: result.metadata, items }
 }
@@ -117,7 +117,7 @@ function encodeToken(revision: number, last: string): string {
 function decodeToken(text: string): { revision: number; after: string } {
   try {
     const token: unknown = JSON.parse(Buffer.from(text, "base64url").toString())
-    if (isObject(token) && Number.isSafeInteger(token["rv"]) && typeof token["start"] === "string") {
+    if (isMutableJsonObject(token) && Number.isSafeInteger(token["rv"]) && typeof token["start"] === "string") {
       return { revision: Number(token["rv"]), after: token["start"].split("\u0000")[0] ?? "" }
     }
   } catch {

@@ -1,6 +1,6 @@
 import type { ServedResourceKind } from "./kinds/kind.ts"
 import { validateObjectName } from "./names.ts"
-import { type ApiErrorStatusCause, isObject, type KubeObject, type ObjectMetadata } from "./object.ts"
+import { type ApiErrorStatusCause, isMutableJsonObject, type KubeObject, type ObjectMetadata } from "./object.ts"
 import { findJsonTypeMismatch } from "./schema/decode.ts"
 import { omitEmptyJsonFields } from "./schema/prune.ts"
 import { objectMetaSchema } from "./schema/shape.ts"
@@ -17,8 +17,9 @@ const MAX_ANNOTATION_BYTES = 256 * 1024
 export function decodeMetadata(object: KubeObject): ObjectMetadata {
   const raw: unknown = object.metadata ?? {}
   const error =
-    findJsonTypeMismatch(objectMetaSchema, raw, "ObjectMeta") ?? (isObject(raw) ? findNullEntry(raw) : undefined)
-  if (error !== undefined || !isObject(raw))
+    findJsonTypeMismatch(objectMetaSchema, raw, "ObjectMeta") ??
+    (isMutableJsonObject(raw) ? findNullEntry(raw) : undefined)
+  if (error !== undefined || !isMutableJsonObject(raw))
     throw undecodableBodyError({ kind: object.kind, version: object.apiVersion }, `${error}`)
   const known = Object.entries(raw).filter(([key]) => Object.hasOwn(objectMetaSchema.properties ?? {}, key))
   const metadata = omitEmptyJsonFields(objectMetaSchema, Object.fromEntries(known)) as ObjectMetadata

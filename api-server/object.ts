@@ -1,7 +1,7 @@
 import { stringifyLosslessJson } from "../common/exact-json.ts"
 
 /** A JSON object from the Kubernetes API. Its content is checked at run time against a schema, not by TypeScript. */
-export type JsonObject = Record<string, unknown>
+export type MutableJsonObject = Record<string, unknown>
 
 /** An entry of `metadata.managedFields`: the fields that one manager owns. */
 export interface ManagedFieldsEntry {
@@ -10,7 +10,7 @@ export interface ManagedFieldsEntry {
   apiVersion?: string
   time?: string
   fieldsType?: string
-  fieldsV1?: JsonObject
+  fieldsV1?: MutableJsonObject
   subresource?: string
 }
 
@@ -26,7 +26,7 @@ export interface ObjectMetadata {
   deletionGracePeriodSeconds?: number
   labels?: Record<string, string>
   annotations?: Record<string, string>
-  ownerReferences?: JsonObject[]
+  ownerReferences?: MutableJsonObject[]
   finalizers?: string[]
   managedFields?: ManagedFieldsEntry[]
 }
@@ -36,34 +36,34 @@ export interface KubeObject {
   apiVersion: string
   kind: string
   metadata: ObjectMetadata
-  spec?: JsonObject
-  status?: JsonObject
+  spec?: MutableJsonObject
+  status?: MutableJsonObject
   [field: string]: unknown
 }
 
 /** Returns true for a JSON object. Arrays and null are not objects. */
-export function isObject(value: unknown): value is JsonObject {
+export function isMutableJsonObject(value: unknown): value is MutableJsonObject {
   return typeof value === "object" && value !== null && !Array.isArray(value)
 }
 
 /** Returns a deep copy of JSON data. Stored objects are shared between readers and must not be mutated. */
 export function cloneJson<T>(value: T): T {
   if (Array.isArray(value)) return value.map((item: unknown) => cloneJson(item)) as T
-  if (!isObject(value)) return value
-  const result: JsonObject = {}
+  if (!isMutableJsonObject(value)) return value
+  const result: MutableJsonObject = {}
   for (const [key, item] of Object.entries(value)) setOwnProperty(result, key, cloneJson(item))
   return result as T
 }
 
 /** Sets an own property. It is safe for `__proto__`. */
-export function setOwnProperty(target: JsonObject, key: string, value: unknown): void {
+export function setOwnProperty(target: MutableJsonObject, key: string, value: unknown): void {
   if (key === "__proto__") {
     Object.defineProperty(target, key, { value, enumerable: true, configurable: true, writable: true })
   } else target[key] = value
 }
 
 /** Returns an own property, so that keys such as `constructor` give undefined. */
-export function getOwnProperty(target: JsonObject, key: string): unknown {
+export function getOwnProperty(target: MutableJsonObject, key: string): unknown {
   return Object.hasOwn(target, key) ? target[key] : undefined
 }
 
@@ -75,7 +75,7 @@ export function isJsonEqual(a: unknown, b: unknown): boolean {
       Array.isArray(a) && Array.isArray(b) && a.length === b.length && a.every((item, i) => isJsonEqual(item, b[i]))
     )
   }
-  if (!isObject(a) || !isObject(b)) return false
+  if (!isMutableJsonObject(a) || !isMutableJsonObject(b)) return false
   const keysOfA = Object.keys(a).filter((key) => a[key] !== undefined)
   const keysOfB = Object.keys(b).filter((key) => b[key] !== undefined)
   return (
@@ -88,7 +88,7 @@ export function getValueAt(value: unknown, ...path: readonly (string | number)[]
   let current = value
   for (const step of path) {
     if (Array.isArray(current)) current = current[Number(step)]
-    else if (isObject(current)) current = getOwnProperty(current, String(step))
+    else if (isMutableJsonObject(current)) current = getOwnProperty(current, String(step))
     else return undefined
   }
   return current
@@ -111,9 +111,6 @@ export function formatJsonValue(value: unknown): string {
   if (typeof value === "string") return value
   return typeof value === "object" && value !== null ? stringifyLosslessJson(value) : `${value as number}`
 }
-
-/** Formats Unix milliseconds as `metav1.Time`, in whole seconds. */
-export const formatTimestamp = (wallMs: number): string => new Date(wallMs).toISOString().replace(/\.\d+Z$/, "Z")
 
 /** Returns `namespace/name`, which is also the key by which list responses are sorted. */
 export const formatNamespacedName = ({

@@ -2,7 +2,7 @@ import { createHash } from "node:crypto"
 import { omitUndefined } from "../common/omit-undefined.ts"
 import type { OpenApiSchema } from "./definition.ts"
 import { type ServedResourceKind, getApiVersion } from "./kinds/kind.ts"
-import type { JsonObject } from "./object.ts"
+import type { MutableJsonObject } from "./object.ts"
 import type { ResourceKindRegistry } from "./registry.ts"
 
 // This file builds only the parts of the OpenAPI documents that kubectl reads: the `fieldValidation` parameter of PATCH, and the
@@ -16,7 +16,7 @@ export function getApiVersionPath(kind: ServedResourceKind): string {
 }
 
 /** Builds `/openapi/v3`, which lists the document of each API version with its hash. */
-export function buildOpenApiIndex(registry: ResourceKindRegistry): JsonObject {
+export function buildOpenApiIndex(registry: ResourceKindRegistry): MutableJsonObject {
   const paths = [...new Set(registry.kinds.map(getApiVersionPath))]
   return {
     paths: Object.fromEntries(
@@ -33,7 +33,10 @@ export function buildOpenApiIndex(registry: ResourceKindRegistry): JsonObject {
  * Builds the OpenAPI v3 document for an API path such as `["apis", "metallb.io", "v1beta1"]`. Returns undefined if the server
  * does not serve that API version.
  */
-export function buildOpenApiDocument(registry: ResourceKindRegistry, path: readonly string[]): JsonObject | undefined {
+export function buildOpenApiDocument(
+  registry: ResourceKindRegistry,
+  path: readonly string[],
+): MutableJsonObject | undefined {
   const wanted = path.join("/")
   const kinds = registry.kinds.filter((kind) => getApiVersionPath(kind) === wanted)
   if (kinds.length === 0) return undefined
@@ -51,11 +54,11 @@ function getSchemaName(kind: ServedResourceKind): string {
   return `${group}.${kind.version}.${kind.kind}`
 }
 
-function toGroupVersionKind(kind: ServedResourceKind): JsonObject {
+function toGroupVersionKind(kind: ServedResourceKind): MutableJsonObject {
   return { group: kind.group, version: kind.version, kind: kind.kind }
 }
 
-function buildOperations(kind: ServedResourceKind): [string, JsonObject][] {
+function buildOperations(kind: ServedResourceKind): [string, MutableJsonObject][] {
   const base = `/${getApiVersionPath(kind)}${kind.isNamespaced ? "/namespaces/{namespace}" : ""}/${kind.resource}`
   const toQueryParameter = (name: string) => ({ name, in: "query", schema: { type: "string", uniqueItems: true } })
   const parameters = ["dryRun", "fieldManager", "fieldValidation"].map(toQueryParameter)
@@ -81,7 +84,7 @@ function buildOperations(kind: ServedResourceKind): [string, JsonObject][] {
   ]
 }
 
-function buildSchema(kind: ServedResourceKind): JsonObject {
+function buildSchema(kind: ServedResourceKind): MutableJsonObject {
   const schema = kind.schema ?? openSchema
   return {
     ...withoutPatchExtensions(schema),
@@ -102,7 +105,7 @@ const openSchema: OpenApiSchema = {
 }
 
 /** Returns the schema without the `x-kubernetes-patch-*` keys, which control strategic merge patches. */
-function withoutPatchExtensions(schema: OpenApiSchema): JsonObject {
+function withoutPatchExtensions(schema: OpenApiSchema): MutableJsonObject {
   const {
     properties,
     items,

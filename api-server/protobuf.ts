@@ -1,5 +1,5 @@
 import { badRequestError, unsupportedMediaTypeError } from "./status.ts"
-import { type JsonObject, setOwnProperty } from "./object.ts"
+import { type MutableJsonObject, setOwnProperty } from "./object.ts"
 import { type ProtobufMessageSchema, loadProtobufMessageSchemas } from "./protobuf-messages.ts"
 
 // This file decodes Kubernetes' protobuf encoding, which kubectl sends for commands such as `create namespace`. A body is the
@@ -12,7 +12,7 @@ const MAGIC = Buffer.from("k8s\0")
  * Decodes a protobuf body to JSON.
  * @throws {ApiError} 400 if it is malformed, or 415 for an unknown kind.
  */
-export function decodeKubernetesProtobuf(bytes: Buffer): JsonObject {
+export function decodeKubernetesProtobuf(bytes: Buffer): MutableJsonObject {
   if (!bytes.subarray(0, 4).equals(MAGIC)) throw badRequestError("the body is not in Kubernetes' protobuf encoding")
   const envelope = readFields(bytes.subarray(4))
   const typeMeta = readFields(envelope.get(1))
@@ -81,16 +81,16 @@ const readFields = (bytes: WireValue): ReadonlyMap<number, WireValue> =>
 const decodeText = (bytes: WireValue): string =>
   bytes instanceof Uint8Array ? Buffer.from(bytes).toString("utf8") : ""
 
-function decodeMessage(message: ProtobufMessageSchema, bytes: WireValue, depth: number): JsonObject {
+function decodeMessage(message: ProtobufMessageSchema, bytes: WireValue, depth: number): MutableJsonObject {
   if (depth > 20) throw badRequestError("protobuf: messages are nested too deep")
-  const result: JsonObject = {}
+  const result: MutableJsonObject = {}
   for (const { number, value } of iterateFields(bytes)) {
     const field = message.get(number)
     if (field === undefined) continue
     const { name, type, isRepeated, isOptional } = field
     if (type.startsWith("map:")) {
       const entry = decodeMapEntry(type.slice("map:".length), value, depth)
-      const map = (result[name] ??= {}) as JsonObject
+      const map = (result[name] ??= {}) as MutableJsonObject
       setOwnProperty(map, entry.key, entry.value)
       continue
     }

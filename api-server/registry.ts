@@ -1,6 +1,6 @@
 import type { EmbeddedApiServerCrd } from "./definition.ts"
 import { type ServedResourceKind, getApiVersion } from "./kinds/kind.ts"
-import type { JsonObject } from "./object.ts"
+import type { MutableJsonObject } from "./object.ts"
 import { type ApiVersionConverter, createKindsFromCrd } from "./kinds/custom.ts"
 
 /** The resource kinds that the embedded API server currently serves: the built-in kinds, and those of each registered CRD. */
@@ -10,7 +10,7 @@ export class ResourceKindRegistry {
   readonly #conversions: Readonly<Record<string, ApiVersionConverter>>
   #byPath = new Map<string, ServedResourceKind>()
   #kinds: readonly ServedResourceKind[] = []
-  #openApi: JsonObject | undefined
+  #openApi: MutableJsonObject | undefined
 
   /** `conversions` maps a CRD name, such as `bgppeers.metallb.io`, to the function that converts between its API versions. */
   constructor(builtin: readonly ServedResourceKind[], conversions: Readonly<Record<string, ApiVersionConverter>>) {
@@ -24,7 +24,7 @@ export class ResourceKindRegistry {
   }
 
   /** Returns the OpenAPI index, which is cached until the served resource kinds change. Computing it takes about 40 ms. */
-  getOpenApiIndex(compute: () => JsonObject): JsonObject {
+  getOpenApiIndex(compute: () => MutableJsonObject): MutableJsonObject {
     this.#openApi ??= compute()
     return this.#openApi
   }

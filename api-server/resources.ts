@@ -1,3 +1,4 @@
+import { formatTimestamp } from "../common/timestamp.ts"
 import { randomUUID } from "node:crypto"
 import { validateObject, decodeRequestObject, pruneAndDefaultObject } from "./admission.ts"
 import { type DeleteOptions, CascadingObjectDeleter } from "./deletion.ts"
@@ -13,14 +14,7 @@ import {
 import { getApiVersion, type ServedResourceKind } from "./kinds/kind.ts"
 import { copyImmutableMetadata } from "./metadata.ts"
 import { appendRandomNameSuffix } from "./names.ts"
-import {
-  getValueAt,
-  cloneJson,
-  type ObjectStorageKey,
-  type KubeObject,
-  type ManagedFieldsEntry,
-  formatTimestamp,
-} from "./object.ts"
+import { getValueAt, cloneJson, type ObjectStorageKey, type KubeObject, type ManagedFieldsEntry } from "./object.ts"
 import {
   alreadyExistsError,
   ApiError,

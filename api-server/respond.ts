@@ -1,6 +1,6 @@
 import { stringifyLosslessJson } from "../common/exact-json.ts"
 import type { ServerResponse } from "node:http"
-import type { JsonObject } from "./object.ts"
+import type { MutableJsonObject } from "./object.ts"
 
 export function addWarningHeaders(response: ServerResponse, warnings: readonly string[]): void {
   const unique = [...new Set(warnings)].slice(0, 20)
@@ -14,7 +14,7 @@ function toHeaderText(text: string): string {
   return text.replaceAll(/[^\x20-\x7e]/g, "?").slice(0, 1000)
 }
 
-export function respondJson(response: ServerResponse, code: number, body: JsonObject): void {
+export function respondJson(response: ServerResponse, code: number, body: MutableJsonObject): void {
   const text = stringifyLosslessJson(body)
   if (!response.hasHeader("content-type")) response.setHeader("content-type", "application/json")
   sendResponseBody(response, code, text)

@@ -1,9 +1,13 @@
-import { getValueAt, isObject, type JsonObject } from "./object.ts"
+import { getValueAt, isMutableJsonObject, type MutableJsonObject } from "./object.ts"
 
 /** Responds to authentication and authorization reviews. Every action is allowed. Returns undefined for other resources. */
-export function buildAllowAllAuthReview(resource: string, body: JsonObject): JsonObject | undefined {
-  const metadata = isObject(body["metadata"]) ? body["metadata"] : {}
-  const respond = (status: JsonObject) => ({ ...body, metadata: { creationTimestamp: null, ...metadata }, status })
+export function buildAllowAllAuthReview(resource: string, body: MutableJsonObject): MutableJsonObject | undefined {
+  const metadata = isMutableJsonObject(body["metadata"]) ? body["metadata"] : {}
+  const respond = (status: MutableJsonObject) => ({
+    ...body,
+    metadata: { creationTimestamp: null, ...metadata },
+    status,
+  })
   switch (resource) {
     case "selfsubjectaccessreviews":
     case "subjectaccessreviews":

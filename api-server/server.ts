@@ -4,12 +4,12 @@ import { type FailureInjectionSettings, createFailureInjectionSettings } from ".
 import type { EmbeddedApiServerCrd } from "./definition.ts"
 import { ExpiredKubernetesEventDeleter } from "./expiry.ts"
 import { ApiServerRestVerbHandlers } from "./handlers.ts"
-import { ApiHttpListener } from "./http.ts"
+import { EmbeddedApiServerHttpListener } from "./http.ts"
 import { ClusterIpAndNodePortAllocator } from "./kinds/allocator.ts"
 import { createBuiltinKinds } from "./kinds/builtin.ts"
 import type { ApiVersionConverter } from "./kinds/custom.ts"
 import { validateCrd } from "./kinds/definition-validation.ts"
-import { cloneJson, type JsonObject, type KubeObject } from "./object.ts"
+import { cloneJson, type MutableJsonObject, type KubeObject } from "./object.ts"
 import { ResourceKindRegistry } from "./registry.ts"
 import { toServedVersion } from "./forms.ts"
 import { toObjectStorageKey, KubernetesObjectStoreWithValidation, type ApiResourceRequestContext } from "./resources.ts"
@@ -27,7 +27,7 @@ export interface EmbeddedApiServerOptions {
    */
   readonly conversions?: Readonly<Record<string, ApiVersionConverter>>
   /** The objects to create when the server starts, unless they exist. They are created in order, so put Namespaces first. */
-  readonly seeds?: readonly JsonObject[]
+  readonly seeds?: readonly MutableJsonObject[]
   /** The CIDRs of cluster IPs, primary family first. Two make the cluster dual-stack. Default 10.96.0.0/16. */
   readonly serviceCidrs?: readonly string[]
   readonly nodePorts?: readonly [number, number]
@@ -78,9 +78,9 @@ interface InProcessApiClient {
    * Creates an object.
    * @throws {ApiError} if the server rejects the request. `put` and `delete` throw in the same way.
    */
-  create(object: JsonObject): KubeObject
+  create(object: MutableJsonObject): KubeObject
   /** Creates or replaces an object, including its status. Ignores `resourceVersion`. */
-  put(object: JsonObject): KubeObject
+  put(object: MutableJsonObject): KubeObject
   delete(apiVersion: string, kind: string, name: string, namespace?: string): void
 }
 
@@ -146,7 +146,7 @@ export async function startEmbeddedApiServer(options: EmbeddedApiServerOptions):
   }
   const listeners = await Promise.all(
     options.listen.map(async (address) => {
-      const listener = new ApiHttpListener(shared)
+      const listener = new EmbeddedApiServerHttpListener(shared)
       if ("socket" in address) {
         await unlink(address.socket).catch(() => undefined)
         listener.server.listen(address.socket)
@@ -155,7 +155,7 @@ export async function startEmbeddedApiServer(options: EmbeddedApiServerOptions):
       return listener
     }),
   )
-  const sum = (count: (listener: ApiHttpListener) => number) =>
+  const sum = (count: (listener: EmbeddedApiServerHttpListener) => number) =>
     listeners.reduce((total, listener) => total + count(listener), 0)
   return {
     url: listeners.map((listener) => getUrl(listener)).find((url) => url !== "") ?? "",
@@ -185,13 +185,13 @@ export async function startEmbeddedApiServer(options: EmbeddedApiServerOptions):
   }
 }
 
-function getUrl(listener: ApiHttpListener): string {
+function getUrl(listener: EmbeddedApiServerHttpListener): string {
   const address = listener.server.address()
   if (address === null || typeof address === "string") return ""
   return `http://${address.family === "IPv6" ? `[${address.address}]` : address.address}:${address.port}`
 }
 
-function createIfAbsent(objects: InProcessApiClient, object: JsonObject): void {
+function createIfAbsent(objects: InProcessApiClient, object: MutableJsonObject): void {
   try {
     objects.create(object)
   } catch (error) {
@@ -199,7 +199,7 @@ function createIfAbsent(objects: InProcessApiClient, object: JsonObject): void {
   }
 }
 
-function buildKubernetesService(allocator: ClusterIpAndNodePortAllocator): JsonObject {
+function buildKubernetesService(allocator: ClusterIpAndNodePortAllocator): MutableJsonObject {
   return {
     apiVersion: "v1",
     kind: "Service",
@@ -213,10 +213,10 @@ function buildKubernetesService(allocator: ClusterIpAndNodePortAllocator): JsonO
   }
 }
 
-function toDefinitionObject(definition: EmbeddedApiServerCrd): JsonObject {
+function toDefinitionObject(definition: EmbeddedApiServerCrd): MutableJsonObject {
   const { plural } = definition.spec.names
   return {
-    ...(cloneJson(definition) as unknown as JsonObject),
+    ...(cloneJson(definition) as unknown as MutableJsonObject),
     apiVersion: "apiextensions.k8s.io/v1",
     kind: "CustomResourceDefinition",
     metadata: { ...definition.metadata, name: `${plural}.${definition.spec.group}` },
@@ -240,7 +240,7 @@ function createDirectClient(
     const manager = "kube-apiserver"
     return { kind, namespace, name, subresource, manager, isDryRun: false, fieldValidation: "Warn", warnings: [] }
   }
-  const getObjectTarget = (object: JsonObject, subresource = ""): ApiResourceRequestContext => {
+  const getObjectTarget = (object: MutableJsonObject, subresource = ""): ApiResourceRequestContext => {
     const { apiVersion, kind, metadata } = object as KubeObject
     return toTarget(apiVersion, kind, metadata.name ?? "", metadata.namespace ?? "", subresource)
   }

@@ -1,18 +1,18 @@
 import { omitUndefined } from "../common/omit-undefined.ts"
 import type { ServedResourceKind } from "./kinds/kind.ts"
-import { type ApiErrorStatusCause, type JsonObject, formatJsonValue } from "./object.ts"
+import { type ApiErrorStatusCause, type MutableJsonObject, formatJsonValue } from "./object.ts"
 
 /** An error that a handler throws to answer the client with a Status object. Any other exception is a bug. */
 export class ApiError extends Error {
   readonly code: number
-  readonly body: JsonObject
+  readonly body: MutableJsonObject
   readonly headers: Readonly<Record<string, string>>
 
   constructor(
     code: number,
     reason: string,
     message: string,
-    details?: JsonObject,
+    details?: MutableJsonObject,
     headers: Readonly<Record<string, string>> = {},
   ) {
     super(message)
@@ -40,8 +40,8 @@ function formatResourceName(kind: ServedResourceKind): string {
 export const buildApiStatusDetails = (
   kind: ServedResourceKind,
   name: string,
-  extraFields: JsonObject = {},
-): JsonObject => omitUndefined({ name, group: kind.group || undefined, kind: kind.resource, ...extraFields })
+  extraFields: MutableJsonObject = {},
+): MutableJsonObject => omitUndefined({ name, group: kind.group || undefined, kind: kind.resource, ...extraFields })
 
 /** Builds an API error with status 400. */
 export function badRequestError(message: string): ApiError {
@@ -98,7 +98,7 @@ export function invalidObjectError(
   const texts = causes.map((cause) => (cause.field === undefined ? cause.message : `${cause.field}: ${cause.message}`))
   const unique = [...new Set(texts)]
   const text = unique.length === 1 ? unique[0] : `[${unique.join(", ")}]`
-  const details = omitUndefined<JsonObject>({ name, group: group || undefined, kind: word, causes })
+  const details = omitUndefined<MutableJsonObject>({ name, group: group || undefined, kind: word, causes })
   return new ApiError(422, "Invalid", `${full} "${name}" is invalid: ${text}`, details)
 }
 

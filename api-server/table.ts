@@ -5,7 +5,7 @@ import type { AdditionalPrinterColumn } from "./definition.ts"
 import { evaluateJsonPath } from "./jsonpath.ts"
 import { nameColumn } from "./kinds/columns.ts"
 import type { TableColumn, ServedResourceKind } from "./kinds/kind.ts"
-import { type JsonObject, type KubeObject, omit } from "./object.ts"
+import { type MutableJsonObject, type KubeObject, omit } from "./object.ts"
 
 export type TableIncludeObjectPolicy = "None" | "Metadata" | "Object"
 
@@ -14,14 +14,14 @@ export function buildTableResponse(
   kind: ServedResourceKind,
   rows: readonly KubeObject[],
   options: {
-    readonly metadata: JsonObject
+    readonly metadata: MutableJsonObject
     readonly version: string
     readonly include: TableIncludeObjectPolicy
     readonly nowMs: number
     /** True if the Table should include its column definitions. A watch sends them only with the first event. */
     readonly hasColumns: boolean
   },
-): JsonObject {
+): MutableJsonObject {
   const columns = getColumns(kind)
   const embed = (object: KubeObject) => {
     if (options.include === "None") return undefined
@@ -38,7 +38,7 @@ export function buildTableResponse(
   }
 }
 
-export function toPartialObjectMetadata(object: KubeObject, version: string): JsonObject {
+export function toPartialObjectMetadata(object: KubeObject, version: string): MutableJsonObject {
   return { kind: "PartialObjectMetadata", apiVersion: `meta.k8s.io/${version}`, metadata: object.metadata }
 }
 

@@ -2,7 +2,7 @@ import { omitUndefined } from "../common/omit-undefined.ts"
 import type { ObjectChangeEvent } from "./history.ts"
 import { type ServedResourceKind, getApiVersion } from "./kinds/kind.ts"
 import { parseLabelAndFieldSelectors, parseResourceVersion } from "./list.ts"
-import type { JsonObject, KubeObject } from "./object.ts"
+import type { MutableJsonObject, KubeObject } from "./object.ts"
 import { toServedVersion } from "./forms.ts"
 import type { ObjectPredicate } from "./selectors.ts"
 import { ApiError, badRequestError, resourceVersionExpiredError, resourceVersionTooLargeError } from "./status.ts"
@@ -10,12 +10,12 @@ import type { RevisionedObjectStore } from "./store.ts"
 
 /** Receives the events of a watch. Each event is one JSON line, and `close` ends the response. */
 interface WatchEventSink {
-  send(event: { readonly type: string; readonly object: JsonObject }): void
+  send(event: { readonly type: string; readonly object: MutableJsonObject }): void
   close(): void
 }
 
 /** Converts an object to the format that the watch client requested: the full object, a Table, or only the metadata. */
-type WatchObjectRenderer = (object: KubeObject, isFirst: boolean) => JsonObject
+type WatchObjectRenderer = (object: KubeObject, isFirst: boolean) => MutableJsonObject
 
 export interface WatchRequestHandlerOptions {
   readonly store: RevisionedObjectStore

@@ -10,7 +10,7 @@ import { createInterface, type Interface } from "node:readline"
 import { setTimeout } from "node:timers/promises"
 import { fileURLToPath } from "node:url"
 import { acquireTestLabLock, checkTestLabPrerequisites, tearDownTestLab } from "../lab/lock.ts"
-import { createTestLabLayout } from "../lab/layout.ts"
+import { createTestLabTopology } from "../lab/layout.ts"
 import { buildTestLabNetwork, readNodeMacs } from "../lab/network.ts"
 import type { FirstAnnouncements } from "./addresses/listener.ts"
 import { addressesLedBy } from "./addresses/plan.ts"
@@ -18,7 +18,7 @@ import { parseBenchOptions } from "./support/arguments.ts"
 
 const values = parseBenchOptions({ addresses: [1, 1000], runs: 5, requests: 20_000 })
 
-const lab = createTestLabLayout("addresses", 3)
+const lab = createTestLabTopology("addresses", 3)
 const nowMs = (): number => Number(process.hrtime.bigint()) / 1e6
 const speakerProgram = fileURLToPath(new URL("./addresses/speaker.ts", import.meta.url))
 const listenerProgram = fileURLToPath(new URL("./addresses/listener.ts", import.meta.url))

@@ -6,7 +6,7 @@ import { fileURLToPath } from "node:url"
 import { runIpCommandsInNamespace, runProgram } from "../lab/run.ts"
 import { checkTestLabPrerequisites } from "../lab/lock.ts"
 import { type TestLab, startTestLab } from "../lab/lab.ts"
-import { createTestLabLayout } from "../lab/layout.ts"
+import { createTestLabTopology } from "../lab/layout.ts"
 import { buildPoolWithL2Advertisement, buildTestLabServiceManifest } from "../lab/objects.ts"
 import { getServiceIps } from "../lab/observe.ts"
 import { pollUntil } from "../lab/wait.ts"
@@ -38,7 +38,7 @@ const speakersCpuSeconds = (lab: TestLab): number =>
     .reduce((sum, ns) => sum + ns / 1e9, 0)
 
 await checkTestLabPrerequisites()
-const lab = await startTestLab(createTestLabLayout(values.name, 3), { report: () => undefined })
+const lab = await startTestLab(createTestLabTopology(values.name, 3), { report: () => undefined })
 try {
   await fill(lab)
   await setTimeout(20_000)

@@ -12,7 +12,7 @@ import { debugStatus } from "../test/support/lab/speaker-status.ts"
 import { checkTestLabPrerequisites } from "../lab/lock.ts"
 import { type TestLab, startTestLab } from "../lab/lab.ts"
 import { lossyNodes } from "./failover/lossy.ts"
-import { createTestLabLayout } from "../lab/layout.ts"
+import { createTestLabTopology } from "../lab/layout.ts"
 import { runProgram } from "../lab/run.ts"
 import { pollUntil } from "../lab/wait.ts"
 import { monotonicMs, type Prober, probe } from "../test/support/lab/arp-watch.ts"
@@ -104,7 +104,11 @@ async function withLab(
   speakerFlags: readonly string[],
   work: (lab: TestLab, prober: Prober) => Promise<void>,
 ): Promise<void> {
-  const lab = await startTestLab(createTestLabLayout(values.name, nodes), { report: () => undefined }, { speakerFlags })
+  const lab = await startTestLab(
+    createTestLabTopology(values.name, nodes),
+    { report: () => undefined },
+    { speakerFlags },
+  )
   try {
     await applyTestLabMetalLbResources(lab)
     const prober = probe(lab, await createTestLabService(lab, "web"))

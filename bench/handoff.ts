@@ -13,7 +13,7 @@ import {
 import { checkTestLabPrerequisites } from "../lab/lock.ts"
 import { getTestLabNode, type TestLab, startTestLab } from "../lab/lab.ts"
 import { getTestLabDebugSocketPath } from "../admin/connect/local-labs.ts"
-import { createTestLabLayout } from "../lab/layout.ts"
+import { createTestLabTopology } from "../lab/layout.ts"
 import { buildNodeManifest as nodeObject } from "../lab/objects.ts"
 import { pollUntil } from "../lab/wait.ts"
 import { debugStatus } from "../test/support/lab/speaker-status.ts"
@@ -106,7 +106,7 @@ function row(description: string, runs: readonly Outcome[]): string {
 }
 
 await checkTestLabPrerequisites()
-const lab = await startTestLab(createTestLabLayout(values.name, values.nodes), { report: () => undefined })
+const lab = await startTestLab(createTestLabTopology(values.name, values.nodes), { report: () => undefined })
 try {
   await applyTestLabMetalLbResources(lab)
   const [ip, routed] = [await createTestLabService(lab, "web"), await createTestLabService(lab, "routed", "routed")]

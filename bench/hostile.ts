@@ -12,7 +12,7 @@ import { fileURLToPath } from "node:url"
 import * as actions from "../lab/actions.ts"
 import { checkTestLabPrerequisites } from "../lab/lock.ts"
 import { type TestLab, getTestLabNode, startTestLab } from "../lab/lab.ts"
-import { getKubeconfigPath, createTestLabLayout } from "../lab/layout.ts"
+import { getKubeconfigPath, createTestLabTopology } from "../lab/layout.ts"
 import { testLabInstallNamespace } from "../lab/objects.ts"
 import { buildCommandLineToRunCli } from "../lab/processes.ts"
 import { runProgram } from "../lab/run.ts"
@@ -86,7 +86,7 @@ async function speakerUnderAttack(key: "with" | "without"): Promise<void> {
   fs.writeFileSync(`${secret}/secretkey`, "MDEyMzQ1Njc4OWFiY2RlZg")
   const speakerFlags = key === "with" ? [`--ml-secret-key-path=${secret}`] : []
   const lab = await startTestLab(
-    createTestLabLayout(`hostile${process.pid}`, 2),
+    createTestLabTopology(`hostile${process.pid}`, 2),
     { report: console.error },
     { speakerFlags },
   )

@@ -7,7 +7,7 @@ import { curlFromTestLabClient } from "../lab/client.ts"
 import { readServiceAddress, applyTestLabMetalLbResources } from "../lab/actions.ts"
 import { checkTestLabPrerequisites } from "../lab/lock.ts"
 import { startTestLab } from "../lab/lab.ts"
-import { getKubeconfigPath, createTestLabLayout } from "../lab/layout.ts"
+import { getKubeconfigPath, createTestLabTopology } from "../lab/layout.ts"
 import { buildTestLabServiceManifest } from "../lab/objects.ts"
 import { runProgram } from "../lab/run.ts"
 import { pollUntil } from "../lab/wait.ts"
@@ -16,7 +16,7 @@ import { parseBenchOptions } from "./support/arguments.ts"
 parseBenchOptions({})
 const runs = 20
 await checkTestLabPrerequisites()
-const lab = await startTestLab(createTestLabLayout("bench", 3), { report: () => undefined })
+const lab = await startTestLab(createTestLabTopology("bench", 3), { report: () => undefined })
 const directory = fs.mkdtempSync(path.join(os.tmpdir(), "troupe-bench-"))
 try {
   await applyTestLabMetalLbResources(lab)

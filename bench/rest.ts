@@ -5,7 +5,7 @@ import os from "node:os"
 import { setTimeout } from "node:timers/promises"
 import { checkTestLabPrerequisites } from "../lab/lock.ts"
 import { type TestLab, startTestLab } from "../lab/lab.ts"
-import { createTestLabLayout } from "../lab/layout.ts"
+import { createTestLabTopology } from "../lab/layout.ts"
 import { buildPoolWithL2Advertisement, buildTestLabServiceManifest } from "../lab/objects.ts"
 import { getServiceIps } from "../lab/observe.ts"
 import { pollUntil } from "../lab/wait.ts"
@@ -66,7 +66,7 @@ const median = (numbers: readonly number[]): number =>
 await checkTestLabPrerequisites()
 for (const liveness of values.liveness === "both" ? [false, true] : [values.liveness === "on"]) {
   const lab = await startTestLab(
-    createTestLabLayout(values.name, values.nodes),
+    createTestLabTopology(values.name, values.nodes),
     { report: () => undefined },
     { speakerFlags: liveness ? [] : ["--layer2-liveness=false"] },
   )

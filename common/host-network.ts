@@ -29,7 +29,7 @@ export interface PacketSocketApi {
   interfaces(source?: "cached"): NetworkResult<readonly NetworkInterface[]>
   /** Calls `changed` after any change of links or addresses. The caller should then read `interfaces` again. */
   watchInterfaces(changed: () => void): NetworkResult<CancelFunction>
-  open(at: PacketFilter, on: PacketSocketHandlers): NetworkResult<PacketSocket>
+  open(at: PacketSocketFilter, on: PacketSocketHandlers): NetworkResult<PacketSocket>
   /** Opens a socket that captures received and sent frames, for `troupe capture`. Undefined if capturing is unsupported. */
   readonly capture?: (at: PacketCaptureFilter, on: PacketSocketHandlers) => NetworkResult<PacketSocket>
 }
@@ -67,7 +67,7 @@ export interface NetworkInterface {
 }
 
 /** Selects the frames that a packet socket receives. The kernel drops all others. */
-export interface PacketFilter {
+export interface PacketSocketFilter {
   readonly interfaceIndex: number
   /**
    * The kind of frames to receive:

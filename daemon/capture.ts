@@ -14,7 +14,7 @@ const disabledReply: CapturedFrames = {
   frames: [],
   dropped: 0,
   interfaces: 0,
-  problem: "capture is disabled on this speaker (--capture=false)",
+  problem: "packet capture is disabled on this speaker (--capture=false)",
 }
 
 /** The timeout for the capture thread's reply. It includes the time that the thread may need to start. */

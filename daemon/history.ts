@@ -1,5 +1,5 @@
 import os from "node:os"
-import { maxAverageEventHistoryEntryChars } from "../actors/history/entry-list.ts"
+import { averageHistoryEntrySizeLimitChars } from "../actors/history/entry-list.ts"
 import {
   type EventHistoryConfig,
   eventHistoryActor,
@@ -74,7 +74,7 @@ export function startEventHistory(
       ? undefined
       : new EventHistoryFileWriter(
           `${directory}/${component}.jsonl`,
-          maxEntries * maxAverageEventHistoryEntryChars,
+          maxEntries * averageHistoryEntrySizeLimitChars,
           log,
         )
   const config = omitUndefined<EventHistoryConfig>({ maxEntries, files })

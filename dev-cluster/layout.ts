@@ -1,7 +1,7 @@
-import { type TestLabHost, listTestLabHosts, type TestLabLayout, createTestLabLayout } from "../lab/layout.ts"
+import { type TestLabHost, listTestLabHosts, type TestLabTopology, createTestLabTopology } from "../lab/layout.ts"
 
 /** The hosts and addresses of the development cluster. Adds a control plane host and Pod CIDRs to the virtual test network. */
-export interface DevClusterLayout extends TestLabLayout {
+export interface DevClusterLayout extends TestLabTopology {
   readonly controlPlane: TestLabHost
   readonly nodes: readonly DevClusterNode[]
 }
@@ -11,7 +11,7 @@ export interface DevClusterNode extends TestLabHost {
 }
 
 export function createDevClusterLayout(name: string, nodes: number): DevClusterLayout {
-  const lab = createTestLabLayout(name, nodes)
+  const lab = createTestLabTopology(name, nodes)
   return {
     ...lab,
     controlPlane: {

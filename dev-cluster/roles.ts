@@ -30,7 +30,7 @@ const file = new URL("../deploy/rbac.yaml", import.meta.url)
  * Returns all rules that `deploy/rbac.yaml` grants.
  * @throws {Error} if a binding names an unknown role.
  */
-export function readGrantedRbacRules(): readonly GrantedRbacRule[] {
+export function readRbacRulesFromManifests(): readonly GrantedRbacRule[] {
   const objects = parseAllDocuments(readFileSync(file, "utf8")).map((document) => getObjectAt(document.toJS()))
   const toKey = (kind: unknown, name: unknown, namespace: string) => `${asString(kind)} ${asString(name)} ${namespace}`
   const roles = new Map(objects.map((object) => [toKey(object["kind"], getName(object), getNamespace(object)), object]))

@@ -68,7 +68,7 @@ export interface ResultTypeOfEachDiagnosticProbe {
   /** The settings and neighbor cache entries of the interfaces that may carry the Service's traffic. */
   readonly interfaces: NodeInterfacesAndArpNdpCache
   /** The hosts that answer ARP or NDP for the Service's addresses. */
-  readonly answerers: readonly NeighborResolutionObservation[]
+  readonly answerers: readonly ArpNdpResolutionTestResult[]
   /** The ARP and NDP request counters of the announcing node. */
   readonly receivedRequests: readonly ArpNdpCountersForAddress[]
   /** The hosts that recently resolved the Service's addresses. Only the announcing node records them. */
@@ -82,7 +82,7 @@ export interface ResultTypeOfEachDiagnosticProbe {
   /** For each client prefix, how this node routes replies and whether `rp_filter` accepts the client's packets. */
   readonly returnPath: ObservedRoutesBackToClients
   /** Whether the Service's endpoints accept connections from this node. */
-  readonly endpoints: EndpointConnectivityObservation
+  readonly endpoints: EndpointConnectionTestResults
   /** The state of the node's BGP sessions, with the results of test connections to the peers whose session is down. */
   readonly sessions: BgpSessionsObservation
 }
@@ -133,7 +133,7 @@ export interface ObservedNeighborCacheEntry {
 }
 
 /** The result of resolving one Service address on one interface. */
-export interface NeighborResolutionObservation {
+export interface ArpNdpResolutionTestResult {
   readonly address: string
   readonly interface: string
   /** The MAC of the probing interface. */
@@ -265,7 +265,7 @@ export interface ReplyRouteForClientSubnet {
 }
 
 /** The results of TCP connections from one node to a Service's endpoints, as reported by the `endpoints` probe. */
-export interface EndpointConnectivityObservation {
+export interface EndpointConnectionTestResults {
   readonly endpoints: readonly EndpointConnectionResult[]
   /** The number of endpoint ports that were not probed, because there are more than the limit. */
   readonly omitted: number

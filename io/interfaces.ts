@@ -1,6 +1,6 @@
 import { setOrDelete, drainSetToArray } from "../common/collections.ts"
 import type { FileDescriptorTable } from "./descriptors.ts"
-import { addressFamily, rtnetlinkSocketProtocol, netlinkMessageType, socketType } from "./linux.ts"
+import { addressFamily, rtnetlinkSocketProtocol, netlinkMessageType, socketTypeNumbers } from "./linux.ts"
 import {
   decodeNetlinkAddress,
   decodeNetlinkLink,
@@ -29,7 +29,7 @@ export function listInterfaces(
   const opened = openSocket(
     descriptors,
     addressFamily.netlink,
-    socketType.raw | socketType.closeOnExec,
+    socketTypeNumbers.raw | socketTypeNumbers.closeOnExec,
     rtnetlinkSocketProtocol,
   )
   if (!opened.ok) return opened

@@ -4,10 +4,10 @@ import {
   errno,
   addressFamily,
   ipv6SocketOptionNumbers,
-  socketLevel,
-  socketMessageFlag,
-  socketProtocol,
-  socketType,
+  socketOptionLevels,
+  socketMessageFlags,
+  socketProtocolNumbers,
+  socketTypeNumbers,
 } from "./linux.ts"
 import { syscallSuccess, type SyscallResult, toSyscallFailureWithStrerrorMessage } from "./outcome.ts"
 import { bind, closeFileDescriptor, getInterfaceIndexByName, socket, sendToSocketAddress } from "./system-calls.ts"
@@ -45,8 +45,8 @@ export function withIcmpv6Socket(
 ): SyscallResult<void> {
   const fd = socket(
     addressFamily.ipv6,
-    socketType.raw | socketType.nonBlocking | socketType.closeOnExec,
-    socketProtocol.icmpv6,
+    socketTypeNumbers.raw | socketTypeNumbers.nonBlocking | socketTypeNumbers.closeOnExec,
+    socketProtocolNumbers.icmpv6,
   )
   if (fd < 0) return toSyscallFailureWithStrerrorMessage("cannot open an ICMPv6 socket", fd)
   try {
@@ -55,7 +55,7 @@ export function withIcmpv6Socket(
     // A hop limit of 255 proves that the message comes from this link (RFC 4861 §6.1).
     const hops = setIntegerSocketOption(
       fd,
-      socketLevel.ipv6,
+      socketOptionLevels.ipv6,
       ipv6SocketOptionNumbers.multicastHops,
       255,
       "the hop limit of ICMPv6",
@@ -64,7 +64,7 @@ export function withIcmpv6Socket(
     // This host must not receive its own Router Advertisements.
     const loop = setIntegerSocketOption(
       fd,
-      socketLevel.ipv6,
+      socketOptionLevels.ipv6,
       ipv6SocketOptionNumbers.multicastLoop,
       0,
       "IPV6_MULTICAST_LOOP",
@@ -86,7 +86,7 @@ export function withIcmpv6Socket(
         const result =
           at === undefined
             ? errno.invalid
-            : sendToSocketAddress(fd, bytes, bytes.length, socketMessageFlag.noSignal, at, at.length)
+            : sendToSocketAddress(fd, bytes, bytes.length, socketMessageFlags.noSignal, at, at.length)
         return result < 0
           ? toSyscallFailureWithStrerrorMessage(`cannot send ICMPv6 to ${to} on interface "${device}"`, result)
           : syscallSuccess

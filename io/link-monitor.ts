@@ -2,11 +2,11 @@ import type { CancelFunction } from "../common/host-network.ts"
 import {
   errno,
   addressFamily,
-  socketMessageFlag,
+  socketMessageFlags,
   netlinkMulticastGroups,
   rtnetlinkSocketProtocol,
   netlinkMessageType,
-  socketType,
+  socketTypeNumbers,
 } from "./linux.ts"
 import { bindNetlink } from "./netlink-socket.ts"
 import { readDeletedLinkIndex, readNetlinkInterfaceIndex, splitNetlinkMessages } from "./netlink.ts"
@@ -39,7 +39,7 @@ export function watchInterfaceChanges(
   loop: SocketPollEventLoop,
   handlers: LinkEventHandlers,
 ): SyscallResult<CancelFunction> {
-  const type = socketType.raw | socketType.nonBlocking | socketType.closeOnExec
+  const type = socketTypeNumbers.raw | socketTypeNumbers.nonBlocking | socketTypeNumbers.closeOnExec
   const opened = openSocket(loop.descriptors, addressFamily.netlink, type, rtnetlinkSocketProtocol)
   if (!opened.ok) return opened
   const fd = opened.value
@@ -66,7 +66,7 @@ export function watchInterfaceChanges(
 function drain(fd: number, buffer: Uint8Array, handlers: LinkEventHandlers): number[] {
   const removed: number[] = []
   for (let i = 0; i < maxDatagramsPerRead; i++) {
-    const length = receiveFromSocket(fd, buffer, buffer.length, socketMessageFlag.doNotWait)
+    const length = receiveFromSocket(fd, buffer, buffer.length, socketMessageFlags.doNotWait)
     if (length === errno.again) break
     if (length < 0) {
       handlers.touched(undefined)

@@ -1,7 +1,7 @@
 /** Address families. All constants in this file come from the kernel's headers, and are the same on x86-64 and arm64. */
 export const addressFamily = { ipv4: 2, ipv6: 10, netlink: 16, packet: 17 } as const
-export const socketType = { stream: 1, datagram: 2, raw: 3, nonBlocking: 0x800, closeOnExec: 0x80000 } as const
-export const socketLevel = { ip: 0, socket: 1, tcp: 6, ipv6: 41, packet: 263, netlink: 270 } as const
+export const socketTypeNumbers = { stream: 1, datagram: 2, raw: 3, nonBlocking: 0x800, closeOnExec: 0x80000 } as const
+export const socketOptionLevels = { ip: 0, socket: 1, tcp: 6, ipv6: 41, packet: 263, netlink: 270 } as const
 export const socketOptionNumbers = {
   reuseAddress: 2,
   receiveBuffer: 8,
@@ -9,7 +9,7 @@ export const socketOptionNumbers = {
   bindToDevice: 25,
   attachFilter: 26,
 } as const
-export const packetSocketOption = { addMembership: 1, dropMembership: 2 } as const
+export const packetSocketOptionNumbers = { addMembership: 1, dropMembership: 2 } as const
 export const packetMembershipType = { multicast: 0, promiscuous: 1, "all-multicast": 2 } as const
 export const ipv4SocketOption = { typeOfService: 1, ttl: 2, packetInfo: 8, receiveTtl: 12, minimumTtl: 21 } as const
 export const ipv6SocketOptionNumbers = {
@@ -26,9 +26,13 @@ export const ipv6SocketOptionNumbers = {
   trafficClass: 67,
   minimumHopCount: 73,
 } as const
-export const tcpSocketOption = { md5Signature: 14, addAuthenticationKey: 38, removeAuthenticationKey: 39 } as const
-export const socketMessageFlag = { doNotWait: 0x40, noSignal: 0x4000 } as const
-export const socketProtocol = { icmpv6: 58 } as const
+export const tcpSocketOptionNumbers = {
+  md5Signature: 14,
+  addAuthenticationKey: 38,
+  removeAuthenticationKey: 39,
+} as const
+export const socketMessageFlags = { doNotWait: 0x40, noSignal: 0x4000 } as const
+export const socketProtocolNumbers = { icmpv6: 58 } as const
 /** The EtherTypes to which packet sockets bind. `all` (ETH_P_ALL) also matches outgoing frames. */
 export const etherType = { all: 0x0003, ipv4: 0x0800, arp: 0x0806, ipv6: 0x86dd, heartbeat: 0x88b5 } as const
 export const linuxThreadSchedulingPolicies = { ordinary: 0, roundRobin: 2 } as const
@@ -93,7 +97,7 @@ export const netlinkRouteAttribute = {
   table: 15,
   via: 18,
 } as const
-export const routeType = { unicast: 1, local: 2 } as const
+export const kernelRouteTypes = { unicast: 1, local: 2 } as const
 export const routingRuleAttribute = {
   source: 2,
   priority: 6,
@@ -114,5 +118,5 @@ export const netlinkNeighborState = {
   noarp: 0x40,
   permanent: 0x80,
 } as const
-export const linkFlag = { up: 1, broadcast: 2, loopback: 8, noArp: 0x80, lowerUp: 0x10000 } as const
+export const networkInterfaceFlags = { up: 1, broadcast: 2, loopback: 8, noArp: 0x80, lowerUp: 0x10000 } as const
 export const netlinkAddressFlag = { dadFailed: 8, tentative: 0x40 } as const

@@ -2,10 +2,10 @@ import {
   errno,
   addressFamily,
   ipv6SocketOptionNumbers,
-  socketLevel,
+  socketOptionLevels,
   packetMembershipType,
-  packetSocketOption,
-  socketType,
+  packetSocketOptionNumbers,
+  socketTypeNumbers,
 } from "./linux.ts"
 import { syscallSuccess, toSyscallFailure, type SyscallResult } from "./outcome.ts"
 import type { SocketPollEventLoop } from "./poll-loop.ts"
@@ -36,11 +36,11 @@ export class MulticastMemberships {
   join(mac: Uint8Array): SyscallResult<void> {
     const key = mac.join(":")
     if (this.#joined.has(key)) return syscallSuccess
-    const added = this.#setLinkLayer(packetSocketOption.addMembership, mac)
+    const added = this.#setLinkLayer(packetSocketOptionNumbers.addMembership, mac)
     if (added < 0) return toSyscallFailure("cannot join an Ethernet multicast group", added)
     const listened = this.#listen(mac)
     if (!listened.ok) {
-      this.#setLinkLayer(packetSocketOption.dropMembership, mac)
+      this.#setLinkLayer(packetSocketOptionNumbers.dropMembership, mac)
       return listened
     }
     this.#joined.set(key, listened.value)
@@ -51,7 +51,7 @@ export class MulticastMemberships {
     const key = mac.join(":")
     const udpFd = this.#joined.get(key)
     if (!this.#joined.delete(key)) return
-    this.#setLinkLayer(packetSocketOption.dropMembership, mac)
+    this.#setLinkLayer(packetSocketOptionNumbers.dropMembership, mac)
     if (udpFd !== undefined) this.#setGroup(udpFd, ipv6SocketOptionNumbers.leaveGroup, mac)
   }
 
@@ -76,7 +76,7 @@ export class MulticastMemberships {
     const opened = openSocket(
       this.#loop.descriptors,
       addressFamily.ipv6,
-      socketType.datagram | socketType.closeOnExec,
+      socketTypeNumbers.datagram | socketTypeNumbers.closeOnExec,
       0,
     )
     if (!opened.ok) return opened
@@ -91,7 +91,7 @@ export class MulticastMemberships {
 
   #setLinkLayer(option: number, mac: Uint8Array): number {
     const request = encodePacketMembershipRequest(this.#interfaceIndex, "multicast", mac)
-    return setsockopt(this.#packetFd, socketLevel.packet, option, request, request.length)
+    return setsockopt(this.#packetFd, socketOptionLevels.packet, option, request, request.length)
   }
 
   /** Joins or leaves a solicited-node group (ff02::1:ffXX:XXXX), whose last three bytes are those of `mac`. */
@@ -100,7 +100,7 @@ export class MulticastMemberships {
     request.set([0xff, 0x02, 0, 0, 0, 0, 0, 0, 0, 0, 0, 1], 0)
     request.set(mac.subarray(2, 6), 12)
     request.writeInt32LE(this.#interfaceIndex, 16)
-    return setsockopt(udpFd, socketLevel.ipv6, option, request, request.length)
+    return setsockopt(udpFd, socketOptionLevels.ipv6, option, request, request.length)
   }
 }
 

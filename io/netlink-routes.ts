@@ -6,7 +6,7 @@ import {
   netlinkMessageFlags,
   netlinkMessageType,
   netlinkRouteAttribute,
-  routeType,
+  kernelRouteTypes,
   routingRuleActionNumbers,
   routingRuleAttribute,
 } from "./linux.ts"
@@ -35,7 +35,7 @@ export function encodeNetlinkRouteChange(
   body.writeUInt8(to.length, 1)
   body.writeUInt8(table < compatibleTable ? table : 0, 4)
   body.writeUInt8(protocol, 5)
-  body.writeUInt8(action === "set" ? routeType.unicast : 0, 7)
+  body.writeUInt8(action === "set" ? kernelRouteTypes.unicast : 0, 7)
   const attributes = [
     ...(to.length === 0 ? [] : [encodeAttribute(netlinkRouteAttribute.destination, to.bytes)]),
     encodeAttribute(netlinkRouteAttribute.table, encodeNumber(table)),
@@ -152,7 +152,7 @@ export function encodeRouteLookupForReceivedPacket(
 /** Decodes a unicast route. Returns undefined for other types, such as local routes. */
 export function decodeNetlinkUnicastRoute(body: DataView): HostRoutingTableEntry | undefined {
   const route = decodeNetlinkRoute(body)
-  if (route?.type !== routeType.unicast) return undefined
+  if (route?.type !== kernelRouteTypes.unicast) return undefined
   const [hop] = route.nextHops
   const interfaceIndex = hop?.interfaceIndex ?? readRouteOutputInterface(body)
   if (interfaceIndex === undefined) return undefined

@@ -1,13 +1,13 @@
 import {
   errno,
   addressFamily,
-  socketLevel,
-  socketMessageFlag,
+  socketOptionLevels,
+  socketMessageFlags,
   netlinkMessageFlags,
   netlinkSocketOptionNumbers,
   rtnetlinkSocketProtocol,
   netlinkMessageType,
-  socketType,
+  socketTypeNumbers,
 } from "./linux.ts"
 import { readNetlinkError, splitNetlinkMessages, type NetlinkMessage } from "./netlink.ts"
 import { type SyscallResult, toSyscallFailureWithStrerrorMessage } from "./outcome.ts"
@@ -21,7 +21,11 @@ const attempts = 5
 
 /** Opens an rtnetlink socket, calls `use` synchronously, and closes the socket. */
 export function withNetlinkSocket<T>(use: (fd: number) => SyscallResult<T>): SyscallResult<T> {
-  const fd = socket(addressFamily.netlink, socketType.raw | socketType.closeOnExec, rtnetlinkSocketProtocol)
+  const fd = socket(
+    addressFamily.netlink,
+    socketTypeNumbers.raw | socketTypeNumbers.closeOnExec,
+    rtnetlinkSocketProtocol,
+  )
   if (fd < 0) return toSyscallFailureWithStrerrorMessage("cannot open a netlink socket", fd)
   try {
     const bound = bindNetlink(fd, 0)
@@ -41,7 +45,7 @@ export function bindNetlink(fd: number, groups: number): number {
 
 /** Enables NETLINK_GET_STRICT_CHK, so that the kernel applies the filters in dump requests. Old kernels ignore this option. */
 export function enableNetlinkStrictChecking(fd: number): void {
-  setsockopt(fd, socketLevel.netlink, netlinkSocketOptionNumbers.strictCheck, Uint8Array.of(1, 0, 0, 0), 4)
+  setsockopt(fd, socketOptionLevels.netlink, netlinkSocketOptionNumbers.strictCheck, Uint8Array.of(1, 0, 0, 0), 4)
 }
 
 /**
@@ -58,7 +62,7 @@ export function dumpNetlink<T>(
 ): SyscallResult<T[]> {
   const isDump = (Buffer.from(request).readUInt16LE(6) & netlinkMessageFlags.dump) !== 0
   for (let attempt = 1; ; attempt++) {
-    const sent = sendOnSocket(fd, request, request.length, socketMessageFlag.noSignal)
+    const sent = sendOnSocket(fd, request, request.length, socketMessageFlags.noSignal)
     if (sent < 0) return toSyscallFailureWithStrerrorMessage(`cannot request ${subject}`, sent)
     let left = limit
     const found = readResponse(
@@ -86,7 +90,7 @@ export function queryNetlink(
   type: number,
   operation: string,
 ): SyscallResult<DataView> {
-  const sent = sendOnSocket(fd, request, request.length, socketMessageFlag.noSignal)
+  const sent = sendOnSocket(fd, request, request.length, socketMessageFlags.noSignal)
   if (sent < 0) return toSyscallFailureWithStrerrorMessage(operation, sent)
   const answered = readResponse(fd, (message) => message.type === type, "an answer")
   if (!answered.ok) return answered
@@ -106,7 +110,7 @@ function readResponse(
 ): SyscallResult<NetlinkMessage[]> {
   const all: NetlinkMessage[] = []
   for (;;) {
-    const length = receiveFromSocket(fd, buffer, netlinkBufferBytes, socketMessageFlag.doNotWait)
+    const length = receiveFromSocket(fd, buffer, netlinkBufferBytes, socketMessageFlags.doNotWait)
     if (length === errno.intr) continue
     if (length < 0) return toSyscallFailureWithStrerrorMessage(`cannot read ${subject}`, length)
     for (const message of splitNetlinkMessages(buffer.slice(0, length))) {

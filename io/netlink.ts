@@ -4,7 +4,7 @@ import {
   netlinkAddressAttribute,
   netlinkAddressFlag,
   netlinkLinkAttribute,
-  linkFlag,
+  networkInterfaceFlags,
   netlinkMessageFlags,
   netlinkMessageType,
 } from "./linux.ts"
@@ -95,10 +95,10 @@ export function decodeNetlinkLink(body: DataView): NetlinkLink | undefined {
     index: body.getInt32(4, true),
     name: Buffer.from(name).toString("utf8").replace(/\0.*$/s, ""),
     mac: mac?.length === 6 ? mac.slice() : new Uint8Array(0),
-    up: (flags & linkFlag.up) !== 0 && (flags & linkFlag.lowerUp) !== 0,
-    broadcast: (flags & linkFlag.broadcast) !== 0,
-    noArp: (flags & linkFlag.noArp) !== 0,
-    loopback: (flags & linkFlag.loopback) !== 0,
+    up: (flags & networkInterfaceFlags.up) !== 0 && (flags & networkInterfaceFlags.lowerUp) !== 0,
+    broadcast: (flags & networkInterfaceFlags.broadcast) !== 0,
+    noArp: (flags & networkInterfaceFlags.noArp) !== 0,
+    loopback: (flags & networkInterfaceFlags.loopback) !== 0,
     hasMaster: master !== undefined,
     masterIndex: master?.length === 4 ? Buffer.from(master).readInt32LE() : undefined,
   })

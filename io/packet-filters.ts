@@ -1,4 +1,4 @@
-import type { PacketFilter } from "../common/host-network.ts"
+import type { PacketSocketFilter } from "../common/host-network.ts"
 
 /** A classic BPF instruction. The kernel filters each frame, so a rejected frame never wakes this process. */
 export type BpfInstruction = readonly [code: number, jumpTrue: number, jumpFalse: number, operand: number]
@@ -152,7 +152,7 @@ const filters = {
   "connection-ipv6": connections6,
 }
 
-export const buildBpfFilterProgram = (filterKind: PacketFilter["frames"], interfaceIndex: number): Buffer =>
+export const buildBpfFilterProgram = (filterKind: PacketSocketFilter["frames"], interfaceIndex: number): Buffer =>
   assembleBpf([...buildInterfaceFilter(interfaceIndex), ...filters[filterKind]])
 
 export function assembleBpf(program: readonly BpfInstruction[]): Buffer {

@@ -1,7 +1,7 @@
 import type {
   CancelFunction,
   PacketCaptureFilter,
-  PacketFilter,
+  PacketSocketFilter,
   PacketSocketApi,
   PacketSocketHandlers,
 } from "../common/host-network.ts"
@@ -45,7 +45,7 @@ export function createPacketSocketApi(loop: SocketPollEventLoop): PacketSocketAp
   }
 
   const open = (
-    filter: PacketFilter | PacketCaptureFilter,
+    filter: PacketSocketFilter | PacketCaptureFilter,
     handlers: PacketSocketHandlers,
   ): SyscallResult<AfPacketSocket> => {
     const monitor = ensureMonitor()

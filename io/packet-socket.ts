@@ -1,14 +1,14 @@
-import type { PacketCaptureFilter, PacketFilter, PacketSocketHandlers } from "../common/host-network.ts"
+import type { PacketCaptureFilter, PacketSocketFilter, PacketSocketHandlers } from "../common/host-network.ts"
 import { compileCaptureFilter } from "./capture-filter.ts"
 import {
   errno,
   etherType,
   addressFamily,
-  socketLevel,
-  socketMessageFlag,
-  packetSocketOption,
+  socketOptionLevels,
+  socketMessageFlags,
+  packetSocketOptionNumbers,
   socketOptionNumbers,
-  socketType,
+  socketTypeNumbers,
 } from "./linux.ts"
 import { MulticastMemberships, encodePacketMembershipRequest } from "./memberships.ts"
 import {
@@ -68,7 +68,7 @@ export class AfPacketSocket {
       this.#fd,
       this.#out,
       frame.length,
-      socketMessageFlag.doNotWait | socketMessageFlag.noSignal,
+      socketMessageFlags.doNotWait | socketMessageFlags.noSignal,
     )
     return sent < 0 ? toSyscallFailure("cannot send a frame", sent) : syscallSuccess
   }
@@ -103,7 +103,7 @@ export class AfPacketSocket {
   /** Reads pending frames. Also called for POLLERR, because only a read clears the error. */
   #read(): void {
     for (let i = 0; i < maxFramesPerRead && this.#isOpen; i++) {
-      const length = receiveFromSocket(this.#fd, this.#in, maxFrameBytes, socketMessageFlag.doNotWait)
+      const length = receiveFromSocket(this.#fd, this.#in, maxFrameBytes, socketMessageFlags.doNotWait)
       if (length === errno.again) break
       if (length >= 0) this.#handlers.frame(this.#in.subarray(0, length))
       else if (length !== errno.intr) this.#handlers.error(convertErrnoToNetworkError("cannot receive frames", length))
@@ -115,16 +115,16 @@ export class AfPacketSocket {
 /** Opens a packet socket, which receives nothing until its filter is attached. Needs CAP_NET_RAW. `onClosed` is called once. */
 export function openPacketSocket(
   loop: SocketPollEventLoop,
-  filter: PacketFilter | PacketCaptureFilter,
+  filter: PacketSocketFilter | PacketCaptureFilter,
   handlers: PacketSocketHandlers,
   onClosed: (socket: AfPacketSocket) => void,
 ): SyscallResult<AfPacketSocket> {
-  const type = socketType.raw | socketType.nonBlocking | socketType.closeOnExec
+  const type = socketTypeNumbers.raw | socketTypeNumbers.nonBlocking | socketTypeNumbers.closeOnExec
   const opened = openSocket(loop.descriptors, addressFamily.packet, type, 0)
   if (!opened.ok) return opened
   const fd = opened.value
   // Request 1 MiB. The kernel caps it at net.core.rmem_max.
-  setsockopt(fd, socketLevel.socket, socketOptionNumbers.receiveBuffer, Uint8Array.of(0, 0, 0x10, 0), 4)
+  setsockopt(fd, socketOptionLevels.socket, socketOptionNumbers.receiveBuffer, Uint8Array.of(0, 0, 0x10, 0), 4)
   const failed =
     "frames" in filter
       ? (attachFilter(fd, buildBpfFilterProgram(filter.frames, filter.interfaceIndex)) ??
@@ -142,15 +142,27 @@ function attachFilter(fd: number, program: Buffer | undefined): SyscallFailure |
   const descriptor = Buffer.alloc(16)
   descriptor.writeUInt16LE(program.length / 8, 0)
   descriptor.writeBigUInt64LE(getBufferMemoryAddress(program), 8)
-  const result = setsockopt(fd, socketLevel.socket, socketOptionNumbers.attachFilter, descriptor, descriptor.length)
+  const result = setsockopt(
+    fd,
+    socketOptionLevels.socket,
+    socketOptionNumbers.attachFilter,
+    descriptor,
+    descriptor.length,
+  )
   return result < 0 ? toSyscallFailure("cannot attach the BPF filter to a packet socket", result) : undefined
 }
 
 /** Enables promiscuous or all-multicast mode on the interface. The kernel withdraws the request when the socket is closed. */
-function setReceiveMode(fd: number, { interfaceIndex, receive }: PacketFilter): SyscallFailure | undefined {
+function setReceiveMode(fd: number, { interfaceIndex, receive }: PacketSocketFilter): SyscallFailure | undefined {
   if (receive === undefined) return undefined
   const request = encodePacketMembershipRequest(interfaceIndex, receive)
-  const result = setsockopt(fd, socketLevel.packet, packetSocketOption.addMembership, request, request.length)
+  const result = setsockopt(
+    fd,
+    socketOptionLevels.packet,
+    packetSocketOptionNumbers.addMembership,
+    request,
+    request.length,
+  )
   return result < 0 ? toSyscallFailure(`cannot set interface ${interfaceIndex} to ${receive}`, result) : undefined
 }
 

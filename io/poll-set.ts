@@ -1,5 +1,5 @@
 import type { FileDescriptorTable } from "./descriptors.ts"
-import { pollEventFlags, socketType } from "./linux.ts"
+import { pollEventFlags, socketTypeNumbers } from "./linux.ts"
 import { closeFileDescriptor, epollControl, epollCreate, epollWait } from "./system-calls.ts"
 
 /** The size of struct epoll_event and the offset of its data, in 32-bit words. The struct is packed on x86-64 only. */
@@ -22,7 +22,7 @@ export class EpollSet {
 
   /** Creates an epoll set. Returns undefined if the kernel refuses, or if no more file descriptors can be tracked. */
   static open(descriptors: FileDescriptorTable): EpollSet | undefined {
-    const fd = epollCreate(socketType.closeOnExec)
+    const fd = epollCreate(socketTypeNumbers.closeOnExec)
     if (fd < 0) return undefined
     if (descriptors.keep(fd)) return new EpollSet(fd)
     closeFileDescriptor(fd)

@@ -5,7 +5,7 @@ import type {
   RouteLookupResult,
   RoutingChange,
 } from "../common/host-network.ts"
-import { errno, addressFamily, socketMessageFlag, netlinkMessageType, routeType } from "./linux.ts"
+import { errno, addressFamily, socketMessageFlags, netlinkMessageType, kernelRouteTypes } from "./linux.ts"
 import { readNetlinkError, splitNetlinkMessages } from "./netlink.ts"
 import {
   decodeNetlinkRoute,
@@ -88,7 +88,7 @@ function applyBatch(
     return request === undefined ? undefined : setNetlinkSequenceNumber(request, i)
   })
   const bytes = Buffer.concat(requests.filter((request) => request !== undefined))
-  const sent = bytes.length === 0 ? 0 : sendOnSocket(fd, bytes, bytes.length, socketMessageFlag.noSignal)
+  const sent = bytes.length === 0 ? 0 : sendOnSocket(fd, bytes, bytes.length, socketMessageFlags.noSignal)
   if (sent < 0) return toSyscallFailureWithStrerrorMessage("cannot change routes", sent)
   const failed = readFailures(fd)
   if (!failed.ok) return failed
@@ -108,7 +108,7 @@ function readFailures(fd: number): SyscallResult<ReadonlyMap<number, number>> {
   const found = new Map<number, number>()
   const buffer = new Uint8Array(netlinkBufferBytes)
   for (;;) {
-    const length = receiveFromSocket(fd, buffer, netlinkBufferBytes, socketMessageFlag.doNotWait)
+    const length = receiveFromSocket(fd, buffer, netlinkBufferBytes, socketMessageFlags.doNotWait)
     if (length === errno.intr) continue
     if (length === errno.again) return { ok: true, value: found }
     if (length < 0) return toSyscallFailureWithStrerrorMessage("cannot change routes", length)
@@ -155,10 +155,10 @@ function decodeLookupResult(body: DataView, address: string): SyscallResult<Rout
   const route = decodeNetlinkRoute(body)
   const [hop] = route?.nextHops ?? []
   const out = readRouteOutputInterface(body)
-  if (route?.type === routeType.local) {
+  if (route?.type === kernelRouteTypes.local) {
     return { ok: false, error: { code: "EADDRINUSE", message: `${address} is an address of this host` } }
   }
-  if (route?.type !== routeType.unicast || (hop === undefined && out === undefined)) {
+  if (route?.type !== kernelRouteTypes.unicast || (hop === undefined && out === undefined)) {
     return { ok: false, error: { code: "EHOSTUNREACH", message: `there is no route to ${address}` } }
   }
   return { ok: true, value: hop === undefined ? { interfaceIndex: out ?? 0 } : hop }

@@ -4,9 +4,9 @@ import {
   errno,
   ipv4SocketOption,
   ipv6SocketOptionNumbers,
-  socketLevel,
+  socketOptionLevels,
   socketOptionNumbers,
-  tcpSocketOption,
+  tcpSocketOptionNumbers,
 } from "./linux.ts"
 import {
   syscallSuccess,
@@ -44,8 +44,8 @@ export function setTcpOptions(
 ): SyscallResult<void> {
   const isIpv6 = peer.includes(":")
   const [atLevel, hops, minimum] = isIpv6
-    ? [socketLevel.ipv6, ipv6SocketOptionNumbers.unicastHops, ipv6SocketOptionNumbers.minimumHopCount]
-    : [socketLevel.ip, ipv4SocketOption.ttl, ipv4SocketOption.minimumTtl]
+    ? [socketOptionLevels.ipv6, ipv6SocketOptionNumbers.unicastHops, ipv6SocketOptionNumbers.minimumHopCount]
+    : [socketOptionLevels.ip, ipv4SocketOption.ttl, ipv4SocketOption.minimumTtl]
   const steps: readonly (() => SyscallResult<void>)[] = [
     () => (device === undefined ? syscallSuccess : bindToDevice(fd, device)),
     () => (ttl === undefined ? syscallSuccess : setIntegerSocketOption(fd, atLevel, hops, ttl, "the outgoing TTL")),
@@ -79,7 +79,7 @@ function bindToDevice(fd: number, name: string): SyscallResult<void> {
   const bytes = new TextEncoder().encode(`${name}\0`)
   const isNameValid = bytes.length <= maxInterfaceNameBytes + 1
   const result = isNameValid
-    ? setsockopt(fd, socketLevel.socket, socketOptionNumbers.bindToDevice, bytes, bytes.length)
+    ? setsockopt(fd, socketOptionLevels.socket, socketOptionNumbers.bindToDevice, bytes, bytes.length)
     : errno.noDevice
   if (result !== errno.noDevice)
     return result < 0
@@ -105,7 +105,13 @@ export function bindSocket(fd: number, address: string, port: number): SyscallRe
 function setTcpMd5Key(fd: number, peer: string, password: string): SyscallResult<void> {
   const signature = encodeTcpMd5Key(peer, password)
   if (signature === undefined) return toKeyLengthFailure("a TCP MD5 password")
-  const result = setsockopt(fd, socketLevel.tcp, tcpSocketOption.md5Signature, signature, signature.length)
+  const result = setsockopt(
+    fd,
+    socketOptionLevels.tcp,
+    tcpSocketOptionNumbers.md5Signature,
+    signature,
+    signature.length,
+  )
   signature.fill(0)
   if (result !== errno.noProtocolOption)
     return result < 0 ? toSyscallFailureWithStrerrorMessage("cannot set a TCP MD5 password", result) : syscallSuccess
@@ -147,7 +153,13 @@ function removeAuthenticationKey(fd: number, peer: string, key: TcpAoKey): Sysca
   const request = encodeTcpAoKeyRemoval(peer, key)
   const description = "cannot remove a TCP-AO key"
   if (request === undefined) return toSyscallFailureWithStrerrorMessage(description, errno.invalid)
-  const result = setsockopt(fd, socketLevel.tcp, tcpSocketOption.removeAuthenticationKey, request, request.length)
+  const result = setsockopt(
+    fd,
+    socketOptionLevels.tcp,
+    tcpSocketOptionNumbers.removeAuthenticationKey,
+    request,
+    request.length,
+  )
   return result < 0 && result !== errno.noEntry
     ? toSyscallFailureWithStrerrorMessage(description, result)
     : syscallSuccess
@@ -162,7 +174,13 @@ function addAuthenticationKey(
 ): SyscallResult<void> {
   const request = encodeTcpAoKey(peer, key, use)
   if (request === undefined) return toKeyLengthFailure("a TCP-AO key")
-  const result = setsockopt(fd, socketLevel.tcp, tcpSocketOption.addAuthenticationKey, request, request.length)
+  const result = setsockopt(
+    fd,
+    socketOptionLevels.tcp,
+    tcpSocketOptionNumbers.addAuthenticationKey,
+    request,
+    request.length,
+  )
   request.fill(0)
   if (result !== errno.noProtocolOption)
     return result < 0 ? toSyscallFailureWithStrerrorMessage("cannot set a TCP-AO key", result) : syscallSuccess

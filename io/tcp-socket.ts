@@ -1,6 +1,13 @@
 import net from "node:net"
 import { findRouterLinkLocalAddress } from "./link-routers.ts"
-import { errno, addressFamily, ipv6SocketOptionNumbers, socketLevel, socketOptionNumbers, socketType } from "./linux.ts"
+import {
+  errno,
+  addressFamily,
+  ipv6SocketOptionNumbers,
+  socketOptionLevels,
+  socketOptionNumbers,
+  socketTypeNumbers,
+} from "./linux.ts"
 import { syscallSuccess, type SyscallResult, toSyscallFailureWithStrerrorMessage } from "./outcome.ts"
 import { closeFileDescriptor, getInterfaceIndexByName, listen, socket } from "./system-calls.ts"
 import { explainTcpConnectTimeout, readKernelTcpCounters } from "./tcp-counters.ts"
@@ -161,10 +168,16 @@ function getDescriptor(socket: net.Socket): number | undefined {
 
 function startListening(fd: number, options: ListenAt): SyscallResult<void> {
   // Without SO_REUSEADDR, connections in TIME_WAIT would block the port after a restart.
-  const reusable = setIntegerSocketOption(fd, socketLevel.socket, socketOptionNumbers.reuseAddress, 1, "SO_REUSEADDR")
+  const reusable = setIntegerSocketOption(
+    fd,
+    socketOptionLevels.socket,
+    socketOptionNumbers.reuseAddress,
+    1,
+    "SO_REUSEADDR",
+  )
   const single =
     reusable.ok && options.onlyIpv6 === true
-      ? setIntegerSocketOption(fd, socketLevel.ipv6, ipv6SocketOptionNumbers.only, 1, "IPv6 alone")
+      ? setIntegerSocketOption(fd, socketOptionLevels.ipv6, ipv6SocketOptionNumbers.only, 1, "IPv6 alone")
       : reusable
   const ready = single.ok ? setTcpOptions(fd, options, options.address) : single
   const bound = ready.ok ? bindSocket(fd, options.address, options.port) : ready
@@ -176,7 +189,7 @@ function startListening(fd: number, options: ListenAt): SyscallResult<void> {
 }
 
 function openStream(address: string): SyscallResult<number> {
-  const type = socketType.stream | socketType.nonBlocking | socketType.closeOnExec
+  const type = socketTypeNumbers.stream | socketTypeNumbers.nonBlocking | socketTypeNumbers.closeOnExec
   const fd = socket(address.includes(":") ? addressFamily.ipv6 : addressFamily.ipv4, type, 0)
   return fd < 0 ? toSyscallFailureWithStrerrorMessage("cannot open a TCP socket", fd) : { ok: true, value: fd }
 }

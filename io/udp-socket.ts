@@ -11,10 +11,10 @@ import {
   addressFamily,
   ipv4SocketOption,
   ipv6SocketOptionNumbers,
-  socketLevel,
-  socketMessageFlag,
+  socketOptionLevels,
+  socketMessageFlags,
   socketOptionNumbers,
-  socketType,
+  socketTypeNumbers,
 } from "./linux.ts"
 import {
   syscallSuccess,
@@ -76,7 +76,7 @@ export class UdpSocket {
     if (address === undefined) return toSyscallFailure(`cannot send a datagram to ${to.address}`, errno.invalid)
     if (this.#version === 6) new DataView(address.buffer, address.byteOffset).setUint32(scopeIdAt, scopeId, true)
     this.#out.set(bytes)
-    const flags = socketMessageFlag.doNotWait | socketMessageFlag.noSignal
+    const flags = socketMessageFlags.doNotWait | socketMessageFlags.noSignal
     const sent = sendToSocketAddress(this.#fd, this.#out, bytes.length, flags, address, address.length)
     return sent < 0 ? toSyscallFailure(`cannot send a datagram to ${to.address}`, sent) : syscallSuccess
   }
@@ -122,7 +122,7 @@ function openUdpSocket(
   if (address === undefined)
     return toSyscallFailure(`cannot bind to ${options.address} port ${options.port}`, errno.invalid)
   const version = getIpVersion(options.address)
-  const type = socketType.datagram | socketType.nonBlocking | socketType.closeOnExec
+  const type = socketTypeNumbers.datagram | socketTypeNumbers.nonBlocking | socketTypeNumbers.closeOnExec
   const opened = openSocket(loop.descriptors, version === 6 ? addressFamily.ipv6 : addressFamily.ipv4, type, 0)
   if (!opened.ok) return opened
   const fd = opened.value
@@ -139,21 +139,21 @@ function openUdpSocket(
 const getIpVersion = (address: string): Version => (address.includes(":") ? 6 : 4)
 
 function setOptions(fd: number, version: Version, ttl: number): SyscallFailure | undefined {
-  const common = [[socketLevel.socket, socketOptionNumbers.priority, highPriority]] as const
+  const common = [[socketOptionLevels.socket, socketOptionNumbers.priority, highPriority]] as const
   const own =
     version === 4
       ? ([
-          [socketLevel.ip, ipv4SocketOption.typeOfService, internetworkControl],
-          [socketLevel.ip, ipv4SocketOption.ttl, ttl],
-          [socketLevel.ip, ipv4SocketOption.receiveTtl, 1],
-          [socketLevel.ip, ipv4SocketOption.packetInfo, 1],
+          [socketOptionLevels.ip, ipv4SocketOption.typeOfService, internetworkControl],
+          [socketOptionLevels.ip, ipv4SocketOption.ttl, ttl],
+          [socketOptionLevels.ip, ipv4SocketOption.receiveTtl, 1],
+          [socketOptionLevels.ip, ipv4SocketOption.packetInfo, 1],
         ] as const)
       : ([
-          [socketLevel.ipv6, ipv6SocketOptionNumbers.only, 1],
-          [socketLevel.ipv6, ipv6SocketOptionNumbers.trafficClass, internetworkControl],
-          [socketLevel.ipv6, ipv6SocketOptionNumbers.unicastHops, ttl],
-          [socketLevel.ipv6, ipv6SocketOptionNumbers.receiveHopLimit, 1],
-          [socketLevel.ipv6, ipv6SocketOptionNumbers.receivePacketInfo, 1],
+          [socketOptionLevels.ipv6, ipv6SocketOptionNumbers.only, 1],
+          [socketOptionLevels.ipv6, ipv6SocketOptionNumbers.trafficClass, internetworkControl],
+          [socketOptionLevels.ipv6, ipv6SocketOptionNumbers.unicastHops, ttl],
+          [socketOptionLevels.ipv6, ipv6SocketOptionNumbers.receiveHopLimit, 1],
+          [socketOptionLevels.ipv6, ipv6SocketOptionNumbers.receivePacketInfo, 1],
         ] as const)
   // Set IP_TOS first, because it overwrites SO_PRIORITY.
   for (const [level, option, value] of [...own, ...common]) {
@@ -167,14 +167,14 @@ function setOptions(fd: number, version: Version, ttl: number): SyscallFailure |
 function sharePort(fd: number, shared: true | undefined): SyscallFailure | undefined {
   if (shared === undefined) return undefined
   const bytes = new Uint8Array(Int32Array.of(1).buffer)
-  const result = setsockopt(fd, socketLevel.socket, socketOptionNumbers.reuseAddress, bytes, bytes.length)
+  const result = setsockopt(fd, socketOptionLevels.socket, socketOptionNumbers.reuseAddress, bytes, bytes.length)
   return result < 0 ? toSyscallFailure("cannot set SO_REUSEADDR on a UDP socket", result) : undefined
 }
 
 function bindToDevice(fd: number, name: string | undefined): SyscallFailure | undefined {
   if (name === undefined) return undefined
   const bytes = new TextEncoder().encode(`${name}\0`)
-  const result = setsockopt(fd, socketLevel.socket, socketOptionNumbers.bindToDevice, bytes, bytes.length)
+  const result = setsockopt(fd, socketOptionLevels.socket, socketOptionNumbers.bindToDevice, bytes, bytes.length)
   return result < 0 ? toSyscallFailure(`cannot bind to interface ${name}`, result) : undefined
 }
 
@@ -212,7 +212,7 @@ class ReceiveBuffer {
     // Reset `msg_namelen` and `msg_controllen`, which each `recvmsg` call overwrites.
     this.#header.writeUInt32LE(iovecAt - nameAt, 8)
     this.#header.writeBigUInt64LE(BigInt(controlLength), 40)
-    return receiveMessage(fd, this.#header, socketMessageFlag.doNotWait)
+    return receiveMessage(fd, this.#header, socketMessageFlags.doNotWait)
   }
 
   getPayload(length: number): Uint8Array {
@@ -249,10 +249,10 @@ class ReceiveBuffer {
 }
 
 const ttlOption = {
-  4: `${socketLevel.ip} ${ipv4SocketOption.ttl}`,
-  6: `${socketLevel.ipv6} ${ipv6SocketOptionNumbers.hopLimit}`,
+  4: `${socketOptionLevels.ip} ${ipv4SocketOption.ttl}`,
+  6: `${socketOptionLevels.ipv6} ${ipv6SocketOptionNumbers.hopLimit}`,
 } as const
 const infoOption = {
-  4: `${socketLevel.ip} ${ipv4SocketOption.packetInfo}`,
-  6: `${socketLevel.ipv6} ${ipv6SocketOptionNumbers.packetInfo}`,
+  4: `${socketOptionLevels.ip} ${ipv4SocketOption.packetInfo}`,
+  6: `${socketOptionLevels.ipv6} ${ipv6SocketOptionNumbers.packetInfo}`,
 } as const

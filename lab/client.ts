@@ -1,4 +1,4 @@
-import type { TestLabLayout } from "./layout.ts"
+import type { TestLabTopology } from "./layout.ts"
 import { runProgram } from "./run.ts"
 
 export interface TestLabHttpRequestResult {
@@ -18,7 +18,7 @@ export interface TestLabHttpClient {
 }
 
 /** Returns a lab client that sends its HTTP requests with curl, from the client host's network namespace. */
-export const createNetnsTestLabClient = (lab: TestLabLayout): TestLabHttpClient => ({
+export const createNetnsTestLabClient = (lab: TestLabTopology): TestLabHttpClient => ({
   request: (ip, timeoutSeconds) => curlFromTestLabClient(lab, ip, timeoutSeconds),
   async getLearnedMac(ip) {
     const { out } = await runProgram("ip", ["-n", lab.client.namespace, "neigh", "show", ip, "dev", "eth0"])
@@ -31,7 +31,7 @@ export const createNetnsTestLabClient = (lab: TestLabLayout): TestLabHttpClient 
 
 /** Sends an HTTP request to `ip` with curl, from the network namespace of the lab's client. */
 export async function curlFromTestLabClient(
-  lab: TestLabLayout,
+  lab: TestLabTopology,
   ip: string,
   timeoutSeconds = 2,
 ): Promise<TestLabHttpRequestResult> {

@@ -8,7 +8,7 @@ import { isFrrInstalled } from "./frr.ts"
 import { runInteractiveTestLab } from "./interact.ts"
 import { type TestLab, startTestLab } from "./lab.ts"
 import { isTestLabName } from "../admin/connect/local-labs.ts"
-import { createTestLabLayout } from "./layout.ts"
+import { createTestLabTopology } from "./layout.ts"
 import { testLabInstallNamespace } from "./objects.ts"
 import { runProgram } from "./run.ts"
 import { awaitUnlessAborted } from "./wait.ts"
@@ -44,7 +44,7 @@ export async function runTestLabCommand(options: TestLabOptions): Promise<number
   // Debian installs BIRD outside the PATH of ordinary users.
   if (process.getuid?.() !== 0) process.env["PATH"] += ":/usr/sbin:/sbin"
   const advice = await prepareNetwork(options)
-  const plan = createTestLabLayout(options.name, options.nodes)
+  const plan = createTestLabTopology(options.name, options.nodes)
   const stopped = new AbortController()
   const signals = ["SIGINT", "SIGTERM", "SIGHUP"] as const
   for (const signal of signals) process.on(signal, () => stopped.abort())

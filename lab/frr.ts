@@ -1,6 +1,6 @@
 import fs from "node:fs"
 import { fileURLToPath } from "node:url"
-import type { TestLabHost, TestLabLayout } from "./layout.ts"
+import type { TestLabHost, TestLabTopology } from "./layout.ts"
 import type { SupervisedProgram } from "./processes.ts"
 import { isProgramInstalled, runProgram } from "./run.ts"
 
@@ -12,14 +12,14 @@ export const isFrrInstalled = async (): Promise<boolean> =>
   fs.existsSync(`${daemons}/frr-reload.py`) && fs.existsSync(`${daemons}/bgpd`) && (await isProgramInstalled("vtysh"))
 
 /** Returns a node's two FRR directories: one for FRR alone, and one that FRR's reloader shares with the speaker. */
-const getFrrDirectories = (lab: TestLabLayout, node: string) => ({
+const getFrrDirectories = (lab: TestLabTopology, node: string) => ({
   frrDirectory: `${lab.directory}/${node}-frr`,
   sharedDirectory: `${lab.directory}/${node}-frr-reloader`,
 })
 
 /** Prepares FRR's files for a lab node. Returns the commands that run zebra, bgpd and FRR's configuration reloader there. */
 export async function prepareFrrDaemonCommands(
-  lab: TestLabLayout,
+  lab: TestLabTopology,
   { name, namespace }: TestLabHost,
 ): Promise<readonly SupervisedProgram[]> {
   const { frrDirectory, sharedDirectory } = getFrrDirectories(lab, name)
@@ -64,7 +64,7 @@ export const buildFrrReloaderCommand = (
 })
 
 /** Returns the speaker's command with the environment variables that make it use FRR for BGP. */
-export function enableFrrModeForSpeaker(lab: TestLabLayout, speaker: SupervisedProgram): SupervisedProgram {
+export function enableFrrModeForSpeaker(lab: TestLabTopology, speaker: SupervisedProgram): SupervisedProgram {
   const { frrDirectory, sharedDirectory } = getFrrDirectories(lab, speaker.name)
   const variables = [
     "METALLB_BGP_TYPE=frr",

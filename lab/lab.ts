@@ -8,7 +8,7 @@ import { enableFrrModeForSpeaker, prepareFrrDaemonCommands } from "./frr.ts"
 import { startEndpointSliceController } from "./endpoints.ts"
 import { type KubeClient, createKubeClient } from "./kube.ts"
 import { getTestLabApiSocketPath, getTestLabDebugSocketPath } from "../admin/connect/local-labs.ts"
-import { type TestLabHost, getKubeconfigPath, type TestLabLayout, testLabNodeToApiServerProxyPort } from "./layout.ts"
+import { type TestLabHost, getKubeconfigPath, type TestLabTopology, testLabNodeToApiServerProxyPort } from "./layout.ts"
 import { type TestLabNetwork, startNetnsTestLabNetwork } from "./network.ts"
 import * as objects from "./objects.ts"
 import {
@@ -22,7 +22,7 @@ import { createCleanupFunction } from "./run.ts"
 
 /** A running lab: a local test cluster with an API server, a controller, speakers, a client and optionally a BGP router. */
 export interface TestLab {
-  readonly layout: TestLabLayout
+  readonly layout: TestLabTopology
   readonly kube: KubeClient
   readonly network: TestLabNetwork
   readonly processes: ProcessSupervisor
@@ -56,7 +56,7 @@ interface StartOptions {
  * @throws {UserError} if a step fails, after cleaning up.
  */
 export async function startTestLab(
-  layout: TestLabLayout,
+  layout: TestLabTopology,
   progress: TestLabProgressReporter,
   { speakerFlags = [], bgp = "native", isSimulated = false }: StartOptions = {},
 ): Promise<TestLab> {
@@ -122,7 +122,7 @@ export async function startTestLab(
 }
 
 /** Creates the test cluster's simulated network. Imports the speaker's code lazily, because only a simulation needs it. */
-async function startSimulation(layout: TestLabLayout) {
+async function startSimulation(layout: TestLabTopology) {
   const { SimulatedNetwork } = await import("./simulated/network.ts")
   const { startSimulatedSpeaker } = await import("./simulated/speaker.ts")
   const network = new SimulatedNetwork(layout)
@@ -133,7 +133,7 @@ async function startSimulation(layout: TestLabLayout) {
   return { network, speaker }
 }
 
-async function seed(cluster: KubeClient, layout: TestLabLayout): Promise<void> {
+async function seed(cluster: KubeClient, layout: TestLabTopology): Promise<void> {
   for (const name of ["default", "kube-system", objects.testLabInstallNamespace])
     await cluster.apply(objects.buildNamespaceManifest(name))
   for (const host of layout.nodes) {
@@ -146,7 +146,7 @@ async function seed(cluster: KubeClient, layout: TestLabLayout): Promise<void> {
   }
 }
 
-function defineController(layout: TestLabLayout): SupervisedProgram {
+function defineController(layout: TestLabTopology): SupervisedProgram {
   return {
     name: "controller",
     ...buildCommandLineToRunCli(
@@ -166,7 +166,7 @@ function defineController(layout: TestLabLayout): SupervisedProgram {
 }
 
 /** Returns the flags that a cluster's DaemonSet would give the speaker. */
-function getSpeakerArguments(layout: TestLabLayout, host: TestLabHost, flags: readonly string[]): readonly string[] {
+function getSpeakerArguments(layout: TestLabTopology, host: TestLabHost, flags: readonly string[]): readonly string[] {
   return [
     `--kubeconfig=${layout.directory}/node.kubeconfig`,
     `--namespace=${objects.testLabInstallNamespace}`,
@@ -179,14 +179,14 @@ function getSpeakerArguments(layout: TestLabLayout, host: TestLabHost, flags: re
   ]
 }
 
-const getCommonArguments = (layout: TestLabLayout, name: string): string[] => [
+const getCommonArguments = (layout: TestLabTopology, name: string): string[] => [
   `--debug-socket=${getTestLabDebugSocketPath(layout, name)}`,
   "--debug-kill=true",
   `--history-dir=${layout.directory}/${name}.history`,
   "--exit-with-stdin=true",
 ]
 
-function defineNodeAgent(layout: TestLabLayout, node: string): SupervisedProgram {
+function defineNodeAgent(layout: TestLabTopology, node: string): SupervisedProgram {
   const script = fileURLToPath(new URL("./node-agent.ts", import.meta.url))
   return {
     name: `${node}-agent`,
@@ -208,7 +208,7 @@ function defineNodeAgent(layout: TestLabLayout, node: string): SupervisedProgram
  * Returns the node with this name.
  * @throws {Error} if there is none.
  */
-export function getTestLabNode(layout: TestLabLayout, node: string): TestLabLayout["nodes"][number] {
+export function getTestLabNode(layout: TestLabTopology, node: string): TestLabTopology["nodes"][number] {
   const host = layout.nodes.find(({ name }) => name === node)
   if (!host) throw new Error(`the test lab has no node named ${node}`)
   return host

@@ -9,7 +9,7 @@ import { getTestLabDirectory } from "../admin/connect/local-labs.ts"
  *       └──────┼───── router ────────┘
  *        a second link, for the addresses announced by BGP
  */
-export interface TestLabLayout {
+export interface TestLabTopology {
   readonly name: string
   /** The directory for sockets, kubeconfig and logs. It is removed when the lab stops. */
   readonly directory: string
@@ -53,7 +53,7 @@ export const testLabRouterAsn = 64513
 export const testLabNodeToApiServerProxyPort = 6443
 
 /** Computes the names and addresses of a lab with this many nodes. */
-export function createTestLabLayout(name: string, nodes: number): TestLabLayout {
+export function createTestLabTopology(name: string, nodes: number): TestLabTopology {
   /** Creates a lab host. `last` is the last part of its IP addresses: 11 gives `192.0.2.11` and `2001:db8:1::11`. */
   const host = (short: string, last: number): TestLabHost => ({
     name: short,
@@ -74,7 +74,7 @@ export function createTestLabLayout(name: string, nodes: number): TestLabLayout 
 }
 
 /** Returns all hosts of the lab: the switch, the client, the router and the nodes. */
-export const listTestLabHosts = (lab: TestLabLayout): readonly TestLabHost[] => [
+export const listTestLabHosts = (lab: TestLabTopology): readonly TestLabHost[] => [
   lab.switch,
   lab.client,
   lab.router,
@@ -82,4 +82,4 @@ export const listTestLabHosts = (lab: TestLabLayout): readonly TestLabHost[] => 
 ]
 
 /** Returns the path of the kubeconfig file for a lab's API server. */
-export const getKubeconfigPath = (lab: TestLabLayout): string => `${lab.directory}/kubeconfig`
+export const getKubeconfigPath = (lab: TestLabTopology): string => `${lab.directory}/kubeconfig`

@@ -7,7 +7,7 @@ import {
   readTestLabProcessId,
   readProcessStartTimeTicks,
 } from "../admin/connect/local-labs.ts"
-import type { TestLabLayout } from "./layout.ts"
+import type { TestLabTopology } from "./layout.ts"
 import { removeTestLabNetwork } from "./network.ts"
 import { isProgramInstalled, killProcess } from "./run.ts"
 import { describeSystemError } from "../common/output.ts"
@@ -37,7 +37,7 @@ export function listMissingLinuxCapabilities(): readonly string[] {
  * Reserves the name and directory of a local test cluster. First removes anything that an earlier run left behind.
  * @throws {UserError} if the name is in use.
  */
-export async function acquireTestLabLock(lab: TestLabLayout): Promise<void> {
+export async function acquireTestLabLock(lab: TestLabTopology): Promise<void> {
   try {
     fs.mkdirSync(getTestLabRootDirectory(), { recursive: true, mode: 0o700 })
   } catch (error) {
@@ -69,14 +69,14 @@ export async function acquireTestLabLock(lab: TestLabLayout): Promise<void> {
 }
 
 /** Tears down a local test cluster: kills its remaining processes, and removes its network namespaces and files. */
-export async function tearDownTestLab(lab: TestLabLayout): Promise<void> {
+export async function tearDownTestLab(lab: TestLabTopology): Promise<void> {
   for (const pid of findOrphanedProcesses(lab)) killProcess(pid)
   await removeTestLabNetwork(lab)
   fs.rmSync(lab.directory, { recursive: true, force: true })
 }
 
 /** Lists the surviving processes of a killed lab. Checks their command lines, since process IDs are reused. */
-function findOrphanedProcesses(lab: TestLabLayout): number[] {
+function findOrphanedProcesses(lab: TestLabTopology): number[] {
   const files = fs.existsSync(lab.directory) ? fs.readdirSync(lab.directory) : []
   return files
     .filter((file) => file.endsWith(".pid"))

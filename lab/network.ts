@@ -1,14 +1,14 @@
 import fs from "node:fs"
 import { UserError } from "../common/user-error.ts"
 import { type TestLabHttpClient, createNetnsTestLabClient } from "./client.ts"
-import { gossipPort, type TestLabHost, listTestLabHosts, type TestLabLayout } from "./layout.ts"
+import { gossipPort, type TestLabHost, listTestLabHosts, type TestLabTopology } from "./layout.ts"
 import { getFirstLine, runIpCommandsInNamespace, runProgram, killProcess } from "./run.ts"
 
 /**
  * Builds all namespaces, links, addresses and routes, without changing the machine's own network. If it fails, the caller must
  * clean up.
  */
-export async function buildTestLabNetwork(lab: TestLabLayout): Promise<void> {
+export async function buildTestLabNetwork(lab: TestLabTopology): Promise<void> {
   await connectTestLabHosts(lab, listTestLabHosts(lab))
   const { wan, wan6, bgp, bgp6, layer2, layer2v6 } = lab.subnets
   for (const node of lab.nodes) {
@@ -31,7 +31,7 @@ export async function buildTestLabNetwork(lab: TestLabLayout): Promise<void> {
  * between the client and the router.
  * @throws {UserError} if a namespace or link cannot be created.
  */
-export async function connectTestLabHosts(lab: TestLabLayout, hosts: readonly TestLabHost[]): Promise<void> {
+export async function connectTestLabHosts(lab: TestLabTopology, hosts: readonly TestLabHost[]): Promise<void> {
   for (const host of hosts) {
     // `ip netns add` ends by reentering the network namespace in which it started. A rootless process may not reenter the
     // machine's network namespace, so `unshare` starts the command in a temporary one.
@@ -81,7 +81,7 @@ export async function connectTestLabHosts(lab: TestLabLayout, hosts: readonly Te
 }
 
 /** Connects a host's `eth0` to the bridge. */
-async function plugIn(lab: TestLabLayout, host: TestLabHost): Promise<void> {
+async function plugIn(lab: TestLabTopology, host: TestLabHost): Promise<void> {
   // Skip duplicate address detection, so that link-local addresses are usable at once.
   await setSysctls(host, { "net.ipv6.conf.default.accept_dad": 0 })
   await runIpCommandsInNamespace(lab.switch.namespace, [
@@ -107,7 +107,7 @@ export async function setSysctls(host: TestLabHost, values: Readonly<Record<stri
 }
 
 /** Kills the processes in the lab's namespaces, and removes the namespaces. Idempotent. */
-export async function removeTestLabNetwork(lab: TestLabLayout): Promise<void> {
+export async function removeTestLabNetwork(lab: TestLabTopology): Promise<void> {
   // Find the network namespaces by name pattern, because an earlier lab with the same name may have had more nodes.
   const own = new RegExp(`^troupe-${lab.name}-(switch|client|router|control-plane|node-\\d+)$`)
   const existing = fs.existsSync("/run/netns") ? fs.readdirSync("/run/netns") : []
@@ -119,7 +119,7 @@ export async function removeTestLabNetwork(lab: TestLabLayout): Promise<void> {
 }
 
 /** Returns the node names by MAC address. */
-export async function readNodeMacs(lab: TestLabLayout): Promise<ReadonlyMap<string, string>> {
+export async function readNodeMacs(lab: TestLabTopology): Promise<ReadonlyMap<string, string>> {
   const macs = new Map<string, string>()
   for (const node of lab.nodes) {
     const { out } = await runProgram("ip", ["-n", node.namespace, "-j", "link", "show", "eth0"])
@@ -142,7 +142,7 @@ export interface TestLabNetwork {
 }
 
 /** Builds the lab's network from namespaces. `removeTestLabNetwork` removes it. */
-export async function startNetnsTestLabNetwork(lab: TestLabLayout): Promise<TestLabNetwork> {
+export async function startNetnsTestLabNetwork(lab: TestLabTopology): Promise<TestLabNetwork> {
   await buildTestLabNetwork(lab)
   return {
     kind: "real",

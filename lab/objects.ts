@@ -1,6 +1,6 @@
 import { omitUndefined } from "../common/omit-undefined.ts"
 import type { KubernetesManifestJson } from "./kube.ts"
-import { type TestLabHost, type TestLabLayout, testLabNodeAsn, testLabRouterAsn } from "./layout.ts"
+import { type TestLabHost, type TestLabTopology, testLabNodeAsn, testLabRouterAsn } from "./layout.ts"
 
 /** The namespace in which the lab runs Troupe. */
 export const testLabInstallNamespace = "metallb-system"
@@ -74,7 +74,7 @@ export const buildPoolWithL2Advertisement = (name: string, addresses: readonly s
 ]
 
 /** Returns the lab's MetalLB resources: a layer 2 pool and, if the lab has a router, a BGP pool and a BGPPeer. */
-export function buildDemoPoolsAndBgpPeer(lab: TestLabLayout, hasRouter = true): KubernetesManifestJson[] {
+export function buildDemoPoolsAndBgpPeer(lab: TestLabTopology, hasRouter = true): KubernetesManifestJson[] {
   const layer2 = buildPoolWithL2Advertisement("segment", ["192.0.2.200-192.0.2.219", "2001:db8:1::200-2001:db8:1::21f"])
   if (!hasRouter) return layer2
   return [

@@ -1,5 +1,5 @@
 import fs from "node:fs"
-import type { TestLabLayout } from "./layout.ts"
+import type { TestLabTopology } from "./layout.ts"
 import { getRouterLogPath } from "./router.ts"
 
 /** Route changes and session restarts in BIRD's log. */
@@ -11,7 +11,7 @@ export interface BirdLogSummary {
 }
 
 /** Starts watching the BIRD router's log. The returned function reads the events that were logged since the watch started. */
-export function watchRouterLog(lab: TestLabLayout, prefixes: readonly string[]): () => BirdLogSummary {
+export function watchRouterLog(lab: TestLabTopology, prefixes: readonly string[]): () => BirdLogSummary {
   const file = getRouterLogPath(lab)
   const from = fs.statSync(file).size
   return () => summarizeBirdLog(fs.readFileSync(file).subarray(from).toString("utf8"), prefixes)

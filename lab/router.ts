@@ -1,5 +1,5 @@
 import fs from "node:fs"
-import { type TestLabLayout, testLabNodeAsn, testLabRouterAsn } from "./layout.ts"
+import { type TestLabTopology, testLabNodeAsn, testLabRouterAsn } from "./layout.ts"
 import type { SupervisedProgram } from "./processes.ts"
 import { isProgramInstalled, runProgram } from "./run.ts"
 
@@ -10,12 +10,12 @@ export interface TestLabRouterBgpRoute {
 
 export const isBirdInstalled = (): Promise<boolean> => isProgramInstalled("bird")
 
-const getControlSocketPath = (lab: TestLabLayout): string => `${lab.directory}/bird.ctl`
+const getControlSocketPath = (lab: TestLabTopology): string => `${lab.directory}/bird.ctl`
 
-export const getRouterLogPath = (lab: TestLabLayout): string => `${lab.directory}/bird.log`
+export const getRouterLogPath = (lab: TestLabTopology): string => `${lab.directory}/bird.log`
 
 /** Configures BIRD as a top-of-rack router with ECMP and one eBGP neighbor per node. `bfdMs`, if set, is the BFD interval. */
-export function prepareBirdRouterCommand(lab: TestLabLayout, bfdMs?: number): SupervisedProgram {
+export function prepareBirdRouterCommand(lab: TestLabTopology, bfdMs?: number): SupervisedProgram {
   const file = `${lab.directory}/bird.conf`
   fs.writeFileSync(file, renderBirdConfig(lab, bfdMs))
   return {
@@ -26,7 +26,7 @@ export function prepareBirdRouterCommand(lab: TestLabLayout, bfdMs?: number): Su
   }
 }
 
-function renderBirdConfig(lab: TestLabLayout, bfdMs: number | undefined): string {
+function renderBirdConfig(lab: TestLabTopology, bfdMs: number | undefined): string {
   const bfd = bfdMs === undefined ? [] : [`protocol bfd { interface "*" { interval ${bfdMs} ms; multiplier 3; }; }`]
   const neighbors = lab.nodes.map(
     (node) => `protocol bgp ${node.name.replace("-", "")} {
@@ -51,13 +51,13 @@ ${[...bfd, ...neighbors].join("\n")}
 }
 
 /** Returns the router's BGP table, or an empty list if BIRD does not respond. */
-export async function readTestLabRouterBgpRoutes(lab: TestLabLayout): Promise<readonly TestLabRouterBgpRoute[]> {
+export async function readTestLabRouterBgpRoutes(lab: TestLabTopology): Promise<readonly TestLabRouterBgpRoute[]> {
   const { out } = await runProgram("birdc", ["-s", getControlSocketPath(lab), "show", "route"])
   return parseBirdRoutes(out)
 }
 
 /** Returns the next hops of the prefix in the router's kernel. */
-export async function readKernelNextHops(lab: TestLabLayout, prefix: string): Promise<readonly string[]> {
+export async function readKernelNextHops(lab: TestLabTopology, prefix: string): Promise<readonly string[]> {
   const family = prefix.includes(":") ? "-6" : "-4"
   const { out } = await runProgram("ip", ["-n", lab.router.namespace, family, "-j", "route", "show", prefix])
   const routes = JSON.parse(out || "[]") as { gateway?: string; nexthops?: { gateway: string }[] }[]

@@ -1,21 +1,21 @@
 import type { ActorSystemCounters } from "./introspection.ts"
 
 /** The actor and message counters of one thread. */
-export interface PerThreadActorCounters {
+export interface ActorRuntimeMetricsOfThread {
   readonly counters: ActorSystemCounters
   readonly deadLetters: Readonly<Partial<Record<UndeliveredMessageReason, number>>>
 }
 
-export const initialPerThreadActorCounters: PerThreadActorCounters = {
+export const initialActorRuntimeMetricsOfThread: ActorRuntimeMetricsOfThread = {
   counters: { deadLetters: 0, restarts: 0, actors: 0, messages: 0 },
   deadLetters: {},
 }
 
 /** Adds up the actor counters of two threads. */
 export function sumPerThreadActorCounters(
-  a: PerThreadActorCounters,
-  b: PerThreadActorCounters,
-): PerThreadActorCounters {
+  a: ActorRuntimeMetricsOfThread,
+  b: ActorRuntimeMetricsOfThread,
+): ActorRuntimeMetricsOfThread {
   const deadLetters = { ...a.deadLetters }
   for (const [reason, count] of Object.entries(b.deadLetters) as [UndeliveredMessageReason, number][])
     deadLetters[reason] = (deadLetters[reason] ?? 0) + count

@@ -6,9 +6,9 @@ import type { ChildActorSpec, ActorExit, Log, WorkerThreadActorSpec, ActorReques
 import { ActorInstance, type ChildActorSpecWithDefaults } from "./cell.ts"
 import {
   type UndeliveredMessageReason,
-  initialPerThreadActorCounters,
+  initialActorRuntimeMetricsOfThread,
   sumPerThreadActorCounters,
-  type PerThreadActorCounters,
+  type ActorRuntimeMetricsOfThread,
 } from "./counters.ts"
 import { ChildActorSupervisor } from "./family.ts"
 import { AdapterForNactActorLibrary } from "./nact-adapter.ts"
@@ -67,8 +67,8 @@ export class ActorRuntime {
   /** The channel to the parent thread, and the path of this thread's top-level actor. Undefined in the main thread. */
   uplink: { readonly link: InterThreadChannel; readonly rootPath: string } | undefined
   /** The latest counters from each child thread, keyed by the `uid` of the actor that runs in that thread. */
-  readonly threadCounters = new Map<number, PerThreadActorCounters>()
-  #retired: PerThreadActorCounters = initialPerThreadActorCounters
+  readonly threadCounters = new Map<number, ActorRuntimeMetricsOfThread>()
+  #retired: ActorRuntimeMetricsOfThread = initialActorRuntimeMetricsOfThread
   readonly crashed: ActorRuntimeOptions["crashed"]
   readonly #sink: ((letter: UndeliveredActorMessage) => void) | undefined
   readonly #cells = new Map<string, ActorInstance>()
@@ -227,11 +227,11 @@ export class ActorRuntime {
   }
 
   /** Returns the counters of this thread plus those last reported by current and former child threads. */
-  sumCounters(): PerThreadActorCounters {
+  sumCounters(): ActorRuntimeMetricsOfThread {
     const threads = [...this.threadCounters.values(), this.#retired]
     const counters = { deadLetters: 0, restarts: this.restarts, actors: this.#actors, messages: this.messages }
     const own = { counters, deadLetters: Object.fromEntries(this.deadLetters) }
-    return [...threads, own].reduce(sumPerThreadActorCounters, initialPerThreadActorCounters)
+    return [...threads, own].reduce(sumPerThreadActorCounters, initialActorRuntimeMetricsOfThread)
   }
 
   /** Adds the counters of a thread that has exited to the totals. Its actor count is left out, because those actors are gone. */

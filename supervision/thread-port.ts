@@ -1,6 +1,6 @@
 import type { CancelFunction } from "../common/host-network.ts"
 import type { ActorExit } from "./actor.ts"
-import type { PerThreadActorCounters } from "./counters.ts"
+import type { ActorRuntimeMetricsOfThread } from "./counters.ts"
 import type { ActorTreeNode } from "./introspection.ts"
 import type { ActorRuntime, InterThreadChannel } from "./kernel.ts"
 import type { ActorRef } from "./reference.ts"
@@ -32,9 +32,9 @@ export type ThreadControlMessage =
   | { readonly kind: "hello" }
   | { readonly kind: "ready" }
   | { readonly kind: "ping" }
-  | { readonly kind: "pong"; readonly counted: PerThreadActorCounters }
+  | { readonly kind: "pong"; readonly counted: ActorRuntimeMetricsOfThread }
   | { readonly kind: "stop" }
-  | { readonly kind: "ended"; readonly exit: ActorExit; readonly counted: PerThreadActorCounters }
+  | { readonly kind: "ended"; readonly exit: ActorExit; readonly counted: ActorRuntimeMetricsOfThread }
 
 export interface WorkerThreadChannelOptions {
   readonly kernel: ActorRuntime

@@ -122,7 +122,7 @@ export type AllocatorMessage =
   | {
       readonly kind: "explain"
       readonly key: ServiceKey
-      readonly replyTo: ActorRef<LatestServiceAllocation | undefined>
+      readonly replyTo: ActorRef<LastIpAllocationResult | undefined>
     }
 
 /** Messages from the allocator's children and timers. */
@@ -189,7 +189,7 @@ export interface AllocatorMetrics {
 }
 
 /** The result of the latest address allocation for a Service. The reasons why pools were skipped are not kept. */
-export interface LatestServiceAllocation {
+export interface LastIpAllocationResult {
   readonly service: ParsedService
   readonly assignment: AddressAssignment | undefined
   readonly verdict: AllocationDecisionWithReasons | undefined

@@ -18,7 +18,7 @@ import { listServicesBlockingNodeDrain, removeServiceFromNodeDrainWaitList, reco
 import {
   queueAllAnnouncementDecisions,
   storeAnnouncementDecision,
-  queueAnnouncementDecision,
+  queueServiceForAnnouncementReconcile,
   decideWhetherToAnnounceQueuedServices,
   rebuildSpeakerClusterView,
   storeServiceAndQueueReconcile,
@@ -149,7 +149,7 @@ function onEndpoints(
   if (stabilizing !== undefined)
     context.timers.set(`endpoints:${key}`, Math.ceil(stabilizing.dueMs - nowMs), { kind: "endpoints-due", key })
   cacheServiceEndpoints(cache, key, counted)
-  queueAnnouncementDecision(state, key, context)
+  queueServiceForAnnouncementReconcile(state, key, context)
 }
 
 function handle(state: AnnouncerActorState, message: AnnouncerMessage, context: ActorContext<AnnouncerMessage>): void {

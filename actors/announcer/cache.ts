@@ -1,3 +1,4 @@
+import type { AnnouncementDecisionInput } from "../../decisions/announcement/shortlist.ts"
 import { isDeepStrictEqual } from "node:util"
 import { SecondaryIndex, setOrDelete } from "../../common/collections.ts"
 import type { ServiceGroupSharingLayer2Ip } from "../../decisions/announcement/candidates.ts"
@@ -8,11 +9,7 @@ import type { KubernetesWatchMessage } from "../api.ts"
 import type { ClusterStateSeenBySpeaker } from "../../decisions/announcement/cluster-view.ts"
 import { matchesLoadBalancerClass } from "../../decisions/announcement/service.ts"
 import type { ActiveBgpAndLayer2Announcement } from "../../decisions/announcement/transition.ts"
-import type {
-  AnnouncementDecisionInput,
-  AnnouncementDecisionRequest,
-  LocalServiceAnnouncementState,
-} from "./service.ts"
+import type { AnnouncementDecisionRequest, LocalServiceAnnouncementState } from "./service.ts"
 import type { NewEndpointsAwaitingKubeProxySync } from "./stabilizing-endpoints.ts"
 
 /** The announcer actor's cache of Services, endpoints and Nodes, with this node's announcement decision for each Service. */
@@ -38,10 +35,10 @@ export interface CacheOfServicesAndNodes {
   updates: number
 }
 
-export type CachedServicesByKey = Map<ServiceKey, CachedServiceAndAnnounceDecision>
+export type CachedServicesByKey = Map<ServiceKey, ServiceEntryInSpeakerCache>
 
 /** The announcer actor's record of one Service: its addresses, its child actor and its latest announcement decision. */
-export interface CachedServiceAndAnnounceDecision {
+export interface ServiceEntryInSpeakerCache {
   service: ParsedService | undefined
   readonly actor: ActorRef<AnnouncementDecisionRequest>
   /** The number of times that the actor for this Service has started. */
@@ -111,8 +108,8 @@ export function pruneDeletedNodesAndEndpoints(
 export function updateServiceRecordAndIndexes(
   { byAddress, byPrefix }: CacheOfServicesAndNodes,
   key: ServiceKey,
-  record: CachedServiceAndAnnounceDecision,
-  change: Partial<Pick<CachedServiceAndAnnounceDecision, "service" | "ips" | "decided">>,
+  record: ServiceEntryInSpeakerCache,
+  change: Partial<Pick<ServiceEntryInSpeakerCache, "service" | "ips" | "decided">>,
 ): void {
   const listAddresses = () => [...record.ips, ...(record.decided?.ips ?? [])]
   const [oldAddresses, oldPrefixes] = [listAddresses(), listAdvertisedPrefixes(record.decided)]
@@ -129,7 +126,7 @@ export const listAdvertisedPrefixes = (outcome: LocalServiceAnnouncementState | 
 export const buildAnnouncementDecisionInput = (
   { endpoints }: CacheOfServicesAndNodes,
   key: ServiceKey,
-  { service, shared }: CachedServiceAndAnnounceDecision,
+  { service, shared }: ServiceEntryInSpeakerCache,
   view: ClusterStateSeenBySpeaker,
 ): AnnouncementDecisionInput => ({
   service,

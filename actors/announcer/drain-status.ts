@@ -13,7 +13,7 @@ import {
 import { decideServiceAnnouncement, type AnnouncementDecision } from "../../decisions/announcement/service.ts"
 import type { NodeDrainProgressForService, NodeDrainStatus } from "./drain-messages.ts"
 import { findDrainedNodes, isHandingOverAddress } from "./drain.ts"
-import type { CacheOfServicesAndNodes, CachedServiceAndAnnounceDecision } from "./cache.ts"
+import type { CacheOfServicesAndNodes, ServiceEntryInSpeakerCache } from "./cache.ts"
 import type { AnnouncerActorState } from "./state.ts"
 import { findPoolForServiceAddresses } from "../../decisions/announcement/service-pool.ts"
 
@@ -49,7 +49,7 @@ export function computeNodeDrainStatus(
 
 function listDrainedServices(
   state: AnnouncerActorState,
-  record: CachedServiceAndAnnounceDecision,
+  record: ServiceEntryInSpeakerCache,
   view: ClusterStateSeenBySpeaker,
   drainedView: ClusterStateSeenBySpeaker,
   nowMs: number,

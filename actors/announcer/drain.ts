@@ -2,7 +2,7 @@ import { minGossipVersionSupportingNodeDrain } from "../../cluster/node-meta.ts"
 import type { ServiceKey } from "../../config/objects.ts"
 import { omitUndefined } from "../../common/omit-undefined.ts"
 import type { ActorRef } from "../../supervision/reference.ts"
-import type { ArpNdpResponderEntry, ServiceIpOwnershipEventMessage } from "../layer2/messages.ts"
+import type { IpInArpNdpResponderTable, ServiceIpOwnershipEventMessage } from "../layer2/messages.ts"
 import type { ClusterStateSeenBySpeaker } from "../../decisions/announcement/cluster-view.ts"
 import type { SpeakerShutdownIpHandOverSummary } from "./drain-messages.ts"
 import type { CachedServicesByKey } from "./cache.ts"
@@ -93,8 +93,8 @@ const handOverWithinMs = 3000
 export function recordAddressHandOverStart(
   { handingOver }: NodeDrainState,
   ip: string,
-  oldRole: ArpNdpResponderEntry | undefined,
-  newRole: ArpNdpResponderEntry | undefined,
+  oldRole: IpInArpNdpResponderTable | undefined,
+  newRole: IpInArpNdpResponderTable | undefined,
   nowMs: number,
 ): void {
   if (newRole === undefined || newRole.role === "own") handingOver.delete(ip)

@@ -20,7 +20,7 @@ import { findLayer2AddressesAndPool } from "../../decisions/announcement/service
 import {
   emptyIpToNodeAssignment,
   type BalancedIpToNodeAssignment,
-  type AddressWithEligibleNodes,
+  type IpAndNodesThatMayAnnounceIt,
   spreadAddressesOverNodes,
 } from "../../decisions/announcement/spread.ts"
 import type { CacheOfServicesAndNodes } from "./cache.ts"
@@ -29,7 +29,7 @@ import type { AnnouncerConfig } from "./wiring.ts"
 
 /** The last input and result of the election policy `spread`, which distributes addresses evenly over the nodes. */
 export interface BalancedIpToNodeAssignmentCache {
-  readonly entries: readonly AddressWithEligibleNodes[]
+  readonly entries: readonly IpAndNodesThatMayAnnounceIt[]
   readonly spread: BalancedIpToNodeAssignment
 }
 
@@ -95,8 +95,8 @@ export function rebalanceServiceIpsAcrossNodes(
 function listSpreadEntries(
   { records, endpoints }: CacheOfServicesAndNodes,
   view: ClusterStateSeenBySpeaker,
-): readonly AddressWithEligibleNodes[] {
-  const byIp = new Map<string, AddressWithEligibleNodes>()
+): readonly IpAndNodesThatMayAnnounceIt[] {
+  const byIp = new Map<string, IpAndNodesThatMayAnnounceIt>()
   for (const [key, { service, shared }] of [...records].sort(([a], [b]) => (a < b ? -1 : 1))) {
     const entry = service && buildSpreadEntry(service, endpoints.get(key), view, shared)
     if (entry !== undefined && !byIp.has(entry.ip)) byIp.set(entry.ip, entry)
@@ -110,7 +110,7 @@ function buildSpreadEntry(
   endpoints: ServiceEndpoints | undefined,
   view: ClusterStateSeenBySpeaker,
   shared: ServiceGroupSharingLayer2Ip | undefined,
-): AddressWithEligibleNodes | undefined {
+): IpAndNodesThatMayAnnounceIt | undefined {
   const { speakers } = view
   const found = findLayer2AddressesAndPool(service, view)
   if (found === undefined || speakers === "unknown") return undefined

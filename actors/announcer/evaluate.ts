@@ -170,7 +170,7 @@ export function queueAllAnnouncementDecisions(
 }
 
 /** Queues a Service to re-evaluate whether this node announces it, after the Service or its endpoints changed. */
-export function queueAnnouncementDecision(
+export function queueServiceForAnnouncementReconcile(
   state: AnnouncerActorState,
   key: ServiceKey,
   context: ActorContext<AnnouncerMessage>,
@@ -296,7 +296,7 @@ export function storeServiceAndQueueReconcile(
     service,
     ips: service ? parseServiceStatusAddresses(service) : [],
   })
-  queueAnnouncementDecision(state, key, context)
+  queueServiceForAnnouncementReconcile(state, key, context)
 }
 
 /** The first announcements wait for a decision from each Service's actor, unless that actor has restarted this many times. */
@@ -315,7 +315,7 @@ export function recordActorStartAndDetectCrashLoop(
   if (record === undefined) return false
   record.starts++
   // Queue the Service instead of evaluating it now. The election policy `spread` must first choose a node for its address.
-  queueAnnouncementDecision(state, key, context)
+  queueServiceForAnnouncementReconcile(state, key, context)
   return record.starts > maxBlockingStarts && state.pending.undecided.delete(key)
 }
 

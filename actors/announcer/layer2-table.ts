@@ -7,7 +7,7 @@ import { mergeAdvertisementInterfaces } from "../../decisions/announcement/inter
 import type { ReplicatedMapSource } from "../../supervision/desired-state.ts"
 import { mergeLayer2StatusReports } from "../layer2/counts.ts"
 import type {
-  ArpNdpResponderEntry,
+  IpInArpNdpResponderTable,
   ServiceIpOwnershipEventMessage,
   SettingsForAllLayer2Interfaces,
   Layer2StatusReport,
@@ -22,7 +22,7 @@ export interface ArpNdpResponderTableAndStatus {
    * The addresses for which the layer 2 thread should answer ARP and NDP. A restarted announcer actor keeps the old table until
    * it publishes a new one.
    */
-  readonly table: ReplicatedMapSource<SettingsForAllLayer2Interfaces, Ip, ArpNdpResponderEntry>
+  readonly table: ReplicatedMapSource<SettingsForAllLayer2Interfaces, Ip, IpInArpNdpResponderTable>
   /** True if the layer 2 thread has started and still waits for its first address table. */
   readonly isWaiting: boolean
   readonly report: Layer2StatusReport | undefined
@@ -118,11 +118,11 @@ export interface InputsForAnsweringArpNdpForIp {
  * Returns this node's ARP and NDP role for an address (leader, backup, or handing over to another node), or undefined if it has
  * none. The result also lists the interfaces to answer on. If Services share the address, the leader merges their interfaces.
  */
-export function buildArpNdpResponderEntry(
+export function buildArpNdpResponderTableEntry(
   ip: Ip,
-  previousEntry: ArpNdpResponderEntry | undefined,
+  previousEntry: IpInArpNdpResponderTable | undefined,
   inputs: InputsForAnsweringArpNdpForIp,
-): ArpNdpResponderEntry | undefined {
+): IpInArpNdpResponderTable | undefined {
   const { config, cache, yieldedToWitness, taken, handingOver } = inputs
   const outcomes = cache.byAddress
     .get(ip)

@@ -11,7 +11,7 @@ import type { BgpPeeringStatus } from "../peers/messages.ts"
 import type { ServiceDiagnosisDetails } from "./service-details.ts"
 import type { NodeDrainStatus, SpeakerShutdownIpHandOverSummary } from "./drain-messages.ts"
 import type {
-  ArpNdpResponderEntry,
+  IpInArpNdpResponderTable,
   ServiceIpOwnershipEventMessage,
   SettingsForAllLayer2Interfaces,
   Layer2StatusReport,
@@ -45,7 +45,7 @@ export type AnnouncerCommand =
   | {
       readonly kind: "restore"
       readonly saved:
-        | DesiredStateSavedForActorRestart<SettingsForAllLayer2Interfaces, Ip, ArpNdpResponderEntry>
+        | DesiredStateSavedForActorRestart<SettingsForAllLayer2Interfaces, Ip, IpInArpNdpResponderTable>
         | undefined
     }
   /** Drains or undrains this node for `troupe drain`. The message is resent if the announcer restarts during a drain. */

@@ -12,7 +12,7 @@ import {
 import { recordAddressHandOverStart, planShutdownHandOver } from "./drain.ts"
 import type { CacheOfServicesAndNodes } from "./cache.ts"
 import {
-  buildArpNdpResponderEntry,
+  buildArpNdpResponderTableEntry,
   buildSettingsForAllLayer2Interfaces,
   listAddressesTakenFromFailedNodes,
 } from "./layer2-table.ts"
@@ -99,7 +99,7 @@ function publishTable(
   }
   for (const ip of drainSetToArray(pending.addresses)) {
     const before = table.entries.get(ip)
-    const after = buildArpNdpResponderEntry(ip, before, tableInputs)
+    const after = buildArpNdpResponderTableEntry(ip, before, tableInputs)
     recordAddressHandOverStart(drain, ip, before, after, nowMs)
     table.set(ip, after)
   }

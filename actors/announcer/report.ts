@@ -1,6 +1,6 @@
 import { omitUndefined } from "../../common/omit-undefined.ts"
 import type { ServiceKey } from "../../config/objects.ts"
-import type { AnnounceableService, SpeakerLayer2HealthSnapshot } from "../reports/messages.ts"
+import type { ServiceAnnouncementSummary, SpeakerLayer2HealthSnapshot } from "../reports/messages.ts"
 import { createAdvertisingNodeCounter, type AdvertisingNodeCounter } from "./bgp-nodes.ts"
 import type { ClusterStateSeenBySpeaker } from "../../decisions/announcement/cluster-view.ts"
 import {
@@ -20,7 +20,7 @@ export function* listAnnounceableServices(
   keys: readonly ServiceKey[],
   { records, endpoints }: CacheOfServicesAndNodes,
   view: ClusterStateSeenBySpeaker,
-): Iterable<readonly [ServiceKey, AnnounceableService | undefined]> {
+): Iterable<readonly [ServiceKey, ServiceAnnouncementSummary | undefined]> {
   let countNodes: AdvertisingNodeCounter | undefined
   for (const key of keys) {
     const { service, decided } = records.get(key) ?? {}
@@ -37,7 +37,7 @@ export function* listAnnounceableServices(
           bgpOnlyNodeCount: (countNodes ??= createAdvertisingNodeCounter(view))(service, endpoints.get(key), pool),
         }
       : bgp
-    yield [key, omitUndefined<AnnounceableService>({ uid, ips: decided.ips, conditions, layer2, bgp: counted })]
+    yield [key, omitUndefined<ServiceAnnouncementSummary>({ uid, ips: decided.ips, conditions, layer2, bgp: counted })]
   }
 }
 

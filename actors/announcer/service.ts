@@ -8,14 +8,14 @@ import { findAnnouncementWarnings } from "./warnings.ts"
 import { findNodeToHandAddressTo, findLayer2Leader } from "../../decisions/announcement/layer2.ts"
 import {
   describePolicyEffectOnLayer2Election,
-  isReasonAboutLeaderElectionPolicy,
+  isEffectOfPolicyOnLayer2Election,
 } from "../../decisions/announcement/policies.ts"
 import {
   decideServiceAnnouncement,
   type AnnouncementDecisionWithReasons,
 } from "../../decisions/announcement/service.ts"
 import {
-  type Layer2ElectionInput,
+  type AnnouncementDecisionInput,
   type TopLayer2ElectionCandidates,
   selectTopLayer2ElectionCandidates,
 } from "../../decisions/announcement/shortlist.ts"
@@ -37,9 +37,6 @@ export interface AnnouncementDecisionRequest {
   /** This node's current announcement of the Service. A restarted Service actor uses it to avoid repeating Events and logs. */
   readonly announcement: ActiveBgpAndLayer2Announcement | undefined
 }
-
-/** The inputs of an announcement decision for one Service. */
-export type AnnouncementDecisionInput = Layer2ElectionInput
 
 /** The reply of a Service's actor, which says whether and how this node announces the Service. */
 export interface AnnouncementDecisionResult {
@@ -154,7 +151,7 @@ function buildOutcome(
 const describePolicyReasons = ({ decision }: AnnouncementDecisionWithReasons): readonly string[] =>
   decision.kind === "considered"
     ? decision.layer2.reasons.flatMap((reason) =>
-        isReasonAboutLeaderElectionPolicy(reason) ? [describePolicyEffectOnLayer2Election(reason)] : [],
+        isEffectOfPolicyOnLayer2Election(reason) ? [describePolicyEffectOnLayer2Election(reason)] : [],
       )
     : []
 

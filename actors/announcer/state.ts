@@ -3,9 +3,9 @@ import type { ActorContext } from "../../supervision/actor.ts"
 import { ReplicatedMapSource } from "../../supervision/desired-state.ts"
 import type { BgpPeerSelectionInputs } from "../peers/messages.ts"
 import type {
-  AnnounceableService,
+  ServiceAnnouncementSummary,
   SpeakerLayer2HealthSnapshot,
-  NodeWideAnnouncementState,
+  Layer2ResponderStartupStatus,
 } from "../reports/messages.ts"
 import type { AdvertisedRoutesForPrefix } from "../session/messages.ts"
 import { type SpeakerConfigurationState, createSpeakerConfigurationState } from "./configuration.ts"
@@ -40,7 +40,7 @@ export interface AnnouncerActorState {
   /** The routes to advertise, by prefix. Changes are sent to the `peers` actor, which manages the BGP peers. */
   readonly routes: ReplicatedMapSource<BgpPeerSelectionInputs, string, AdvertisedRoutesForPrefix>
   /** The Services and their announcements, as sent to the actor that writes status objects and Events. */
-  readonly services: ReplicatedMapSource<NodeWideAnnouncementState, ServiceKey, AnnounceableService>
+  readonly services: ReplicatedMapSource<Layer2ResponderStartupStatus, ServiceKey, ServiceAnnouncementSummary>
   /** The network health data that was last sent to the status reporter actor. */
   networkState: SpeakerLayer2HealthSnapshot | undefined
 }

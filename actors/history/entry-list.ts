@@ -10,7 +10,7 @@ import {
 import type { EventHistoryMetrics, EventHistoryResultPage, EventHistoryPageQuery } from "./messages.ts"
 
 /** The memory budget for one history entry, in characters. */
-export const maxAverageEventHistoryEntryChars = 400
+export const averageHistoryEntrySizeLimitChars = 400
 
 /**
  * A bounded buffer of JSON lines: a daemon's history entries, and the inputs for `troupe history replay`. When it is full, the
@@ -70,7 +70,7 @@ export class EventHistoryBuffer {
     else this.#written++
     while (
       this.counts.entries > this.#maxEntries ||
-      this.#characters > this.#maxEntries * maxAverageEventHistoryEntryChars
+      this.#characters > this.#maxEntries * averageHistoryEntrySizeLimitChars
     )
       this.#drop(Math.ceil(this.#lines.length / 10))
     return line

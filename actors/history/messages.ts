@@ -6,7 +6,7 @@ import type { AllocationRequest, PoolAllocationResponse } from "../../decisions/
 import type { AllocationDecision } from "../../decisions/allocation/outcome.ts"
 import type { AnnouncementDecisionWithReasons } from "../../decisions/announcement/service.ts"
 import type { ActiveBgpAndLayer2Announcement } from "../../decisions/announcement/transition.ts"
-import type { Layer2ElectionInput } from "../../decisions/announcement/shortlist.ts"
+import type { AnnouncementDecisionInput } from "../../decisions/announcement/shortlist.ts"
 import type { BfdStatusReport } from "../bfd/messages.ts"
 import type { ServiceIpOwnershipEventMessage } from "../layer2/messages.ts"
 import type { BgpBackendStatusReport } from "../session/messages.ts"
@@ -76,7 +76,7 @@ export interface AnnouncementChangedMessage {
   readonly before: ActiveBgpAndLayer2Announcement | undefined
   readonly after: ActiveBgpAndLayer2Announcement | undefined
   readonly verdict: AnnouncementDecisionWithReasons
-  readonly inputs: Layer2ElectionInput
+  readonly inputs: AnnouncementDecisionInput
 }
 
 /** A request to the history actor for one page of entries. */

@@ -11,7 +11,7 @@ import type { AllocationDecisionWithReasons } from "../../decisions/allocation/o
 import type { ClusterStateSeenBySpeaker } from "../../decisions/announcement/cluster-view.ts"
 import type { GossipDataForLayer2Election } from "../../decisions/announcement/policies.ts"
 import { decideServiceAnnouncement } from "../../decisions/announcement/service.ts"
-import type { Layer2ElectionInput } from "../../decisions/announcement/shortlist.ts"
+import type { AnnouncementDecisionInput } from "../../decisions/announcement/shortlist.ts"
 import {
   type AnnouncementProtocol,
   listAnnouncedAddresses,
@@ -23,7 +23,7 @@ import type { EventHistoryEntry } from "./entry.ts"
 import type {
   ClusterObjectSnapshot,
   ServiceSnapshotInEventHistory,
-  ClusterViewWithoutNodesAndPools,
+  SpeakerViewSavedInEventHistory,
 } from "./snapshots.ts"
 import { decodeMapsAndSetsFromJson, encodeMapsAndSetsForJson } from "./json-value.ts"
 import type { AllocationRequestAndPoolResponse } from "./messages.ts"
@@ -179,7 +179,7 @@ class SnapshotStore {
     return new Map([...this.#list<ValidatedAddressPool>("pool")].sort(([a], [b]) => (a < b ? -1 : 1)))
   }
 
-  getElectionInput(key: ServiceKey): Layer2ElectionInput | undefined {
+  getElectionInput(key: ServiceKey): AnnouncementDecisionInput | undefined {
     const snapshots = this.getService(key)
     const speaker = this.#speaker
     if (snapshots === undefined || speaker === undefined) return undefined
@@ -202,8 +202,8 @@ class SnapshotStore {
     return { service, endpoints, shared, view: { ...view, election: own } }
   }
 
-  get #speaker(): ClusterViewWithoutNodesAndPools | undefined {
-    return this.#bySubject.get("speaker") as ClusterViewWithoutNodesAndPools | undefined
+  get #speaker(): SpeakerViewSavedInEventHistory | undefined {
+    return this.#bySubject.get("speaker") as SpeakerViewSavedInEventHistory | undefined
   }
 
   *#list<T>(kind: "node" | "pool"): Iterable<[string, T]> {

@@ -9,7 +9,7 @@ import type { ClusterStateSeenBySpeaker } from "../../decisions/announcement/clu
 import { isEndpointReadyOrServing, isEndpointReady } from "../../decisions/announcement/endpoints.ts"
 import type { GossipDataForLayer2Election } from "../../decisions/announcement/policies.ts"
 import { emptyIpToNodeAssignment } from "../../decisions/announcement/spread.ts"
-import type { Layer2ElectionInput } from "../../decisions/announcement/shortlist.ts"
+import type { AnnouncementDecisionInput } from "../../decisions/announcement/shortlist.ts"
 import { encodeMapsAndSetsForJson } from "./json-value.ts"
 import type { AllocationInputs, AllocationRequestAndPoolResponse } from "./messages.ts"
 import type { AddressAllocationHints } from "../../decisions/allocation/reservations.ts"
@@ -53,7 +53,7 @@ export const isClusterObjectSnapshot = (value: unknown): value is ClusterObjectS
   Number.isFinite(value.atMs)
 
 /** A speaker's view of the cluster, as the event history stores it. Nodes and pools have their own history records. */
-export type ClusterViewWithoutNodesAndPools = Omit<ClusterStateSeenBySpeaker, "nodes" | "snapshot" | "hasFailoverRanks">
+export type SpeakerViewSavedInEventHistory = Omit<ClusterStateSeenBySpeaker, "nodes" | "snapshot" | "hasFailoverRanks">
 
 /** The data that `troupe history replay` needs to recompute one Service's address allocation or announcement. */
 export interface ServiceSnapshotInEventHistory {
@@ -82,14 +82,14 @@ const maxExchanges = 50
 export function* snapshotAnnouncementDecisionInputs(
   atMs: number,
   key: ServiceKey,
-  electionInput: Layer2ElectionInput,
+  electionInput: AnnouncementDecisionInput,
   lastRecordedView: ClusterStateSeenBySpeaker | undefined,
 ): Iterable<ClusterObjectSnapshot> {
   const { service, endpoints, view, shared } = electionInput
   if (lastRecordedView === undefined) yield createDeletedObjectSnapshot(atMs, "everything")
   if (view !== lastRecordedView) {
     const { nodes, snapshot, hasFailoverRanks: _, election, ...others } = view
-    const speaker = omitUndefined<ClusterViewWithoutNodesAndPools>({
+    const speaker = omitUndefined<SpeakerViewSavedInEventHistory>({
       ...others,
       election: election && withoutAddresses(election),
     })

@@ -1,6 +1,6 @@
 import type { IpsFailedOverToOrFromThisNode } from "../../cluster/liveness/state.ts"
 import type { Ip } from "../../protocols/ip.ts"
-import type { ArpNdpResponderEntry } from "./messages.ts"
+import type { IpInArpNdpResponderTable } from "./messages.ts"
 
 /**
  * Where this node announces an address, relative to one interface. `here` means on that interface, and `elsewhere` means only
@@ -9,7 +9,7 @@ import type { ArpNdpResponderEntry } from "./messages.ts"
 export type AnnouncedOnThisOrOtherInterface = "here" | "elsewhere" | undefined
 
 /** Returns true if `interfaces` includes the interface `name`. */
-export const includesInterface = (interfaces: ArpNdpResponderEntry["interfaces"], name: string): boolean =>
+export const includesInterface = (interfaces: IpInArpNdpResponderTable["interfaces"], name: string): boolean =>
   interfaces === "all" || interfaces.includes(name)
 
 /**
@@ -18,7 +18,7 @@ export const includesInterface = (interfaces: ArpNdpResponderEntry["interfaces"]
  */
 export function checkIfAnnouncedOnInterface(
   interfaceName: string,
-  address: ArpNdpResponderEntry | undefined,
+  address: IpInArpNdpResponderTable | undefined,
 ): AnnouncedOnThisOrOtherInterface {
   if (address?.role !== "own") return undefined
   return includesInterface(address.interfaces, interfaceName) ? "here" : "elsewhere"

@@ -1,13 +1,13 @@
 import type { ActorContext } from "../../supervision/actor.ts"
 import type { ActorRef } from "../../supervision/reference.ts"
-import type { AddressHandOverReply } from "./messages.ts"
+import type { IpHandOverToOtherNodesDoneMessage } from "./messages.ts"
 
 /**
  * Tracks an ongoing hand-over of this node's addresses to other nodes. `waitingFor` names the interfaces that are still handing
  * over addresses. `waiters` are the actors to notify at the end.
  */
 export interface AddressHandOverToOtherNodes {
-  readonly waiters: readonly ActorRef<AddressHandOverReply>[]
+  readonly waiters: readonly ActorRef<IpHandOverToOtherNodesDoneMessage>[]
   readonly waitingFor: ReadonlySet<string>
 }
 
@@ -16,7 +16,7 @@ const maxWaiters = 16
 /** Registers `replyTo` for a notification when every given interface has finished moving its addresses to other nodes. */
 export const subscribeToIpHandOverCompletion = (
   handOver: AddressHandOverToOtherNodes | undefined,
-  replyTo: ActorRef<AddressHandOverReply>,
+  replyTo: ActorRef<IpHandOverToOtherNodesDoneMessage>,
   pendingInterfaceNames: Iterable<string>,
 ): AddressHandOverToOtherNodes => ({
   waiters: [...(handOver?.waiters ?? []), replyTo].slice(-maxWaiters),

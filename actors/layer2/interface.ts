@@ -22,7 +22,7 @@ import {
   takeDueAnnouncements,
 } from "./bursts.ts"
 import { type ArpNdpFrameCounts, ArpNdpFrameCounter } from "./counts.ts"
-import type { ArpNdpResponderEntry, Layer2FailureDetectionConfig } from "./messages.ts"
+import type { IpInArpNdpResponderTable, Layer2FailureDetectionConfig } from "./messages.ts"
 import { InboundArpNdpActivityTracker } from "./link-activity.ts"
 import type { StateSharedByLayer2Interfaces } from "./node-resources.ts"
 import { type ArpOrNdp, ArpNdpResponder } from "./responder.ts"
@@ -40,7 +40,7 @@ export interface Layer2InterfaceActorConfig {
   readonly resources: StateSharedByLayer2Interfaces
   readonly parent: ActorRef<MessageFromLayer2InterfaceActor | NodeFailureDetectorNotification>
   /** The layer 2 election results by address. All interface actors share this map, and get a `desired` message on changes. */
-  readonly table: ReadonlyMap<Ip, ArpNdpResponderEntry>
+  readonly table: ReadonlyMap<Ip, IpInArpNdpResponderTable>
   readonly isOwnMac: (mac: string) => boolean
 }
 

@@ -27,7 +27,7 @@ import {
   summarizeLayer2Interfaces,
   listLayer2InterfaceMacs,
   formatLinkMac,
-  getMastersByInterfaceName,
+  getBondOrBridgeByPortName,
   mergePerInterfaceHeartbeatResults,
   buildLayer2StatusReport,
   updateHeartbeatResultsByInterface,
@@ -331,7 +331,7 @@ function scan(state: Layer2ThreadState, mode: "changes-only" | "resync", context
   const next = {
     ...state,
     scannedMs,
-    masters: getMastersByInterfaceName(classified.map(({ link }) => link)),
+    masters: getBondOrBridgeByPortName(classified.map(({ link }) => link)),
     present,
     down,
     answering,

@@ -23,7 +23,7 @@ export function logServiceIpOwnershipEvent(
       })
     case "contested": {
       const { ip, by, mac, defended } = event
-      return log.warn("another speaker announces a Service address that this node owns", {
+      return log.warn("another speaker announces a Service address that this node also announces", {
         event: "contest",
         ip,
         by,
@@ -35,7 +35,7 @@ export function logServiceIpOwnershipEvent(
     case "split-brain": {
       const { ip, node, mac } = event
       return log.error(
-        "split brain: a node that gossip considers dead also announces a Service address that this node owns",
+        "split brain: a node that gossip considers dead announces the same Service address as this node",
         {
           event: "splitBrain",
           ip,

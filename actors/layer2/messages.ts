@@ -27,7 +27,7 @@ export type Layer2Command =
    */
   | { readonly kind: "leaving" }
   /** Requests a `handed-over` reply. The reply means that this node no longer answers for addresses that moved to other nodes. */
-  | { readonly kind: "await-hand-over"; readonly replyTo: ActorRef<AddressHandOverReply> }
+  | { readonly kind: "await-hand-over"; readonly replyTo: ActorRef<IpHandOverToOtherNodesDoneMessage> }
   /** Asks how many ARP and NDP requests this node has received for these addresses. `troupe diagnose` uses the counts. */
   | {
       readonly kind: "get-request-counts"
@@ -41,7 +41,7 @@ export type Layer2Command =
  */
 export interface Layer2AddressTableUpdate {
   readonly kind: "table"
-  readonly update: ReplicatedMapUpdate<SettingsForAllLayer2Interfaces, Ip, ArpNdpResponderEntry>
+  readonly update: ReplicatedMapUpdate<SettingsForAllLayer2Interfaces, Ip, IpInArpNdpResponderTable>
   /** Set only after a restart of the layer 2 thread: the addresses that this node had taken over from failed nodes. */
   readonly taken?: ReadonlySet<Ip>
 }
@@ -60,12 +60,12 @@ export interface ArpNdpRequestStatisticsMessage {
 }
 
 /** Confirms that this node has stopped answering for the addresses that it lost. It is the reply to `await-hand-over`. */
-export interface AddressHandOverReply {
+export interface IpHandOverToOtherNodesDoneMessage {
   readonly kind: "handed-over"
 }
 
 /** This node's role in the layer 2 election for one address, and the interfaces on which it answers. */
-export interface ArpNdpResponderEntry {
+export interface IpInArpNdpResponderTable {
   /**
    * This node's role in the election for the address:
    * - `own`: this node is elected and answers ARP or NDP.

@@ -115,7 +115,7 @@ function findUnreachableAddresses(watchReports: Layer2ThreadState["watchReports"
 }
 
 /** Maps the name of each port of a bridge, bond or VRF to the name of its master. */
-export function getMastersByInterfaceName(links: readonly NetworkInterface[]): ReadonlyMap<string, string> {
+export function getBondOrBridgeByPortName(links: readonly NetworkInterface[]): ReadonlyMap<string, string> {
   const names = new Map(links.map(({ index, name }) => [index, name]))
   return new Map(
     links.flatMap(({ name, masterIndex }) =>

@@ -1,4 +1,4 @@
-import type { NetworkError, NetworkInterface, PacketFilter, PacketSocket } from "../../common/host-network.ts"
+import type { NetworkError, NetworkInterface, PacketSocketFilter, PacketSocket } from "../../common/host-network.ts"
 import { SecondaryIndex, drainSetToArray } from "../../common/collections.ts"
 import { omitUndefined } from "../../common/omit-undefined.ts"
 import { buildGratuitousArpFrames } from "../../protocols/arp/gratuitous.ts"
@@ -47,7 +47,7 @@ export interface ArpNdpResponderOptions {
   readonly frameCounter: ArpNdpFrameCounter
   readonly activity: InboundArpNdpActivityTracker
   readonly resources: StateSharedByLayer2Interfaces
-  readonly receive: PacketFilter["receive"] | undefined
+  readonly receive: PacketSocketFilter["receive"] | undefined
   /** Called if handling a frame throws, so that the actor can crash. */
   readonly failed: (error: Error) => void
 }

@@ -7,7 +7,7 @@ import type { NodeWideArpNdpFrameCounter } from "./counts.ts"
 import type { AddressHandOverToOtherNodes } from "./handing-over.ts"
 import type { Layer2InterfaceActorMessage, InterfaceArpNdpSettings } from "./interface.ts"
 import type {
-  ArpNdpResponderEntry,
+  IpInArpNdpResponderTable,
   ServiceIpOwnershipEventMessage,
   SettingsForAllLayer2Interfaces,
   NodeHeartbeatReport,
@@ -32,7 +32,7 @@ export interface Layer2ThreadState {
   readonly resources: StateSharedByLayer2Interfaces
   readonly settingsOf: (name: string) => InterfaceArpNdpSettings
   readonly stopWatching: CancelFunction | undefined
-  readonly table: ReplicatedMapFollower<SettingsForAllLayer2Interfaces, Ip, ArpNdpResponderEntry>
+  readonly table: ReplicatedMapFollower<SettingsForAllLayer2Interfaces, Ip, IpInArpNdpResponderTable>
   /**
    * The addresses that this node took over from failed nodes before the layer 2 thread restarted. The restarted thread resumes
    * answering for them. The next update of the address table replaces this set.

@@ -1,4 +1,4 @@
-import type { NetworkInterface, PacketFilter, PacketSocket, PacketSocketApi } from "../../common/host-network.ts"
+import type { NetworkInterface, PacketSocketFilter, PacketSocket, PacketSocketApi } from "../../common/host-network.ts"
 import type { ReceivedArpNdpReplyOrAnnouncement } from "../../cluster/liveness/state.ts"
 import { buildArpRequestFrame, decodeArpIpMacBinding } from "../../protocols/arp/claim.ts"
 import { formatMac, isGroupMac, parseMac } from "../../protocols/ethernet/mac.ts"
@@ -26,7 +26,7 @@ export class NodeFailureDetectionSockets {
   link: NetworkInterface
   /** False if a socket could not be opened. The error has been logged. */
   isOpen = true
-  readonly #sockets = new Map<PacketFilter["frames"], PacketSocket>()
+  readonly #sockets = new Map<PacketSocketFilter["frames"], PacketSocket>()
 
   constructor(
     { link, arp, ndp }: { readonly link: NetworkInterface; readonly arp: boolean; readonly ndp: boolean },
@@ -35,7 +35,7 @@ export class NodeFailureDetectionSockets {
     handlers: ReceivedLayer2FrameHandlers,
   ) {
     this.link = link
-    const open = (frames: PacketFilter["frames"], frame: (bytes: Uint8Array) => void) => {
+    const open = (frames: PacketSocketFilter["frames"], frame: (bytes: Uint8Array) => void) => {
       // Socket errors are ignored here, because the layer 2 actor detects link failures when it scans the interfaces.
       const callbacks = { frame, allRead: () => handlers.onBatchEnd(), error: () => undefined }
       const opened = packets.open({ interfaceIndex: link.index, frames }, callbacks)

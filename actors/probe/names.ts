@@ -1,7 +1,7 @@
 import type {
   ArpNdpProbeOutcome,
   NodeDiagnosticProbeResults,
-  NeighborResolutionObservation,
+  ArpNdpResolutionTestResult,
 } from "../../diagnosis/observations.ts"
 import { omitUndefined } from "../../common/omit-undefined.ts"
 
@@ -20,7 +20,7 @@ export function addNodeNamesToArpNdpReplies(
     }),
   })
   const observation = answerers.observation.map(({ byBroadcast, byUnicast, forNodeAddress, ...rest }) =>
-    omitUndefined<NeighborResolutionObservation>({
+    omitUndefined<ArpNdpResolutionTestResult>({
       ...rest,
       byBroadcast: addNodeNames(byBroadcast),
       byUnicast: byUnicast && addNodeNames(byUnicast),

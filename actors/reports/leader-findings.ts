@@ -8,7 +8,7 @@ import {
   type ServiceFailureSummary,
 } from "../../diagnosis/summary-line.ts"
 import { serviceReachableCondition } from "../../decisions/service-conditions.ts"
-import type { AnnounceableService, SpeakerLayer2HealthSnapshot } from "./messages.ts"
+import type { ServiceAnnouncementSummary, SpeakerLayer2HealthSnapshot } from "./messages.ts"
 
 /** This node's ARP and NDP counters for each Service, sampled when the Service was first reported unreachable. */
 export type BaselineArpNdpCountersByService = ReadonlyMap<ServiceKey, CounterSample>
@@ -25,7 +25,7 @@ const minObservationMs = 20_000
 const perServiceMs = 2_000
 
 /** Returns true if this node announces the Service by layer 2, but other nodes report that the Service is unreachable. */
-export const isServiceUnreachableFromOtherNodes = (service: AnnounceableService | undefined): boolean =>
+export const isServiceUnreachableFromOtherNodes = (service: ServiceAnnouncementSummary | undefined): boolean =>
   service?.conditions?.[serviceReachableCondition.type]?.status === serviceReachableCondition.status &&
   service.layer2?.interfacesMissing === false
 
@@ -35,7 +35,7 @@ export const isServiceUnreachableFromOtherNodes = (service: AnnounceableService 
  */
 export function diagnoseUnreachableServices(
   previousBaselines: BaselineArpNdpCountersByService,
-  unreachable: ReadonlyMap<ServiceKey, AnnounceableService>,
+  unreachable: ReadonlyMap<ServiceKey, ServiceAnnouncementSummary>,
   { counters }: Pick<SpeakerLayer2HealthSnapshot, "counters">,
   self: string,
   nowMs: number,

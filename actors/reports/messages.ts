@@ -17,11 +17,11 @@ export type SpeakerStatusReporterCommand =
 /** An update of the Services that this node may announce. */
 export interface AnnounceableServicesUpdate {
   readonly kind: "services"
-  readonly update: ReplicatedMapUpdate<NodeWideAnnouncementState, ServiceKey, AnnounceableService>
+  readonly update: ReplicatedMapUpdate<Layer2ResponderStartupStatus, ServiceKey, ServiceAnnouncementSummary>
 }
 
 /** The part of an `AnnounceableServicesUpdate` that applies to the whole node and not to a single Service. */
-export interface NodeWideAnnouncementState {
+export interface Layer2ResponderStartupStatus {
   /**
    * True once the announcer actor has told the layer 2 thread which addresses to answer for. Until then, ServiceL2Status objects
    * are left unchanged, because the thread may still answer for the addresses from before an announcer restart.
@@ -30,7 +30,7 @@ export interface NodeWideAnnouncementState {
 }
 
 /** A Service, and how this node announces it. */
-export interface AnnounceableService extends Pick<ParsedService, "uid" | "conditions"> {
+export interface ServiceAnnouncementSummary extends Pick<ParsedService, "uid" | "conditions"> {
   readonly ips: readonly string[]
   /** The layer 2 announcement of the Service. Absent if this node does not announce it by layer 2. */
   readonly layer2?: {

@@ -1,11 +1,11 @@
 import type { DetectedServiceProblem } from "../../config/cluster-api.ts"
 import type { ServiceKey } from "../../config/objects.ts"
 import { formatServiceFailureSummary, summarizeArpNdpRepliesLostInTransit } from "../../diagnosis/summary-line.ts"
-import type { AnnounceableService } from "./messages.ts"
+import type { ServiceAnnouncementSummary } from "./messages.ts"
 
 /** Returns a problem report for each Service whose announcing node does not reply to ARP or NDP probes. */
 export const findServicesWithoutArpOrNdpReply = (
-  services: ReadonlyMap<ServiceKey, AnnounceableService>,
+  services: ReadonlyMap<ServiceKey, ServiceAnnouncementSummary>,
   unresponsiveNodeByIp: ReadonlyMap<string, string>,
 ): readonly DetectedServiceProblem[] =>
   unresponsiveNodeByIp.size === 0

@@ -20,7 +20,11 @@ import {
   type LastWrittenServiceProblemsReport,
   reportServiceProblemsIfDue,
 } from "./findings.ts"
-import type { AnnounceableService, SpeakerLayer2HealthSnapshot, SpeakerStatusReporterCommand } from "./messages.ts"
+import type {
+  ServiceAnnouncementSummary,
+  SpeakerLayer2HealthSnapshot,
+  SpeakerStatusReporterCommand,
+} from "./messages.ts"
 import { AnnouncementStatusTracker } from "./service-statuses.ts"
 import {
   initialBgpOutageTrackingState,
@@ -52,7 +56,7 @@ interface ReportsState {
   readonly splits: DetectedSplitBrains
   readonly reported: LastWrittenServiceProblemsReport
   /** The Services that this node announces by layer 2 but that other nodes report as unreachable. */
-  readonly unreachable: Map<ServiceKey, AnnounceableService>
+  readonly unreachable: Map<ServiceKey, ServiceAnnouncementSummary>
   readonly baselines: BaselineArpNdpCountersByService
   readonly startedMs: number
   /** The time at which this actor last checked the Services for problems. */

@@ -9,14 +9,18 @@ import type {
   DesiredBgpPeersUpdate,
   AdvertisedRoutesForPrefix,
 } from "../session/messages.ts"
-import type { AnnounceableService, NodeWideAnnouncementState, AnnounceableServicesUpdate } from "./messages.ts"
+import type {
+  ServiceAnnouncementSummary,
+  Layer2ResponderStartupStatus,
+  AnnounceableServicesUpdate,
+} from "./messages.ts"
 
 type Kind = DesiredL2OrBgpStatusObjects["kind"]
 type Sender = Pick<ActorContext<never>, "send">
 
 /** Keeps a copy of this node's Services and BGP routes, and derives the ServiceL2Status and ServiceBGPStatus objects from it. */
 export class AnnouncementStatusTracker {
-  readonly #services = new ReplicatedMapFollower<NodeWideAnnouncementState, ServiceKey, AnnounceableService>()
+  readonly #services = new ReplicatedMapFollower<Layer2ResponderStartupStatus, ServiceKey, ServiceAnnouncementSummary>()
   readonly #routes = new ReplicatedMapFollower<DesiredBgpPeersWithoutRoutes, string, AdvertisedRoutesForPrefix>()
   readonly #byAddress = new SecondaryIndex<string>()
   readonly #byPrefix = new SecondaryIndex<string>()
@@ -25,7 +29,7 @@ export class AnnouncementStatusTracker {
   readonly #written: { [K in Kind]?: Map<ServiceKey, readonly string[]> } = {}
 
   /** The Services that this node may announce. Undefined until the announcer has evaluated every Service. */
-  get services(): ReadonlyMap<ServiceKey, AnnounceableService> | undefined {
+  get services(): ReadonlyMap<ServiceKey, ServiceAnnouncementSummary> | undefined {
     return this.#services.header && this.#services.entries
   }
 
@@ -72,7 +76,7 @@ export class AnnouncementStatusTracker {
    * Returns the BGP peers to which the Service's prefixes are advertised, whether or not their sessions are up. As in MetalLB,
    * this includes peers that get one of those prefixes only because another Service shares it.
    */
-  listPeers(service: AnnounceableService | undefined): DesiredBgpPeersWithoutRoutes {
+  listPeers(service: ServiceAnnouncementSummary | undefined): DesiredBgpPeersWithoutRoutes {
     const routes = listPrefixes(service).flatMap((prefix) => this.#routes.entries.get(prefix) ?? [])
     return (this.peers ?? []).filter(({ name }) =>
       routes.some(({ peers }) => peers.length === 0 || peers.includes(name)),
@@ -107,7 +111,7 @@ export class AnnouncementStatusTracker {
     })
   }
 
-  #buildStatus(kind: Kind, service: AnnounceableService | undefined): readonly string[] | undefined {
+  #buildStatus(kind: Kind, service: ServiceAnnouncementSummary | undefined): readonly string[] | undefined {
     if (kind === "bgp") {
       const names = this.listPeers(service).map(({ name }) => name)
       return names.length === 0 ? undefined : names.sort()
@@ -118,5 +122,5 @@ export class AnnouncementStatusTracker {
   }
 }
 
-const listPrefixes = (service: AnnounceableService | undefined): readonly string[] =>
+const listPrefixes = (service: ServiceAnnouncementSummary | undefined): readonly string[] =>
   service?.bgp?.routes.map(({ prefix }) => prefix) ?? []

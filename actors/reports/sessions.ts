@@ -4,7 +4,7 @@ import { formatServiceFailureSummary } from "../../diagnosis/summary-line.ts"
 import { summarizeBgpSessionDown } from "../../diagnosis/session-error.ts"
 import { serviceReachableCondition } from "../../decisions/service-conditions.ts"
 import type { DesiredBgpPeersWithoutRoutes, BgpSessionReport } from "../session/messages.ts"
-import type { AnnounceableService } from "./messages.ts"
+import type { ServiceAnnouncementSummary } from "./messages.ts"
 
 /** The BGP sessions of this node, and since when each has been down. */
 export interface BgpSessionOutages {
@@ -49,8 +49,8 @@ const reportDelayMs = ({ session: { gracefulRestart } }: DesiredBgpPeersWithoutR
 
 /** Returns a problem report for each BGP-only Service whose sessions on this node have all been down for `reportDelayMs`. */
 export function findServicesWithoutBgpSession(
-  services: ReadonlyMap<ServiceKey, AnnounceableService>,
-  listPeers: (service: AnnounceableService) => DesiredBgpPeersWithoutRoutes,
+  services: ReadonlyMap<ServiceKey, ServiceAnnouncementSummary>,
+  listPeers: (service: ServiceAnnouncementSummary) => DesiredBgpPeersWithoutRoutes,
   { reports, missingSinceMs }: BgpSessionOutages,
   nowMs: number,
 ): readonly DetectedServiceProblem[] {

@@ -2,7 +2,7 @@ import type { DetectedServiceProblem } from "../../config/cluster-api.ts"
 import type { ServiceKey } from "../../config/objects.ts"
 import type { ServiceIpOwnershipEventMessage } from "../layer2/messages.ts"
 import { serviceSplitBrainCondition } from "../../decisions/service-conditions.ts"
-import type { AnnounceableService, SpeakerLayer2HealthSnapshot } from "./messages.ts"
+import type { ServiceAnnouncementSummary, SpeakerLayer2HealthSnapshot } from "./messages.ts"
 import {
   describeSplitBrainDetectedInRedis,
   describeSplitBrainFromGossipPartition,
@@ -84,7 +84,7 @@ export function refreshDetectedSplitBrains(
 /** Returns a problem report for each Service with an address that two nodes announce (a split brain). */
 export function listSplitBrainServiceProblems(
   splitBrains: DetectedSplitBrains,
-  services: ReadonlyMap<ServiceKey, AnnounceableService>,
+  services: ReadonlyMap<ServiceKey, ServiceAnnouncementSummary>,
   networkState: SpeakerLayer2HealthSnapshot,
 ): readonly DetectedServiceProblem[] {
   const yielded = new Set(networkState.yielded)
@@ -101,7 +101,7 @@ export function listSplitBrainServiceProblems(
  * Returns undefined unless this node has given up one of the Service's addresses to another node (`yielded`).
  */
 function buildFindingFromCondition(
-  { conditions, ips }: AnnounceableService,
+  { conditions, ips }: ServiceAnnouncementSummary,
   yielded: ReadonlySet<string>,
 ): Pick<DetectedServiceProblem, "reason" | "message"> | undefined {
   const present = conditions?.[serviceSplitBrainCondition.type]

@@ -8,7 +8,7 @@ import type {
   BgpCommand,
   BgpBackendStatusReport,
   DesiredBgpPeer,
-  KernelRoutesReport,
+  KernelRouteSyncStatus,
   BfdStatesByBgpPeer,
   BgpSessionReport,
 } from "./messages.ts"
@@ -67,7 +67,7 @@ interface BgpState {
   readonly listeners: BgpListenersById
   readonly advertisers: RouterAdvertisersByInterface
   /** The actor that installs imported routes. Absent if this thread does not change the kernel's routing. */
-  readonly kernel?: { readonly ref: ActorRef<KernelRoutesActorMessage>; readonly report?: KernelRoutesReport }
+  readonly kernel?: { readonly ref: ActorRef<KernelRoutesActorMessage>; readonly report?: KernelRouteSyncStatus }
   readonly paths: BfdStatesByBgpPeer
   readonly subscribers: readonly ActorRef<BgpBackendStatusReport>[]
   readonly lastReportMs: number

@@ -16,7 +16,7 @@ import {
   toKernelRouteKey,
   toRoutingRuleKey,
 } from "./kernel-plan.ts"
-import type { KernelRoutesReport } from "./messages.ts"
+import type { KernelRouteSyncStatus } from "./messages.ts"
 
 export interface KernelRoutesActorConfig {
   readonly parent: ActorRef<KernelRouteSyncStatusMessage>
@@ -24,7 +24,7 @@ export interface KernelRoutesActorConfig {
 
 export interface KernelRouteSyncStatusMessage {
   readonly kind: "kernel"
-  readonly report: KernelRoutesReport
+  readonly report: KernelRouteSyncStatus
 }
 
 export type KernelRoutesActorMessage =
@@ -55,7 +55,7 @@ interface KernelRoutesState {
   changed: number
   isDue: boolean
   error?: string | undefined
-  reported?: KernelRoutesReport
+  reported?: KernelRouteSyncStatus
 }
 
 type KernelContext = ActorContext<KernelRoutesActorMessage>
@@ -234,7 +234,7 @@ function recordError(state: KernelRoutesState, error: string, log: KernelContext
 
 function report(state: KernelRoutesState, context: KernelContext): void {
   const { installed, plan, failed, error, config } = state
-  const next: KernelRoutesReport = omitUndefined({
+  const next: KernelRouteSyncStatus = omitUndefined({
     routes: installed?.routes.size ?? 0,
     rules: installed?.rules.size ?? 0,
     unreachable: plan?.unreachable ?? 0,

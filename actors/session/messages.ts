@@ -91,7 +91,7 @@ export interface BgpBackendStatusReport {
   /** The sockets that listen for inbound BGP connections. Absent if there are none. */
   readonly listeners?: readonly BgpListenSocketStatus[]
   /** The state of the imported routes in the kernel. Absent if this backend does not manage kernel routes. */
-  readonly kernel?: KernelRoutesReport
+  readonly kernel?: KernelRouteSyncStatus
   /** The reason why FRR has not applied its configuration, if any. */
   readonly problem?: string
 }
@@ -107,7 +107,7 @@ export interface BgpRouteImportReport {
 }
 
 /** The imported routes and their policy rules, as installed in the kernel. */
-export interface KernelRoutesReport {
+export interface KernelRouteSyncStatus {
   readonly routes: number
   readonly rules: number
   /** The number of imported routes whose next hop is not reachable from this node. */

@@ -32,7 +32,7 @@ export interface SelectedKubernetesCluster {
  * the only running test cluster.
  * @throws {UserError} if the flags conflict, or the test cluster is missing or ambiguous.
  */
-export async function selectCluster({
+export async function selectKubeconfigOrRunningTestLab({
   kubeconfig,
   context,
   lab,
@@ -92,7 +92,7 @@ export async function withClusterClient<T>(
   options: ClusterSelectionOptions,
   use: (cluster: ApiServerClient) => Promise<T>,
 ): Promise<T> {
-  const { kubeconfig, context } = await selectCluster(options)
+  const { kubeconfig, context } = await selectKubeconfigOrRunningTestLab(options)
   // Imported lazily, since commands that read only files do not need it.
   const { loadApiServerClient } = await import("../../kubernetes/client/load.ts")
   const cluster = await loadApiServerClient(omitUndefined({ kubeconfig, context }))

@@ -12,7 +12,7 @@ import { listApiCollection } from "../manifests/cluster.ts"
 import {
   type ClusterSelectionOptions,
   type SelectedKubernetesCluster,
-  selectCluster,
+  selectKubeconfigOrRunningTestLab,
   withClusterClient,
 } from "./cluster.ts"
 import { defaultInstallNamespace } from "./troupe-namespace.ts"
@@ -58,7 +58,7 @@ export async function withSelectedDaemons<T>(
     if (node !== undefined) throw new UserError("--node cannot be combined with --socket or --address.")
     return use({ daemons: [{ name: "", at: socket ?? parseHostPort(address ?? "") }], missing: [] })
   }
-  const selection = await selectCluster(options)
+  const selection = await selectKubeconfigOrRunningTestLab(options)
   if (selection.lab !== undefined) {
     const daemons = filterByNode(node, listLabDaemons(selection.lab), formatTestLabDisplayName(selection.lab))
     return use({ daemons, missing: [], lab: selection.lab })
@@ -85,7 +85,7 @@ function isLocalSpeaker(
 /** Returns true if the options select all daemons of a cluster or lab. Returns false if they select one daemon or node. */
 export const doesCommandTargetAllDaemons = async (options: DaemonSelectionOptions): Promise<boolean> =>
   (options.socket ?? options.address ?? options.node) === undefined &&
-  !isLocalSpeaker(options, await selectCluster(options))
+  !isLocalSpeaker(options, await selectKubeconfigOrRunningTestLab(options))
 
 /**
  * Finds the controllers and speakers by listing their Pods. In a local test cluster (`troupe lab`), uses their Unix sockets.

@@ -6,7 +6,11 @@ import type { ServiceReachabilityDiagnosis } from "../../diagnosis/diagnosis.ts"
 import { diagnoseServiceReachability } from "../../diagnosis/diagnose.ts"
 import type { ServiceDiagnosisInput } from "../../diagnosis/input.ts"
 import { parseIp } from "../../protocols/ip.ts"
-import { type ClusterSelectionOptions, selectCluster, withClusterClient } from "../connect/cluster.ts"
+import {
+  type ClusterSelectionOptions,
+  selectKubeconfigOrRunningTestLab,
+  withClusterClient,
+} from "../connect/cluster.ts"
 import { parseServiceName } from "../connect/service-name.ts"
 import { gatherClusterState } from "./gather.ts"
 import { buildDiagnosisInputsForAllServices } from "./diagnosis-index.ts"
@@ -44,7 +48,7 @@ export async function diagnoseServices(
   const client = from === undefined ? undefined : parseIp(from)
   if (from !== undefined && client === undefined) throw new UserError(`--from ${from} is not an IP address`)
   setMaxListeners(0, signal)
-  const selection = await selectCluster(request)
+  const selection = await selectKubeconfigOrRunningTestLab(request)
   return withClusterClient(request, async (cluster) => {
     const service = parsedName?.toNamespacedName(cluster.namespace ?? "default")
     const isSelected = (key: ServiceKey) =>

@@ -22,7 +22,7 @@ import type { AnnouncementsReportedBySpeakers } from "./live-state.ts"
 import { listElectionCandidates } from "../../diagnosis/steps/unannounced/reasons.ts"
 
 /** The configuration that each node's speaker should be running, compiled from the resources. Used to predict announcements. */
-export interface ActiveSpeakerConfiguration extends Pick<ParsedClusterObjects, "ignoresExcludeLabel"> {
+export interface ConfigurationInEffectPerNode extends Pick<ParsedClusterObjects, "ignoresExcludeLabel"> {
   readonly snapshots: ReadonlyMap<string, ValidatedLoadBalancerConfig>
   /** Returns the other Services that share an IP address, and therefore a layer 2 election, with this Service. */
   readonly listSharers: (service: ParsedService) => readonly ServiceWithEndpoints[]
@@ -44,8 +44,8 @@ export interface ActiveSpeakerConfiguration extends Pick<ParsedClusterObjects, "
 export function compileSpeakerConfiguration(
   parsedObjects: ParsedClusterObjects,
   namespace: string,
-  before?: ActiveSpeakerConfiguration,
-): ActiveSpeakerConfiguration {
+  before?: ConfigurationInEffectPerNode,
+): ConfigurationInEffectPerNode {
   const snapshots = new Map<string, ValidatedLoadBalancerConfig>()
   const { peers, bgpAdvertisements } = parsedObjects.configuration
   const variesByNode = [...peers, ...bgpAdvertisements].some(({ spec }) => (spec.nodeSelectors ?? []).length > 0)
@@ -69,7 +69,10 @@ export function compileSpeakerConfiguration(
   })
 }
 
-function createSharerLookup({ services, endpoints }: ParsedClusterObjects): ActiveSpeakerConfiguration["listSharers"] {
+function createSharerLookup({
+  services,
+  endpoints,
+}: ParsedClusterObjects): ConfigurationInEffectPerNode["listSharers"] {
   const listAddresses = (service: ParsedService | undefined) =>
     service?.ingress.flatMap(({ ip }) => parseIp(ip) ?? []) ?? []
   const byAddress = new SecondaryIndex<Ip>()
@@ -122,7 +125,7 @@ export interface AnnouncingNodePredictionInputs {
 }
 
 /** An empty result, in which no node announces the Service. It is used for a Service that does not exist. */
-export const emptyNodesAnnouncingService: NodesAnnouncingService = { bgp: [], verdicts: new Map() }
+export const serviceAnnouncedByNoNode: NodesAnnouncingService = { bgp: [], verdicts: new Map() }
 
 /**
  * Predicts which nodes announce a Service, by computing each speaker's decision. Every speaker runs the layer 2 election itself.
@@ -131,7 +134,7 @@ export const emptyNodesAnnouncingService: NodesAnnouncingService = { bgp: [], ve
 export function predictServiceAnnouncingNodes(
   service: ParsedService,
   endpoints: ServiceEndpoints | undefined,
-  { snapshots, listSharers, ignoresExcludeLabel }: ActiveSpeakerConfiguration,
+  { snapshots, listSharers, ignoresExcludeLabel }: ConfigurationInEffectPerNode,
   speakerContext: AnnouncingNodePredictionInputs,
   electsOnEveryNode = false,
 ): NodesAnnouncingService {
@@ -180,7 +183,7 @@ export function predictServiceAnnouncingNodes(
 /** Returns the nodes with a speaker, or all nodes if no speaker Pod is known. */
 function listSpeakerNodes(
   { nodes, speakers, live }: AnnouncingNodePredictionInputs,
-  snapshots: ActiveSpeakerConfiguration["snapshots"],
+  snapshots: ConfigurationInEffectPerNode["snapshots"],
 ): readonly string[] {
   const all = live?.speakers ?? speakers
   return [...(all === "off" ? nodes.keys() : all)].filter((node) => snapshots.has(node)).sort()

@@ -36,7 +36,7 @@ import { isBgpSessionEstablished } from "../status/session-states.ts"
 import { AllocationSimulator } from "./allocation.ts"
 import {
   predictServiceAnnouncingNodes,
-  type ActiveSpeakerConfiguration,
+  type ConfigurationInEffectPerNode,
   compileSpeakerConfiguration,
 } from "./announcements.ts"
 import type { AnnouncementsReportedBySpeakers } from "./live-state.ts"
@@ -118,7 +118,7 @@ interface ExplainContext {
   readonly parsedObjects: ParsedClusterObjects
   readonly allocation: AllocationSimulator
   readonly errors: readonly ValidationError[]
-  readonly active: ActiveSpeakerConfiguration
+  readonly active: ConfigurationInEffectPerNode
   readonly reported: BgpSessionsAndAnnouncingNodes
 }
 
@@ -247,7 +247,7 @@ function explainPools(
 function explainAnnouncements(
   service: ParsedService,
   parsedObjects: ParsedClusterObjects,
-  active: ActiveSpeakerConfiguration,
+  active: ConfigurationInEffectPerNode,
   reported: BgpSessionsAndAnnouncingNodes,
   { loadBalancerClass, live }: ExplainServiceOptions,
 ): ServiceIpAndAnnouncementExplanation["announcements"] {

@@ -20,9 +20,9 @@ import type { ManifestObjectInFile } from "../manifests/parse.ts"
 import { AllocationSimulator, type SimulatedAllocationDecision } from "./allocation.ts"
 import {
   predictServiceAnnouncingNodes,
-  type ActiveSpeakerConfiguration,
+  type ConfigurationInEffectPerNode,
   compileSpeakerConfiguration,
-  emptyNodesAnnouncingService,
+  serviceAnnouncedByNoNode,
   type AnnouncingNodePredictionInputs,
 } from "./announcements.ts"
 import { type PredictedServiceAnnouncementChange, diffServiceAnnouncements } from "./announcement-change.ts"
@@ -237,9 +237,9 @@ function applyService(
  */
 function createComparer(
   current: ParsedClusterObjects,
-  before: ActiveSpeakerConfiguration,
+  before: ConfigurationInEffectPerNode,
   planned: ParsedClusterObjects,
-  after: ActiveSpeakerConfiguration,
+  after: ConfigurationInEffectPerNode,
   allocation: AllocationSimulator,
   reconciles: readonly SimulatedAllocationDecision[],
   { loadBalancerClass }: ManifestChangePlanOptions,
@@ -254,10 +254,10 @@ function createComparer(
   const predict = (
     service: ParsedService | undefined,
     endpoints: ServiceEndpoints | undefined,
-    active: ActiveSpeakerConfiguration,
+    active: ConfigurationInEffectPerNode,
     at: AnnouncingNodePredictionInputs,
   ) =>
-    service === undefined ? emptyNodesAnnouncingService : predictServiceAnnouncingNodes(service, endpoints, active, at)
+    service === undefined ? serviceAnnouncedByNoNode : predictServiceAnnouncingNodes(service, endpoints, active, at)
   return (key) => {
     const previous = current.services.get(key)
     const written = planned.services.get(key)

@@ -1,5 +1,5 @@
 import type { OpenApiSchema } from "../definition.ts"
-import { isJsonEqual, getOwnProperty, isObject } from "../object.ts"
+import { isJsonEqual, getOwnProperty, isMutableJsonObject } from "../object.ts"
 import {
   getFieldSchema,
   toManagedFieldsKeyForMapListItem,
@@ -99,14 +99,14 @@ interface FieldValueWithSchema {
 function listChildFields(schema: OpenApiSchema | undefined, value: unknown): Map<string, FieldValueWithSchema> {
   const parts = new Map<string, FieldValueWithSchema>()
   const shape = getFieldMergeStrategy(schema, value)
-  if (shape === "map" && isObject(value)) {
+  if (shape === "map" && isMutableJsonObject(value)) {
     for (const key of Object.keys(value))
       parts.set(`f:${key}`, { value: getOwnProperty(value, key), schema: getFieldSchema(schema, key) })
   } else if (shape === "set" && Array.isArray(value)) {
     for (const item of value) parts.set(toManagedFieldsKeyForSetItem(item), { value: item, schema: schema?.items })
   } else if (shape === "keyed-list" && Array.isArray(value)) {
     for (const item of value)
-      if (isObject(item))
+      if (isMutableJsonObject(item))
         parts.set(toManagedFieldsKeyForMapListItem(schema, item), { value: item, schema: schema?.items })
   }
   return parts

@@ -1,6 +1,6 @@
 import { omitUndefined } from "../../common/omit-undefined.ts"
 import type { OpenApiSchema } from "../definition.ts"
-import { isJsonEqual, isObject, type KubeObject, type ManagedFieldsEntry, omit } from "../object.ts"
+import { isJsonEqual, isMutableJsonObject, type KubeObject, type ManagedFieldsEntry, omit } from "../object.ts"
 import { ApiError } from "../status.ts"
 import { computeFieldsOwnedByApply, findChangedFields } from "./compare.ts"
 import { mergeAppliedFields, pruneFieldsOmittedFromApply } from "./merge.ts"
@@ -120,7 +120,7 @@ export function serverSideApply(
     if (other !== key) manager.fields = manager.fields.difference(clashes.get(manager)).difference(changes.removed)
   }
   if (!isJsonEqual(base, merged)) own.time = write.time
-  const result = (isObject(merged) ? merged : {}) as KubeObject
+  const result = (isMutableJsonObject(merged) ? merged : {}) as KubeObject
   return {
     ...result,
     apiVersion: applied.apiVersion,

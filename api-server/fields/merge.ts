@@ -1,5 +1,5 @@
 import type { OpenApiSchema } from "../definition.ts"
-import { cloneJson, getOwnProperty, isObject, type JsonObject, setOwnProperty } from "../object.ts"
+import { cloneJson, getOwnProperty, isMutableJsonObject, type MutableJsonObject, setOwnProperty } from "../object.ts"
 import {
   getFieldSchema,
   toManagedFieldsKeyForMapListItem,
@@ -13,8 +13,8 @@ export function mergeAppliedFields(schema: OpenApiSchema | undefined, live: unkn
   if (live === undefined || live === null) return cloneJson(applied)
   const shape = getFieldMergeStrategy(schema, applied)
   if (shape === "atomic" || shape !== getFieldMergeStrategy(schema, live)) return cloneJson(applied)
-  if (shape === "map" && isObject(live) && isObject(applied)) {
-    const result: JsonObject = cloneJson(live)
+  if (shape === "map" && isMutableJsonObject(live) && isMutableJsonObject(applied)) {
+    const result: MutableJsonObject = cloneJson(live)
     for (const [key, value] of Object.entries(applied)) {
       setOwnProperty(result, key, mergeAppliedFields(getFieldSchema(schema, key), getOwnProperty(live, key), value))
     }
@@ -42,8 +42,8 @@ export function pruneFieldsOmittedFromApply(
   kept: FieldPathSet | undefined,
 ): unknown {
   const shape = getFieldMergeStrategy(schema, value)
-  if (shape === "map" && isObject(value)) {
-    const result: JsonObject = {}
+  if (shape === "map" && isMutableJsonObject(value)) {
+    const result: MutableJsonObject = {}
     for (const [key, item] of Object.entries(value)) {
       const step = `f:${key}`
       const left = removeFromChild(
@@ -75,11 +75,13 @@ function removeFromChild(
   if (kept === undefined || kept.isEmpty) {
     if (removed.isMember) return undefined
     const left = pruneFieldsOmittedFromApply(schema, value, removed, undefined)
-    const isEmptied = isObject(left) ? Object.keys(left).length === 0 : Array.isArray(left) && left.length === 0
+    const isEmptied = isMutableJsonObject(left)
+      ? Object.keys(left).length === 0
+      : Array.isArray(left) && left.length === 0
     return isEmptied ? undefined : left
   }
   return pruneFieldsOmittedFromApply(schema, value, removed, kept)
 }
 
 const toPathElement = (schema: OpenApiSchema | undefined, item: unknown): string =>
-  isObject(item) ? toManagedFieldsKeyForMapListItem(schema, item) : toManagedFieldsKeyForSetItem(item)
+  isMutableJsonObject(item) ? toManagedFieldsKeyForMapListItem(schema, item) : toManagedFieldsKeyForSetItem(item)

@@ -1,4 +1,4 @@
-import { type JsonObject, isObject, setOwnProperty } from "../object.ts"
+import { type MutableJsonObject, isMutableJsonObject, setOwnProperty } from "../object.ts"
 
 /**
  * A set of field paths, as in `metadata.managedFields[].fieldsV1`. It is stored as a tree of path elements: `f:name` is a field,
@@ -80,8 +80,8 @@ export class FieldPathSet {
     for (const [step, child] of this.children) yield* child.paths([...prefix, step])
   }
 
-  toJson(): JsonObject {
-    const result: JsonObject = {}
+  toJson(): MutableJsonObject {
+    const result: MutableJsonObject = {}
     if (this.isMember && this.children.size > 0) result["."] = {}
     for (const [step, child] of this.children) setOwnProperty(result, step, child.toJson())
     return result
@@ -89,7 +89,7 @@ export class FieldPathSet {
 
   static fromJson(json: unknown, depth = 0): FieldPathSet {
     const result = new FieldPathSet()
-    if (!isObject(json) || depth > 64) return result
+    if (!isMutableJsonObject(json) || depth > 64) return result
     const steps = Object.entries(json)
     if (depth > 0 && (steps.length === 0 || Object.hasOwn(json, "."))) result.isMember = true
     for (const [step, below] of steps) {

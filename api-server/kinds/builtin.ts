@@ -1,6 +1,6 @@
 import { omitUndefined } from "../../common/omit-undefined.ts"
 import type { OpenApiSchema } from "../definition.ts"
-import type { JsonObject } from "../object.ts"
+import type { MutableJsonObject } from "../object.ts"
 import type { ClusterIpAndNodePortAllocator } from "./allocator.ts"
 import * as columns from "./columns.ts"
 import { coreEventCreateAndUpdateHooks, eventsV1CreateAndUpdateHooks } from "./events.ts"
@@ -18,7 +18,7 @@ interface Details {
   readonly subresources?: string
   readonly verbs?: readonly string[]
   readonly schema?: OpenApiSchema
-  readonly empty?: JsonObject
+  readonly empty?: MutableJsonObject
   readonly columns?: readonly TableColumn[]
   readonly rules?: ApiServerCreateAndUpdateHooks
   readonly storageKey?: string

@@ -1,5 +1,12 @@
 import { formatAge } from "../duration.ts"
-import { formatJsonValue, getValueAt, isObject, type KubeObject, getArrayAt, getStringAt } from "../object.ts"
+import {
+  formatJsonValue,
+  getValueAt,
+  isMutableJsonObject,
+  type KubeObject,
+  getArrayAt,
+  getStringAt,
+} from "../object.ts"
 import type { TableColumn } from "./kind.ts"
 
 // This file defines the columns that `kubectl get` shows for each kind. They match those of kube-apiserver.
@@ -36,7 +43,7 @@ export const ageColumn = defineColumn("Age", (object, nowMs) => formatAge(object
 export const defaultTableColumns: readonly TableColumn[] = [nameColumn, ageColumn]
 
 export function formatLabels(labels: unknown): string {
-  if (!isObject(labels)) return "<none>"
+  if (!isMutableJsonObject(labels)) return "<none>"
   const parts = Object.keys(labels)
     .sort()
     .map((key) => `${key}=${formatJsonValue(labels[key])}`)
@@ -193,7 +200,9 @@ export const namespaceColumns: readonly TableColumn[] = [
 const renderKeyCount =
   (...fields: readonly string[]): TableCellRenderer =>
   (object) =>
-    String(fields.reduce((sum, name) => sum + (isObject(object[name]) ? Object.keys(object[name]).length : 0), 0))
+    String(
+      fields.reduce((sum, name) => sum + (isMutableJsonObject(object[name]) ? Object.keys(object[name]).length : 0), 0),
+    )
 export const configMapColumns: readonly TableColumn[] = [
   nameColumn,
   defineColumn("Data", renderKeyCount("data", "binaryData")),

@@ -1,5 +1,5 @@
 import type { AdditionalPrinterColumn, OpenApiSchema } from "../definition.ts"
-import type { ApiErrorStatusCause, JsonObject, KubeObject } from "../object.ts"
+import type { ApiErrorStatusCause, MutableJsonObject, KubeObject } from "../object.ts"
 
 /**
  * A resource kind in one API version, as the embedded API server serves it. All versions of a kind have the same `storageKey`, so
@@ -23,7 +23,7 @@ export interface ServedResourceKind {
   /** The schema of the whole object. Absent for kinds whose objects are stored exactly as the client sends them. */
   readonly schema?: OpenApiSchema
   /** The fields, other than `metadata`, that an object of this kind has even if the client sets none. */
-  readonly empty: JsonObject
+  readonly empty: MutableJsonObject
   readonly columns: readonly TableColumn[]
   /** The `additionalPrinterColumns` of a custom resource. If set, tables show the name and these instead of `columns`. */
   readonly printerColumns?: readonly AdditionalPrinterColumn[]

@@ -4,7 +4,7 @@ import {
   cloneJson,
   formatJsonValue,
   isJsonEqual,
-  isObject,
+  isMutableJsonObject,
   type KubeObject,
   getArrayAt,
   getStringAt,
@@ -122,7 +122,7 @@ function checkKeys(object: KubeObject, old: KubeObject | undefined): ApiErrorSta
   const out: ApiErrorStatusCause[] = []
   for (const field of ["data", "binaryData"]) {
     const map = object[field]
-    if (!isObject(map)) continue
+    if (!isMutableJsonObject(map)) continue
     for (const key of Object.keys(map)) {
       if (!/^[-._a-zA-Z0-9]+$/.test(key)) {
         const text =
@@ -147,8 +147,8 @@ export const secretCreateAndUpdateHooks: ApiServerCreateAndUpdateHooks = {
   applyDefaults: (secret) => {
     secret["type"] ??= "Opaque"
     const plain = secret["stringData"]
-    if (!isObject(plain)) return
-    const data: Record<string, unknown> = isObject(secret["data"]) ? secret["data"] : {}
+    if (!isMutableJsonObject(plain)) return
+    const data: Record<string, unknown> = isMutableJsonObject(secret["data"]) ? secret["data"] : {}
     for (const [key, value] of Object.entries(plain)) data[key] = Buffer.from(formatJsonValue(value)).toString("base64")
     secret["data"] = data
     delete secret["stringData"]
@@ -158,7 +158,7 @@ export const secretCreateAndUpdateHooks: ApiServerCreateAndUpdateHooks = {
     if (old !== undefined && old["type"] !== secret["type"]) {
       out.push(invalidValueFieldError("type", secret["type"], "field is immutable"))
     }
-    for (const [key, value] of Object.entries(isObject(secret["data"]) ? secret["data"] : {})) {
+    for (const [key, value] of Object.entries(isMutableJsonObject(secret["data"]) ? secret["data"] : {})) {
       // The error omits the value, which may be a secret.
       if (typeof value !== "string" || !base64.test(value))
         out.push({ message: "illegal base64 data", field: `data.${key}` })
@@ -174,7 +174,7 @@ export const endpointSliceCreateAndUpdateHooks: ApiServerCreateAndUpdateHooks = 
   hasGeneration: true,
   applyDefaults: (slice) => {
     for (const port of getArrayAt(slice, "ports")) {
-      if (!isObject(port)) continue
+      if (!isMutableJsonObject(port)) continue
       port["name"] ??= ""
       port["protocol"] ??= "TCP"
     }
@@ -221,7 +221,7 @@ export const crdCreateAndUpdateHooks: ApiServerCreateAndUpdateHooks = {
     const spec = (definition.spec ??= {})
     const conversion = (spec["conversion"] ??= { strategy: "None" })
     const service = getValueAt(conversion, "webhook", "clientConfig", "service")
-    if (isObject(service)) service["port"] ??= 443
+    if (isMutableJsonObject(service)) service["port"] ??= 443
   },
   prepare: (definition, old, subresource) => {
     enforceStatusSubresource(definition, old, subresource)

@@ -7,8 +7,8 @@ import {
   type ApiErrorStatusCause,
   formatJsonValue,
   isJsonEqual,
-  isObject,
-  type JsonObject,
+  isMutableJsonObject,
+  type MutableJsonObject,
   type KubeObject,
   getArrayAt,
   getStringAt,
@@ -50,7 +50,7 @@ export function validateService(
     return out
   }
   const type = getStringAt(service, "spec", "type")
-  const ports = getArrayAt(service, "spec", "ports").filter(isObject)
+  const ports = getArrayAt(service, "spec", "ports").filter(isMutableJsonObject)
   if (ports.length === 0 && !isHeadlessService(service) && type !== "ExternalName")
     out.push(requiredFieldError("spec.ports"))
   checkPorts(ports, type, nodePorts, out)
@@ -73,7 +73,7 @@ function checkEnum(service: KubeObject, field: string, allowed: readonly string[
 }
 
 function checkPorts(
-  ports: readonly JsonObject[],
+  ports: readonly MutableJsonObject[],
   type: string,
   range: readonly [number, number],
   out: ApiErrorStatusCause[],
@@ -192,7 +192,7 @@ function checkLoadBalancer(service: KubeObject, type: string, out: ApiErrorStatu
 
 function checkSelector(service: KubeObject, out: ApiErrorStatusCause[]): void {
   const selector = getValueAt(service, "spec", "selector")
-  for (const [key, value] of Object.entries(isObject(selector) ? selector : {})) {
+  for (const [key, value] of Object.entries(isMutableJsonObject(selector) ? selector : {})) {
     const errors = [
       [key, validateKubernetesQualifiedName(key)],
       [value, validateMetadataLabelValue(formatJsonValue(value))],

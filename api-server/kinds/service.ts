@@ -4,8 +4,8 @@ import {
   cloneJson,
   formatJsonValue,
   isJsonEqual,
-  isObject,
-  type JsonObject,
+  isMutableJsonObject,
+  type MutableJsonObject,
   type KubeObject,
   getArrayAt,
   getStringAt,
@@ -29,7 +29,7 @@ const needsHealthPort = (service: KubeObject): boolean =>
 
 const hasSelector = (service: KubeObject): boolean => {
   const selector = getValueAt(service, "spec", "selector")
-  return isObject(selector) && Object.keys(selector).length > 0
+  return isMutableJsonObject(selector) && Object.keys(selector).length > 0
 }
 
 /** Creates the REST strategy for Services. Cluster IPs and node ports come from `allocator`. */
@@ -52,13 +52,13 @@ export function buildServiceCreateAndUpdateHooks(
   }
 }
 
-function ensureSpec(service: KubeObject): JsonObject {
+function ensureSpec(service: KubeObject): MutableJsonObject {
   service.spec ??= {}
   return service.spec
 }
 
-function getPorts(service: KubeObject): JsonObject[] {
-  return getArrayAt(service, "spec", "ports").filter(isObject)
+function getPorts(service: KubeObject): MutableJsonObject[] {
+  return getArrayAt(service, "spec", "ports").filter(isMutableJsonObject)
 }
 
 function applyDefaults(service: KubeObject): void {
@@ -76,11 +76,11 @@ function applyDefaults(service: KubeObject): void {
   if (getType(service) === "LoadBalancer") {
     spec["allocateLoadBalancerNodePorts"] ??= true
     for (const entry of getArrayAt(service, "status", "loadBalancer", "ingress")) {
-      if (isObject(entry) && typeof entry["ip"] === "string") entry["ipMode"] ??= "VIP"
+      if (isMutableJsonObject(entry) && typeof entry["ip"] === "string") entry["ipMode"] ??= "VIP"
     }
   }
   for (const condition of getArrayAt(service, "status", "conditions")) {
-    if (!isObject(condition)) continue
+    if (!isMutableJsonObject(condition)) continue
     condition["lastTransitionTime"] ??= null
     condition["reason"] ??= ""
     condition["message"] ??= ""
@@ -91,7 +91,7 @@ function prepare(service: KubeObject, old: KubeObject | undefined, subresource: 
   if (subresource === "status") {
     if (old?.spec !== undefined) service.spec = cloneJson(old.spec)
     const status = (service.status ??= {})
-    if (!isObject(status["loadBalancer"])) status["loadBalancer"] = {}
+    if (!isMutableJsonObject(status["loadBalancer"])) status["loadBalancer"] = {}
     return
   }
   service.status = old?.status === undefined ? { loadBalancer: {} } : cloneJson(old.status)
@@ -238,7 +238,11 @@ function assignFamilies(
 }
 
 /** Sets the IP families of a headless Service that has no selector. Such a Service can be dual-stack in any cluster. */
-function assignHeadlessFamilies(spec: JsonObject, wanted: string[], primary: string): readonly ApiErrorStatusCause[] {
+function assignHeadlessFamilies(
+  spec: MutableJsonObject,
+  wanted: string[],
+  primary: string,
+): readonly ApiErrorStatusCause[] {
   spec["ipFamilyPolicy"] ??= "RequireDualStack"
   if (wanted.length === 0) wanted.push(primary)
   if (spec["ipFamilyPolicy"] !== "SingleStack" && wanted.length === 1)

@@ -5,8 +5,8 @@ import {
   formatJsonValue,
   isJsonEqual,
   getOwnProperty,
-  isObject,
-  type JsonObject,
+  isMutableJsonObject,
+  type MutableJsonObject,
   setOwnProperty,
 } from "../object.ts"
 import { getFieldSchema } from "../schema/shape.ts"
@@ -58,18 +58,22 @@ function getListRule(schema: OpenApiSchema | undefined, field: string, parent: O
  * @throws {ApiError} if the patch is malformed.
  */
 export function applyStrategicMergePatch(schema: OpenApiSchema | undefined, target: unknown, patch: unknown): unknown {
-  if (!isObject(patch)) throw badRequestError("error decoding patch: the patch is not an object")
-  return mergeMaps(schema, isObject(target) ? target : {}, patch)
+  if (!isMutableJsonObject(patch)) throw badRequestError("error decoding patch: the patch is not an object")
+  return mergeMaps(schema, isMutableJsonObject(target) ? target : {}, patch)
 }
 
-function mergeMaps(schema: OpenApiSchema | undefined, target: JsonObject, patch: JsonObject): JsonObject {
+function mergeMaps(
+  schema: OpenApiSchema | undefined,
+  target: MutableJsonObject,
+  patch: MutableJsonObject,
+): MutableJsonObject {
   const directive = getOwnProperty(patch, "$patch")
   if (directive === "replace") return withoutDirectives(patch)
   if (directive === "delete") return {}
   if (directive !== undefined && directive !== "merge") {
     throw badRequestError(`unknown patch type found: ${formatJsonValue(directive)}`)
   }
-  const result: JsonObject = cloneJson(target)
+  const result: MutableJsonObject = cloneJson(target)
   const retained = getOwnProperty(patch, "$retainKeys")
   if (Array.isArray(retained)) {
     for (const key of Object.keys(result)) if (!retained.includes(key)) delete result[key]
@@ -88,9 +92,9 @@ function mergeMaps(schema: OpenApiSchema | undefined, target: JsonObject, patch:
     if (key.startsWith("$setElementOrder/")) continue
     const below = getFieldSchema(schema, key)
     if (value === null) delete result[key]
-    else if (isObject(value)) {
+    else if (isMutableJsonObject(value)) {
       const old = getOwnProperty(result, key)
-      setOwnProperty(result, key, mergeMaps(below, isObject(old) ? old : {}, value))
+      setOwnProperty(result, key, mergeMaps(below, isMutableJsonObject(old) ? old : {}, value))
     } else if (Array.isArray(value))
       setOwnProperty(result, key, mergeLists(below, schema, key, getOwnProperty(result, key), value))
     else setOwnProperty(result, key, value)
@@ -109,9 +113,11 @@ function mergeLists(
   patch: readonly unknown[],
 ): unknown[] {
   const rule = getListRule(schema, field, parent)
-  const shouldReplace = patch.some((item) => isObject(item) && item["$patch"] === "replace")
+  const shouldReplace = patch.some((item) => isMutableJsonObject(item) && item["$patch"] === "replace")
   if (!rule.shouldMerge || shouldReplace || !Array.isArray(old)) {
-    return patch.filter((item) => !(isObject(item) && typeof item["$patch"] === "string")).map(copyPatchValue)
+    return patch
+      .filter((item) => !(isMutableJsonObject(item) && typeof item["$patch"] === "string"))
+      .map(copyPatchValue)
   }
   if (rule.key === undefined) {
     return [...cloneJson(old), ...patch.filter((item) => !old.some((previous: unknown) => isJsonEqual(previous, item)))]
@@ -120,19 +126,21 @@ function mergeLists(
   const result: unknown[] = cloneJson(old)
   const added: unknown[] = []
   for (const item of patch) {
-    const id = isObject(item) ? getOwnProperty(item, key) : undefined
-    if (!isObject(item) || id === undefined)
+    const id = isMutableJsonObject(item) ? getOwnProperty(item, key) : undefined
+    if (!isMutableJsonObject(item) || id === undefined)
       throw badRequestError(`map: ${stringifyLosslessJson(item)} does not contain declared merge key: ${key}`)
     const position = result.findIndex(
-      (previous) => isObject(previous) && isJsonEqual(getOwnProperty(previous, key), id),
+      (previous) => isMutableJsonObject(previous) && isJsonEqual(getOwnProperty(previous, key), id),
     )
     const previous = result[position]
     if (item["$patch"] === "delete") {
       if (position >= 0) result.splice(position, 1)
-    } else if (isObject(previous)) result[position] = mergeMaps(schema?.items, previous, item)
+    } else if (isMutableJsonObject(previous)) result[position] = mergeMaps(schema?.items, previous, item)
     else added.push(mergeMaps(schema?.items, {}, item))
   }
-  return sortInPatchOrder(result, added, patch, (item) => (isObject(item) ? getOwnProperty(item, key) : undefined))
+  return sortInPatchOrder(result, added, patch, (item) =>
+    isMutableJsonObject(item) ? getOwnProperty(item, key) : undefined,
+  )
 }
 
 /**
@@ -161,16 +169,16 @@ function sortInPatchOrder(
   return [...result, ...others.slice(next)]
 }
 
-function reorder(schema: OpenApiSchema | undefined, target: JsonObject, field: string, order: unknown): void {
+function reorder(schema: OpenApiSchema | undefined, target: MutableJsonObject, field: string, order: unknown): void {
   const list = getOwnProperty(target, field)
   if (!Array.isArray(list) || !Array.isArray(order)) return
   const { key } = getListRule(getFieldSchema(schema, field), field, schema)
-  const getId = (item: unknown) => (key !== undefined && isObject(item) ? getOwnProperty(item, key) : item)
+  const getId = (item: unknown) => (key !== undefined && isMutableJsonObject(item) ? getOwnProperty(item, key) : item)
   setOwnProperty(target, field, sortInPatchOrder(list, [], order, getId))
 }
 
-function withoutDirectives(value: JsonObject): JsonObject {
-  const result: JsonObject = {}
+function withoutDirectives(value: MutableJsonObject): MutableJsonObject {
+  const result: MutableJsonObject = {}
   for (const [key, item] of Object.entries(value)) {
     if (key.startsWith("$") || item === null) continue
     setOwnProperty(result, key, Array.isArray(item) ? item.map(copyPatchValue) : copyPatchValue(item))
@@ -178,4 +186,5 @@ function withoutDirectives(value: JsonObject): JsonObject {
   return result
 }
 
-const copyPatchValue = (value: unknown): unknown => (isObject(value) ? withoutDirectives(value) : cloneJson(value))
+const copyPatchValue = (value: unknown): unknown =>
+  isMutableJsonObject(value) ? withoutDirectives(value) : cloneJson(value)

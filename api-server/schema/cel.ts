@@ -3,7 +3,7 @@ import { Environment, type ParseResult } from "@marcbachmann/cel-js"
 import { omitUndefined } from "../../common/omit-undefined.ts"
 import { addToBoundedCache } from "../cache.ts"
 import type { OpenApiSchema, CelValidationRule } from "../definition.ts"
-import { type ApiErrorStatusCause, getOwnProperty, isObject } from "../object.ts"
+import { type ApiErrorStatusCause, getOwnProperty, isMutableJsonObject } from "../object.ts"
 import { getFieldSchema } from "./shape.ts"
 
 const MAX_CAUSES = 100
@@ -44,9 +44,9 @@ function visit(
     const keys = schema["x-kubernetes-list-type"] === "map" ? (schema["x-kubernetes-list-map-keys"] ?? []) : []
     for (const [i, item] of value.entries())
       visit(schema.items, item, findOldItem(keys, item, old), `${path}[${i}]`, out)
-  } else if (isObject(value)) {
+  } else if (isMutableJsonObject(value)) {
     for (const key of Object.keys(value)) {
-      const before = isObject(old) ? getOwnProperty(old, key) : undefined
+      const before = isMutableJsonObject(old) ? getOwnProperty(old, key) : undefined
       visit(getFieldSchema(schema, key), getOwnProperty(value, key), before, path === "" ? key : `${path}.${key}`, out)
     }
   }
@@ -54,9 +54,10 @@ function visit(
 
 /** Finds the previous version of a list item in `old` by comparing the fields `keys`. Returns undefined if `keys` is empty. */
 function findOldItem(keys: readonly string[], item: unknown, old: unknown): unknown {
-  if (keys.length === 0 || !Array.isArray(old) || !isObject(item)) return undefined
+  if (keys.length === 0 || !Array.isArray(old) || !isMutableJsonObject(item)) return undefined
   return old.find(
-    (before) => isObject(before) && keys.every((key) => getOwnProperty(before, key) === getOwnProperty(item, key)),
+    (before) =>
+      isMutableJsonObject(before) && keys.every((key) => getOwnProperty(before, key) === getOwnProperty(item, key)),
   )
 }
 
@@ -115,7 +116,7 @@ function compile(text: string): Compiled {
 function toCel(value: unknown): unknown {
   if (typeof value === "number") return Number.isInteger(value) ? BigInt(value) : value
   if (Array.isArray(value)) return value.map(toCel)
-  if (!isObject(value)) return value
+  if (!isMutableJsonObject(value)) return value
   return Object.fromEntries(Object.entries(value).map(([key, item]) => [key, toCel(item)]))
 }
 

@@ -1,5 +1,5 @@
 import type { OpenApiSchema } from "../definition.ts"
-import { getOwnProperty, isObject } from "../object.ts"
+import { getOwnProperty, isMutableJsonObject } from "../object.ts"
 import { matchesSchemaType } from "./validate.ts"
 import { getFieldSchema } from "./shape.ts"
 
@@ -17,7 +17,7 @@ export function findJsonTypeMismatch(
     return `json: cannot unmarshal ${getGoValueName(value)} into Go struct field ${path} of type ${getGoTypeName(schema)}`
   }
   if (Array.isArray(value)) return findFirstTypeError(value.map((item) => [schema.items, item, path] as const))
-  if (!isObject(value)) return undefined
+  if (!isMutableJsonObject(value)) return undefined
   return findFirstTypeError(
     Object.keys(value).map(
       (key) => [getFieldSchema(schema, key), getOwnProperty(value, key), `${path}.${key}`] as const,

@@ -1,5 +1,5 @@
 import type { OpenApiSchema } from "../definition.ts"
-import { getOwnProperty, isObject, type JsonObject, setOwnProperty } from "../object.ts"
+import { getOwnProperty, isMutableJsonObject, type MutableJsonObject, setOwnProperty } from "../object.ts"
 import { getFieldSchema } from "./shape.ts"
 
 /** Returns the value without the fields that its schema does not declare, and adds their paths to `unknown`. */
@@ -13,9 +13,9 @@ export function pruneUnknownFields(
   if (Array.isArray(value)) {
     return value.map((item: unknown, i) => pruneUnknownFields(schema.items, item, `${path}[${i}]`, unknown))
   }
-  if (!isObject(value)) return value
+  if (!isMutableJsonObject(value)) return value
   const allowsUnknown = schema["x-kubernetes-preserve-unknown-fields"] === true || schema.additionalProperties === true
-  const result: JsonObject = {}
+  const result: MutableJsonObject = {}
   for (const [key, item] of Object.entries(value)) {
     const below = getFieldSchema(schema, key)
     const fieldPath = path === "" ? key : `${path}.${key}`
@@ -37,7 +37,7 @@ export function applySchemaDefaults(schema: OpenApiSchema | undefined, value: un
     for (const item of value) applySchemaDefaults(schema.items, item)
     return
   }
-  if (!isObject(value)) return
+  if (!isMutableJsonObject(value)) return
   for (const [key, below] of Object.entries(schema.properties ?? {})) {
     const present = getOwnProperty(value, key)
     const isAbsent = present === undefined || (present === null && below.nullable !== true)
@@ -54,8 +54,8 @@ export function applySchemaDefaults(schema: OpenApiSchema | undefined, value: un
 /** Drops nulls and zero values, as Go's `omitempty` does. Nullable fields are pointers in Go and keep their zero values. */
 export function omitEmptyJsonFields(schema: OpenApiSchema | undefined, value: unknown): unknown {
   if (Array.isArray(value)) return value.map((item: unknown) => omitEmptyJsonFields(schema?.items, item))
-  if (!isObject(value)) return value
-  const result: JsonObject = {}
+  if (!isMutableJsonObject(value)) return value
+  const result: MutableJsonObject = {}
   for (const [key, item] of Object.entries(value)) {
     const below = getFieldSchema(schema, key)
     const isDeclared = schema?.properties !== undefined && Object.hasOwn(schema.properties, key)
@@ -69,6 +69,6 @@ export function omitEmptyJsonFields(schema: OpenApiSchema | undefined, value: un
 
 function isZero(value: unknown): boolean {
   if (Array.isArray(value)) return value.length === 0
-  if (isObject(value)) return Object.keys(value).length === 0
+  if (isMutableJsonObject(value)) return Object.keys(value).length === 0
   return value === "" || value === 0 || value === false
 }

@@ -2,7 +2,7 @@ import { isIP } from "node:net"
 import { stringifyLosslessJson } from "../../common/exact-json.ts"
 import { addToBoundedCache } from "../cache.ts"
 import type { OpenApiSchema } from "../definition.ts"
-import { type ApiErrorStatusCause, isJsonEqual, getOwnProperty, isObject } from "../object.ts"
+import { type ApiErrorStatusCause, isJsonEqual, getOwnProperty, isMutableJsonObject } from "../object.ts"
 import {
   duplicateValueFieldError,
   invalidValueFieldError,
@@ -43,7 +43,7 @@ function check(schema: OpenApiSchema | undefined, value: unknown, path: string, 
   if (typeof value === "string") checkText(schema, value, path, out)
   if (typeof value === "number" || typeof value === "bigint") checkNumber(schema, value, path, out)
   if (Array.isArray(value)) checkList(schema, value, path, out)
-  if (isObject(value)) checkMap(schema, value, path, out)
+  if (isMutableJsonObject(value)) checkMap(schema, value, path, out)
   checkCombinations(schema, value, path, out)
 }
 
@@ -142,7 +142,7 @@ function checkList(schema: OpenApiSchema, value: readonly unknown[], path: strin
   const type = schema["x-kubernetes-list-type"]
   const keys = schema["x-kubernetes-list-map-keys"]
   const getIdentity = (item: unknown): unknown => {
-    if (type !== "map" || keys === undefined || !isObject(item)) return item
+    if (type !== "map" || keys === undefined || !isMutableJsonObject(item)) return item
     const entries = keys.map((key) => [key, getOwnProperty(item, key) ?? schema.items?.properties?.[key]?.default])
     return Object.fromEntries(entries.filter(([, value]) => value !== undefined))
   }

@@ -6,7 +6,7 @@ import { speakerActor } from "../../actors/speaker.ts"
 import type { BgpCommand } from "../../actors/session/messages.ts"
 import { gossipNodeMetaVersion } from "../../cluster/node-meta.ts"
 import { allocateWorkerFdTrackingBuffer } from "../../io/descriptors.ts"
-import { createTestLabLayout } from "../../lab/layout.ts"
+import { createTestLabTopology } from "../../lab/layout.ts"
 import type { Actor, Log } from "../../supervision/actor.ts"
 import { createRealActorEnvironment } from "../../supervision/real-environment.ts"
 import { startActorSystem } from "../../supervision/system.ts"
@@ -17,7 +17,7 @@ import { MemoryClusterApi } from "../../test/support/memory-cluster-api.ts"
 import { addressesLedBy, network } from "./plan.ts"
 
 const [name = "", count = "1"] = process.argv.slice(2)
-const { nodes } = createTestLabLayout("addresses", 3)
+const { nodes } = createTestLabTopology("addresses", 3)
 const address = nodes.find((each) => each.name === name)?.address ?? ""
 const cluster = new MemoryClusterApi()
 for (const each of nodes) cluster.putNode(node(each.name, { internalIPs: [ip(each.address)] }))

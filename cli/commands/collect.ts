@@ -36,7 +36,7 @@ import { printError, describeSystemError } from "../../common/output.ts"
 import {
   type ClusterSelectionOptions,
   type SelectedKubernetesCluster,
-  selectCluster,
+  selectKubeconfigOrRunningTestLab,
 } from "../../admin/connect/cluster.ts"
 import { exitCode } from "../../common/exit-code.ts"
 
@@ -69,7 +69,7 @@ export async function runCollectSupportArchiveCommand(options: CollectSupportArc
   const limitBytes = parseMibAsBytes("--max-size", options.maxSize)
   const now = new Date()
   const directory = `troupe-collect-${now.toISOString().slice(0, 19).replaceAll(/[-:]/g, "").replace("T", "-")}`
-  const selection = await selectCluster(options)
+  const selection = await selectKubeconfigOrRunningTestLab(options)
   const lab = selection.lab === undefined ? undefined : getTestLabDirectory(selection.lab)
   const cluster = await connectToCluster(options, selection)
   const usesStdout = options.out === "-"

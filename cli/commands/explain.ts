@@ -10,7 +10,7 @@ import { findLoadBalancerClass } from "../../admin/manifests/load-balancer-class
 import { listSpeakerStatusCollections } from "../../admin/manifests/reported-status.ts"
 import { explainService, type ServiceIpAndAnnouncementExplanation } from "../../admin/planning/explain.ts"
 import { indexSpeakerStatusesByNode } from "../../admin/planning/live-state.ts"
-import { selectCluster } from "../../admin/connect/cluster.ts"
+import { selectKubeconfigOrRunningTestLab } from "../../admin/connect/cluster.ts"
 import { type ServiceFilterOptions, selectServices, getServiceKey } from "../../admin/connect/select-services.ts"
 import { type ControllerOrSpeakerProcess, withSelectedDaemons } from "../../admin/connect/daemons.ts"
 import type { CliOutputFormat } from "../connect-options.ts"
@@ -109,7 +109,7 @@ function isServed({ allocation, announcements }: ServiceIpAndAnnouncementExplana
 async function querySpeakers(options: ExplainCommandOptions, service: string): Promise<readonly Answer[]> {
   const { socket = [], state } = options
   const named = socket.map((path): ControllerOrSpeakerProcess => ({ name: path, at: path }))
-  const { lab } = state === undefined ? await selectCluster(options) : {}
+  const { lab } = state === undefined ? await selectKubeconfigOrRunningTestLab(options) : {}
   const labDaemons = lab === undefined ? [] : await withSelectedDaemons({ lab }, async ({ daemons }) => daemons)
   const speakers = [...named, ...labDaemons.filter(({ component }) => component === "speaker")]
   return Promise.all(speakers.map((speaker) => querySpeaker(speaker, service)))

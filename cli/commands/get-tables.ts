@@ -1,5 +1,5 @@
 import type { CliResourceType } from "../../admin/connect/target.ts"
-import type { BgpSessionViewModel, ClusterDashboardViewModel } from "../../ui/model/view-model.ts"
+import type { BgpSessionDashboardViewModel, ClusterDashboardViewModel } from "../../ui/model/view-model.ts"
 import { formatServiceAge, formatAnnouncingNodes, getServiceStatus } from "../../ui/terminal/service-text.ts"
 
 /** Values by column title. Undefined is printed as `<unknown>`, an empty string as `<none>`. */
@@ -108,7 +108,7 @@ const listNodes: Listing = (model, couldRead) =>
     }
   })
 
-const formatSessionsUp = (sessions: readonly BgpSessionViewModel[]): string =>
+const formatSessionsUp = (sessions: readonly BgpSessionDashboardViewModel[]): string =>
   `${sessions.filter(({ up }) => up).length}/${sessions.length}`
 
 /** The functions that build the table rows of `troupe get`, by resource type. */

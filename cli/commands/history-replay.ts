@@ -39,7 +39,7 @@ export async function runReplayEventHistoryCommand(files: readonly string[], opt
     print(`${same} of ${same + differences.length} decisions were reproduced`)
     if (unknown > 0)
       print(
-        `${unknown} recorded IP allocations or announcements could not be replayed, because their inputs were not recorded`,
+        `${unknown} past IP allocations or announcements were not verified, because the history lacks the cluster state at that time`,
       )
   }
   for (const error of silent) printError(`troupe: ${error}`)

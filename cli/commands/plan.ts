@@ -10,7 +10,7 @@ import {
 import { type ManifestFileError, parseManifests, type ManifestObjectInFile } from "../../admin/manifests/parse.ts"
 import { loadManifests, readManifestFileContents } from "../../admin/manifests/sources.ts"
 import { print } from "../../common/output.ts"
-import type { PredictedBgpRoute } from "../../admin/planning/announcement-change.ts"
+import type { BgpPrefixWithNodesAndPeers } from "../../admin/planning/announcement-change.ts"
 import { planManifestChanges, type ManifestChangePlan, type PredictedServiceChange } from "../../admin/planning/plan.ts"
 import type { ClusterSelectionOptions } from "../../admin/connect/cluster.ts"
 import type { CliOutputFormat } from "../connect-options.ts"
@@ -169,5 +169,5 @@ function describeLayer2Change(
 
 const indent = (text: string): string => `           ${text.replaceAll("\n", "\n           ")}`
 
-const formatRoute = ({ prefix, peers, nodes }: PredictedBgpRoute): string =>
+const formatRoute = ({ prefix, peers, nodes }: BgpPrefixWithNodesAndPeers): string =>
   `${prefix} to ${peers.join(", ")} from ${nodes.join(", ")}`

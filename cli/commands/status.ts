@@ -5,7 +5,7 @@ import { fetchBgpRoutes } from "../../admin/connect/debug-client.ts"
 import { exitCode } from "../../common/exit-code.ts"
 import { listApiCollectionOrThrow } from "../../admin/manifests/cluster.ts"
 import { printError, print } from "../../common/output.ts"
-import { selectCluster, withClusterClient } from "../../admin/connect/cluster.ts"
+import { selectKubeconfigOrRunningTestLab, withClusterClient } from "../../admin/connect/cluster.ts"
 import {
   type DaemonSelectionOptions,
   doesCommandTargetAllDaemons,
@@ -74,7 +74,7 @@ const readSpeakerReport = (options: StatusCommandOptions): Promise<Report> =>
   })
 
 async function readClusterReport(options: StatusCommandOptions): Promise<Report> {
-  const selection = await selectCluster(options)
+  const selection = await selectKubeconfigOrRunningTestLab(options)
   try {
     const gathered = await withClusterClient(options, (cluster) =>
       gatherClusterState(cluster, selection, { installNamespace: options.troupeNamespace ?? "metallb-system" }),

@@ -3,7 +3,7 @@ import { UserError } from "../../common/user-error.ts"
 import { fetchActorTree } from "../../admin/connect/debug-client.ts"
 import { exitCode } from "../../common/exit-code.ts"
 import { printError, print } from "../../common/output.ts"
-import { selectCluster } from "../../admin/connect/cluster.ts"
+import { selectKubeconfigOrRunningTestLab } from "../../admin/connect/cluster.ts"
 import {
   type ControllerOrSpeakerProcess,
   type DaemonSelectionOptions,
@@ -49,7 +49,7 @@ export async function runVersionCommand(options: VersionCommandOptions): Promise
 async function hasTarget(options: VersionCommandOptions): Promise<boolean> {
   if (options.socket !== undefined || options.address !== undefined || findKubeconfigOrInClusterConfig() !== undefined)
     return true
-  const { lab, kubeconfig, context } = await selectCluster(options)
+  const { lab, kubeconfig, context } = await selectKubeconfigOrRunningTestLab(options)
   return (lab ?? kubeconfig ?? context) !== undefined
 }
 

@@ -96,7 +96,7 @@ export function exportAllocatorMetrics(
   )
   exporter.counter(
     "troupe_address_retention_errors_total",
-    "Times that the ConfigMap of retained Service addresses was missing, damaged, unreadable or unwritable",
+    "Times that the ConfigMap that stores the previous addresses of Services was missing, damaged, unreadable or unwritable",
     [],
     toUnlabeledMetricSample(retention.errors),
   )

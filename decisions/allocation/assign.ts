@@ -5,7 +5,7 @@ import { type IpFamily, type Ip, getIpFamily } from "../../protocols/ip.ts"
 import { type CandidateAddressForAllocation, compareIpsByAllocationPreference } from "./address-candidate.ts"
 import type { AllocationRequest, PoolAllocationResponse } from "./allocation-table.ts"
 import { checkServiceMayUsePool } from "./compatibility.ts"
-import type { ServiceAddressAllocationContext } from "./outcome.ts"
+import type { ServiceIpAllocationInputs } from "./outcome.ts"
 import { groupAddressesByPool } from "./pool-index.ts"
 import type { AddressAllocationError } from "./reasons.ts"
 import { mayTakeDualStackIpsFromTwoPools, parseServiceStatusAddresses } from "./request.ts"
@@ -40,7 +40,7 @@ export function groupAddressesByPermittedPool(
 
 /** Assigns exactly these addresses: all of them, or none. */
 export function* assignAllGivenAddressesOrNone(
-  context: ServiceAddressAllocationContext,
+  context: ServiceIpAllocationInputs,
   addresses: readonly Ip[],
 ): AddressAllocationCoroutine<GrantedAddressesOrError> {
   const { service, terms, pools } = context
@@ -82,7 +82,7 @@ export const listReservedIpsUsableAsLastResort = (
  * The Service also keeps the addresses in `alreadyAssigned`.
  */
 export function* assignFallbackIpsOnPoolExhaustion(
-  context: ServiceAddressAllocationContext,
+  context: ServiceIpAllocationInputs,
   candidates: readonly (readonly CandidateAddressForAllocation[])[],
   alreadyAssigned: readonly Ip[] = [],
 ): AddressAllocationCoroutine<GrantedAddressesOrError | undefined> {
@@ -109,7 +109,7 @@ export function* assignFallbackIpsOnPoolExhaustion(
  * address with a known conflict, such as a node's address. That causes an `AddressInUse` warning.
  */
 export function* assignFromPool(
-  context: ServiceAddressAllocationContext,
+  context: ServiceIpAllocationInputs,
   names: readonly string[],
   families: readonly IpFamily[],
   alreadyAssigned: readonly Ip[] = [],
@@ -154,7 +154,7 @@ export function* assignFromPool(
  * `troupe.dev/probe-before-assign`. Stops with the error `probe-pending` as soon as an address needs an ARP or NDP probe.
  */
 export function* withAddressConflictChecks<T>(
-  { service, pools, hints }: ServiceAddressAllocationContext,
+  { service, pools, hints }: ServiceIpAllocationInputs,
   steps: AddressAllocationCoroutine<Result<T, AddressAllocationError>>,
 ): AddressAllocationCoroutine<Result<T, AddressAllocationError>> {
   let step = steps.next()

@@ -18,7 +18,7 @@ export const isIpv4EndingIn0Or255 = (number: bigint, family: IpFamily): boolean 
 }
 
 /** Returns the ranges that remain of the pool's CIDR blocks after removing the excluded addresses, in declaration order. */
-export function listAssignableRanges({
+export function listAssignableIpRangesOfPool({
   blocks,
   excluded = [],
 }: Pick<ValidatedAddressPool, "blocks" | "excluded">): readonly AddressRange[] {
@@ -40,7 +40,7 @@ export function countPoolCapacity(
   pool: Pick<ValidatedAddressPool, "blocks" | "excluded" | "avoidBuggyIPs">,
 ): Record<IpFamily, bigint> {
   const sum = { ipv4: 0n, ipv6: 0n }
-  for (const { family, first, last } of listAssignableRanges(pool)) {
+  for (const { family, first, last } of listAssignableIpRangesOfPool(pool)) {
     sum[family] += last - first + 1n
     if (pool.avoidBuggyIPs && family === "ipv4") sum.ipv4 -= countBuggyBelow(last + 1n) - countBuggyBelow(first)
   }

@@ -15,7 +15,7 @@ import {
 } from "./assign.ts"
 import { checkServiceMayUsePool, canPoolAutoAssignToService, rankPoolsForAutoAssignment } from "./compatibility.ts"
 import { pickFirstAddressPerIpFamily, getOtherIpFamily, getIpFamilyOrDualStack } from "./families.ts"
-import type { ServiceAddressAllocationContext } from "./outcome.ts"
+import type { ServiceIpAllocationInputs } from "./outcome.ts"
 import { findPoolContainingAddresses } from "./pool-index.ts"
 import type { AddressAssignmentMethod, AddressAllocationError, IpFamilyOrDualStack } from "./reasons.ts"
 import { parseRequestedAddresses, getRequestedPool, getRequestedPools, parseServiceStatusAddresses } from "./request.ts"
@@ -31,7 +31,7 @@ const withMethod = (method: AddressAssignmentMethod, result: GrantedAddressesOrE
  * Chooses addresses for a Service that has none. In order of precedence: the requested addresses, the Service's previous
  * addresses, addresses from the requested pool, addresses from any pool.
  */
-export function* chooseAddresses(context: ServiceAddressAllocationContext): AddressAllocationCoroutine<Choice> {
+export function* chooseAddresses(context: ServiceIpAllocationInputs): AddressAllocationCoroutine<Choice> {
   const { service, pools } = context
   const family = getIpFamilyOrDualStack(service.clusterIPs)
   if (!family.ok) return family
@@ -55,7 +55,7 @@ export function* chooseAddresses(context: ServiceAddressAllocationContext): Addr
 }
 
 function* assignRequested(
-  context: ServiceAddressAllocationContext,
+  context: ServiceIpAllocationInputs,
   family: IpFamilyOrDualStack,
   addresses: readonly Ip[],
 ): AddressAllocationCoroutine<GrantedAddressesOrError> {
@@ -86,7 +86,7 @@ function listFamilyOptions(family: IpFamilyOrDualStack, { ipFamilyPolicy, ipFami
  * requests. If the Service requests no pool, the address must be in a pool that can auto-assign to the Service.
  */
 function* restoreRetained(
-  context: ServiceAddressAllocationContext,
+  context: ServiceIpAllocationInputs,
   names: readonly string[],
   options: FamilyOptions,
 ): AddressAllocationCoroutine<AddressesGrantedToService | undefined> {
@@ -123,7 +123,7 @@ function* restoreRetained(
 }
 
 function* chooseFromPools(
-  context: ServiceAddressAllocationContext,
+  context: ServiceIpAllocationInputs,
   names: readonly string[],
   options: FamilyOptions,
 ): AddressAllocationCoroutine<GrantedAddressesOrError> {
@@ -145,7 +145,7 @@ function* chooseFromPools(
  * If no address is free, falls back to `assignFallbackIpsOnPoolExhaustion`.
  */
 function* chooseFromAnyPool(
-  context: ServiceAddressAllocationContext,
+  context: ServiceIpAllocationInputs,
   options: FamilyOptions,
 ): AddressAllocationCoroutine<Choice> {
   const { service, terms, pools, reasons } = context

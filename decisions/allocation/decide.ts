@@ -9,7 +9,7 @@ import {
   type AllocationDecisionWithReasons,
   type DesiredServiceAddresses,
   buildAllocationDecisionWithReasons,
-  type ServiceAddressAllocationContext,
+  type ServiceIpAllocationInputs,
   addNormalEvent,
   addWarningEvent,
   warnIfAssignedIpsAreUsedElsewhere,
@@ -52,7 +52,7 @@ export function* reconcileServiceAddressAllocation(
   hints: AddressAllocationHints,
 ): AddressAllocationCoroutine<AllocationDecisionWithReasons> {
   const terms = getAddressSharingConstraints(service)
-  const context: ServiceAddressAllocationContext = { service, terms, pools, hints, reasons: [], events: [] }
+  const context: ServiceIpAllocationInputs = { service, terms, pools, hints, reasons: [], events: [] }
   const unservable = checkPreconditions(service, pools)
   if (unservable !== undefined) {
     context.reasons.push(unservable)
@@ -90,7 +90,7 @@ function checkPreconditions(
   return undefined
 }
 
-function* allocate(context: ServiceAddressAllocationContext): AddressAllocationCoroutine<DesiredServiceAddresses> {
+function* allocate(context: ServiceIpAllocationInputs): AddressAllocationCoroutine<DesiredServiceAddresses> {
   const { service, reasons } = context
   const chosen = yield* withAddressConflictChecks(context, chooseAddresses(context))
   if (!chosen.ok) {
@@ -111,7 +111,7 @@ function* allocate(context: ServiceAddressAllocationContext): AddressAllocationC
 
 /** Gives a PreferDualStack Service a second address of the other IP family, from its current pool or a requested one. */
 function* addFamily(
-  context: ServiceAddressAllocationContext,
+  context: ServiceIpAllocationInputs,
   { addresses, pool }: AddressesGrantedToService,
 ): AddressAllocationCoroutine<DesiredServiceAddresses> {
   const { service, pools, reasons } = context
@@ -134,7 +134,7 @@ function* addFamily(
 }
 
 function addSkippedProbes(
-  { pools, hints: { probing }, reasons }: ServiceAddressAllocationContext,
+  { pools, hints: { probing }, reasons }: ServiceIpAllocationInputs,
   addresses: readonly Ip[],
 ): void {
   if (probing === "required") return

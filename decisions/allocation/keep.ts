@@ -4,7 +4,7 @@ import { type AddressAllocationCoroutine, assignAllGivenAddressesOrNone } from "
 import { prefersDualStack, hasSameAddresses, getIpFamilyOrDualStack } from "./families.ts"
 import {
   type DesiredServiceAddresses,
-  type ServiceAddressAllocationContext,
+  type ServiceIpAllocationInputs,
   addNormalEvent,
   getNormalizedLoadBalancerIps,
   addWarningEvent,
@@ -29,7 +29,7 @@ export type KeepOrReallocateIpsDecision =
 
 /** Decides whether the Service keeps the addresses in its status. */
 export function* tryKeepCurrentAddresses(
-  context: ServiceAddressAllocationContext,
+  context: ServiceIpAllocationInputs,
 ): AddressAllocationCoroutine<KeepOrReallocateIpsDecision> {
   const { service, reasons } = context
   const present = getNormalizedLoadBalancerIps(service)
@@ -77,7 +77,7 @@ export function* tryKeepCurrentAddresses(
 
 /** Tries to let a Service keep its current addresses. Returns the name of their pool, or undefined on failure. */
 function* readopt(
-  context: ServiceAddressAllocationContext,
+  context: ServiceIpAllocationInputs,
   addresses: readonly Ip[],
 ): AddressAllocationCoroutine<string | undefined> {
   const { service, reasons } = context
@@ -93,7 +93,7 @@ const settle = (conclusion: DesiredServiceAddresses): KeepOrReallocateIpsDecisio
 
 /** Returns the addresses that the Service already has, if they match the IP families that it requests. */
 function matchFamilies(
-  context: ServiceAddressAllocationContext,
+  context: ServiceIpAllocationInputs,
   present: readonly string[],
   wanted: IpFamilyOrDualStack | undefined,
 ): readonly Ip[] | undefined {
@@ -111,7 +111,7 @@ function matchFamilies(
   return undefined
 }
 
-function addUnknownFamily(context: ServiceAddressAllocationContext, error: IpFamilyError): void {
+function addUnknownFamily(context: ServiceIpAllocationInputs, error: IpFamilyError): void {
   context.reasons.push({ kind: "service-family-unknown", error })
   const { clusterIPs } = context.service
   const text = `Failed to retrieve ClusterIPs IPFamily for ${quoteStringListLikeGo(clusterIPs)} ${clusterIPs[0] ?? ""}`

@@ -48,7 +48,7 @@ export interface UnsentServiceEvent {
 export type AllocationDecisionWithReasons = DecisionWithReasons<AllocationDecision, AllocationReason>
 
 /** The inputs for allocating addresses to one Service, with the explanations and Kubernetes Events collected so far. */
-export interface ServiceAddressAllocationContext {
+export interface ServiceIpAllocationInputs {
   readonly service: ParsedService
   readonly terms: AddressSharingConstraints
   readonly pools: ReadonlyMap<string, ValidatedAddressPool>
@@ -58,18 +58,18 @@ export interface ServiceAddressAllocationContext {
 }
 
 /** Queues a Kubernetes Event of type Warning. The Event is dropped if the allocation leaves the Service unchanged. */
-export function addWarningEvent(context: ServiceAddressAllocationContext, reason: string, message: string): void {
+export function addWarningEvent(context: ServiceIpAllocationInputs, reason: string, message: string): void {
   context.events.push({ type: "Warning", reason, message })
 }
 
 /** Queues a Kubernetes Event of type Normal. The Event is sent only if the address allocation changes the Service. */
-export function addNormalEvent(context: ServiceAddressAllocationContext, reason: string, message: string): void {
+export function addNormalEvent(context: ServiceIpAllocationInputs, reason: string, message: string): void {
   context.events.push({ type: "Normal", reason, message })
 }
 
 /** Checks whether something else, such as a node, uses any of `addresses`. Adds the reason `address-in-use` for each match. */
 export function warnIfAssignedIpsAreUsedElsewhere(
-  { hints, reasons }: ServiceAddressAllocationContext,
+  { hints, reasons }: ServiceIpAllocationInputs,
   addresses: readonly Ip[],
 ): void {
   for (const address of addresses) {
@@ -87,7 +87,7 @@ export const getNormalizedLoadBalancerIps = ({ ingress }: ParsedService): readon
  * `hasChanged` compares only the IPs in `status.loadBalancer.ingress`, because the API server adds other fields there.
  */
 export function buildAllocationDecisionWithReasons(
-  { service, pools, reasons, events }: ServiceAddressAllocationContext,
+  { service, pools, reasons, events }: ServiceIpAllocationInputs,
   result: DesiredServiceAddresses,
 ): AllocationDecisionWithReasons {
   const { ingress, pool } = result

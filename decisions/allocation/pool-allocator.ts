@@ -7,7 +7,7 @@ import {
   compareIpsByAllocationPreference,
   type ReservationsByAddress,
 } from "./address-candidate.ts"
-import { countPoolCapacity, isIpv4EndingIn0Or255, type AddressRange, listAssignableRanges } from "./capacity.ts"
+import { countPoolCapacity, isIpv4EndingIn0Or255, type AddressRange, listAssignableIpRangesOfPool } from "./capacity.ts"
 import { FreeAddressIndex } from "./free-space.ts"
 import type { AddressAllocationError } from "./reasons.ts"
 import { LazyDeletionMap } from "./tombstone-map.ts"
@@ -72,7 +72,7 @@ export class PoolAllocator {
   constructor(pool: ValidatedAddressPool) {
     this.pool = pool
     this.#available = countPoolCapacity(pool)
-    this.#blocks = listAssignableRanges(pool).map((block) => {
+    this.#blocks = listAssignableIpRangesOfPool(pool).map((block) => {
       const isUsable = (number: bigint) => !(pool.avoidBuggyIPs && isIpv4EndingIn0Or255(number, block.family))
       return { ...block, space: new FreeAddressIndex(block.first, block.last, isUsable) }
     })

@@ -231,7 +231,7 @@ export function describeAllocationReason(reason: AllocationReason): string {
     case "not-probed":
       return reason.cause === "timed-out"
         ? `${reason.address} was assigned without a conflict probe because no speaker returned a result in time`
-        : `this prediction skips the controller's ARP or NDP check that no other host uses ${reason.address}`
+        : `the controller would first check by ARP or NDP whether another host uses ${reason.address}`
     case "family-not-added":
       return `cannot assign additional IP in PreferDualStack: ${describeAddressAllocationError(reason.refusal)}`
     case "not-assigned":

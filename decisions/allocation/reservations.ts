@@ -5,7 +5,7 @@ import type { ParsedService, ServiceKey } from "../../config/objects.ts"
 import type { ValidatedAddressPool } from "../../config/snapshot.ts"
 import type { Ip } from "../../protocols/ip.ts"
 import type { AddressConflictProbeResult, AddressReservation, ReservationsByAddress } from "./address-candidate.ts"
-import type { ConflictMessageByIp } from "./addresses-in-use.ts"
+import type { AddressInUseMessagesByIp } from "./addresses-in-use.ts"
 import { findPoolContainingAddresses } from "./pool-index.ts"
 import { parseServiceStatusAddresses, getValidRequestedAddresses } from "./request.ts"
 import { ServiceIpReservationTable } from "./retention-table.ts"
@@ -17,7 +17,7 @@ export interface AddressAllocationHints {
   /** The addresses that were last assigned to a Service with this namespace and name, in order of preference. */
   readonly retained?: readonly Ip[]
   /** The Service's previous, current or requested addresses that are also used by something else, such as a node. */
-  readonly knownUses?: ConflictMessageByIp
+  readonly knownUses?: AddressInUseMessagesByIp
   /**
    * Applies to pools that probe new addresses for conflicts by ARP or NDP. Absent in a simulated allocation.
    * - `required`: a new address must be probed before it is assigned.
@@ -33,7 +33,7 @@ export interface AddressAllocationHints {
 export class AddressReservationTracker {
   readonly retention: ServiceIpReservationTable
   readonly #changed = new Set<Ip>()
-  readonly #usesBySource = new Map<string, ConflictMessageByIp>()
+  readonly #usesBySource = new Map<string, AddressInUseMessagesByIp>()
   readonly #sourcesByAddress = new Map<Ip, Set<string>>()
   readonly #probes = new Map<Ip, AddressConflictProbeResult>()
 
@@ -45,7 +45,7 @@ export class AddressReservationTracker {
    * Replaces the addresses that `source` uses but did not get from a pool, such as cluster IPs or node addresses.
    * `source` is a Service's `namespace/name`, or the string `configuration` for the addresses of nodes and BGP peers.
    */
-  setKnownUses(source: string, uses: ConflictMessageByIp | undefined): void {
+  setKnownUses(source: string, uses: AddressInUseMessagesByIp | undefined): void {
     const previous = this.#usesBySource.get(source)
     if (isDeepStrictEqual(previous, uses)) return
     for (const address of previous?.keys() ?? []) {

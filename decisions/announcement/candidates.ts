@@ -218,7 +218,7 @@ export function describeElectionExclusion(reason: ReasonNodeCannotBeLayer2Leader
     case "link-down":
       return "the node's link to the network of the Service's address is down"
     case "drain-unsupported":
-      return "the node's speaker does not support `troupe drain`, so it would not replace a drained node"
+      return "the node's speaker does not support `troupe drain`, and cannot take addresses over from a drained node"
     case "network-unavailable":
     case "exclude-label":
     case "out-of-service":

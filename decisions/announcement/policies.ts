@@ -161,7 +161,7 @@ const rules: readonly string[] = [
   "spread",
 ] satisfies readonly EffectOfPolicyOnLayer2Election["rule"][]
 /** Returns true if `reason` describes how an election policy, such as `sticky` or `spread`, affected a layer 2 election. */
-export const isReasonAboutLeaderElectionPolicy = (reason: {
+export const isEffectOfPolicyOnLayer2Election = (reason: {
   readonly rule: string
 }): reason is EffectOfPolicyOnLayer2Election => rules.includes(reason.rule)
 

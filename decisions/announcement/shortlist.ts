@@ -26,7 +26,7 @@ export interface TopLayer2ElectionCandidates {
 }
 
 /** The Service, endpoints and cluster state from which a speaker elects the node that announces the Service. */
-export interface Layer2ElectionInput {
+export interface AnnouncementDecisionInput {
   readonly service: ParsedService | undefined
   readonly endpoints: ServiceEndpoints | undefined
   readonly view: ClusterStateSeenBySpeaker
@@ -42,7 +42,9 @@ const maxUnabridgedNodes = 8
  * - The live speakers are unknown.
  * - A node is drained, but some speakers ignore drains. Those speakers cannot always take over, so any node might win.
  */
-export function selectTopLayer2ElectionCandidates(input: Layer2ElectionInput): TopLayer2ElectionCandidates | undefined {
+export function selectTopLayer2ElectionCandidates(
+  input: AnnouncementDecisionInput,
+): TopLayer2ElectionCandidates | undefined {
   const { nodes, speakers, speakerNodes, nodeName, withoutDrainSupport } = input.view
   if (nodes.size <= maxUnabridgedNodes || withoutDrainSupport !== undefined || speakers === "unknown") return undefined
   const context = buildContext(input)
@@ -74,7 +76,7 @@ export function selectTopLayer2ElectionCandidates(input: Layer2ElectionInput): T
 export function isTopLayer2ElectionCandidate(
   node: string,
   { cutoff }: TopLayer2ElectionCandidates,
-  input: Layer2ElectionInput,
+  input: AnnouncementDecisionInput,
 ): boolean {
   const context = buildContext(input)
   if (context === undefined || !isBefore(rankNode(context, node), cutoff)) return false
@@ -95,7 +97,7 @@ function buildContext({
   endpoints,
   view,
   shared,
-}: Layer2ElectionInput): Layer2LeaderElectionInputs | undefined {
+}: AnnouncementDecisionInput): Layer2LeaderElectionInputs | undefined {
   const found = service && findLayer2AddressesAndPool(service, view)
   if (service === undefined || found === undefined) return undefined
   const advertisements = selectL2AdvertisementsForService(service, found.pool.l2Advertisements)

@@ -2,7 +2,7 @@ import type { Ip } from "../../protocols/ip.ts"
 import { computeElectionDigest } from "./election.ts"
 
 /** An address that uses the election policy `spread`, with the nodes that can announce it. */
-export interface AddressWithEligibleNodes {
+export interface IpAndNodesThatMayAnnounceIt {
   readonly ip: Ip
   /** The nodes that the configuration allows to announce the address, including dead ones, sorted by name. */
   readonly allowed: readonly string[]
@@ -35,13 +35,13 @@ type Loads = Map<string, number>
  * A failure therefore moves only the failed node's addresses, and they return when it recovers. Among addresses with
  * the same nodes, the counts of two nodes differ by at most one.
  */
-export function spreadAddressesOverNodes(entries: readonly AddressWithEligibleNodes[]): BalancedIpToNodeAssignment {
+export function spreadAddressesOverNodes(entries: readonly IpAndNodesThatMayAnnounceIt[]): BalancedIpToNodeAssignment {
   const places = new Map<Ip, string>()
   layOut(entries, ({ allowed }) => allowed, new Map(), places)
 
   const holders = new Map<Ip, string>()
   const loads: Loads = new Map()
-  const orphans: AddressWithEligibleNodes[] = []
+  const orphans: IpAndNodesThatMayAnnounceIt[] = []
   for (const entry of entries) {
     const place = places.get(entry.ip)
     if (place === undefined || !entry.candidates.includes(place)) orphans.push(entry)
@@ -70,8 +70,8 @@ export function spreadAddressesOverNodes(entries: readonly AddressWithEligibleNo
  * Addresses with more eligible nodes are placed first.
  */
 function layOut(
-  entries: readonly AddressWithEligibleNodes[],
-  getNodes: (entry: AddressWithEligibleNodes) => readonly string[],
+  entries: readonly IpAndNodesThatMayAnnounceIt[],
+  getNodes: (entry: IpAndNodesThatMayAnnounceIt) => readonly string[],
   loads: Loads,
   nodeByAddress: Map<Ip, string>,
 ): void {
@@ -88,7 +88,7 @@ function layOut(
  * of their election hash, so that a small change in the input moves only a few addresses.
  */
 function placeEvenly(
-  entries: readonly AddressWithEligibleNodes[],
+  entries: readonly IpAndNodesThatMayAnnounceIt[],
   nodes: readonly string[],
   loads: Loads,
   nodeByAddress: Map<Ip, string>,

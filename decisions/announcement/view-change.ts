@@ -7,7 +7,7 @@ import { hasLocalTrafficPolicy } from "./endpoints.ts"
 import { findNodeIneligibleReason } from "./node-eligibility.ts"
 import type { NodeSubnets } from "./policies.ts"
 import {
-  type Layer2ElectionInput,
+  type AnnouncementDecisionInput,
   isTopLayer2ElectionCandidate,
   doesNodeHaveSpeaker,
   type TopLayer2ElectionCandidates,
@@ -67,7 +67,7 @@ export function findChangesAffectingAnnouncements(
 export function isServiceAffectedByClusterChange(
   change: ClusterChangesAffectingAnnouncements,
   previousDecision: ServiceIpsAndTopCandidates,
-  input: Layer2ElectionInput,
+  input: AnnouncementDecisionInput,
 ): boolean {
   const { nodes, promoted, addressTags } = change
   const { ips, shortlist } = previousDecision

@@ -51,7 +51,7 @@ export function createGoBinaryBuilder(module: GoModule): GoBinaryBuilder {
   function findMissingPrerequisite(): string | undefined {
     if (existsSync(getCachePath())) return undefined
     const [, major = "1", minor = "0"] = /^go (\d+)\.(\d+)/m.exec(read("go.mod")) ?? []
-    const version = spawnSync(getGoCommand(), ["env", "GOVERSION"], { encoding: "utf8", env: getGoEnvironment() })
+    const version = spawnSync(getGoCommand(), ["env", "GOVERSION"], { encoding: "utf8", env: getEnvVarsForGoBuild() })
     if (version.status !== 0) return `needs Go ${major}.${minor}`
     const [, haveMajor = "0", haveMinor = "0"] = /^go(\d+)\.(\d+)/.exec(version.stdout) ?? []
     const isRecentEnough = Number(haveMajor) * 1000 + Number(haveMinor) >= Number(major) * 1000 + Number(minor)
@@ -98,7 +98,7 @@ export async function buildGoBinariesIfRunAsScript(
 /** Returns the Go command: `$GO`, or `go`. */
 export const getGoCommand = (): string => process.env["GO"] || "go"
 /** Returns the environment for static builds with the installed toolchain. */
-export const getGoEnvironment = () => ({
+export const getEnvVarsForGoBuild = () => ({
   ...process.env,
   CGO_ENABLED: "0",
   GOFLAGS: "-buildvcs=false",
@@ -109,7 +109,7 @@ function runGo(directory: string, args: readonly string[]): Promise<void> {
   return new Promise((resolve, reject) => {
     const child = spawn(getGoCommand(), args, {
       cwd: directory,
-      env: getGoEnvironment(),
+      env: getEnvVarsForGoBuild(),
       stdio: ["ignore", "ignore", "pipe"],
     })
     let stderr = ""

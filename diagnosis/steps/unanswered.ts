@@ -6,13 +6,13 @@ import {
   summarizeArpNdpRequestsLostInTransit,
 } from "../summary-line.ts"
 import type { ServiceDiagnosisInput } from "../input.ts"
-import type { NeighborResolutionObservation } from "../observations.ts"
+import type { ArpNdpResolutionTestResult } from "../observations.ts"
 import { getDataCollectedByDiagnosticProbe } from "../checks.ts"
 import { findInterfacesInSubnet } from "../subnets.ts"
 import { formatList, pluralize, describeUnreachableAddresses, deduplicate } from "../text.ts"
 
 /** One node's attempt to resolve one address on one interface. */
-export type NeighborResolutionAttempt = NeighborResolutionObservation & { readonly node: string }
+export type NeighborResolutionAttempt = ArpNdpResolutionTestResult & { readonly node: string }
 
 type Loss = Omit<DiagnosisFinding, "measured">
 

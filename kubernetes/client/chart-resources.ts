@@ -1,3 +1,4 @@
+import { formatTimestamp } from "../../common/timestamp.ts"
 import { apiGroup } from "../../common/api-group.ts"
 import { err, ok, type Result } from "../../common/result.ts"
 import { compileConfiguration } from "../../config/compile.ts"
@@ -13,7 +14,7 @@ import { type JsonObject, getObjectAt, parseJson, asString, getListItems } from 
 import type { ApiClientLogger } from "./log.ts"
 import { getUid, getResourceVersion, getObjectName } from "./metadata.ts"
 import { toReconcileResult, type ReconcileResult, type Reconciler, startReconciler } from "./reconciler.ts"
-import { type ApiClientClock, formatTimestamp } from "./time.ts"
+import { type ApiClientClock } from "./time.ts"
 
 export interface HelmValuesReconcilerOptions {
   readonly cluster: ApiServerClient

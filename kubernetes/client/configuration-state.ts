@@ -1,10 +1,10 @@
+import { formatTimestamp } from "../../common/timestamp.ts"
 import type { ConfigurationCondition, ConfigurationStateReport } from "../../config/cluster-api.ts"
 import { ok } from "../../common/result.ts"
 import { metallbCollection, withNameFieldSelector } from "./collections.ts"
 import { type JsonObject, getObjectAt, asString, asObjectArray } from "./json.ts"
 import { getUid, getResourceVersion } from "./metadata.ts"
 import { type ReconcileResult, startReconciler } from "./reconciler.ts"
-import { formatTimestamp } from "./time.ts"
 import {
   mergePatchContentType,
   type ApiObjectResult,
@@ -81,7 +81,7 @@ export function createConfigurationStateWriter(context: KubernetesObjectWriterDe
   }
 
   async function updateSummary(name: string, object: JsonObject, send: ApiRequestSender): Promise<ApiObjectResult> {
-    const { result, errorSummary } = summarizeConfigurationConditions(getConditions(object))
+    const { result, errorSummary } = summarizeConfigurationStateConditions(getConditions(object))
     const status = getObjectAt(object, "status")
     if (status["result"] === result && asString(status["errorSummary"]) === errorSummary) return ok(object)
     return send({
@@ -133,7 +133,7 @@ export function createConfigurationStateWriter(context: KubernetesObjectWriterDe
 const getConditions = (object: JsonObject) => asObjectArray(getObjectAt(object, "status")["conditions"])
 
 /** Computes a ConfigurationState's overall result. Configuration errors make it Invalid, but internal errors do not. */
-export function summarizeConfigurationConditions(conditions: readonly JsonObject[]): {
+export function summarizeConfigurationStateConditions(conditions: readonly JsonObject[]): {
   readonly result: "Valid" | "Invalid" | "Unknown"
   readonly errorSummary: string
 } {

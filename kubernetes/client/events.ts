@@ -1,3 +1,4 @@
+import { formatTimestamp } from "../../common/timestamp.ts"
 import { randomBytes } from "node:crypto"
 import { setLruEntry } from "../../common/collections.ts"
 import type { KubernetesNodeEvent, KubernetesServiceEvent } from "../../config/cluster-api.ts"
@@ -6,7 +7,7 @@ import { omitUndefined } from "../../common/omit-undefined.ts"
 import type { ApiServerClient } from "./cluster.ts"
 import type { JsonObject } from "./json.ts"
 import { createEventAggregator, tryTakeRateLimitToken, type TokenBucket } from "./event-aggregator.ts"
-import { computeBackoffMs, sleep, type ApiClientClock, formatTimestamp } from "./time.ts"
+import { computeBackoffMs, sleep, type ApiClientClock } from "./time.ts"
 
 /**
  * Records Kubernetes Events asynchronously, like client-go. Repeating an Event increases its `count`. Each object is limited to a

@@ -1,3 +1,4 @@
+import { formatTimestamp } from "../../common/timestamp.ts"
 import { matchesLabelSelector } from "../../config/selector.ts"
 import type { ParsedService } from "../../config/objects.ts"
 import type { ApiServerClient } from "./cluster.ts"
@@ -6,7 +7,7 @@ import { isNotFound } from "./failure.ts"
 import { type JsonObject, getObjectAt, asStringMap, asString, getListItems, asObjectArray } from "./json.ts"
 import type { ApiClientLogger } from "./log.ts"
 import { toReconcileResult, type ReconcileResult, startReconciler } from "./reconciler.ts"
-import { sleep, type ApiClientClock, formatTimestamp } from "./time.ts"
+import { sleep, type ApiClientClock } from "./time.ts"
 
 /** The reason in the Ready condition of a Pod that Troupe has marked as not ready, because its node is dead. */
 export const deadNodeConditionReason = "TroupeNodeIsDead"

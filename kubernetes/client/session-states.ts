@@ -1,3 +1,4 @@
+import { formatTimestamp } from "../../common/timestamp.ts"
 import { createHash } from "node:crypto"
 import { isDeepStrictEqual } from "node:util"
 import { apiGroup } from "../../common/api-group.ts"
@@ -10,7 +11,6 @@ import type { Informer } from "./informer.ts"
 import { type JsonObject, getObjectAt } from "./json.ts"
 import { getUid, getResourceVersion } from "./metadata.ts"
 import { toReconcileResult, type ReconcileResult, startReconciler } from "./reconciler.ts"
-import { formatTimestamp } from "./time.ts"
 import {
   mergePatchContentType,
   pickLabelsOwnersAndStatus,

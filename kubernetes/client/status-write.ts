@@ -1,3 +1,4 @@
+import { formatTimestamp } from "../../common/timestamp.ts"
 import type { ServiceStatusUpdateRequest, ServiceStatusWriteResult } from "../../config/cluster-api.ts"
 import type { ServiceCondition, ServiceKey } from "../../config/objects.ts"
 import { omitUndefined } from "../../common/omit-undefined.ts"
@@ -6,7 +7,7 @@ import type { ApiServerClient } from "./cluster.ts"
 import type { ApiFailure } from "./failure.ts"
 import { isObject, type JsonObject, asArray, getObjectAt, asString, asObjectArray } from "./json.ts"
 import { isResourceVersionAtLeast, getUid, getResourceVersion } from "./metadata.ts"
-import { type ApiClientClock, formatTimestamp } from "./time.ts"
+import { type ApiClientClock } from "./time.ts"
 
 /**
  * Writes a Service's addresses and annotations with one PUT on `services/status`, because RBAC does not let the controller update

@@ -51,8 +51,5 @@ export function computeBackoffMs(retryIndex: number, random: number, capMs = 30_
   return Math.min(250 * 2 ** retryIndex, capMs) * (0.8 + 0.4 * random)
 }
 
-/** Formats Unix milliseconds as `metav1.Time`, in whole seconds. */
-export const formatTimestamp = (wallMs: number): string => new Date(wallMs).toISOString().replace(/\.\d+Z$/, "Z")
-
 /** Formats Unix milliseconds as `metav1.MicroTime`. */
 export const formatMicroTimestamp = (wallMs: number): string => new Date(wallMs).toISOString().replace("Z", "000Z")

@@ -5,7 +5,7 @@ import { formatMac } from "../../protocols/ethernet/mac.ts"
 import type { ActorEnvironment, SocketApi } from "../../supervision/environment.ts"
 import { createSimulator } from "../../supervision/simulator/environment.ts"
 import type { TestLabHttpClient } from "../client.ts"
-import { gossipPort, type TestLabHost, type TestLabLayout } from "../layout.ts"
+import { gossipPort, type TestLabHost, type TestLabTopology } from "../layout.ts"
 import type { TestLabNetwork } from "../network.ts"
 import { getSimulatedHostInterface, createSimulatedClient } from "./client.ts"
 
@@ -22,14 +22,14 @@ export class SimulatedNetwork implements TestLabNetwork {
   readonly macs = new Map<string, string>()
   readonly client: TestLabHttpClient
   readonly #simulator = createSimulator(randomInt(2 ** 31), { maxSteps: Number.POSITIVE_INFINITY })
-  readonly #layout: TestLabLayout
+  readonly #layout: TestLabTopology
   /** The IPv4 addresses of the nodes whose link was taken down by fault injection. */
   readonly #cutLinks = new Set<string>()
   readonly #cutGossip = new Set<string>()
   readonly #clock: Promise<void>
   #isStopped = false
 
-  constructor(layout: TestLabLayout) {
+  constructor(layout: TestLabTopology) {
     this.#layout = layout
     for (const node of layout.nodes) this.macs.set(formatMac(getSimulatedHostInterface(this.boot(node)).mac), node.name)
     this.client = createSimulatedClient(this.boot(layout.client), layout.client, this.macs)

@@ -2,7 +2,7 @@ import { isIPv6 } from "node:net"
 import type {
   CancelFunction,
   NetworkInterface,
-  PacketFilter,
+  PacketSocketFilter,
   PacketSocketApi,
   PacketSocketHandlers,
 } from "../../common/host-network.ts"
@@ -31,7 +31,7 @@ interface Nic extends SimulatedInterface {
 interface Socket {
   readonly nic: Nic
   readonly process: SimulatedProcess
-  readonly filter: PacketFilter["frames"]
+  readonly filter: PacketSocketFilter["frames"]
   readonly on: PacketSocketHandlers
   readonly groups: Set<string>
 }
@@ -160,7 +160,7 @@ const bfdPorts: ReadonlySet<number> = new Set([3784, 3785])
 
 interface Envelope {
   readonly to: string
-  readonly passes: Readonly<Record<PacketFilter["frames"], boolean>> | undefined
+  readonly passes: Readonly<Record<PacketSocketFilter["frames"], boolean>> | undefined
 }
 
 function classifyFrame(frame: Uint8Array): Envelope {

@@ -1,4 +1,4 @@
-import type { TestLabHost, TestLabLayout } from "../../lab/layout.ts"
+import type { TestLabHost, TestLabTopology } from "../../lab/layout.ts"
 import { runIpCommandsInNamespace, runProgram } from "../../lab/run.ts"
 
 /** Runs a shell script in the network namespace of `host` and returns its output. @throws if a command fails. */
@@ -12,7 +12,7 @@ export async function shell(host: TestLabHost, script: string): Promise<string> 
 export const cards = ["a", "b"] as const
 
 /** Replaces `eth0` of every node by a bond of two cards with the same name and addresses. */
-export async function bondNodes(layout: TestLabLayout, options: string): Promise<void> {
+export async function bondNodes(layout: TestLabTopology, options: string): Promise<void> {
   const { lan } = layout.subnets
   for (const node of layout.nodes) {
     await shell(node, "for link in eth0 a b; do ip link del dev $link || true; done")
@@ -38,7 +38,7 @@ export async function bondNodes(layout: TestLabLayout, options: string): Promise
 
 /** Unplugs or plugs in cables of a bonded node at the switch. */
 export function setCables(
-  layout: TestLabLayout,
+  layout: TestLabTopology,
   node: TestLabHost,
   names: readonly string[],
   state: "up" | "down",
@@ -53,7 +53,7 @@ export function setCables(
 export const vlanPool = ["203.0.113.200/32", "2001:db8:100::200/128"]
 
 /** Adds `eth0.100` to the client and to every node. */
-export async function addVlan(layout: TestLabLayout): Promise<void> {
+export async function addVlan(layout: TestLabTopology): Promise<void> {
   const link = "link add link eth0 name eth0.100 up type vlan id 100"
   await runIpCommandsInNamespace(layout.client.namespace, [
     link,

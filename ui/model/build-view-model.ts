@@ -22,11 +22,11 @@ import { getAddressLengthInBits, parsePrefix, prefixContains } from "../../proto
 import type { Layer2AnnouncingNode } from "./takeovers.ts"
 import type {
   ClusterDashboardViewModel,
-  NodeViewModel,
-  PoolViewModel,
-  BgpRouterViewModel,
-  ServiceViewModel,
-  BgpSessionViewModel,
+  NodeDashboardViewModel,
+  PoolDashboardViewModel,
+  BgpRouterDashboardViewModel,
+  ServiceDashboardViewModel,
+  BgpSessionDashboardViewModel,
 } from "./view-model.ts"
 import { buildPoolViewModels } from "./pools.ts"
 import { assessClusterHealth } from "./health.ts"
@@ -73,7 +73,7 @@ export function buildClusterViewModel(
   const silent = findSilentNodes(listKind("SilentNodeReport"), atMs)
   const isMissing = (kind: string) => readErrors.has(kind) && listKind(kind).length === 0
   const speakers = getReadinessByNode(listKind("Pod"), "speaker")
-  const getSpeakerState = (node: string): NodeViewModel["speaker"] => {
+  const getSpeakerState = (node: string): NodeDashboardViewModel["speaker"] => {
     if (!speakers.has(node)) return isMissing("Pod") ? "not-known" : "none"
     return silent.has(node) ? "silent" : speakers.get(node) === true ? "ready" : "not-ready"
   }
@@ -124,7 +124,7 @@ export function buildClusterViewModel(
 
 interface CachedPools {
   readonly from: readonly unknown[]
-  readonly pools: readonly PoolViewModel[]
+  readonly pools: readonly PoolDashboardViewModel[]
 }
 
 /** Caches the most recently built view models of each cluster's IPAddressPools. */
@@ -151,7 +151,8 @@ const compareBy =
   (a: T, b: T): number =>
     getName(a) < getName(b) ? -1 : 1
 
-const getSessionKey = ({ node, router }: Pick<BgpSessionViewModel, "node" | "router">): string => `${node} ${router}`
+const getSessionKey = ({ node, router }: Pick<BgpSessionDashboardViewModel, "node" | "router">): string =>
+  `${node} ${router}`
 
 /** Returns, by node name, whether the node's speaker or controller Pod is ready. Nodes without that Pod are omitted. */
 function getReadinessByNode(
@@ -168,12 +169,12 @@ function getReadinessByNode(
 
 function buildNodeModels(
   { nodes }: ParsedClusterObjects,
-  getSpeakerState: (node: string) => NodeViewModel["speaker"],
+  getSpeakerState: (node: string) => NodeDashboardViewModel["speaker"],
   subnets: ClusterDashboardViewModelOptions["subnets"],
-): readonly NodeViewModel[] {
+): readonly NodeDashboardViewModel[] {
   const view = { nodes, nodeName: "", ignoreExcludeLoadBalancer: false }
   return [...nodes.values()]
-    .map(({ name, internalIPs }): NodeViewModel => {
+    .map(({ name, internalIPs }): NodeDashboardViewModel => {
       const ineligibleReason = findNodeIneligibleReason(view, name)
       return omitUndefined({
         name,
@@ -271,7 +272,7 @@ const noAnnouncements: NodesReportingServiceAnnouncement = { layer2: [], bgp: []
 interface CachedService {
   readonly reported: NodesReportingServiceAnnouncement
   readonly contextKey: string
-  readonly model: ServiceViewModel
+  readonly model: ServiceDashboardViewModel
 }
 
 const serviceCache = new WeakMap<ServiceFields, CachedService>()
@@ -281,7 +282,7 @@ function getServiceModel(
   fields: ServiceFields,
   reported: NodesReportingServiceAnnouncement,
   context: ServiceContext,
-): ServiceViewModel {
+): ServiceDashboardViewModel {
   if (fields.addresses.some((ip) => context.answering.has(ip))) return buildServiceModel(fields, reported, context)
   const before = serviceCache.get(fields)
   if (before !== undefined && before.reported === reported && before.contextKey === context.text) return before.model
@@ -294,7 +295,7 @@ function buildServiceModel(
   fields: ServiceFields,
   { layer2: written, bgp }: NodesReportingServiceAnnouncement,
   context: ServiceContext,
-): ServiceViewModel {
+): ServiceDashboardViewModel {
   const { key, addresses, pool, ports, createdMs, pendingReason } = fields
   const { answering, down } = context
   // Failovers are recorded per address, so a Service with two addresses can list the same node twice. Remove duplicates.
@@ -331,7 +332,9 @@ function findAnnouncementProblem(
   return bgp > 0 ? "all BGP sessions of the announcing nodes are down" : "not announced by any node"
 }
 
-const buildRouterModels = ({ configuration: { peers } }: ParsedClusterObjects): readonly BgpRouterViewModel[] =>
+const buildRouterModels = ({
+  configuration: { peers },
+}: ParsedClusterObjects): readonly BgpRouterDashboardViewModel[] =>
   peers
     .map(({ name, spec }) => ({
       name,
@@ -340,7 +343,7 @@ const buildRouterModels = ({ configuration: { peers } }: ParsedClusterObjects): 
     }))
     .sort(compareBy(({ name }) => name))
 
-function buildSessionModel(object: JsonObject, mayRun: ServiceContext["mayRun"]): BgpSessionViewModel {
+function buildSessionModel(object: JsonObject, mayRun: ServiceContext["mayRun"]): BgpSessionDashboardViewModel {
   const { node, peerName: router, bgpStatus, bfdStatus, establishedSince, lastError } = parseBgpSessionState(object)
   const isRunning = mayRun(node)
   const up = isRunning && isBgpSessionEstablished(bgpStatus)

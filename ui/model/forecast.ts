@@ -2,7 +2,7 @@ import type { HistoryEntryWithReportingDaemon } from "../../actors/history/merge
 import { parseAddressRange } from "../../config/pools.ts"
 import { parseIp } from "../../protocols/ip.ts"
 import { prefixContains } from "../../protocols/prefix.ts"
-import type { PoolViewModel, AddressRangeViewModel } from "./view-model.ts"
+import type { PoolDashboardViewModel, AddressRangeDashboardViewModel } from "./view-model.ts"
 
 /** The minimum time span of event history that is needed to forecast when a pool will be full. */
 const minHistoryMs = 86_400_000
@@ -12,7 +12,7 @@ const minHistoryMs = 86_400_000
  * growing or the history is too short.
  */
 export function estimatePoolExhaustionMs(
-  { ranges }: Pick<PoolViewModel, "ranges">,
+  { ranges }: Pick<PoolDashboardViewModel, "ranges">,
   entries: readonly HistoryEntryWithReportingDaemon[],
   nowMs: number,
 ): number | undefined {
@@ -27,7 +27,10 @@ export function estimatePoolExhaustionMs(
 }
 
 /** Returns the net growth in used addresses of a pool's range: the number assigned minus the number released. */
-function countGrowth({ text }: AddressRangeViewModel, entries: readonly HistoryEntryWithReportingDaemon[]): number {
+function countGrowth(
+  { text }: AddressRangeDashboardViewModel,
+  entries: readonly HistoryEntryWithReportingDaemon[],
+): number {
   const blocks = parseAddressRange(text)
   if (!blocks.ok) return 0
   let growth = 0

@@ -1,7 +1,12 @@
 import { omitUndefined } from "../../common/omit-undefined.ts"
 import { type DiagnosticCheckOutcome, summarizeDiagnosticChecks } from "../../diagnosis/summary.ts"
 import { formatList, pluralize } from "../../diagnosis/text.ts"
-import type { ClusterHealth, ClusterHealthSummaryItem, NodeViewModel, ClusterDashboardViewModel } from "./view-model.ts"
+import type {
+  ClusterHealth,
+  ClusterHealthSummaryItem,
+  NodeDashboardViewModel,
+  ClusterDashboardViewModel,
+} from "./view-model.ts"
 
 export interface ClusterHealthInput
   extends Pick<ClusterDashboardViewModel, "nodes" | "services" | "routers" | "sessions"> {
@@ -70,7 +75,7 @@ function* checkCluster({
   readErrors,
 }: ClusterHealthInput): Iterable<LinkedCheck> {
   const toFailure = (message: string): LinkedCheck => ({ result: "failed", message, view: "map" })
-  const formatNodes = (state: NodeViewModel["speaker"]) =>
+  const formatNodes = (state: NodeDashboardViewModel["speaker"]) =>
     formatList(nodes.flatMap(({ name, speaker }) => (speaker === state ? name : [])))
   if (hasReadyController === false) yield toFailure("No controller is ready")
   for (const error of new Set(configurationErrors))

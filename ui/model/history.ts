@@ -11,7 +11,7 @@ import {
 import type { ControllerOrSpeakerProcess, DaemonsTargetedByCliCommand } from "../../admin/connect/daemons.ts"
 import { omitUndefined } from "../../common/omit-undefined.ts"
 import { estimatePoolExhaustionMs } from "./forecast.ts"
-import type { EventTimeline, ClusterDashboardViewModel, BgpSessionHistory } from "./view-model.ts"
+import type { DashboardEventTimeline, ClusterDashboardViewModel, BgpSessionHistory } from "./view-model.ts"
 import { buildHistoricalClusterViewModel } from "./past-view-model.ts"
 
 /** The event histories of all controllers and speakers, merged and kept up to date. */
@@ -19,7 +19,7 @@ export interface MergedDaemonEventHistory {
   /** Returns the latest `count` entries of the event history, oldest first. */
   readonly newest: (count: number) => readonly HistoryEntryWithReportingDaemon[]
   /** Returns the events that concern the named address, Service, node or router. If the name is empty, returns all events. */
-  readonly getTimeline: (name: string) => EventTimeline
+  readonly getTimeline: (name: string) => DashboardEventTimeline
   /** Returns the cluster's view model as it was at `atMs`, a past time in Unix milliseconds. */
   readonly model: (atMs: number, now: ClusterDashboardViewModel) => ClusterDashboardViewModel
   readonly sessions: () => readonly BgpSessionHistory[]

@@ -1,6 +1,6 @@
 import type { AnnouncementsAtPointInTime } from "../../actors/history/historical-state.ts"
 import { omitUndefined } from "../../common/omit-undefined.ts"
-import type { ClusterDashboardViewModel, ServiceViewModel } from "./view-model.ts"
+import type { ClusterDashboardViewModel, ServiceDashboardViewModel } from "./view-model.ts"
 
 /** Builds a view model of the cluster as it was at `atMs`. Nodes and routers have no history, so the current ones are used. */
 export function buildHistoricalClusterViewModel(
@@ -8,7 +8,7 @@ export function buildHistoricalClusterViewModel(
   atMs: number,
   now: ClusterDashboardViewModel,
 ): ClusterDashboardViewModel {
-  const services = new Map<string, ServiceViewModel>()
+  const services = new Map<string, ServiceDashboardViewModel>()
   const pools = new Map(now.services.map(({ key, pool }) => [key, pool]))
   for (const [ip, { services: keys, layer2, bgp }] of addresses)
     for (const key of keys) {

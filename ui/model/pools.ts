@@ -6,13 +6,13 @@ import { type ParsedPool, parseIpAddressPools } from "../../config/pools.ts"
 import { type Ip, ipToNumber, parseIp } from "../../protocols/ip.ts"
 import { getPrefixBounds } from "../../protocols/ip-range.ts"
 import type { Prefix } from "../../protocols/prefix.ts"
-import type { PoolViewModel, AddressRangeViewModel, ServiceViewModel } from "./view-model.ts"
+import type { PoolDashboardViewModel, AddressRangeDashboardViewModel, ServiceDashboardViewModel } from "./view-model.ts"
 
 /** Returns the pools with their assigned addresses, in name order. */
 export function buildPoolViewModels(
   configuration: MetallbConfigResources,
-  services: readonly ServiceViewModel[],
-): readonly PoolViewModel[] {
+  services: readonly ServiceDashboardViewModel[],
+): readonly PoolDashboardViewModel[] {
   const errors: ValidationError[] = []
   const drafts = [...parseIpAddressPools(configuration.pools, configuration.namespaces, errors).values()]
   const ranges = drafts.flatMap((draft) => draft.entries.map((entry) => createRangeUsage(entry, draft)))
@@ -35,7 +35,7 @@ export function buildPoolViewModels(
   }))
 }
 
-const sumUsage = (ranges: readonly RangeUsage[]): PoolViewModel["usage"] =>
+const sumUsage = (ranges: readonly RangeUsage[]): PoolDashboardViewModel["usage"] =>
   [...Map.groupBy(ranges, ({ family }) => family)].map(([family, all]) => ({
     family: family === "ipv4" ? "IPv4" : "IPv6",
     size: all.reduce((sum, { model }) => sum + model.size, 0),
@@ -47,7 +47,7 @@ interface RangeUsage {
   readonly first: bigint
   readonly last: bigint
   readonly family: Prefix["family"]
-  readonly model: AddressRangeViewModel & { readonly taken: { ip: string; offset: number }[] }
+  readonly model: AddressRangeDashboardViewModel & { readonly taken: { ip: string; offset: number }[] }
 }
 
 function createRangeUsage(

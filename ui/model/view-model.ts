@@ -5,11 +5,11 @@ export interface ClusterDashboardViewModel {
   /** The time at which the cluster was in this state, in Unix milliseconds. */
   readonly atMs: number
   /** The nodes of the cluster. Like the other lists, it is sorted by name. */
-  readonly nodes: readonly NodeViewModel[]
-  readonly services: readonly ServiceViewModel[]
-  readonly pools: readonly PoolViewModel[]
-  readonly routers: readonly BgpRouterViewModel[]
-  readonly sessions: readonly BgpSessionViewModel[]
+  readonly nodes: readonly NodeDashboardViewModel[]
+  readonly services: readonly ServiceDashboardViewModel[]
+  readonly pools: readonly PoolDashboardViewModel[]
+  readonly routers: readonly BgpRouterDashboardViewModel[]
+  readonly sessions: readonly BgpSessionDashboardViewModel[]
   readonly health: ClusterHealth
   /** The faults that the user can inject from the dashboard. Present only in `troupe lab`. */
   readonly experiments?: readonly InjectableFault[]
@@ -46,13 +46,13 @@ export interface ClusterViewModelUpdate {
   readonly isFull: boolean
   readonly model: Partial<Omit<ClusterDashboardViewModel, "services">>
   /** The Services that were added or changed since the previous version. */
-  readonly services: readonly ServiceViewModel[]
+  readonly services: readonly ServiceDashboardViewModel[]
   /** The `namespace/name` of each Service that was removed since the previous version of the view model. */
   readonly removed: readonly string[]
 }
 
 /** A node with the state of its speaker. */
-export interface NodeViewModel {
+export interface NodeDashboardViewModel {
   readonly name: string
   readonly addresses: readonly string[]
   /**
@@ -67,7 +67,7 @@ export interface NodeViewModel {
 }
 
 /** A Service of type LoadBalancer. */
-export interface ServiceViewModel {
+export interface ServiceDashboardViewModel {
   /** The Service's `namespace/name`. */
   readonly key: string
   readonly addresses: readonly string[]
@@ -89,10 +89,10 @@ export interface ServiceViewModel {
 }
 
 /** An IPAddressPool with its assigned addresses. */
-export interface PoolViewModel {
+export interface PoolDashboardViewModel {
   readonly name: string
   readonly autoAssign: boolean
-  readonly ranges: readonly AddressRangeViewModel[]
+  readonly ranges: readonly AddressRangeDashboardViewModel[]
   /** Totals over all ranges, for each address family that the pool has. */
   readonly usage: readonly { readonly family: "IPv4" | "IPv6"; readonly size: number; readonly assigned: number }[]
   /** The validation errors and warnings for this pool. */
@@ -100,7 +100,7 @@ export interface PoolViewModel {
 }
 
 /** One address range of an IPAddressPool: an entry of its `spec.addresses`. */
-export interface AddressRangeViewModel {
+export interface AddressRangeDashboardViewModel {
   readonly text: string
   readonly first: string
   /** Number of addresses in the range. */
@@ -117,14 +117,14 @@ interface AssignedAddress {
 }
 
 /** A BGP router, as a BGPPeer resource describes it. */
-export interface BgpRouterViewModel {
+export interface BgpRouterDashboardViewModel {
   readonly name: string
   readonly address: string
   readonly asn: string
 }
 
 /** A BGP session of one node with one router. */
-export interface BgpSessionViewModel {
+export interface BgpSessionDashboardViewModel {
   readonly node: string
   readonly router: string
   readonly up: boolean
@@ -150,7 +150,7 @@ export interface DashboardTimelineEvent {
 }
 
 /** The past events of the cluster, or of one object. */
-export interface EventTimeline {
+export interface DashboardEventTimeline {
   /** The events, newest first. */
   readonly events: readonly DashboardTimelineEvent[]
   /** The total number of matching events. It can exceed the length of `events`, which is limited. */

@@ -1,6 +1,10 @@
 import { once } from "node:events"
 import { setTimeout } from "node:timers/promises"
-import { type ClusterSelectionOptions, selectCluster, withClusterClient } from "../../admin/connect/cluster.ts"
+import {
+  type ClusterSelectionOptions,
+  selectKubeconfigOrRunningTestLab,
+  withClusterClient,
+} from "../../admin/connect/cluster.ts"
 import type { ServiceFilterOptions } from "../../admin/connect/select-services.ts"
 import { omitUndefined } from "../../common/omit-undefined.ts"
 import { describeSystemError } from "../../common/output.ts"
@@ -49,7 +53,7 @@ export async function runTerminalUi(
   bannerAndShortcuts?: TerminalUiBannerAndShortcuts,
 ): Promise<void> {
   const { troupeNamespace: installNamespace, lbClass } = options
-  const place = await selectCluster(options)
+  const place = await selectKubeconfigOrRunningTestLab(options)
   await withClusterClient(options, async (cluster) => {
     const oldestMs = Date.now() - maxEventAgeMs
     const quit = new AbortController()

@@ -2,7 +2,7 @@ import { styleText } from "node:util"
 import { wrapText } from "../../common/plain-text.ts"
 import { type TableColumnLayout, formatTable, truncateLine } from "../../admin/table.ts"
 import type {
-  ServiceViewModel,
+  ServiceDashboardViewModel,
   DisplaySeverity,
   DashboardTimelineEvent,
   ClusterDashboardViewModel,
@@ -179,7 +179,7 @@ function renderServiceTable(
   const { visible, from, position } = scroll(all, state.from, Math.max(2, size.rows - 1))
   const columns: readonly (TableColumnLayout & {
     readonly title: string
-    readonly cell: (service: ServiceViewModel, ip: string) => string | undefined
+    readonly cell: (service: ServiceDashboardViewModel, ip: string) => string | undefined
   })[] = [
     {
       title: "NAMESPACE",

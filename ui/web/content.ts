@@ -5,7 +5,7 @@ import { findLoadBalancerClass } from "../../admin/manifests/load-balancer-class
 import { parseManifests } from "../../admin/manifests/parse.ts"
 import { createServiceExplainer } from "../../admin/planning/explain.ts"
 import { planManifestChanges } from "../../admin/planning/plan.ts"
-import { type ClusterSelectionOptions, selectCluster } from "../../admin/connect/cluster.ts"
+import { type ClusterSelectionOptions, selectKubeconfigOrRunningTestLab } from "../../admin/connect/cluster.ts"
 import { describeBgpSession, listSpeakerBgpSessions } from "../../admin/status/bgp.ts"
 import type { ApiServerClient } from "../../kubernetes/client/cluster.ts"
 import { omitUndefined } from "../../common/omit-undefined.ts"
@@ -42,7 +42,12 @@ export async function startDashboardApi(
   let explain: ReturnType<typeof createServiceExplainer> | undefined
   const followed = watchClusterState(
     cluster,
-    omitUndefined({ place: await selectCluster(clusterOptions), scope: options, installNamespace, lbClass }),
+    omitUndefined({
+      place: await selectKubeconfigOrRunningTestLab(clusterOptions),
+      scope: options,
+      installNamespace,
+      lbClass,
+    }),
     () => {
       explain = undefined
       if (followed.isComplete()) updates.touch()

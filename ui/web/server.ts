@@ -16,7 +16,7 @@ import { rejectUnauthorizedDashboardRequest } from "./guard.ts"
 import { loadDashboardAssets } from "./page-files.ts"
 import type {
   InjectableFault,
-  EventTimeline,
+  DashboardEventTimeline,
   ClusterDashboardViewModel,
   BgpSessionHistory,
 } from "../model/view-model.ts"
@@ -30,7 +30,7 @@ export interface DashboardApiHandlers {
   /** Runs network tests for a Service. If `client` is not empty, also tests the return path to that IP address. */
   readonly diagnosis: (service: string, client: string) => Promise<ServiceReachabilityDiagnosis | undefined>
   /** Returns the timeline of past events for the named address, Service, node or router. An empty name selects all events. */
-  readonly past: (subject: string) => EventTimeline
+  readonly past: (subject: string) => DashboardEventTimeline
   /** Returns the cluster's view model as it was at `atMs`, a past time in Unix milliseconds. */
   readonly modelAt: (atMs: number) => ClusterDashboardViewModel
   /** Returns the state changes of all BGP sessions. */

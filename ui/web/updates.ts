@@ -1,5 +1,9 @@
 import { isDeepStrictEqual } from "node:util"
-import type { ClusterDashboardViewModel, ServiceViewModel, ClusterViewModelUpdate } from "../model/view-model.ts"
+import type {
+  ClusterDashboardViewModel,
+  ServiceDashboardViewModel,
+  ClusterViewModelUpdate,
+} from "../model/view-model.ts"
 
 /** Sends each new version of the cluster's view model to the browsers that wait for it by long polling. */
 export interface DashboardUpdatePublisher {
@@ -92,7 +96,7 @@ export function startDashboardUpdatePublisher(build: () => ClusterDashboardViewM
 /** The dashboard's view model, split into maps so that two versions can be compared entry by entry. */
 interface Snapshot {
   readonly atMs: number
-  readonly services: ReadonlyMap<string, ServiceViewModel>
+  readonly services: ReadonlyMap<string, ServiceDashboardViewModel>
   /** The top-level fields of the `ClusterDashboardViewModel`, except `atMs` and `services`, by field name. */
   readonly parts: ReadonlyMap<string, unknown>
 }

@@ -1,6 +1,6 @@
 import { omitUndefined } from "../../../common/omit-undefined.ts"
 import type {
-  NeighborResolutionObservation,
+  ArpNdpResolutionTestResult,
   ArpNdpProbeOutcome,
   DiagnosticProbeResult,
 } from "../../../diagnosis/observations.ts"
@@ -32,7 +32,7 @@ const replyTimeoutMs = 400
 
 const results = new WeakMap<
   DiagnosticProbeContext,
-  Promise<DiagnosticProbeResult<readonly NeighborResolutionObservation[]>>
+  Promise<DiagnosticProbeResult<readonly ArpNdpResolutionTestResult[]>>
 >()
 
 /**
@@ -41,7 +41,7 @@ const results = new WeakMap<
  */
 export function probeAddressResolution(
   context: DiagnosticProbeContext,
-): Promise<DiagnosticProbeResult<readonly NeighborResolutionObservation[]>> {
+): Promise<DiagnosticProbeResult<readonly ArpNdpResolutionTestResult[]>> {
   const result = results.get(context) ?? probeAll(context)
   results.set(context, result)
   return result
@@ -49,7 +49,7 @@ export function probeAddressResolution(
 
 async function probeAll(
   context: DiagnosticProbeContext,
-): Promise<DiagnosticProbeResult<readonly NeighborResolutionObservation[]>> {
+): Promise<DiagnosticProbeResult<readonly ArpNdpResolutionTestResult[]>> {
   const { addresses, leader } = context.subject
   // The announcing node must not probe its own address. It would treat any reply as an address conflict (RFC 5227 §2.4).
   if (leader?.isThisNode === true)
@@ -61,7 +61,7 @@ async function probeAll(
     .flatMap((text) => parseIp(text) ?? [])
     .flatMap((address) =>
       selectDiagnosticProbeInterfaces(address, context.links, leader).map(
-        async (link): Promise<DiagnosticProbeResult<NeighborResolutionObservation[]>> => {
+        async (link): Promise<DiagnosticProbeResult<ArpNdpResolutionTestResult[]>> => {
           const opened = openNeighborResolver(link, getIpFamily(address), context)
           if (!opened.ok) return convertErrnoToProbeFailure(opened.error)
           try {
@@ -80,7 +80,7 @@ async function probeLink(
   address: Ip,
   resolver: NeighborResolver,
   { subject: { leader }, environment }: DiagnosticProbeContext,
-): Promise<NeighborResolutionObservation> {
+): Promise<ArpNdpResolutionTestResult> {
   async function collect(target: Ip, sent: SentArpNdpRequest, waitMs = replyTimeoutMs): Promise<ArpNdpProbeOutcome> {
     await sleepOnActorClock(environment, waitMs)
     const replies = resolver.replies

@@ -2,7 +2,7 @@ import type { NetworkError } from "../../../common/host-network.ts"
 import type {
   ConnectionProbeResult,
   EndpointConnectionResult,
-  EndpointConnectivityObservation,
+  EndpointConnectionTestResults,
   DiagnosticProbeResult,
 } from "../../../diagnosis/observations.ts"
 import type { ActorEnvironment } from "../../../supervision/environment.ts"
@@ -16,7 +16,7 @@ const attemptTimeoutMs = 500
 export async function probeServiceEndpointsByTcp({
   environment,
   subject,
-}: DiagnosticProbeContext): Promise<DiagnosticProbeResult<EndpointConnectivityObservation>> {
+}: DiagnosticProbeContext): Promise<DiagnosticProbeResult<EndpointConnectionTestResults>> {
   const { endpoints, omittedEndpoints } = subject
   if (!subject.ports.some(({ protocol }) => protocol === "TCP"))
     return toProbeFailure("not-applicable", "the Service has no TCP port")

@@ -57,7 +57,7 @@ export async function probeServicePortsViaBgpNextHop(
   if (path === undefined)
     return toProbeFailure(
       "not-applicable",
-      "cannot test the Service's ports directly on the announcing node, because it shares no subnet with this node's BGP interfaces",
+      "cannot send test packets directly to the announcing node, which is in no subnet of this node's BGP interfaces",
     )
   const mac = await resolveNextHopMac(path, context)
   if (!("observation" in mac)) return mac

@@ -7,7 +7,7 @@ import type { ManifestChangePlan } from "../../../admin/planning/plan.ts"
 import * as actions from "../../../lab/actions.ts"
 import type { KubernetesManifestJson } from "../../../lab/kube.ts"
 import { startTestLab } from "../../../lab/lab.ts"
-import { getKubeconfigPath, createTestLabLayout } from "../../../lab/layout.ts"
+import { getKubeconfigPath, createTestLabTopology } from "../../../lab/layout.ts"
 import { buildDemoPoolsAndBgpPeer } from "../../../lab/objects.ts"
 import { pollUntil } from "../../../lab/wait.ts"
 import { labTest } from "../../support/lab/support.ts"
@@ -24,7 +24,7 @@ const troupe = <T>(...args: readonly string[]): Promise<T> =>
 
 test("real speakers and a real router behave as explain and plan predict", async (t) => {
   t.timeout(300_000)
-  const lab = await startTestLab(createTestLabLayout(`plan${process.pid}`, 3), { report: (line) => t.log(line) })
+  const lab = await startTestLab(createTestLabTopology(`plan${process.pid}`, 3), { report: (line) => t.log(line) })
   try {
     await actions.applyTestLabMetalLbResources(lab)
     await actions.waitForGossipConvergence(lab)

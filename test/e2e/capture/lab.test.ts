@@ -7,7 +7,7 @@ import {
   waitForGossipConvergence,
 } from "../../../lab/actions.ts"
 import { startTestLab } from "../../../lab/lab.ts"
-import { createTestLabLayout } from "../../../lab/layout.ts"
+import { createTestLabTopology } from "../../../lab/layout.ts"
 import { pollUntil } from "../../../lab/wait.ts"
 import { labTest, troupe } from "../../support/lab/support.ts"
 
@@ -15,7 +15,7 @@ const live = labTest("tcpdump", "tshark")
 
 live("capture records an ARP request and reply on the announcing node, and BGP messages with a peer", async (t) => {
   t.timeout(180_000)
-  const lab = await startTestLab(createTestLabLayout(`capture-${process.pid}`, 2), { report: () => undefined })
+  const lab = await startTestLab(createTestLabTopology(`capture-${process.pid}`, 2), { report: () => undefined })
   t.teardown(() => lab.stop())
   await applyTestLabMetalLbResources(lab)
   const ip = await createTestLabService(lab, "web")

@@ -1,6 +1,6 @@
 import type { DiagnosisCause } from "../../../diagnosis/diagnosis.ts"
 import type { KubernetesManifestJson } from "../../../lab/kube.ts"
-import type { TestLabLayout } from "../../../lab/layout.ts"
+import type { TestLabTopology } from "../../../lab/layout.ts"
 import { testLabInstallNamespace } from "../../../lab/objects.ts"
 import { omitUndefined } from "../../../common/omit-undefined.ts"
 
@@ -80,7 +80,7 @@ const unusedAddress = "192.0.2.99"
 
 const own = { spec: { selector: null } }
 
-export function brokenServices({ nodes, client, router }: TestLabLayout): Readonly<Record<string, BrokenService>> {
+export function brokenServices({ nodes, client, router }: TestLabTopology): Readonly<Record<string, BrokenService>> {
   const [first, second] = nodes
   const at = (name: string, index: number) => nodes[index]?.address ?? name
   const everywhere = nodes.map(({ name, address }) => ({ node: name, address }))

@@ -5,7 +5,7 @@ import type { ServiceReachabilityDiagnosis } from "../../../diagnosis/diagnosis.
 import { isObject, asArray, getObjectAt, asString } from "../../../kubernetes/client/json.ts"
 import * as actions from "../../../lab/actions.ts"
 import { getTestLabNode, type TestLab, startTestLab } from "../../../lab/lab.ts"
-import { createTestLabLayout } from "../../../lab/layout.ts"
+import { createTestLabTopology } from "../../../lab/layout.ts"
 import { pollUntil } from "../../../lab/wait.ts"
 import { labTest } from "../../support/lab/support.ts"
 import { brokenServices } from "./broken-services.ts"
@@ -18,7 +18,7 @@ const only = process.env["FAULTS"]
 
 test("diagnose names each injected fault", async (t) => {
   t.timeout(300_000)
-  const lab = await startTestLab(createTestLabLayout(`diagnose${process.pid}`, 3), { report: (line) => t.log(line) })
+  const lab = await startTestLab(createTestLabTopology(`diagnose${process.pid}`, 3), { report: (line) => t.log(line) })
   try {
     await actions.applyTestLabMetalLbResources(lab)
     await actions.waitForGossipConvergence(lab)

@@ -7,7 +7,7 @@ import * as actions from "../../../lab/actions.ts"
 import type { KubernetesManifestJson } from "../../../lab/kube.ts"
 import { type TestLab, startTestLab } from "../../../lab/lab.ts"
 import { getTestLabDebugSocketPath } from "../../../admin/connect/local-labs.ts"
-import { createTestLabLayout } from "../../../lab/layout.ts"
+import { createTestLabTopology } from "../../../lab/layout.ts"
 import {
   buildPoolWithL2Advertisement,
   buildTestLabServiceManifest,
@@ -27,7 +27,7 @@ const test = labTest("bird", "birdc")
 
 test("diagnose raises no alarm on a healthy single node", async (t) => {
   t.timeout(60_000)
-  const lab = await startTestLab(createTestLabLayout(`alone${process.pid}`, 1), { report: (line) => t.log(line) })
+  const lab = await startTestLab(createTestLabTopology(`alone${process.pid}`, 1), { report: (line) => t.log(line) })
   try {
     await actions.applyTestLabMetalLbResources(lab)
     await actions.waitForArpReply(lab, await actions.createTestLabService(lab, "web"))
@@ -40,7 +40,7 @@ test("diagnose raises no alarm on a healthy single node", async (t) => {
 
 test("diagnose raises no alarm for varied Services on three nodes, before and after a failover, and finds the one broken Service of 43", async (t) => {
   t.timeout(180_000)
-  const lab = await startTestLab(createTestLabLayout(`healthy${process.pid}`, 3), { report: (line) => t.log(line) })
+  const lab = await startTestLab(createTestLabTopology(`healthy${process.pid}`, 3), { report: (line) => t.log(line) })
   try {
     await actions.applyTestLabMetalLbResources(lab)
     await actions.waitForGossipConvergence(lab)

@@ -2,7 +2,7 @@
 import type { ServiceReachabilityDiagnosis } from "../../../diagnosis/diagnosis.ts"
 import * as actions from "../../../lab/actions.ts"
 import { type TestLab, startTestLab } from "../../../lab/lab.ts"
-import { createTestLabLayout } from "../../../lab/layout.ts"
+import { createTestLabTopology } from "../../../lab/layout.ts"
 import { getServiceIps } from "../../../lab/observe.ts"
 import { pollUntil } from "../../../lab/wait.ts"
 import { labTest } from "../../support/lab/support.ts"
@@ -17,7 +17,7 @@ const verdictOf = (found: ServiceReachabilityDiagnosis | undefined) =>
 
 test("each reported fault gets the right verdict in the first run", async (t) => {
   t.timeout(240_000)
-  const lab = await startTestLab(createTestLabLayout(`reported${process.pid}`, 3), { report: () => undefined })
+  const lab = await startTestLab(createTestLabTopology(`reported${process.pid}`, 3), { report: () => undefined })
   t.teardown(() => lab.stop())
   await actions.applyTestLabMetalLbResources(lab)
   await actions.waitForGossipConvergence(lab)

@@ -7,7 +7,7 @@ import { debugStatus } from "../../support/lab/speaker-status.ts"
 import { monotonicMs, type Prober, probe } from "../../support/lab/arp-watch.ts"
 import { createTestLabService, applyTestLabMetalLbResources } from "../../../lab/actions.ts"
 import { type TestLab, startTestLab } from "../../../lab/lab.ts"
-import { createTestLabLayout } from "../../../lab/layout.ts"
+import { createTestLabTopology } from "../../../lab/layout.ts"
 import { pollUntil } from "../../../lab/wait.ts"
 import { labTest, troupe } from "../../support/lab/support.ts"
 
@@ -15,7 +15,7 @@ const live = labTest()
 
 live("the history records the node and time of three failovers, and survives killing all speakers", async (t) => {
   t.timeout(300_000)
-  const lab = await startTestLab(createTestLabLayout(`history-${process.pid}`, 3), { report: () => undefined })
+  const lab = await startTestLab(createTestLabTopology(`history-${process.pid}`, 3), { report: () => undefined })
   t.teardown(() => lab.stop())
   await applyTestLabMetalLbResources(lab)
   const ip = await createTestLabService(lab, "web")

@@ -1,6 +1,6 @@
 import * as actions from "../../../lab/actions.ts"
 import { type TestLab, startTestLab } from "../../../lab/lab.ts"
-import { createTestLabLayout } from "../../../lab/layout.ts"
+import { createTestLabTopology } from "../../../lab/layout.ts"
 import { runProgram } from "../../../lab/run.ts"
 import { pollUntil } from "../../../lab/wait.ts"
 import { labTest } from "../../support/lab/support.ts"
@@ -9,7 +9,7 @@ const test = labTest("arping")
 
 test("arping gets exactly one MAC for each address; after kill -9 of the leader's speaker it gets the successor's", async (t) => {
   t.timeout(180_000)
-  const lab = await startTestLab(createTestLabLayout(`arping${process.pid}`, 3), { report: () => undefined })
+  const lab = await startTestLab(createTestLabTopology(`arping${process.pid}`, 3), { report: () => undefined })
   try {
     await actions.applyTestLabMetalLbResources(lab)
     await actions.waitForGossipConvergence(lab)

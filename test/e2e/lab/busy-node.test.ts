@@ -9,7 +9,7 @@ import {
   waitForGossipConvergence,
 } from "../../../lab/actions.ts"
 import { startTestLab } from "../../../lab/lab.ts"
-import { createTestLabLayout } from "../../../lab/layout.ts"
+import { createTestLabTopology } from "../../../lab/layout.ts"
 import { buildTestLabServiceManifest } from "../../../lab/objects.ts"
 import { labTest } from "../../support/lab/support.ts"
 
@@ -33,7 +33,7 @@ test("three speakers and two busy programs share one CPU without starvation", as
   // Child processes inherit the CPU affinity.
   execFileSync("taskset", ["--all-tasks", "--cpu-list", "--pid", "0", `${process.pid}`], { stdio: "ignore" })
   const hogs: ChildProcess[] = []
-  const lab = await startTestLab(createTestLabLayout(`busy-${process.pid}`, 3), { report: () => undefined })
+  const lab = await startTestLab(createTestLabTopology(`busy-${process.pid}`, 3), { report: () => undefined })
   try {
     await applyTestLabMetalLbResources(lab)
     const ip = await createTestLabService(lab, "web")

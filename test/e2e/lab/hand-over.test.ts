@@ -10,7 +10,7 @@ import {
 } from "../../../lab/actions.ts"
 import { startTestLab } from "../../../lab/lab.ts"
 import { getTestLabDebugSocketPath } from "../../../admin/connect/local-labs.ts"
-import { createTestLabLayout } from "../../../lab/layout.ts"
+import { createTestLabTopology } from "../../../lab/layout.ts"
 import { pollUntil } from "../../../lab/wait.ts"
 import { labTest } from "../../support/lab/support.ts"
 
@@ -18,7 +18,7 @@ const test = labTest()
 
 test("no new request is lost under load when the leader is drained and its successor is stopped", async (t) => {
   t.timeout(240_000)
-  const lab = await startTestLab(createTestLabLayout(`handover${process.pid}`, 3), { report: () => undefined })
+  const lab = await startTestLab(createTestLabTopology(`handover${process.pid}`, 3), { report: () => undefined })
   try {
     await applyTestLabMetalLbResources(lab)
     const [ip, routed] = [

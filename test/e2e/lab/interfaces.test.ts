@@ -2,7 +2,7 @@ import { fetchSpeakerStatus } from "../../../admin/connect/debug-client.ts"
 import * as actions from "../../../lab/actions.ts"
 import { type TestLab, startTestLab } from "../../../lab/lab.ts"
 import { getTestLabDebugSocketPath } from "../../../admin/connect/local-labs.ts"
-import { type TestLabHost, createTestLabLayout } from "../../../lab/layout.ts"
+import { type TestLabHost, createTestLabTopology } from "../../../lab/layout.ts"
 import { speakerPodLabelSelector, testLabInstallNamespace } from "../../../lab/objects.ts"
 import type { SupervisedProgram } from "../../../lab/processes.ts"
 import { runIpCommandsInNamespace, runProgram } from "../../../lab/run.ts"
@@ -28,7 +28,7 @@ const announcesOn: Readonly<Record<string, readonly Segment[]>> = {
 const titleSuffix = metallb === undefined ? "" : ", beside MetalLB's speakers"
 test(`after a take-over, the address is answered only on the interfaces of its advertisement${titleSuffix}`, async (t) => {
   t.timeout(420_000)
-  const lab = await startTestLab(createTestLabLayout(`interfaces${process.pid}`, 4), { report: () => undefined })
+  const lab = await startTestLab(createTestLabTopology(`interfaces${process.pid}`, 4), { report: () => undefined })
   try {
     await addSecondSegment(lab)
     const ours = lab.layout.nodes.slice(0, metallb === undefined ? 4 : 2)

@@ -4,7 +4,7 @@ import * as actions from "../../../lab/actions.ts"
 import { listActorPaths } from "../../../lab/interact.ts"
 import { type TestLab, startTestLab } from "../../../lab/lab.ts"
 import { getTestLabDebugSocketPath } from "../../../admin/connect/local-labs.ts"
-import { createTestLabLayout } from "../../../lab/layout.ts"
+import { createTestLabTopology } from "../../../lab/layout.ts"
 import { watchRouterLog } from "../../../lab/router-log.ts"
 import { pollUntil } from "../../../lab/wait.ts"
 import { labTest } from "../../support/lab/support.ts"
@@ -13,7 +13,7 @@ const test = labTest("bird", "birdc")
 
 test("killing any actor or thread leaves every address where it was and traffic working, and the router notices nothing", async (t) => {
   t.timeout(400_000)
-  const lab = await startTestLab(createTestLabLayout(`kill${process.pid}`, 3), { report: (line) => t.log(line) })
+  const lab = await startTestLab(createTestLabTopology(`kill${process.pid}`, 3), { report: (line) => t.log(line) })
   try {
     await actions.applyTestLabMetalLbResources(lab)
     await actions.waitForGossipConvergence(lab)

@@ -1,7 +1,7 @@
 import * as actions from "../../../lab/actions.ts"
 import type { KubernetesManifestJson } from "../../../lab/kube.ts"
 import { type TestLab, startTestLab } from "../../../lab/lab.ts"
-import { createTestLabLayout } from "../../../lab/layout.ts"
+import { createTestLabTopology } from "../../../lab/layout.ts"
 import { pollUntil } from "../../../lab/wait.ts"
 import { labTest } from "../../support/lab/support.ts"
 
@@ -9,7 +9,7 @@ const test = labTest("bird", "birdc")
 
 test("status objects match the network, also after the leader is killed", async (t) => {
   t.timeout(240_000)
-  const lab = await startTestLab(createTestLabLayout(`status${process.pid}`, 3), { report: (line) => t.log(line) })
+  const lab = await startTestLab(createTestLabTopology(`status${process.pid}`, 3), { report: (line) => t.log(line) })
   try {
     await actions.applyTestLabMetalLbResources(lab)
     await actions.waitForGossipConvergence(lab)

@@ -6,7 +6,7 @@ import { debugStatus } from "../../support/lab/speaker-status.ts"
 import { monotonicMs, type Prober, probe } from "../../support/lab/arp-watch.ts"
 import { createTestLabService, applyTestLabMetalLbResources } from "../../../lab/actions.ts"
 import { getTestLabNode, type TestLab, startTestLab } from "../../../lab/lab.ts"
-import { createTestLabLayout } from "../../../lab/layout.ts"
+import { createTestLabTopology } from "../../../lab/layout.ts"
 import { runIpCommandsInNamespace } from "../../../lab/run.ts"
 import { pollUntil } from "../../../lab/wait.ts"
 import { labTest } from "../../support/lab/support.ts"
@@ -33,7 +33,7 @@ async function waitForSteadyState(): Promise<void> {
 
 async function ensureLab(): Promise<void> {
   if (lab !== undefined) return waitForSteadyState()
-  lab = await startTestLab(createTestLabLayout(`liveness-${process.pid}`, 3), { report: () => undefined })
+  lab = await startTestLab(createTestLabTopology(`liveness-${process.pid}`, 3), { report: () => undefined })
   await applyTestLabMetalLbResources(lab)
   prober = probe(lab, await createTestLabService(lab, "web"))
   await waitForSteadyState()

@@ -3,7 +3,7 @@ import { stringify } from "yaml"
 import * as actions from "../../../lab/actions.ts"
 import { createFaultInjector } from "../../../lab/experiments.ts"
 import { type TestLab, startTestLab } from "../../../lab/lab.ts"
-import { createTestLabLayout } from "../../../lab/layout.ts"
+import { createTestLabTopology } from "../../../lab/layout.ts"
 import { buildPoolWithL2Advertisement, testLabInstallNamespace } from "../../../lab/objects.ts"
 import { getServiceIps } from "../../../lab/observe.ts"
 import { pollUntil } from "../../../lab/wait.ts"
@@ -20,7 +20,7 @@ test("the page shows an address move with its history, explains a Service, and f
   const closed = new AbortController()
   // Start both concurrently, because each takes several seconds.
   const [lab, browser] = await Promise.all([
-    startTestLab(createTestLabLayout(name, 3), { report: (line) => t.log(line) }),
+    startTestLab(createTestLabTopology(name, 3), { report: (line) => t.log(line) }),
     startBrowser(),
   ])
   try {

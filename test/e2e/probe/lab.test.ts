@@ -5,7 +5,7 @@ import { requestServiceDiagnosticProbes } from "../../../admin/connect/debug-cli
 import * as actions from "../../../lab/actions.ts"
 import { type TestLab, startTestLab } from "../../../lab/lab.ts"
 import { getTestLabDebugSocketPath } from "../../../admin/connect/local-labs.ts"
-import { createTestLabLayout } from "../../../lab/layout.ts"
+import { createTestLabTopology } from "../../../lab/layout.ts"
 import { runProgram } from "../../../lab/run.ts"
 import { pollUntil } from "../../../lab/wait.ts"
 import { labTest } from "../../support/lab/support.ts"
@@ -18,7 +18,7 @@ test("each probe gives the right result in a healthy cluster and with a fault", 
   t.timeout(240_000)
   // A take-over from the silent leader would hide the injected faults.
   const options = { speakerFlags: ["--layer2-liveness=false"] }
-  const lab = await startTestLab(createTestLabLayout(`probe${process.pid}`, 3), { report: () => undefined }, options)
+  const lab = await startTestLab(createTestLabTopology(`probe${process.pid}`, 3), { report: () => undefined }, options)
   try {
     await actions.applyTestLabMetalLbResources(lab)
     await actions.waitForGossipConvergence(lab)

@@ -4,7 +4,7 @@ import {
   isApiCallAllowed,
   type KubernetesApiCall,
   type GrantedRbacRule,
-  readGrantedRbacRules,
+  readRbacRulesFromManifests,
 } from "../../../dev-cluster/roles.ts"
 import { installNamespace } from "./objects.ts"
 
@@ -25,7 +25,7 @@ const stolen = "speaker patch /services/status"
 
 /** Compares the API calls of controllers and speakers in all scenarios with `deploy/rbac.yaml`. */
 export function comparePermissions(t: ExecutionContext, calls: readonly KubernetesApiCall[]): void {
-  const rules = readGrantedRbacRules()
+  const rules = readRbacRulesFromManifests()
   const beyond = calls.filter((call) => !rules.some((rule) => isApiCallAllowed(rule, call))).map(textOf)
   t.deepEqual([...new Set(beyond)], [stolen], "requested but not granted")
 

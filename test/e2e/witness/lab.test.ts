@@ -6,7 +6,7 @@ import type { SpeakerStatus } from "../../../actors/announcer/messages.ts"
 import { createTestLabService, applyTestLabMetalLbResources } from "../../../lab/actions.ts"
 import { type TestLab, startTestLab } from "../../../lab/lab.ts"
 import { getTestLabDebugSocketPath } from "../../../admin/connect/local-labs.ts"
-import { createTestLabLayout } from "../../../lab/layout.ts"
+import { createTestLabTopology } from "../../../lab/layout.ts"
 import { runIpCommandsInNamespace } from "../../../lab/run.ts"
 import { pollUntil } from "../../../lab/wait.ts"
 import { labTest } from "../../support/lab/support.ts"
@@ -50,7 +50,7 @@ live("in a partition both nodes announce and Events name them, and one is left a
   await redis.start()
   const speakerFlags = [`--witness=${redis.url}`, `--witness-password-file=${password}`, "--witness-prefix=lab:"]
   const it = await startTestLab(
-    createTestLabLayout(`witness-${process.pid}`, 3),
+    createTestLabTopology(`witness-${process.pid}`, 3),
     { report: () => undefined },
     { speakerFlags },
   )

@@ -1,5 +1,5 @@
 import test from "ava"
-import type { NetworkInterface, PacketFilter } from "../../../common/host-network.ts"
+import type { NetworkInterface, PacketSocketFilter } from "../../../common/host-network.ts"
 import { type Program, until, Wire } from "../../support/io/namespaces.ts"
 import { namespaces } from "../../support/prerequisites.ts"
 import { requires } from "../../support/requires.ts"
@@ -28,7 +28,7 @@ async function interfaces(program: Program): Promise<readonly NetworkInterface[]
   return line.outcome?.value as readonly NetworkInterface[]
 }
 
-async function open(program: Program, frames: PacketFilter["frames"], device = "eth0"): Promise<void> {
+async function open(program: Program, frames: PacketSocketFilter["frames"], device = "eth0"): Promise<void> {
   const link = (await interfaces(program)).find(({ name }) => name === device)
   send(program, { kind: "open", at: { interfaceIndex: link?.index ?? 0, frames } })
   await program.line<Line & { ok: boolean }>(({ kind, ok }) => kind === "opened" && ok)

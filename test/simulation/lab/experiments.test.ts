@@ -3,12 +3,12 @@ import { fetchSpeakerStatus } from "../../../admin/connect/debug-client.ts"
 import { getTestLabDebugSocketPath } from "../../../admin/connect/local-labs.ts"
 import * as actions from "../../../lab/actions.ts"
 import { getTestLabNode, startTestLab } from "../../../lab/lab.ts"
-import { createTestLabLayout } from "../../../lab/layout.ts"
+import { createTestLabTopology } from "../../../lab/layout.ts"
 import { pollUntil } from "../../../lab/wait.ts"
 
 test("links and gossip can be cut on the simulated network", async (t) => {
   const lab = await startTestLab(
-    createTestLabLayout(`cut${process.pid}`, 3),
+    createTestLabTopology(`cut${process.pid}`, 3),
     { report: () => undefined },
     { isSimulated: true },
   )

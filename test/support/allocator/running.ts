@@ -1,4 +1,4 @@
-import type { AllocatorMessage, AllocatorMetrics, LatestServiceAllocation } from "../../../actors/allocator/messages.ts"
+import type { AllocatorMessage, AllocatorMetrics, LastIpAllocationResult } from "../../../actors/allocator/messages.ts"
 import { controllerActor, type ControllerConfig } from "../../../actors/controller.ts"
 import { type EventHistoryFileStore, eventHistoryActor, eventHistoryActorRef } from "../../../actors/history/history.ts"
 import { omitUndefined } from "../../../common/omit-undefined.ts"
@@ -19,7 +19,7 @@ export interface RunningController {
   readonly pools: (specs: PoolSpecs) => void
   /** Retries while the allocator restarts. */
   readonly metrics: () => Promise<AllocatorMetrics>
-  readonly explain: (key: string) => Promise<LatestServiceAllocation | undefined>
+  readonly explain: (key: string) => Promise<LastIpAllocationResult | undefined>
   /** Addresses that were assigned twice without a sharing key. Updated on every write. */
   readonly duplicates: string[]
 }
@@ -69,7 +69,7 @@ export function startController(pools: PoolSpecs, options: RunOptions = {}): Run
     addresses: (key) => (api.services.get(key)?.ingress ?? []).map(({ ip }) => ip).join(" "),
     pools: (specs) => api.configure({ pools: poolResourcesOf(specs) }),
     metrics: () => query<AllocatorMetrics>((replyTo) => ({ kind: "metrics", replyTo })),
-    explain: (key) => query<LatestServiceAllocation | undefined>((replyTo) => ({ kind: "explain", key, replyTo })),
+    explain: (key) => query<LastIpAllocationResult | undefined>((replyTo) => ({ kind: "explain", key, replyTo })),
   }
 }
 

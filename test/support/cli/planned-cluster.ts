@@ -1,5 +1,5 @@
 import { controllerActor } from "../../../actors/controller.ts"
-import type { AllocatorMessage, AllocatorMetrics, LatestServiceAllocation } from "../../../actors/allocator/messages.ts"
+import type { AllocatorMessage, AllocatorMetrics, LastIpAllocationResult } from "../../../actors/allocator/messages.ts"
 import { createKubernetesObjectMap, type KubernetesObjectMap } from "../../../admin/manifests/objects.ts"
 import { createInstrumentedKubernetesClient } from "../../../kubernetes/client/cluster-api.ts"
 import { type JsonObject, getObjectAt, asString } from "../../../kubernetes/client/json.ts"
@@ -95,7 +95,7 @@ export async function plannedCluster(): Promise<PlannedCluster> {
     if (!isReady) return undefined
     for (const { metadata, spec, status } of services()) {
       const key = `${metadata.namespace}/${metadata.name}`
-      const known = await query<LatestServiceAllocation | undefined>((replyTo) => ({ kind: "explain", key, replyTo }))
+      const known = await query<LastIpAllocationResult | undefined>((replyTo) => ({ kind: "explain", key, replyTo }))
       // A former LoadBalancer is dropped once its status is cleared.
       if (known === undefined && getObjectAt(spec)["type"] !== "LoadBalancer" && ingressOf(status) === "") continue
       if (known?.verdict === undefined || known.service.resourceVersion !== metadata.resourceVersion) return undefined

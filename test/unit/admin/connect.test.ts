@@ -2,10 +2,10 @@ import fs from "node:fs"
 import path from "node:path"
 import test, { type ExecutionContext } from "ava"
 import { UserError } from "../../../common/user-error.ts"
-import { type ClusterSelectionOptions, selectCluster } from "../../../admin/connect/cluster.ts"
+import { type ClusterSelectionOptions, selectKubeconfigOrRunningTestLab } from "../../../admin/connect/cluster.ts"
 import { withSelectedDaemons } from "../../../admin/connect/daemons.ts"
 import { acquireTestLabLock, tearDownTestLab } from "../../../lab/lock.ts"
-import { createTestLabLayout } from "../../../lab/layout.ts"
+import { createTestLabTopology } from "../../../lab/layout.ts"
 import { temporaryDirectory } from "../../support/kubernetes/client/fake-api.ts"
 import { runDrainCommand } from "../../../cli/commands/drain.ts"
 
@@ -15,7 +15,7 @@ delete process.env["KUBECONFIG"]
 
 /** Fakes a lab as other programs see it: its directory, and a process with its name. */
 async function fakeLab(t: ExecutionContext, name: string): Promise<string> {
-  const lab = createTestLabLayout(name, 2)
+  const lab = createTestLabTopology(name, 2)
   await acquireTestLabLock(lab)
   t.teardown(() => tearDownTestLab(lab))
   for (const file of ["controller.debug.sock", "node-1.debug.sock", "node-2.debug.sock", "kubeconfig", "api.sock"])
@@ -50,7 +50,7 @@ test.serial("another context is never replaced by the lab whose kubeconfig is in
   t.is(await drain({ context: "" }), "--context needs a value.")
   write("staging")
   t.regex(await drain({}), /of staging/)
-  t.like(await selectCluster({ lab: "mine" }), { lab: "mine", context: "lab" })
+  t.like(await selectKubeconfigOrRunningTestLab({ lab: "mine" }), { lab: "mine", context: "lab" })
 })
 
 test.serial("a lab is named by --lab or by its kubeconfig, its speakers by their node", async (t) => {
@@ -65,18 +65,18 @@ test.serial("a lab is named by --lab or by its kubeconfig, its speakers by their
   ])
   process.env["KUBECONFIG"] = `${directories[1]}/kubeconfig`
   t.teardown(() => delete process.env["KUBECONFIG"])
-  t.is((await selectCluster({})).lab, two)
-  t.is((await selectCluster({ lab: one })).lab, one)
+  t.is((await selectKubeconfigOrRunningTestLab({})).lab, two)
+  t.is((await selectKubeconfigOrRunningTestLab({ lab: one })).lab, one)
   t.is(
     await refused(names({ lab: one, node: "node-9" })),
     `No speaker found on node node-9 in lab ${one}. Available: node-1, node-2.`,
   )
   // A real cluster on this machine has the same directories, but no sockets.
   fs.rmSync(`${directories[1]}/api.sock`)
-  t.deepEqual(await selectCluster({ lab: two }), { kubeconfig: `${directories[1]}/kubeconfig` })
-  t.deepEqual(await selectCluster({}), { kubeconfig: `${directories[1]}/kubeconfig` })
-  t.regex(await refused(selectCluster({ lab: "none-such" })), /^--lab none-such: lab not found. /)
-  t.regex(await refused(selectCluster({ lab: one, context: "x" })), /cannot be combined/)
+  t.deepEqual(await selectKubeconfigOrRunningTestLab({ lab: two }), { kubeconfig: `${directories[1]}/kubeconfig` })
+  t.deepEqual(await selectKubeconfigOrRunningTestLab({}), { kubeconfig: `${directories[1]}/kubeconfig` })
+  t.regex(await refused(selectKubeconfigOrRunningTestLab({ lab: "none-such" })), /^--lab none-such: lab not found. /)
+  t.regex(await refused(selectKubeconfigOrRunningTestLab({ lab: one, context: "x" })), /cannot be combined/)
 
   // With two labs and no selection, the command must refuse.
   delete process.env["KUBECONFIG"]
@@ -98,6 +98,9 @@ test.serial("a health port is named by its host and port, also by an IPv6 addres
 
 test.serial("a kubeconfig that belongs to no lab names a cluster", async (t) => {
   const file = path.join(temporaryDirectory(), "kubeconfig")
-  t.deepEqual(await selectCluster({ kubeconfig: file, context: "prod" }), { kubeconfig: file, context: "prod" })
+  t.deepEqual(await selectKubeconfigOrRunningTestLab({ kubeconfig: file, context: "prod" }), {
+    kubeconfig: file,
+    context: "prod",
+  })
   t.regex(await refused(withSelectedDaemons({ socket: "/x", node: "a" }, async () => undefined)), /cannot be combined/)
 })

@@ -8,7 +8,7 @@ import { diagnoseServiceReachability } from "../../../diagnosis/diagnose.ts"
 import type { ServiceDiagnosisInput, NetworkProbeResults } from "../../../diagnosis/input.ts"
 import type {
   ResultTypeOfEachDiagnosticProbe,
-  NeighborResolutionObservation,
+  ArpNdpResolutionTestResult,
   ConnectionProbeResult,
   EndpointConnectionResult,
   NodeInterfaceStateAndSettings,
@@ -48,8 +48,8 @@ const three = (one: ObservedArpNdpReply) => [one, one, one]
 const answerers = (
   node: string,
   leader: string,
-  more: Partial<NeighborResolutionObservation> = {},
-): NeighborResolutionObservation => ({
+  more: Partial<ArpNdpResolutionTestResult> = {},
+): ArpNdpResolutionTestResult => ({
   address,
   interface: "eth0",
   ownMac: macOf(node),
@@ -164,7 +164,7 @@ const {
 /** Returns the observations of a healthy segment, with overrides. */
 function segment(
   changes: {
-    readonly found?: Partial<NeighborResolutionObservation>
+    readonly found?: Partial<ArpNdpResolutionTestResult>
     readonly ingress?: ConnectionProbeResult & { readonly protocol?: string }
     readonly pods?: readonly ConnectionProbeResult[]
     readonly localPods?: readonly ConnectionProbeResult[]
@@ -597,7 +597,7 @@ const anyAttempt = mostly(accepted, refused, silent, unreachable)
 const anyReturnPath = mostly(returnPath(true), returnPath(false), returnPath(false, 9))
 const anySegment = fc
   .record({
-    found: mostly<Partial<NeighborResolutionObservation>>(
+    found: mostly<Partial<ArpNdpResolutionTestResult>>(
       {},
       deaf,
       { isInSubnet: false },

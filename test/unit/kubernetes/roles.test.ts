@@ -1,5 +1,5 @@
 import test from "ava"
-import { isApiCallAllowed, type KubernetesApiCall, readGrantedRbacRules } from "../../../dev-cluster/roles.ts"
+import { isApiCallAllowed, type KubernetesApiCall, readRbacRulesFromManifests } from "../../../dev-cluster/roles.ts"
 
 /**
  * The API calls of MetalLB's own programs. "all" means all namespaces or a cluster-scoped object, and the programs exit if
@@ -70,7 +70,7 @@ function permissions(
 }
 
 test("deploy/rbac.yaml grants all permissions that MetalLB's own programs need", (t) => {
-  const rules = readGrantedRbacRules()
+  const rules = readRbacRulesFromManifests()
   const refused = calls.filter((call) => !rules.some((granted) => isApiCallAllowed(granted, call)))
   t.deepEqual(refused, [])
 })

@@ -1,6 +1,6 @@
 import { stripVTControlCharacters } from "node:util"
 import test from "ava"
-import type { ClusterDashboardViewModel, ServiceViewModel } from "../../../ui/model/view-model.ts"
+import type { ClusterDashboardViewModel, ServiceDashboardViewModel } from "../../../ui/model/view-model.ts"
 import {
   initialTerminalViewState,
   type TerminalViewState,
@@ -12,7 +12,7 @@ import { toTimelineEvents } from "../../../ui/model/events.ts"
 import { assessClusterHealth } from "../../../ui/model/health.ts"
 import { productionHistory, productionModel } from "../../support/dashboard/production.ts"
 
-const service = (name: string, over: Partial<ServiceViewModel> = {}): ServiceViewModel => ({
+const service = (name: string, over: Partial<ServiceDashboardViewModel> = {}): ServiceDashboardViewModel => ({
   key: `default/${name}`,
   addresses: ["192.0.2.1"],
   layer2: ["node-1"],
@@ -20,7 +20,7 @@ const service = (name: string, over: Partial<ServiceViewModel> = {}): ServiceVie
   ...over,
 })
 function model(
-  services: readonly ServiceViewModel[],
+  services: readonly ServiceDashboardViewModel[],
   over: Partial<ClusterDashboardViewModel> & { readErrors?: string[] } = {},
 ): ClusterDashboardViewModel {
   const nodes = ["node-1", "node-2", "node-3"].map((name) => ({ name, addresses: [], speaker: "ready" as const }))

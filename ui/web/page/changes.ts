@@ -1,4 +1,8 @@
-import type { DashboardTimelineEvent, ClusterDashboardViewModel, ServiceViewModel } from "../../model/view-model.ts"
+import type {
+  DashboardTimelineEvent,
+  ClusterDashboardViewModel,
+  ServiceDashboardViewModel,
+} from "../../model/view-model.ts"
 
 /** A change in the cluster that the dashboard detects by comparing two consecutive snapshots of the cluster's state. */
 export interface DetectedClusterChange extends DashboardTimelineEvent {
@@ -60,8 +64,8 @@ export function diffViewModels(
 }
 
 function* diffService(
-  old: ServiceViewModel | undefined,
-  { key, addresses, layer2, takeoverReason: reason, problem }: ServiceViewModel,
+  old: ServiceDashboardViewModel | undefined,
+  { key, addresses, layer2, takeoverReason: reason, problem }: ServiceDashboardViewModel,
 ): Iterable<ChangeText> {
   const previous = old?.addresses ?? []
   const assigned = addresses.filter((ip) => !previous.includes(ip))

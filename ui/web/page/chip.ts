@@ -1,6 +1,6 @@
 import { html } from "htm/preact"
 import { useState } from "preact/hooks"
-import type { ServiceViewModel } from "../../model/view-model.ts"
+import type { ServiceDashboardViewModel } from "../../model/view-model.ts"
 import { formatShortServiceName } from "./format.ts"
 import { toDashboardHref } from "./route.ts"
 
@@ -17,7 +17,7 @@ export interface TopologyDiagramDisplayOptions {
 }
 
 interface AddressesProps {
-  readonly services: readonly ServiceViewModel[]
+  readonly services: readonly ServiceDashboardViewModel[]
   readonly focus: TopologyDiagramDisplayOptions
   readonly protocol: "layer 2" | "BGP"
   /** The name of the node that announces the addresses, or of the router that receives them. */

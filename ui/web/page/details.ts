@@ -2,7 +2,7 @@ import { html } from "htm/preact"
 import { useState } from "preact/hooks"
 import type { ServiceIpAndAnnouncementExplanation } from "../../../admin/planning/explain.ts"
 import type { DiagnosisAdvice, ServiceReachabilityDiagnosis, DiagnosisStep } from "../../../diagnosis/diagnosis.ts"
-import type { EventTimeline, ServiceViewModel } from "../../model/view-model.ts"
+import type { DashboardEventTimeline, ServiceDashboardViewModel } from "../../model/view-model.ts"
 
 import { useApiRequest } from "./use-request.ts"
 import { toDashboardHref } from "./route.ts"
@@ -15,7 +15,7 @@ type ExplanationWithFailoverOrder = ServiceIpAndAnnouncementExplanation & {
 
 /** Fetches the explanation of why a Service has its addresses and announcing nodes. Fetches it again when the Service changes. */
 export function useServiceIpAndAnnouncerExplanation(
-  serviceModel: ServiceViewModel | undefined,
+  serviceModel: ServiceDashboardViewModel | undefined,
 ): ExplanationWithFailoverOrder | undefined {
   const path = serviceModel && `explanation?service=${encodeURIComponent(serviceModel.key)}`
   const { answer: explained } = useApiRequest<ServiceIpAndAnnouncementExplanation | null>(path, {
@@ -29,7 +29,7 @@ export function useServiceIpAndAnnouncerExplanation(
 interface DetailsProps {
   readonly service: string
   /** The Service to show. Absent if it does not exist. */
-  readonly serviceModel?: ServiceViewModel
+  readonly serviceModel?: ServiceDashboardViewModel
   readonly view: string
   readonly explanation?: ExplanationWithFailoverOrder
 }
@@ -53,7 +53,7 @@ function ServiceSummary({
   serviceModel,
   next,
 }: {
-  readonly serviceModel: ServiceViewModel
+  readonly serviceModel: ServiceDashboardViewModel
   readonly next?: readonly string[]
 }) {
   const { addresses, pool, layer2, bgp, problem } = serviceModel
@@ -110,7 +110,7 @@ function ExplanationPanel({ explanation }: { readonly explanation: ExplanationWi
 
 /** Lists the latest events of a Service. */
 function ServiceEvents({ service }: { readonly service: string }) {
-  const { answer: past } = useApiRequest<EventTimeline>(`past?subject=${encodeURIComponent(service)}`, {
+  const { answer: past } = useApiRequest<DashboardEventTimeline>(`past?subject=${encodeURIComponent(service)}`, {
     everyMs: 2_000,
   })
   if (past === undefined || past.events.length === 0) return null

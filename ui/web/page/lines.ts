@@ -1,6 +1,6 @@
 import { html } from "htm/preact"
 import { useLayoutEffect, useRef, useState } from "preact/hooks"
-import type { ServiceViewModel, BgpSessionViewModel } from "../../model/view-model.ts"
+import type { ServiceDashboardViewModel, BgpSessionDashboardViewModel } from "../../model/view-model.ts"
 
 interface Line {
   readonly path: string
@@ -12,8 +12,8 @@ export function BgpSessionDiagramLines({
   sessions,
   selected,
 }: {
-  readonly sessions: readonly BgpSessionViewModel[]
-  readonly selected?: ServiceViewModel
+  readonly sessions: readonly BgpSessionDashboardViewModel[]
+  readonly selected?: ServiceDashboardViewModel
 }) {
   const svg = useRef<SVGSVGElement>(null)
   const [lines, setLines] = useState<readonly Line[]>([])
@@ -44,8 +44,8 @@ const isOneRow = (map: HTMLElement, selector: string): boolean =>
 
 function computeLine(
   map: HTMLElement,
-  { router, node, up }: BgpSessionViewModel,
-  selected?: ServiceViewModel,
+  { router, node, up }: BgpSessionDashboardViewModel,
+  selected?: ServiceDashboardViewModel,
 ): Line | undefined {
   const from = map.querySelector(`[data-router="${CSS.escape(router)}"]`)?.getBoundingClientRect()
   const to = map.querySelector(`[data-node="${CSS.escape(node)}"]`)?.getBoundingClientRect()

@@ -1,5 +1,5 @@
 import { html } from "htm/preact"
-import type { ClusterDashboardViewModel, NodeViewModel } from "../../model/view-model.ts"
+import type { ClusterDashboardViewModel, NodeDashboardViewModel } from "../../model/view-model.ts"
 import type { TopologyDiagramDisplayOptions } from "./chip.ts"
 import { FaultInjectionButtons } from "./experiments.ts"
 import { BgpSessionDiagramLines } from "./lines.ts"
@@ -40,7 +40,7 @@ export function ClusterMapView({ model, order = [], report, view, selected, high
   const areMany = nodes.length > maxCards
   const segments = [...Map.groupBy(nodes, ({ segment }) => segment)]
   const root = useAddressMoveAnimation(services)
-  const renderNode = (node: NodeViewModel) => {
+  const renderNode = (node: NodeDashboardViewModel) => {
     const { name } = node
     const layer2Services = (held.get(name) ?? []).map(({ service }) => service)
     const props = {

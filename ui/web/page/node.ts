@@ -1,15 +1,19 @@
 import { html } from "htm/preact"
 import type { ComponentChildren } from "preact"
-import type { NodeViewModel, ServiceViewModel, BgpSessionViewModel } from "../../model/view-model.ts"
+import type {
+  NodeDashboardViewModel,
+  ServiceDashboardViewModel,
+  BgpSessionDashboardViewModel,
+} from "../../model/view-model.ts"
 import { ServiceAddressList, type TopologyDiagramDisplayOptions } from "./chip.ts"
 import { toDashboardHref } from "./route.ts"
 import { formatCount } from "./format.ts"
 
 interface NodeProps {
-  readonly node: NodeViewModel
+  readonly node: NodeDashboardViewModel
   /** The Services that the node announces by layer 2. */
-  readonly layer2Services: readonly ServiceViewModel[]
-  readonly sessions: readonly BgpSessionViewModel[]
+  readonly layer2Services: readonly ServiceDashboardViewModel[]
+  readonly sessions: readonly BgpSessionDashboardViewModel[]
   /**
    * The node's position among the nodes that can announce the selected Service, in failover order. It starts at 0, and is -1 if
    * the node cannot announce that Service.
@@ -17,7 +21,10 @@ interface NodeProps {
   readonly failoverPosition: number
 }
 
-function describeNodeState({ speaker, problem }: NodeViewModel): { readonly severity: string; readonly text?: string } {
+function describeNodeState({ speaker, problem }: NodeDashboardViewModel): {
+  readonly severity: string
+  readonly text?: string
+} {
   if (speaker === "not-known") return { severity: "plain" }
   if (speaker === "none") return { severity: "idle", text: "No speaker" }
   if (speaker === "silent") return { severity: "bad", text: "Unreachable" }

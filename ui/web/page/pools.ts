@@ -1,5 +1,9 @@
 import { html } from "htm/preact"
-import type { ClusterDashboardViewModel, PoolViewModel, AddressRangeViewModel } from "../../model/view-model.ts"
+import type {
+  ClusterDashboardViewModel,
+  PoolDashboardViewModel,
+  AddressRangeDashboardViewModel,
+} from "../../model/view-model.ts"
 
 import { useApiRequest } from "./use-request.ts"
 import { toDashboardHref } from "./route.ts"
@@ -19,7 +23,7 @@ export function PoolsView({ model }: { readonly model: ClusterDashboardViewModel
 type Owners = ReadonlyMap<string, readonly string[]>
 
 interface PoolProps {
-  readonly pool: PoolViewModel
+  readonly pool: PoolDashboardViewModel
   readonly owners: Owners
   /** The estimated time until the pool is full. Absent if there is no forecast. */
   readonly fullInMs?: number
@@ -45,7 +49,7 @@ const maxCells = 256
 const maxLength = 64
 
 /** Shows the usage of one address family of a pool, summed over all its ranges. */
-function Usage({ pool, family, size, assigned }: PoolViewModel["usage"][number] & { readonly pool: string }) {
+function Usage({ pool, family, size, assigned }: PoolDashboardViewModel["usage"][number] & { readonly pool: string }) {
   const share = size === 0 ? 1 : Math.min(1, assigned / size)
   const severity = share === 1 ? "bad" : share >= 0.8 ? "warn" : "good"
   return html`
@@ -59,7 +63,7 @@ function Usage({ pool, family, size, assigned }: PoolViewModel["usage"][number] 
   `
 }
 
-function Range({ range, owners }: { readonly range: AddressRangeViewModel; readonly owners: Owners }) {
+function Range({ range, owners }: { readonly range: AddressRangeDashboardViewModel; readonly owners: Owners }) {
   const { text, length, size, taken } = range
   return html`
     <details class="range" open=${owners.size <= maxOpenAddresses}>
@@ -80,7 +84,7 @@ function Cells({
   range: { first, length, taken },
   owners,
 }: {
-  readonly range: AddressRangeViewModel
+  readonly range: AddressRangeDashboardViewModel
   readonly owners: Owners
 }) {
   const byOffset = new Map(taken.map(({ offset, ip }) => [offset, ip]))

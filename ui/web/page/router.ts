@@ -1,13 +1,17 @@
 import { html } from "htm/preact"
-import type { BgpRouterViewModel, ServiceViewModel, BgpSessionViewModel } from "../../model/view-model.ts"
+import type {
+  BgpRouterDashboardViewModel,
+  ServiceDashboardViewModel,
+  BgpSessionDashboardViewModel,
+} from "../../model/view-model.ts"
 import { ServiceAddressList, type TopologyDiagramDisplayOptions } from "./chip.ts"
 import { formatCount } from "./format.ts"
 
 interface RouterProps {
-  readonly router: BgpRouterViewModel
+  readonly router: BgpRouterDashboardViewModel
   /** The sessions of all routers. */
-  readonly sessions: readonly BgpSessionViewModel[]
-  readonly services: readonly ServiceViewModel[]
+  readonly sessions: readonly BgpSessionDashboardViewModel[]
+  readonly services: readonly ServiceDashboardViewModel[]
   readonly focus: TopologyDiagramDisplayOptions
 }
 

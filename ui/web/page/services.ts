@@ -1,6 +1,6 @@
 import { html } from "htm/preact"
 import { useEffect, useLayoutEffect, useRef, useState } from "preact/hooks"
-import type { ClusterDashboardViewModel, ServiceViewModel } from "../../model/view-model.ts"
+import type { ClusterDashboardViewModel, ServiceDashboardViewModel } from "../../model/view-model.ts"
 import { toDashboardHref } from "./route.ts"
 import { formatCount, formatTimeSpan } from "./format.ts"
 
@@ -43,7 +43,7 @@ export function ServicesView({ model: { services }, selected, search = "" }: Ser
 }
 
 function matches(
-  { key, addresses, pool, layer2, bgp, routers = [], ports = [], problem }: ServiceViewModel,
+  { key, addresses, pool, layer2, bgp, routers = [], ports = [], problem }: ServiceDashboardViewModel,
   wanted: string,
 ): boolean {
   if (wanted === "") return true
@@ -57,7 +57,7 @@ function matches(
 const getRowHeight = () => (matchMedia("(max-width: 700px)").matches ? 76 : 40)
 
 interface RowsProps {
-  readonly services: readonly ServiceViewModel[]
+  readonly services: readonly ServiceDashboardViewModel[]
   readonly selected?: string
   readonly search: string
   readonly onKeyDown: (event: KeyboardEvent) => void
@@ -110,7 +110,7 @@ function Rows({ services, selected, search, onKeyDown }: RowsProps) {
 }
 
 interface RowProps {
-  readonly service: ServiceViewModel
+  readonly service: ServiceDashboardViewModel
   readonly isSelected: boolean
   readonly search: string
 }
@@ -144,7 +144,7 @@ function Row({
 
 /** Returns a handler that moves the selection with the arrow keys. */
 export function createServiceListArrowKeyHandler(
-  services: readonly ServiceViewModel[],
+  services: readonly ServiceDashboardViewModel[],
   selected: string | undefined,
   search: string,
 ) {

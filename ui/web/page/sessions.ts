@@ -1,6 +1,10 @@
 import { html } from "htm/preact"
 import { useEffect, useState } from "preact/hooks"
-import type { ClusterDashboardViewModel, BgpSessionViewModel, BgpSessionHistory } from "../../model/view-model.ts"
+import type {
+  ClusterDashboardViewModel,
+  BgpSessionDashboardViewModel,
+  BgpSessionHistory,
+} from "../../model/view-model.ts"
 
 import { useApiRequest } from "./use-request.ts"
 import { formatTimeSpan } from "./format.ts"
@@ -13,7 +17,7 @@ export function BgpSessionsView({ model: { sessions, routers } }: { readonly mod
   const { answer: histories } = useApiRequest<readonly BgpSessionHistory[]>("sessions-past", { everyMs: 5_000 })
   if (routers.length === 0) return html`<p class="empty">No BGP peers to show.</p>`
   const countDown = (name: string) => sessions.filter(({ router, up }) => router === name && !up).length
-  const findHistory = ({ node, router }: BgpSessionViewModel) =>
+  const findHistory = ({ node, router }: BgpSessionDashboardViewModel) =>
     histories?.find((history) => history.node === node && history.router === router)
   return html`
     <div class="sessions">
@@ -44,7 +48,7 @@ export function BgpSessionsView({ model: { sessions, routers } }: { readonly mod
 }
 
 interface SessionProps {
-  readonly session: BgpSessionViewModel
+  readonly session: BgpSessionDashboardViewModel
   readonly past?: BgpSessionHistory
   readonly nowMs: number
 }
@@ -94,7 +98,7 @@ function Flaps({ past: { changes }, nowMs, isUp }: FlapsProps) {
 }
 
 /** Shows the session details that the speaker reports. */
-function SessionDetails({ node, router }: Pick<BgpSessionViewModel, "node" | "router">) {
+function SessionDetails({ node, router }: Pick<BgpSessionDashboardViewModel, "node" | "router">) {
   const query = new URLSearchParams({ node, router })
   const { answer, failure } = useApiRequest<string>(`session?${query}`)
   return html`

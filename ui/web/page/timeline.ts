@@ -1,6 +1,10 @@
 import { html } from "htm/preact"
 import { useState } from "preact/hooks"
-import type { DashboardTimelineEvent, EventTimeline, ClusterDashboardViewModel } from "../../model/view-model.ts"
+import type {
+  DashboardTimelineEvent,
+  DashboardEventTimeline,
+  ClusterDashboardViewModel,
+} from "../../model/view-model.ts"
 
 import { useApiRequest } from "./use-request.ts"
 import { ClusterMapView } from "./map.ts"
@@ -25,10 +29,13 @@ export function TimelineView({ model, selected }: TimelineProps) {
   const [spanMs, setSpanMs] = useState<number>(spans[0].ms)
   const [atMs, setAtMs] = useState<number | undefined>(undefined)
   const steady = { isSteady: true }
-  const { answer: past, failure } = useApiRequest<EventTimeline>(`past?subject=${encodeURIComponent(subject.trim())}`, {
-    everyMs: 2_000,
-    ...steady,
-  })
+  const { answer: past, failure } = useApiRequest<DashboardEventTimeline>(
+    `past?subject=${encodeURIComponent(subject.trim())}`,
+    {
+      everyMs: 2_000,
+      ...steady,
+    },
+  )
   const { answer: then } = useApiRequest<ClusterDashboardViewModel>(
     atMs === undefined ? undefined : `model-at?ms=${atMs}`,
     steady,
@@ -114,7 +121,7 @@ function Slider({ events, fromMs, nowMs, atMs, setAtMs }: SliderProps) {
 }
 
 interface EventListProps {
-  readonly past: EventTimeline
+  readonly past: DashboardEventTimeline
   readonly atMs?: number
   readonly setAtMs: (atMs: number) => void
 }

@@ -4,7 +4,7 @@ import koffi from "koffi"
 import { buildArpRequestFrame } from "../../../../protocols/arp/claim.ts"
 import type { Ip } from "../../../../protocols/ip.ts"
 import { FileDescriptorTable, allocateWorkerFdTrackingBuffer } from "../../../../io/descriptors.ts"
-import { errno, socketLevel } from "../../../../io/linux.ts"
+import { errno, socketOptionLevels } from "../../../../io/linux.ts"
 import { assembleBpf } from "../../../../io/packet-filters.ts"
 import { openPacketSocket } from "../../../../io/packet-socket.ts"
 import type { SocketPollEventLoop } from "../../../../io/poll-loop.ts"
@@ -17,7 +17,7 @@ const refusing = assembleBpf([
   [0x20, 0, 0, 0],
   [0x15, 0, 5, setsockopt],
   [0x20, 0, 0, 24],
-  [0x15, 0, 3, socketLevel.packet],
+  [0x15, 0, 3, socketOptionLevels.packet],
   [0x20, 0, 0, 32],
   [0x15, 0, 1, ignoreOutgoing],
   [0x06, 0, 0, 0x0005_0000 - errno.noProtocolOption],

@@ -1,13 +1,13 @@
 // Runs a packet port on the main thread. Commands and events are JSON lines.
 import { createInterface } from "node:readline"
-import type { PacketFilter, PacketSocket, PacketSocketApi } from "../../../../common/host-network.ts"
+import type { PacketSocketFilter, PacketSocket, PacketSocketApi } from "../../../../common/host-network.ts"
 import { createPacketSocketApi } from "../../../../io/packet-port.ts"
 import { createSocketPollEventLoop } from "../../../../io/poll-loop.ts"
 
 export type PortCommand =
   | { readonly kind: "interfaces" }
   | { readonly kind: "watch" }
-  | { readonly kind: "open"; readonly at: PacketFilter }
+  | { readonly kind: "open"; readonly at: PacketSocketFilter }
   | { readonly kind: "send"; readonly hex: string }
   | { readonly kind: "join"; readonly hex: string }
   | { readonly kind: "leave"; readonly hex: string }

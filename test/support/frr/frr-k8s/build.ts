@@ -5,7 +5,7 @@ import {
   buildGoBinariesIfRunAsScript,
   getGoFlagsForFastBuild,
   getGoCommand,
-  getGoEnvironment,
+  getEnvVarsForGoBuild,
   createGoBinaryBuilder,
 } from "../../../../dev-cluster/programs/go-build.ts"
 
@@ -20,7 +20,7 @@ export const frrK8sPrograms = createGoBinaryBuilder({
     const where = ["list", "-m", "-f", "{{.Dir}}", "github.com/metallb/frr-k8s"]
     const { stdout } = spawnSync(getGoCommand(), where, {
       cwd: import.meta.dirname,
-      env: getGoEnvironment(),
+      env: getEnvVarsForGoBuild(),
       encoding: "utf8",
     })
     const copy = (from: string, to: string) =>

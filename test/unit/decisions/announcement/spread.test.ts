@@ -1,21 +1,24 @@
 // Tests the `spread` function. It must be balanced, deterministic and move few addresses.
 import test from "ava"
 import fc from "fast-check"
-import { type AddressWithEligibleNodes, spreadAddressesOverNodes } from "../../../../decisions/announcement/spread.ts"
+import {
+  type IpAndNodesThatMayAnnounceIt,
+  spreadAddressesOverNodes,
+} from "../../../../decisions/announcement/spread.ts"
 import type { Ip } from "../../../../protocols/ip.ts"
 import { ip } from "../../../support/announcer/objects.ts"
 
 const nodesUpTo = (count: number) => Array.from({ length: count }, (_, i) => `node-${String.fromCharCode(97 + i)}`)
 const addresses = (count: number, net = 0) =>
   Array.from({ length: count }, (_, i) => ip(`198.18.${net + (i >> 8)}.${i & 255}`))
-const entry = (address: Ip, allowed: readonly string[], able = allowed): AddressWithEligibleNodes => ({
+const entry = (address: Ip, allowed: readonly string[], able = allowed): IpAndNodesThatMayAnnounceIt => ({
   ip: address,
   allowed,
   candidates: able,
 })
 
 /** Returns the holder of each address, which is the first available node in its order. */
-const holders = (entries: readonly AddressWithEligibleNodes[]): ReadonlyMap<Ip, string | undefined> => {
+const holders = (entries: readonly IpAndNodesThatMayAnnounceIt[]): ReadonlyMap<Ip, string | undefined> => {
   const { orders } = spreadAddressesOverNodes(entries)
   return new Map(entries.map(({ ip, candidates }) => [ip, orders.get(ip)?.find((node) => candidates.includes(node))]))
 }

@@ -1,6 +1,6 @@
 import test from "ava"
 import type { ConfigurationCondition } from "../../../../config/cluster-api.ts"
-import { summarizeConfigurationConditions } from "../../../../kubernetes/client/configuration-state.ts"
+import { summarizeConfigurationStateConditions } from "../../../../kubernetes/client/configuration-state.ts"
 import { asArray, getObjectAt, asString } from "../../../../kubernetes/client/json.ts"
 import type { EmbeddedApiServer } from "../../../../api-server/index.ts"
 import { custom, customPath, embeddedCluster, ours, send } from "../../../support/kubernetes/client/embedded-cluster.ts"
@@ -159,16 +159,19 @@ test("a webhook-only controller maintains the object and summarizes other condit
 
 test("the summary covers all conditions", (t) => {
   const { status, reason, message } = wrong
-  t.deepEqual(summarizeConfigurationConditions([]), { result: "Unknown", errorSummary: "" })
+  t.deepEqual(summarizeConfigurationStateConditions([]), { result: "Unknown", errorSummary: "" })
   t.deepEqual(
-    summarizeConfigurationConditions([{ status: "True" }, { status: "False", reason: "UnknownError", message: "no" }]),
+    summarizeConfigurationStateConditions([
+      { status: "True" },
+      { status: "False", reason: "UnknownError", message: "no" },
+    ]),
     {
       result: "Valid",
       errorSummary: "",
     },
   )
   t.deepEqual(
-    summarizeConfigurationConditions([
+    summarizeConfigurationStateConditions([
       { status, reason, message },
       { status: "True" },
       { status, reason, message: "second" },

@@ -1,5 +1,5 @@
 import test from "ava"
-import type { ServiceViewModel } from "../../../../ui/model/view-model.ts"
+import type { ServiceDashboardViewModel } from "../../../../ui/model/view-model.ts"
 
 // Stubs the browser globals that the page's modules use when they load.
 const place = { hash: "" }
@@ -15,7 +15,7 @@ test("the displayed size of a pool is accurate", (t) => {
 
 test("the arrow keys move through the search results and keep the search", (t) => {
   const found = ["a", "b"].map(
-    (name): ServiceViewModel => ({ key: `default/${name}`, addresses: [], layer2: [], bgp: [] }),
+    (name): ServiceDashboardViewModel => ({ key: `default/${name}`, addresses: [], layer2: [], bgp: [] }),
   )
   const press = createServiceListArrowKeyHandler(found, "default/a", "is:problem")
   press({ key: "ArrowDown", preventDefault: () => undefined } as KeyboardEvent)
