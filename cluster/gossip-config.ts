@@ -23,7 +23,7 @@ export interface GossipConfig {
    * the other nodes. They could otherwise elect the speaker to announce an address before the speaker has loaded the Services.
    */
   readonly isSilentUntilPeers?: boolean
-  /** The initial NodeMeta that this node publishes by gossip. If absent, the node publishes none, as in MetalLB. */
+  /** The initial `GossipNodeMeta` that this node publishes by gossip. If absent, the node publishes none, as in MetalLB. */
   readonly nodeMeta?: GossipNodeMeta
   /** The memberlist label, at most 255 bytes of UTF-8. Nodes with different labels ignore each other. */
   readonly label?: string

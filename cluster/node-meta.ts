@@ -256,7 +256,7 @@ export function encodeGossipNodeMeta(meta: GossipNodeMeta): Uint8Array {
   return Uint8Array.from(version === 1 ? head : [...head, ...encodeNodeMetaSections(meta, maxBytes - head.length)])
 }
 
-/** Decodes gossip NodeMeta, skipping unknown sections. Returns undefined if it is truncated or not Troupe's. Never throws. */
+/** Decodes `GossipNodeMeta`, skipping unknown sections. Returns undefined if it is truncated or not Troupe's. Never throws. */
 export function decodeGossipNodeMeta(meta: Uint8Array | undefined): GossipNodeMeta | undefined {
   const [first, second, version] = meta ?? []
   if (meta === undefined || first !== prefix[0] || second !== prefix[1] || version === undefined) return undefined

@@ -57,8 +57,8 @@ export class EventHistoryFileWriter implements EventHistoryFileStore {
   }
 
   /**
-   * Reads the end of a history file, up to 8 times the rotation size. A file can exceed the rotation size, because it starts with
-   * a snapshot of all Services.
+   * Reads the end of a history file, up to 8 times the rotation size but at most `maxReadBytes`. A file can exceed the rotation
+   * size, because it starts with a snapshot of all Services.
    */
   async #readTail(file: string): Promise<string> {
     try {

@@ -14,7 +14,7 @@ export function isDiagnosisConclusive(attempts: readonly ServiceReachabilityDiag
 /**
  * Combines two successive diagnoses of one Service. Normally returns `later`, with a warning if only `earlier` found a failure.
  *
- * Returns `earlier` if a check went from `failed` to `unknown`. An `unknown` result does not prove recovery: a host that rejected
+ * Returns `earlier` if its first failed check is `unknown` in `later`. That result does not prove recovery: a host that rejected
  * the first probe may now be rate-limiting its ICMP errors.
  */
 export function combineSuccessiveDiagnoses(

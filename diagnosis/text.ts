@@ -14,7 +14,7 @@ export const listServiceAddresses = ({ service }: Pick<ServiceDiagnosisInput, "s
 
 /**
  * Returns whether `protocol` (layer 2 or BGP) applies to one address of a Service. For a Service with a single pool, the result
- * is always true. With two pools, it is false if only the other protocol advertises the pool of `address`.
+ * is always true. With two pools, it is false if the pool of `address` uses only the other protocol and either pool uses BGP.
  */
 export function isProtocolApplicableToAddress(
   { pool }: { readonly pool?: PoolContainingServiceAddresses },

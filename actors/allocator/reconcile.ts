@@ -111,7 +111,7 @@ export function exemptAddressesFromConflictProbe(state: AllocatorState, service:
 
 /**
  * Collects the extra inputs for allocating a Service's addresses, such as its previous addresses. Also sends each pool the
- * current list of addresses to avoid.
+ * changes to its list of addresses to avoid.
  */
 function prepareDecision(
   state: AllocatorState,

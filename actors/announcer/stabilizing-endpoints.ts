@@ -10,7 +10,7 @@ import { isEndpointReady, listEndpointNodes, listServingEndpoints } from "../../
 const delayMs = 3_000
 /**
  * Layer 2 elections ignore a node's first endpoint for a while, so that kube-proxy can sync. This delay replaces `delayMs` if the
- * Service's endpoints on the other nodes are all terminating, because they may stop serving soon.
+ * endpoints that elections already use are all terminating, because they may stop serving soon.
  */
 const shortDelayMs = 1_000
 

@@ -34,7 +34,7 @@ export const initialStickyLeaderElectionState: StickyLeaderElectionState = {
 
 /** An address that this node announces, and may keep even if a higher-ranked node returns (the election policy `sticky`). */
 export interface IpWithStickyLayer2Leader {
-  /** True if this node is the address's default leader: the winner of a plain layer 2 election with all nodes alive. */
+  /** True if this node would win the address's layer 2 election with all nodes alive and without the election policy `sticky`. */
   readonly isDefaultLeader: boolean
   /** True if this node just took the address over from a failed node. The address is then pinned to this node without delay. */
   readonly isTakenOver: boolean

@@ -60,7 +60,7 @@ export function findSessionForBfdPacket<SessionRef>(
 }
 
 /**
- * Returns the reason to drop a peer's Echo packet, or undefined if this node should loop the packet back.
+ * Returns the reason to drop an Echo packet that is addressed to this node, or undefined if this node should send it back.
  * The sender must be a single-hop BFD peer.
  */
 export function findBfdEchoDropReason(

@@ -23,7 +23,7 @@ export interface ClusterObjectSnapshot {
   readonly type: "fact"
   /**
    * The object whose state is recorded, such as `speaker`, `node alpha`, `pool default` or `service default/web`.
-   * A record with the special subject `everything` and no `value` marks all previously recorded objects as deleted.
+   * A record with the special subject `everything` and no `value` discards the recorded state of all objects.
    */
   readonly subject: string
   /** The state of the object that `subject` names, such as a node, a pool or a Service. Absent if the object was deleted. */
@@ -129,7 +129,7 @@ export function* snapshotIpAllocationDecisionInputs(
   yield createSnapshot(atMs, `service ${key}`, state)
 }
 
-/** Creates a history record that marks an object, such as `node alpha`, as deleted. Pass `everything` to mark all objects. */
+/** Creates a history record that marks an object, such as `node alpha`, as deleted. `everything` discards all recorded state. */
 export const createDeletedObjectSnapshot = (atMs: number, kindAndName: string): ClusterObjectSnapshot => ({
   atMs,
   type: "fact",

@@ -183,8 +183,8 @@ function setPeers(state: BgpState, desired: readonly DesiredBgpPeer[], context: 
 }
 
 /**
- * Starts the actor that installs imported routes in the kernel. Its sibling actors are named after BGPPeers. A BGPPeer name
- * cannot contain a colon, so this ID cannot clash with theirs.
+ * Starts the actor that installs imported routes in the kernel. The session actors are named after their BGPPeers.
+ * A BGPPeer name cannot contain a colon, so this ID cannot clash with theirs.
  */
 const spawnKernel = (context: BgpContext): ActorRef<KernelRoutesActorMessage> =>
   context.spawn({

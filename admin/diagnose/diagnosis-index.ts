@@ -56,13 +56,13 @@ export interface ObservedClusterState {
   readonly client?: Ip
 }
 
-/** Provides the input of `diagnose` for each Service, from one snapshot of the cluster. */
+/** Provides the input of `diagnoseServiceReachability` for each Service, from one snapshot of the cluster. */
 export interface DiagnosisInputsForAllServices
   extends Pick<ServiceDiagnosisInput, "configurationErrors" | "gossipPartitions"> {
   readonly hasNamespace: (name: string) => boolean
   /** The keys of all LoadBalancer Services, sorted. */
   readonly services: readonly ServiceKey[]
-  /** Returns the input for `diagnose`, without probe results. Returns undefined if the Service does not exist. */
+  /** Returns the input for `diagnoseServiceReachability`, without probe results, or undefined if the Service does not exist. */
   readonly getInput: (service: ServiceKey) => ServiceDiagnosisInput | undefined
 }
 

@@ -115,7 +115,7 @@ export class AllocationSimulator {
 
   /**
    * Reconciles the queued Services. Set `expectsPools` if more pools will be applied later. With that option, a Service that is
-   * waiting for an address stays queued if its previous address is outside all current pools.
+   * waiting for an address stays queued if it requests no specific address and its previous one is outside all current pools.
    */
   settle({ expectsPools = false } = {}): readonly SimulatedAllocationDecision[] {
     const results: SimulatedAllocationDecision[] = []

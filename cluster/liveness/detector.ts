@@ -376,8 +376,8 @@ export class HeartbeatFailureDetector {
     const { suspicion } = peer
     if (suspicion === undefined || suspicion.confirmation !== undefined) return
     if (this.#subjects.includes(peer)) this.#ping(monitor)
-    // Ask the alert's sender to confirm the failure only if this node is next in line for an address of the suspected peer.
-    // If every node asked, the sender would be flooded with pings.
+    // This node does not monitor the suspected peer. It asks the alert's sender to confirm the failure only if it is next in line
+    // for one of the peer's addresses. If every node asked, the sender would be flooded with pings.
     else if (this.#listener.isNextAfter(peer.name)) {
       suspicion.monitors = [...(suspicion.monitors ?? []), monitor].slice(-numberOfPeersMonitoringEachNode)
       this.#probePort(peer)

@@ -54,7 +54,7 @@ interface HandOver {
 
 /** How long an address's old owner keeps answering after the new owner has started, so that no ARP or NDP request is lost. */
 const overlapMs = 50
-/** The default minimum interval between the starts of two bursts of gratuitous ARP or NDP for an address. */
+/** By default, `reannounce` starts no burst of gratuitous ARP or NDP for an address this soon after the previous burst began. */
 const burstMs = 3000
 /** The delay before a gratuitous ARP or NDP that corrects clients' neighbor caches is repeated, in case it was lost. */
 const repeatMs = 200
@@ -242,7 +242,7 @@ export class Layer2AddressOwnershipTracker {
     if (this.queries.get(from)?.size === 0) this.queries.delete(from)
   }
 
-  /** Called when another host answers ARP or NDP for an address. Ends this node's hand-over of the address, if one is running. */
+  /** Called when another host answers ARP or NDP for an address. A running hand-over of the address ends within `overlapMs`. */
   onSuccessor(ip: Ip, to: string | undefined, mac: string): void {
     const entry = this.#entries.get(ip)
     if (entry?.state !== "handing-over" || entry.successor !== undefined) return

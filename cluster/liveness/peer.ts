@@ -64,7 +64,10 @@ export class RemoteSpeakerLivenessState {
   /** True if the peer's gossip port has accepted a connection. While false, failed TCP probes do not count against the peer. */
   isPortOpen = false
   nextPortProbeMs = 0
-  /** The last time that the peer's kernel answered a TCP probe of the gossip port. It answers even if the speaker is dead. */
+  /**
+   * The last time that the peer's kernel answered a TCP probe of the gossip port. It answers even if the speaker is dead.
+   * An answer that may have come over another network counts only if the speaker has crashed.
+   */
   kernelSeenMs = -Infinity
   /** How many times this node has declared the peer down. The counter wraps from 255 to 1. */
   downCount = 0

@@ -51,7 +51,7 @@ export const nodeLivenessProbeTimeoutMs = 250
 const watchedNodes = 3
 /** The maximum number of nodes that a speaker probes for liveness at a time. This is enough to recognize a network partition. */
 const maxProbed = 32
-/** The delay between routine rounds of liveness probes is this value times the number of probed nodes. */
+/** The minimum delay between routine rounds of liveness probes is this value times the number of routinely probed nodes. */
 const perNodeMs = 250
 /** The interval between TCP probes of a node that answers layer 2 heartbeats. Such a node needs only occasional probes. */
 const withHeartbeatsEveryMs = 5_000
@@ -64,7 +64,7 @@ const newSilence = { forMs: 4_000, pauseMs: 100 }
 /** Liveness probes slow down once a node has been unresponsive for this long. Kubernetes has noticed the failure by then. */
 const longSilentMs = 60_000
 const longSilenceIntervalMs = 15_000
-/** The interval between full rounds of liveness probes. A full round also probes nodes that have never answered. */
+/** The interval between full rounds of liveness probes. A full round probes all other nodes, up to `maxProbed`. */
 const fullRoundIntervalMs = 60_000
 /**
  * If a round of node probes exceeds its timeout by more than this, this process was probably paused. Missing replies are then

@@ -41,7 +41,8 @@ export function rateLimitSwimIncarnationIncrease(
 
 /**
  * Returns the highest gossip incarnation number that this node accepts for the node `name`.
- * `isVerified` is true if the number came over TCP from that node itself. For this node's own number, any configured peer counts.
+ * `isVerified` is true if this node opened a TCP connection to that node and got the number in the reply. For this node's own
+ * number, a reply from any configured peer counts.
  */
 export function computeMaxAcceptedGossipIncarnation(
   { name: self }: Pick<GossipProtocolState, "name">,

@@ -179,8 +179,8 @@ function onResponses(
     const answer = answers[i]
     if (answer === undefined) continue
     const { own } = answer
-    // This node may have stopped announcing an address while waiting for Redis. If so, queue the address's record for deletion.
     if (operation.kind === "release") released.delete(ip)
+    // This node may have stopped announcing an address while waiting for Redis. If so, queue the address's record for deletion.
     if (operation.kind === "claim" && own !== undefined) {
       if (claimed.has(ip)) epochs.set(ip, own.epoch)
       else released.add(ip)

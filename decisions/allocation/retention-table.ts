@@ -81,7 +81,7 @@ export class ServiceIpReservationTable {
   }
 
   /**
-   * Applies another controller's changes to the ConfigMap that stores this table. `base` is the old content, `stored` the new.
+   * Updates this table after another controller has changed the table's ConfigMap. `base` is the old content, `stored` the new.
    * Skips Services that currently hold addresses. The imported addresses count as released until `update` records them as held.
    */
   merge(base: IpReservationsByService, stored: IpReservationsByService, nowMs: number): void {

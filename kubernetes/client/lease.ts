@@ -191,8 +191,8 @@ export class LeaseLeaderElector {
   }
 
   /**
-   * Waits until the Lease is due for renewal. Returns early if leadership is lost, if shutdown begins, or if this process
-   * finishes stepping down as leader.
+   * Waits until the Lease is due for renewal. Returns early if leadership is lost or shutdown begins.
+   * If the `stopped` handler is already running, returns when the handler finishes, instead of when shutdown begins.
    */
   async #waitForRenewal(lost: AbortSignal): Promise<void> {
     const drained = new AbortController()

@@ -63,7 +63,7 @@ export interface SuspectedNodeInHeartbeat {
 export interface ServiceIpClaimInHeartbeat {
   readonly ip: Ip
   /**
-   * Whether the sender announces the address, and whether the sender or the recipient wins the election for it.
+   * Whether the sender announces the address, and whether the sender or the recipient ranks higher in the election for it.
    * - `none`: The sender does not announce the address.
    * - `released`: The sender has just stopped announcing it.
    * - `outranked-by-peer`: The sender announces it, but believes that the recipient ranks higher.
