@@ -68,10 +68,15 @@ export function findInitPidOfDevClusterNode(parentPid: number | undefined): numb
 export function removeNodeCgroups(cluster: DevClusterLayout): void {
   const prefix = getNodeCgroupPath(cluster, "node-")
   const search = (directory: string, isNodeCgroup: boolean): void => {
-    for (const entry of fs.readdirSync(directory, { withFileTypes: true })) {
-      if (entry.isDirectory()) search(path.join(directory, entry.name), isNodeCgroup || entry.name.startsWith(prefix))
+    try {
+      for (const entry of fs.readdirSync(directory, { withFileTypes: true })) {
+        if (entry.isDirectory()) search(path.join(directory, entry.name), isNodeCgroup || entry.name.startsWith(prefix))
+      }
+      if (isNodeCgroup) fs.rmdirSync(directory)
+    } catch (error) {
+      // Other programs on this machine remove their own cgroups at any time, also during this search.
+      if ((error as NodeJS.ErrnoException).code !== "ENOENT") throw error
     }
-    if (isNodeCgroup) fs.rmdirSync(directory)
   }
-  if (fs.existsSync("/sys/fs/cgroup")) search("/sys/fs/cgroup", false)
+  search("/sys/fs/cgroup", false)
 }
