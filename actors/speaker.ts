@@ -434,7 +434,7 @@ const leaveMs = 1_200
 const planTimeoutMs = 500
 
 /**
- * Shuts the speaker down without interrupting traffic. First it tells the layer 2 thread which addresses move to other nodes.
+ * Shuts the speaker down without interrupting traffic. First it sends the layer 2 thread the addresses that move to other nodes.
  * Then it leaves gossip and closes its BGP sessions. It answers ARP and NDP until the other nodes have taken over.
  */
 async function shutDown(

@@ -19,7 +19,7 @@ export interface GossipConfig {
   /** The gossip timing: the name of a memberlist profile, or overrides of the LAN profile. */
   readonly profile: GossipProfileName | Partial<GossipProtocolSettings>
   /**
-   * If true, incoming gossip is ignored until the gossip actor is told which nodes to join. This hides a starting speaker from
+   * If true, incoming gossip is ignored until the gossip actor receives the nodes to join. This hides a starting speaker from
    * the other nodes. They could otherwise elect the speaker to announce an address before the speaker has loaded the Services.
    */
   readonly isSilentUntilPeers?: boolean

@@ -41,7 +41,7 @@ export interface GossipMemberPingRequest {
   readonly timeoutMs: number
   readonly replyTo: ActorRef<GossipMemberPingResult>
 }
-/** Tells whether a gossip member responded to the pings that a `GossipMemberPingRequest` asked for. */
+/** Reports whether a gossip member responded to the pings that a `GossipMemberPingRequest` asked for. */
 export interface GossipMemberPingResult {
   readonly kind: "verified"
   readonly name: string

@@ -86,7 +86,7 @@ export interface AllocatorState {
   errors: readonly ValidationError[]
   reported: ConfigurationCondition | undefined
   /**
-   * The allocator's phase. In `adopting`, it only tells the pools which addresses Services already have. In `serving`, it also
+   * The allocator's phase. In `adopting`, it only registers the Services' existing addresses with the pools. In `serving`, it also
    * assigns new addresses.
    */
   phase: "adopting" | "serving"

@@ -41,7 +41,7 @@ import type { ActorContext } from "../../supervision/actor.ts"
 export type PoolAllocatorActorMessage =
   /** Allows the pool to assign free addresses. Sent once the addresses that Services already have are registered. */
   | { readonly kind: "serve" }
-  /** Tells the pool which addresses to avoid: those reserved for their previous owner, and those in use elsewhere. */
+  /** Updates the addresses that the pool avoids: those reserved for their previous owner, and those in use elsewhere. */
   | { readonly kind: "reserve"; readonly reservations: ReservationsByAddress }
   /** Registers a Service's existing addresses with the pool. Accepted even before the pool may assign free addresses. */
   | {

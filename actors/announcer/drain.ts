@@ -21,7 +21,7 @@ import type { AnnouncementDecisionResult } from "./service.ts"
 export interface NodeDrainState {
   /** True if `troupe drain` drained this node. */
   readonly isDrained: boolean
-  /** True once this node has told the other speakers, through its gossip metadata, that it is drained. */
+  /** True once this node has published in its gossip metadata that it is drained. */
   readonly isPublished: boolean
   /** True while the speaker shuts down. */
   readonly isLeaving: boolean

@@ -194,7 +194,7 @@ export function publishGossipMetadata(state: AnnouncerActorState, context: Actor
   context.send(config.gossip, { kind: "node-meta", nodeMeta })
 }
 
-/** Tells the split-brain detector which addresses this node announces, if they changed. */
+/** Sends the addresses that this node announces to the split-brain detector, if they changed. */
 export function sendAnnouncedIpsToSplitBrainDetector(
   state: AnnouncerActorState,
   context: ActorContext<AnnouncerMessage>,

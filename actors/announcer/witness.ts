@@ -93,7 +93,7 @@ export function logSplitBrainWithdrawals(
 }
 
 /**
- * Builds the message that tells the split-brain detector which addresses this node announces. Returns undefined until the layer 2
+ * Builds the message that lists this node's announced addresses for the split-brain detector. Returns undefined until the layer 2
  * thread has been sent its addresses.
  */
 export function buildMessageForSplitBrainDetector(

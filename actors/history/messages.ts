@@ -39,7 +39,7 @@ export type EventHistoryActorCommand =
   | { readonly kind: "stopping"; readonly atMs: number; readonly replyTo: ActorRef<"written"> }
   | { readonly kind: "metrics"; readonly replyTo: ActorRef<EventHistoryMetrics> }
 
-/** Tells the history actor about an allocation decision that changed a Service. */
+/** Notifies the history actor of an allocation decision that changed a Service. */
 export interface AllocationDecidedMessage {
   readonly kind: "addresses-decided"
   /** The field manager that overwrote the Service's status, or empty if unknown. Absent if the status was not overwritten. */
@@ -68,7 +68,7 @@ export interface AllocationRequestAndPoolResponse {
   readonly response: PoolAllocationResponse
 }
 
-/** Tells the history actor that this node's announcement of a Service has changed. */
+/** Notifies the history actor that this node's announcement of a Service has changed. */
 export interface AnnouncementChangedMessage {
   readonly kind: "announcement-changed"
   readonly atMs: number

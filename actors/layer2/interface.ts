@@ -112,7 +112,7 @@ export interface Layer2InterfaceActorState {
   /** The addresses that this interface announces. An address is listed only while its ARP or NDP socket is open. */
   readonly announced: Set<Ip>
   readonly bursts: GratuitousAnnouncementSchedule
-  /** This interface's name. Set while the parent actor waits to be told that addresses have finished moving to other nodes. */
+  /** This interface's name. Set while the parent actor waits for addresses to finish moving to other nodes. */
   readonly handingOver?: string
 }
 type Self = ActorContext<Layer2InterfaceActorMessage>

@@ -274,7 +274,7 @@ function updateInterface(state: Layer2ThreadState, name: string, changed: readon
   const answering = state.answering.get(name)
   if (answering === undefined) return
   const { child, link, arp, ndp } = answering
-  // Tell a restarted interface actor which addresses it had taken over from failed nodes.
+  // Send a restarted interface actor the addresses that it had taken over from failed nodes.
   const taken = state.watchReports.get(name)?.overrides.taken ?? state.takenBefore
   context.send(child, {
     kind: "desired",

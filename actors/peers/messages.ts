@@ -58,7 +58,7 @@ export interface BgpPeerSelectionInputs {
   readonly isDrained: boolean
 }
 
-/** A message that tells the speaker's root actor whether the BGP and BFD threads have to run. */
+/** Notifies the speaker's root actor whether the BGP and BFD threads have to run. */
 export interface StartOrStopBgpAndBfdThreadsMessage {
   readonly kind: "bgp-needed"
   readonly hasPeers: boolean

@@ -23,7 +23,7 @@ export interface AnnounceableServicesUpdate {
 /** The part of an `AnnounceableServicesUpdate` that applies to the whole node and not to a single Service. */
 export interface Layer2ResponderStartupStatus {
   /**
-   * True once the announcer actor has told the layer 2 thread which addresses to answer for. Until then, ServiceL2Status objects
+   * True once the announcer actor has published its address table to the layer 2 thread. Until then, ServiceL2Status objects
    * are left unchanged, because the thread may still answer for the addresses from before an announcer restart.
    */
   readonly hasLayer2Table: boolean

@@ -52,7 +52,7 @@ function listDesiredListeners(
   return byId
 }
 
-/** Starts and stops BGP listeners to match the desired peers, and tells each listener which peers may connect. */
+/** Starts and stops BGP listeners to match the desired peers, and sends each listener the peers that may connect. */
 export function reconcileBgpListeners<M>(
   listeners: BgpListenersById,
   peers: readonly DesiredBgpPeer[],
@@ -69,7 +69,7 @@ export function reconcileBgpListeners<M>(
     const ref =
       known?.ref ??
       context.spawn({ id, actor: bgpListenerActor, config: { id, at, parent }, started: () => started(id) })
-    // Tell a running listener actor which BGP peers may connect. A new listener actor is told after it has started.
+    // Send a running listener actor the BGP peers that may connect. A new one gets them after it has started.
     if (known !== undefined) context.send(ref, { kind: "admit", admissions })
     next.set(id, { ...known, ref, admissions })
   }

@@ -11,7 +11,7 @@ export type BgpCommand =
   | DesiredBgpPeersUpdate
   /** Replaces the complete list of BGP peers and their routes. Sessions to peers that are not listed are closed. */
   | { readonly kind: "peers"; readonly peers: readonly DesiredBgpPeer[] }
-  /** Tells the BGP backend the current state of each peer's BFD session. */
+  /** Notifies the BGP backend of the current state of each peer's BFD session. */
   | { readonly kind: "paths"; readonly paths: BfdStatesByBgpPeer }
   | { readonly kind: "subscribe"; readonly subscriber: ActorRef<BgpBackendStatusReport> }
   /** Requests the routes of one peer. The report is empty for an unknown peer. */

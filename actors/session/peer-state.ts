@@ -45,7 +45,7 @@ type BgpPeerActorCommand =
   | { readonly kind: "close-for-restart" }
   /** Advertises the routes with GRACEFUL_SHUTDOWN for `drainMs` (RFC 8326), then sends the NOTIFICATION. */
   | { readonly kind: "close"; readonly notification: BgpNotification; readonly drainMs: number }
-  /** Tells the peer actor the current state of its BFD session. */
+  /** Notifies the peer actor of the current state of its BFD session. */
   | { readonly kind: "path"; readonly path: BgpPeerBfdState }
   | { readonly kind: "routes"; readonly replyTo: ActorRef<AdvertisedRoutesReport> }
 

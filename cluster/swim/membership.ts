@@ -203,7 +203,7 @@ function refute(context: GossipStateMachineContext, self: GossipMemberRecord, ac
   broadcast(context, formatGossipNodeAddress(addr), { kind: "alive", node: name, addr, port, meta, vsn, incarnation })
 }
 
-/** Tells the gossip members that this node is alive. Increments its incarnation number, so that older messages are superseded. */
+/** Broadcasts that this node is alive. Increments its incarnation number, so that older messages are superseded. */
 export function broadcastOwnAliveGossipMessage(context: GossipStateMachineContext): void {
   const { draft } = context
   const { port } = draft.advertise

@@ -222,7 +222,7 @@ export function onGossipIndirectPingTimer(context: GossipStateMachineContext, se
   const relay = draft.relays.get(seqNo)
   if (!relay) return
   if (!relay.needsNack) return void draft.relays.delete(seqNo)
-  // Tell the member that asked for this indirect ping that the pinged node has not replied yet. A late reply is still forwarded.
+  // Notify the member that requested this indirect ping that the pinged node has not replied yet. A late reply is still forwarded.
   sendWithPiggybackedGossip(context, relay.requester, { kind: "nack", seqNo: relay.requesterSeqNo })
   draft.relays.set(seqNo, { ...relay, needsNack: false })
   setGossipProtocolTimer(context, `relay/${seqNo}`, relay.deadlineMs - nowMs)

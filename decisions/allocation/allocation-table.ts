@@ -120,7 +120,7 @@ export class AllocationTable {
     return this.#assignments.get(key)
   }
 
-  /** Tells each pool which addresses new assignments should avoid. `changes` is keyed by pool name. */
+  /** Updates the addresses that each pool avoids in new assignments. `changes` is keyed by pool name. */
   reserve(changes: ReadonlyMap<string, ReservationsByAddress>): void {
     for (const [pool, reservations] of changes) this.#allocators.get(pool)?.reserve(reservations)
   }

@@ -7,7 +7,7 @@ import { createPerNodeReportResourceWriter } from "./speaker-reports.ts"
 import { formatMicroTimestamp } from "./time.ts"
 import type { KubernetesObjectWriterDependencies } from "./writer.ts"
 
-/** Creates the writer of this node's SilentNodeReport, the object that tells the controller which nodes do not answer probes. */
+/** Creates the writer of this node's SilentNodeReport, which reports to the controller which nodes do not answer probes. */
 export const createUnresponsiveNodesReportWriter = (context: KubernetesObjectWriterDependencies) =>
   createPerNodeReportResourceWriter(unresponsiveNodesReportCollection(context.namespace), buildSpec, context, {
     isUrgent: true,

@@ -1,7 +1,7 @@
 import type { Ip } from "../ip.ts"
 
 /**
- * Tells, for one interface, which Service addresses this node announces. `here` means that this interface answers ARP or NDP
+ * Looks up, for one interface, which Service addresses this node announces. `here` means that this interface answers ARP or NDP
  * requests for the address. `elsewhere` means that only other interfaces of this node do.
  */
 export type AnnouncedServiceIpLookup = Pick<ReadonlyMap<Ip, "here" | "elsewhere">, "get">

@@ -86,7 +86,7 @@ async function probeThrough(
 /**
  * Probes the Service's ports. If a port does not answer, sends a gratuitous ARP for the probe's source IP and probes again.
  *
- * The gratuitous ARP tells the remote node this node's MAC, which is needed for the reply. Normal ARP can fail here: the remote
+ * The gratuitous ARP gives the remote node this node's MAC, which is needed for the reply. Normal ARP can fail here: the remote
  * node may use the Service address as the ARP sender IP, and Linux drops ARP requests whose sender IP is a local address.
  */
 export const probeServicePortsViaMacWithRetry: typeof probeServicePortsViaMac = async (link, target, context) => {

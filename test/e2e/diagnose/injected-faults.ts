@@ -180,7 +180,7 @@ echo 1 | tee /proc/sys/net/ipv4/ip_forward /proc/sys/net/ipv4/conf/eth0/proxy_ar
       },
       repair: () => birdc("enable", "kernel4"),
     },
-    "a way back by another interface, with rp_filter": {
+    "a return path through another interface, with rp_filter": {
       service: "shop",
       cause: "reverse-path-filter",
       line: /^does not answer at [\d.]+ from client [\d.]+: the reverse path filter on interface eth0 of node-1 drops client traffic$/,
