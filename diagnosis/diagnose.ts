@@ -178,5 +178,5 @@ function formatOutcomeLine(
       : `, and ${formatPorts(open)} ${selectSingularOrPlural(open, "accepts", "accept")} connections`
   const verdict = open.length === 0 ? `${key} passed all checks that could be run` : `${key} works`
   const warned = warnings === 0 ? "" : ` now, with ${pluralize(warnings, "warning")}`
-  return `${verdict}${warned}: ${announces}${accepts}. Troupe cannot test the following from inside the cluster: ${summary.untestable.join("; ")}.`
+  return `${verdict}${warned}: ${announces}${accepts}. Cannot be tested from inside the cluster: ${summary.untestable.join("; ")}.`
 }

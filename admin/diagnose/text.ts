@@ -81,10 +81,7 @@ export function describeDiagnoses(
     ] as const
   ).flatMap(([group, state]) => (group.length === 0 ? [] : `${group.length} ${state}`))
   const { untestable } = summarizeDiagnosticChecks(works.flatMap(({ checks }) => checks))
-  const limits =
-    untestable.length === 0
-      ? ""
-      : ` Troupe cannot test the following from inside the cluster: ${formatList(untestable)}.`
+  const limits = untestable.length === 0 ? "" : ` Cannot be tested from inside the cluster: ${formatList(untestable)}.`
   const hint = isVerbose
     ? []
     : broken.slice(0, 1).map(({ service }) => `For details, run: troupe diagnose service ${service}`)

@@ -20,7 +20,7 @@ import {
 import { findInterfacesInSubnet, isSameIpFamily, findSubnet } from "../subnets.ts"
 import { listServiceAddresses, formatList, formatSysctlName } from "../text.ts"
 
-const outsidePath = "whether traffic from external clients reaches the cluster"
+const outsidePath = "the network path from external clients"
 
 /** Checks that each announcing node accepts the client's packets and has a route back to the client. Covers IPv4 only. */
 export function checkRouteBackToClient(

@@ -34,12 +34,12 @@ live("the history records the node and time of three failovers, and survives kil
     )
     await waitForSteadyState(lab)
   }
-  agrees(t, client, ip, await history(lab, ip))
+  agrees(t, client, ip, leader, await history(lab, ip))
 
   for (const { name } of lab.layout.nodes) await lab.processes.kill(name)
   for (const { name } of lab.layout.nodes) lab.startSpeaker(name)
   await waitForSteadyState(lab)
-  agrees(t, client, ip, await history(lab, ip))
+  agrees(t, client, ip, leader, await history(lab, ip))
   const { code, out } = await troupe(["history", ip, "--lab", lab.layout.name]).ended
   t.is(code, 0, out)
   t.regex(out, new RegExp(` takes over ${ip} from ${leader}: .*the speaker that announced the address has died`))
@@ -70,6 +70,7 @@ function agrees(
   t: ExecutionContext,
   client: Prober,
   ip: string,
+  leader: string,
   entries: readonly HistoryEntryWithReportingDaemon[],
 ): void {
   const wallMs = Date.now() - monotonicMs()
@@ -86,7 +87,7 @@ function agrees(
   })
   t.true(offMs.length >= 6, "three times away and back")
   t.true(
-    offMs.every((ms, i) => ms < (changes[i]?.node === client.changes[0]?.node ? 300 : 100)),
+    offMs.every((ms, i) => ms < (changes[i]?.node === leader ? 300 : 100)),
     offMs.map((ms) => ms.toFixed()).join(", "),
   )
   t.log(`the history was off by ${offMs.map((ms) => ms.toFixed()).join(", ")} ms`)

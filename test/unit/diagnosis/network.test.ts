@@ -436,7 +436,7 @@ test("healthy", (t) => {
   t.is(layer.state, "works")
   t.is(
     layer.line,
-    `default/web works: ${leader} announces ${address}, and TCP port 80 accepts connections. Troupe cannot test the following from inside the cluster: whether traffic from external clients reaches the cluster.`,
+    `default/web works: ${leader} announces ${address}, and TCP port 80 accepts connections. Cannot be tested from inside the cluster: the network path from external clients.`,
   )
   t.is(verdictOf(routed, byRouter({ outcome: "accepted", afterMs: 1 })).state, "works")
   // A node with an interface on another segment receives nothing there.
@@ -583,10 +583,7 @@ test("a failure is cleared by a probe that passes, and not by silence", (t) => {
     }),
   )
   const quiet = verdictOf(udp, segment({ ingress: { ...silent, protocol: "UDP" } }))
-  t.regex(
-    quiet.line,
-    /passed all checks that could be run: .* Troupe cannot test the following from inside the cluster: .*UDP port 80/,
-  )
+  t.regex(quiet.line, /passed all checks that could be run: .* Cannot be tested from inside the cluster: .*UDP port 80/)
   t.is(combineSuccessiveDiagnoses(closed, quiet).cause, "udp-port-closed")
 })
 
