@@ -238,7 +238,14 @@ test("metrics require authorization by the API server, and Prometheus evaluates 
   }
   t.deepEqual([await codeFor(reader), await codeFor(unauthorized), await codeFor("invalid")], ["200", "403", "401"])
 
+  // The speakers have just been replaced, and export the ARP counters of an address only after its first request.
+  await actions.waitForArpReply(cluster, web.ipv4)
   const prometheus = await startPrometheus(cluster, reader)
+  await pollUntil(
+    "waiting for two samples of the ARP request counter",
+    30_000,
+    async () => (await prometheus.series("rate(metallb_layer2_requests_received[5m])")) > 0,
+  )
   const silent: string[] = []
   for (const { targets = [] } of dashboard.panels) {
     for (const { expr } of targets) {
