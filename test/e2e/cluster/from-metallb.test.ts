@@ -217,6 +217,11 @@ const addressesOfServices = () => cluster.kubectl(["get", "services", "--output=
 
 test("as a subchart: migrate check says to change the dependency, and nothing is lost there and back", async (t) => {
   const before = { web, objects }
+  t.teardown(async () => {
+    web = before.web
+    objects = before.objects
+    await cluster.kubectl(["delete", "service", "of-parent", "--ignore-not-found"])
+  })
   await helm("upgrade", parentChart("metallb", metallb), "--set", `metallb.x-image=${metallbImage}`, ...waiting)
   web = await createDemoService(cluster, "of-parent", "parent")
   for (const ip of [web.ipv4, web.ipv6]) await waitForHttpResponseFromEveryNode(cluster, ip)
@@ -242,9 +247,6 @@ test("as a subchart: migrate check says to change the dependency, and nothing is
     await helm("rollback", ...waiting)
   })
   t.is(await addressesOfServices(), addresses)
-  await cluster.kubectl(["delete", "service", "of-parent"])
-  web = before.web
-  objects = before.objects
 })
 
 test("helm uninstall leaves definitions and objects; helm install takes them over", async (t) => {
