@@ -49,7 +49,7 @@ export const serviceReachableCondition: ServiceConditionDefinition = {
 export interface ServiceProblemReportedBySpeaker extends Pick<DetectedServiceProblem, "reason" | "message" | "nodes"> {
   /**
    * True if the speaker made this report after the controller started. Older reports may come from nodes that no longer exist.
-   * They can therefore keep an existing Service condition active, but cannot activate one.
+   * An older report can therefore keep an existing Service condition active, but cannot activate one.
    */
   readonly isFresh: boolean
 }

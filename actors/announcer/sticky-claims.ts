@@ -42,7 +42,7 @@ export interface IpWithStickyLayer2Leader {
 
 /** The addresses that this node asks to keep in future layer 2 elections. Each such request is called a claim. */
 export interface OwnStickyIpClaims {
-  /** One claim per address pinned to this node, most important first. Only those that fit in the gossip metadata are sent. */
+  /** This node's `sticky` claims, most important first. Only the claims that fit in the gossip metadata are sent. */
   readonly claims: readonly NodeClaimToKeepAnnouncingIp[]
   /** For each address, the time since which this node has announced it without interruption. */
   readonly sinceMs: ReadonlyMap<Ip, number>

@@ -100,9 +100,9 @@ export interface EventHistoryPageQuery {
   readonly after?: string
 }
 
-/** One page of the result of a `EventHistoryPageQuery`. */
+/** One page of the result of an `EventHistoryPageQuery`. */
 export interface EventHistoryResultPage {
-  /** JSON lines, oldest first. Each is a `EventHistoryEntry` or a `ClusterObjectSnapshot`. */
+  /** JSON lines, oldest first. Each is an `EventHistoryEntry` or a `ClusterObjectSnapshot`. */
   readonly lines: readonly string[]
   /** The cursor for the next query. */
   readonly next: string

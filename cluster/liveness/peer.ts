@@ -41,7 +41,7 @@ export class RemoteSpeakerLivenessState {
   mac: string | undefined
   /**
    * The arrival time of the peer's last heartbeat of any kind. A recent time shows that the network lets heartbeats through.
-   * It does not prove that the peer is alive, because the heartbeat may have been replayed.
+   * A heartbeat does not prove that the peer is alive, because the frame may have been replayed.
    */
   lastSeenMs = -Infinity
   /** When the peer's last hello (its discovery broadcast) arrived. */

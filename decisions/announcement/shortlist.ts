@@ -108,7 +108,7 @@ function buildContext({
 
 /**
  * Computes a node's sort key for `selectTopLayer2ElectionCandidates`. The key ignores the policies `sticky` and `spread`.
- * That is safe, because the nodes that these policies prefer are always selected, regardless of their key.
+ * A node that one of these policies prefers is always selected, regardless of its key.
  */
 const rankNode = (
   { ips, advertisements, preferred }: Layer2LeaderElectionInputs,

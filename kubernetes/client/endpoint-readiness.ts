@@ -6,7 +6,7 @@ import { toReconcileResult, type ReconcileResult } from "./reconciler.ts"
 const resource = "endpointslices"
 /**
  * Troupe edits endpoint readiness only in the EndpointSlices that Kubernetes' EndpointSlice controller manages.
- * That controller corrects any wrong edit.
+ * The EndpointSlice controller corrects any wrong edit.
  */
 const labelSelector = "endpointslice.kubernetes.io/managed-by=endpointslice-controller.k8s.io"
 const maxParallelWrites = 16

@@ -49,7 +49,7 @@ export function createPodReadinessWriter(
     if (!listed.ok) return toReconcileResult(listed.error)
     const pods = getListItems(listed.value)
     // Update the Pods behind LoadBalancer Services first, because kube-proxy applies only the first endpoint change at once.
-    // It delays further changes by a second.
+    // kube-proxy delays further changes by a second.
     const known = [...getCachedServices().values()].map(({ service }) => service)
     const { urgent = [], others = [] } = Object.groupBy(pods, (pod) =>
       isBehindLoadBalancer(pod, known) ? "urgent" : "others",
