@@ -111,7 +111,7 @@ async function disturbAll(cluster: DevCluster): Promise<void> {
   const ip = await addWeb(cluster)
   for (let i = 0; i < options.busy; i++)
     cluster.processes.start({ name: `busy-${i}`, ...wrapCommandToDieWithParent("sh", ["-c", "while :; do :; done"]) })
-  const client = startHttpPollingClient(cluster.layout.client.namespace, ip)
+  const client = startHttpPollingClient(cluster.layout.client.namespace, ip, "ephemeral")
   const chance = chanceOf(options.seed)
   console.log(`seed ${options.seed}, for ${options.minutes} minutes`)
   try {

@@ -40,7 +40,7 @@ async function measure(cluster: DevCluster, ip: string, after: number, seconds: 
   await setTimeout(settledMs)
   const node = cluster.layout.nodes.at(-1)?.name ?? ""
   const before = await listDeadNodeEvents(cluster)
-  const client = startHttpPollingClient(cluster.layout.client.namespace, ip)
+  const client = startHttpPollingClient(cluster.layout.client.namespace, ip, "ephemeral")
   try {
     const answers = () => client.results.filter(({ answer }) => answer === node)
     await pollUntil(`waiting for answers of ${node}`, 30_000, async () => answers().length > 5)

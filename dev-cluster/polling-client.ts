@@ -17,6 +17,8 @@ export interface HttpPollResult {
   readonly firstError?: string
 }
 
+type AttemptResult = Pick<HttpPollResult, "answer" | "error" | "sourcePort">
+
 export interface HttpPollingClient {
   /** All completed requests, in order of completion. */
   readonly results: readonly HttpPollResult[]
@@ -37,10 +39,28 @@ const timeoutMs = 2_000
  */
 const retriedErrors = ["ECONNRESET", "EHOSTUNREACH"]
 
-/** Starts an HTTP client in a network namespace. The client sends ten requests a second, each on a new connection. */
-export function startHttpPollingClient(networkNamespace: string, serviceIp: string): HttpPollingClient {
+/** The number of source ports of one client. They last 200 s, and conntrack remembers a closed connection for 120 s. */
+const portsPerClient = 2_000
+let clientCount = 0
+
+/** Returns the first source port of a new client. All ports are below the kernel's ephemeral range, which starts at 32768. */
+const allocateSourcePorts = (): number => 10_000 + (clientCount++ % 10) * portsPerClient
+
+/**
+ * Starts an HTTP client in a network namespace. The client sends ten requests a second, each on a new connection.
+ *
+ * By default, the client avoids source ports that it used recently. If an address moves during a connection, the new node
+ * normally resets the connection. If that node's conntrack still remembers the same port, the connection hangs instead.
+ * Pass `ephemeral` to let the kernel choose the ports, as for an ordinary client.
+ */
+export function startHttpPollingClient(
+  networkNamespace: string,
+  serviceIp: string,
+  sourcePorts: "sequential" | "ephemeral" = "sequential",
+): HttpPollingClient {
   const results: HttpPollResult[] = []
-  const child = forkInNetworkNamespace(networkNamespace, fileURLToPath(import.meta.url), [serviceIp])
+  const args = sourcePorts === "sequential" ? [serviceIp, String(allocateSourcePorts())] : [serviceIp]
+  const child = forkInNetworkNamespace(networkNamespace, fileURLToPath(import.meta.url), args)
   child.on("message", ({ ms, ...result }: Omit<HttpPollResult, "atMs"> & { ms: number }) => {
     results.push({ atMs: performance.now() - ms, ...result })
   })
@@ -71,27 +91,29 @@ export function isReusingFailedRequestSourcePort(
 }
 
 /** Sends HTTP requests at a fixed rate. Does not wait for responses, so that slow responses cannot lower the rate. */
-async function sendForever(host: string): Promise<never> {
+async function sendForever(host: string, firstPort: string | undefined): Promise<never> {
+  let count = 0
+  const nextPort = () => (firstPort === undefined ? undefined : Number(firstPort) + (count++ % portsPerClient))
   for (let dueMs = performance.now(); ; dueMs += everyMs) {
     await setTimeout(Math.max(0, dueMs - performance.now()))
-    void sendWithRetry(host)
+    void sendWithRetry(() => sendRequest(host, nextPort()))
   }
 }
 
-async function sendWithRetry(host: string): Promise<void> {
+async function sendWithRetry(send: () => Promise<AttemptResult>): Promise<void> {
   const startMs = performance.now()
-  const first = await sendRequest(host)
+  const first = await send()
   const { error: firstError = "" } = first
-  const last = retriedErrors.includes(firstError) ? { ...(await sendRequest(host)), firstError } : first
+  const last = retriedErrors.includes(firstError) ? { ...(await send()), firstError } : first
   process.send?.({ ms: performance.now() - startMs, ...last })
 }
 
-function sendRequest(host: string): Promise<Pick<HttpPollResult, "answer" | "error" | "sourcePort">> {
+function sendRequest(host: string, localPort: number | undefined): Promise<AttemptResult> {
   return new Promise((resolve) => {
     let sourcePort: number | undefined
     const failed = (error: NodeJS.ErrnoException) =>
       resolve(omitUndefined({ error: error.code ?? error.message, sourcePort }))
-    const sent = request({ host, port: 80, agent: false, timeout: timeoutMs }, (response) => {
+    const sent = request({ host, port: 80, localPort, agent: false, timeout: timeoutMs }, (response) => {
       text(response).then((answer) => resolve({ answer }), failed)
     })
     // Read the source port just after the socket starts connecting. `localPort` is undefined before that, and after a failure.
@@ -103,6 +125,6 @@ function sendRequest(host: string): Promise<Pick<HttpPollResult, "answer" | "err
 }
 
 if (process.send !== undefined && process.argv[1] === fileURLToPath(import.meta.url)) {
-  void sendForever(process.argv[2] ?? "")
+  void sendForever(process.argv[2] ?? "", process.argv[3])
   process.on("disconnect", () => process.exit())
 }

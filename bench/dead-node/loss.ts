@@ -53,7 +53,7 @@ export async function lose(
 ): Promise<{ readonly loss: NodeLoss; readonly outcomes: readonly NodeLossResult[] }> {
   for (const ip of ips) await forgetConnections(cluster, ip)
   const pods = watchPods(cluster)
-  const clients = ips.map((ip) => startHttpPollingClient(cluster.layout.client.namespace, ip))
+  const clients = ips.map((ip) => startHttpPollingClient(cluster.layout.client.namespace, ip, "ephemeral"))
   try {
     await setTimeout(settledMs)
     const loss = await choose()
