@@ -36,7 +36,7 @@ export function computeNodeDrainStatus(
   const routes = Object.fromEntries(
     sessions.flatMap(({ name, prefixesSent }) => (prefixesSent > 0 ? [[name, prefixesSent]] : [])),
   )
-  const isEmpty = !services.some(({ state }) => state === "announced" || state === "handing-over")
+  const isEmpty = services.every(({ state }) => state === "moved" || state === "unannounced")
   return omitUndefined({
     node,
     command: drain.isDrained,

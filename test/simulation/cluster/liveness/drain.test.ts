@@ -180,6 +180,7 @@ test("a drain skips a MetalLB speaker for a Troupe speaker, and without one the 
   await it.sim.runFor(1000)
   const status = await it.drainStatus("charlie")
   t.like(layer2Of(status), { state: "retained", isOnlyCandidate: true })
+  t.false(status?.done, "the drain is not complete while the node answers")
   t.true((await it.client.resolve(web, it.sim)).includes("charlie"))
 })
 
