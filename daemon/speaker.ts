@@ -150,10 +150,13 @@ export async function runSpeaker(context: DaemonStartupContext): Promise<number>
   secret?.follow((keyring) => system.send(speaker, { kind: "keyring", keyring }))
   let isSynced = false
   let isConfigured = false
+  let hasJoinedGossip = false
   const queryStatus = async (query: SpeakerStatusQuery = { services: "none" }) => {
     const reply = await querySpeaker<SpeakerStatus>((replyTo) => ({ kind: "status", query, replyTo }))
     isSynced ||= reply?.synced ?? false
     isConfigured ||= reply?.configuration.loaded ?? false
+    const gossipStatus = reply?.gossip ?? "unknown"
+    hasJoinedGossip ||= gossipStatus === "off" || (gossipStatus !== "unknown" && gossipStatus.settled)
     return reply
   }
   const frrReadiness = frr && createFrrReadinessCheck(systemClock)
@@ -170,12 +173,15 @@ export async function runSpeaker(context: DaemonStartupContext): Promise<number>
       system,
       getNotReadyReason: async () => {
         const isWaitingForSessions = frrReadiness?.isReady() === false
-        const current = isSynced && isConfigured && !isWaitingForSessions ? undefined : await queryStatus()
+        const hasStarted = isSynced && isConfigured && hasJoinedGossip
+        const current = hasStarted && !isWaitingForSessions ? undefined : await queryStatus()
         if (!isSynced) return "waiting for the initial sync with the API server"
         // Staying unready halts a rolling update, so the old speakers keep running with the last valid configuration.
         if (!isConfigured) return "the configuration is invalid, and this speaker has never loaded a valid one"
+        // A rolling update must not stop the next speaker before this one can take over its addresses.
+        if (!hasJoinedGossip) return secret?.getWaitReason() ?? "the speaker has not joined the gossip cluster yet"
         if (isWaitingForSessions && current === undefined) return "the state of the BGP sessions is not known yet"
-        return secret?.getWaitReason() ?? (current && frrReadiness?.getWaitReason(current.sessions))
+        return current && frrReadiness?.getWaitReason(current.sessions)
       },
       metrics: () =>
         collectPrometheusMetrics(async (to) => {
@@ -250,8 +256,10 @@ export async function runSpeaker(context: DaemonStartupContext): Promise<number>
 const kubeletPort = 10_250
 
 /**
- * Returns the TCP ports for checking that other nodes are alive. The `routine` port need not be open, because a TCP reset also
- * proves that the node is up. The `others` are also probed when a node seems unresponsive.
+ * Returns the TCP ports to connect to when checking that another node is alive. A closed port works too, because a TCP
+ * reset proves that the node is up.
+ * - `routine` is the port for regular checks.
+ * - `others` are extra ports to try when a node does not answer.
  */
 const getProbePorts = (flags: ParsedCommandLineFlags, gossipPort = 7946) => ({
   routine: flags.number("health-probe-port") || 17_472,
@@ -260,7 +268,9 @@ const getProbePorts = (flags: ParsedCommandLineFlags, gossipPort = 7946) => ({
 
 function parseConflictPolicy(text: string): "defend" | "cease" {
   if (text === "defend" || text === "cease") return text
-  throw new UserError(`--layer2-conflicts must be defend or cease, got ${JSON.stringify(text)}`)
+  throw new UserError(
+    `--layer2-conflicts must be "defend" (keep announcing an address that another host uses) or "cease" (stop announcing it), got ${JSON.stringify(text)}`,
+  )
 }
 
 const createThreadEntry = (name: Parameters<typeof getThreadModuleUrl>[0], config: unknown) =>

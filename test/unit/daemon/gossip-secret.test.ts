@@ -75,7 +75,8 @@ test("a speaker waits for the gossip key, follows a new one, and rejects capture
     data: { secretkey },
   })
   await until(async () => (await speaker.debugGet("/readyz")) === "ok\n", 30_000)
-  await until(listens, 30_000)
+  t.true(await listens(), "a ready speaker takes part in gossip")
+  t.regex((await speaker.debugGet("/debug/status")) ?? "", /"settled":true/)
   t.false(speaker.lines().some(({ msg }) => /will not be encrypted/.test(String(msg))))
 
   const data = { secretkey: Buffer.from("b".repeat(22)).toString("base64") }
